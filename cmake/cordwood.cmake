@@ -10,6 +10,8 @@ else()
   list(APPEND options -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds -Wno-maybe-uninitialized -Wno-dangling-pointer
        -Wno-stringop-overread)
 endif()
+# __FILE__ is the same wherever the clone lies, and so are the objects: the compiler cache serves every clone.
+list(APPEND options -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 # Ours alone, and not of those who use the installed libraries.
 target_compile_options(cordwood_settings INTERFACE "$<BUILD_INTERFACE:${options}>")
 target_include_directories(cordwood_settings INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/src>
