@@ -5,11 +5,11 @@
 #pragma once
 
 #include <cstring>
+#include <new>
 #include <optional>
 #include <string>
 #include <type_traits>
 #include <utility>
-#include <variant>
 
 #include "base/check.h"
 
@@ -45,42 +45,103 @@ struct Error {
 // exists, everything else to io.
 Error system_error(std::string what, int sys_errno);
 
+namespace result_detail {
+
+// The Error of a Result, or none. It lies on the heap and is made, copied and freed out of line: errors are rare, but the places
+// that hand one on are thousands, and each of them is the move of a pointer so.
+class BoxedError {
+ public:
+  BoxedError() = default;
+  [[gnu::cold]] explicit BoxedError(Error&& error);
+  [[gnu::cold]] explicit BoxedError(const Error& error);
+  BoxedError(const BoxedError& other);
+  // What was an error stays one, though it has nothing to say any more.
+  BoxedError(BoxedError&& other) noexcept : error_(other.error_), is_set_(other.is_set_) { other.error_ = nullptr; }
+  BoxedError& operator=(BoxedError other) noexcept;
+  ~BoxedError() {
+    if (error_ != nullptr) destroy(error_);
+  }
+
+  bool is_set() const { return is_set_; }
+  // There must be one that was not moved away (checked).
+  [[gnu::cold]] Error& get() const;
+  void check_is_none() const {
+    if (is_set_) fail_for_value();
+  }
+
+ private:
+  [[gnu::cold]] static void destroy(Error* error) noexcept;
+  [[noreturn]] void fail_for_value() const noexcept;
+
+  Error* error_ = nullptr;
+  bool is_set_ = false;
+};
+
+template <class T, class... Others>
+concept NoneOf = (!std::is_same_v<std::remove_cvref_t<T>, Others> && ...);
+
+}  // namespace result_detail
+
 template <class T>
 class [[nodiscard]] Result {
  public:
   using value_type = T;
-  Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}
-  Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}
-  template <class U>
-    requires(std::is_constructible_v<T, U &&> && !std::is_same_v<std::remove_cvref_t<U>, Result> &&
-             !std::is_same_v<std::remove_cvref_t<U>, Error> && !std::is_same_v<std::remove_cvref_t<U>, T>)
-  Result(U&& value) : state_(std::in_place_index<0>, T(std::forward<U>(value))) {}
+  Result(T value) : value_(std::move(value)) {}
+  Result(Error&& error) : error_(std::move(error)) {}
+  Result(const Error& error) : error_(error) {}
+  Result(result_detail::BoxedError&& error) noexcept : error_(std::move(error)) {}
+  template <result_detail::NoneOf<Result, T, Error, result_detail::BoxedError> U>
+    requires std::is_constructible_v<T, U&&>
+  Result(U&& value) : value_(T(std::forward<U>(value))) {}
 
-  bool has_value() const { return state_.index() == 0; }
+  Result(const Result& other)
+    requires std::is_copy_constructible_v<T>
+      : error_(other.error_) {
+    if (has_value()) new (&value_) T(other.value_);
+  }
+  Result(Result&& other) noexcept : error_(std::move(other.error_)) {
+    if (has_value()) new (&value_) T(std::move(other.value_));
+  }
+  Result& operator=(Result other) noexcept {
+    if (has_value()) value_.~T();
+    error_ = std::move(other.error_);
+    if (has_value()) new (&value_) T(std::move(other.value_));
+    return *this;
+  }
+  ~Result() {
+    if (has_value()) value_.~T();
+  }
+
+  bool has_value() const { return !error_.is_set(); }
   explicit operator bool() const { return has_value(); }
+  // There must be a value (checked).
   T& value() & {
-    CHECK(has_value(), "value() of an error: {}", error().message());
-    return std::get<0>(state_);
+    error_.check_is_none();
+    return value_;
   }
   const T& value() const& {
-    CHECK(has_value(), "value() of an error: {}", error().message());
-    return std::get<0>(state_);
+    error_.check_is_none();
+    return value_;
   }
   // By value, so that `for (auto& x : *list())` keeps what it walks over: a reference would die with the Result.
-  T value() && {
-    CHECK(has_value(), "value() of an error: {}", error().message());
-    return std::move(std::get<0>(state_));
-  }
+  T value() && { return std::move(value()); }
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
-  T operator*() && { return std::move(*this).value(); }
+  T operator*() && { return std::move(value()); }
   T* operator->() { return &value(); }
   const T* operator->() const { return &value(); }
-  const Error& error() const { return std::get<1>(state_); }
-  Error& error() { return std::get<1>(state_); }
+  // There must be an error (checked).
+  const Error& error() const { return error_.get(); }
+  Error& error() { return error_.get(); }
+  // For TRY: what a Result of any other type is made of.
+  result_detail::BoxedError&& boxed_error() && { return std::move(error_); }
 
  private:
-  std::variant<T, Error> state_;
+  // No std::variant, which takes the compiler several times as long for each T.
+  union {
+    T value_;
+  };
+  result_detail::BoxedError error_;
 };
 
 template <>
@@ -88,31 +149,27 @@ class [[nodiscard]] Result<void> {
  public:
   using value_type = void;
   Result() = default;
-  Result(Error error) : error_(std::move(error)) {}
-  bool has_value() const { return !error_; }
+  Result(Error&& error) : error_(std::move(error)) {}
+  Result(const Error& error) : error_(error) {}
+  Result(result_detail::BoxedError&& error) noexcept : error_(std::move(error)) {}
+  bool has_value() const { return !error_.is_set(); }
   explicit operator bool() const { return has_value(); }
-  void value() const { CHECK(has_value(), "value() of an error: {}", error_->message()); }
-  const Error& error() const { return *error_; }
-  Error& error() { return *error_; }
+  void value() const { error_.check_is_none(); }
+  const Error& error() const { return error_.get(); }
+  Error& error() { return error_.get(); }
+  result_detail::BoxedError&& boxed_error() && { return std::move(error_); }
 
  private:
-  std::optional<Error> error_;
+  result_detail::BoxedError error_;
 };
-
-namespace result_detail {
-template <class T>
-T unwrap(Result<T>&& result) {
-  return std::move(result).value();
-}
-inline void unwrap(Result<void>&&) {}
-}  // namespace result_detail
 
 }  // namespace cordwood
 
 // TRY(expression) is the value of a Result; an error leaves the enclosing function at once, handed to its caller.
-#define TRY(...)                                                      \
-  ({                                                                  \
-    auto try_result_ = (__VA_ARGS__);                                 \
-    if (!try_result_) return std::move(try_result_).error();          \
-    ::cordwood::result_detail::unwrap(std::move(try_result_));        \
+#define TRY(...)                                     \
+  ({                                                 \
+    auto try_result_ = (__VA_ARGS__);                \
+    if (!try_result_) [[unlikely]]                   \
+      return std::move(try_result_).boxed_error();   \
+    std::move(try_result_).value();                  \
   })
