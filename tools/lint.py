@@ -11,12 +11,13 @@
 """
 import argparse
 import concurrent.futures
+import functools
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
+import tempfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 
@@ -130,21 +131,21 @@ def check_texts():
     return found
 
 
+def include_folders(build):
+    return [os.path.join(ROOT, "src")] + ([os.path.join(build, "generated")] if build else [])
+
+
 def include_flags(build):
-    flags = ["-I" + os.path.join(ROOT, "src")]
-    if build:
-        flags.append("-I" + os.path.join(build, "generated"))
-    return flags
+    return ["-I" + folder for folder in include_folders(build)]
 
 
 def run_all(commands):
     """(name, command) pairs on every core; the output of those that fail."""
     found = []
-    environment = {**os.environ, "CCACHE_BASEDIR": ROOT, "CCACHE_NOHASHDIR": "1"}
 
     def one(item):
         name, command, where = item
-        done = subprocess.run(command, cwd=where, capture_output=True, text=True, env=environment)
+        done = subprocess.run(command, cwd=where, capture_output=True, text=True)
         return name, done
 
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
@@ -154,21 +155,47 @@ def run_all(commands):
     return found
 
 
+@functools.cache
+def system_includes(path, build):
+    """The <headers> that a file includes, itself or through headers of ours."""
+    with open(path, encoding="utf-8") as f:
+        text = f.read()
+    found = set(re.findall(r"^#include <([^>]+)>", text, re.MULTILINE))
+    for name in re.findall(r'^#include "([^"]+)"', text, re.MULTILINE):
+        for folder in include_folders(build):
+            if os.path.exists(os.path.join(folder, name)):
+                found |= system_includes(os.path.join(folder, name), build)
+    return frozenset(found)
+
+
+def choose_preambles(includes, count):
+    """For each header a set of <headers> that it includes anyway; `count` different sets, which cover as much as they can."""
+    chosen = dict.fromkeys(includes, frozenset())
+
+    def gains(preamble):
+        return {path: len(preamble) - len(chosen[path]) for path in includes
+                if preamble <= includes[path] and len(preamble) > len(chosen[path])}
+
+    for _ in range(count):
+        best = max(includes.values(), key=lambda preamble: sum(gains(preamble).values()))
+        chosen.update(dict.fromkeys(gains(best), best))
+    return chosen
+
+
 def check_headers(build):
-    """Each header in a unit of its own. Units and objects have names that stay, so that the compiler cache knows them again."""
-    folder = os.path.join(build or os.path.join(ROOT, "build"), "headers-alone")
-    os.makedirs(folder, exist_ok=True)
-    compiler = ["ccache", "g++"] if shutil.which("ccache") else ["g++"]
-    commands = []
-    for path in (p for p in sources(".h") if p.startswith("src/")):
-        unit = os.path.join(folder, path[4:-2].replace("/", "__") + ".cc")
-        text = f'#include "{path[4:]}"\n#include "{path[4:]}"\n'
-        if not os.path.exists(unit) or open(unit, encoding="utf-8").read() != text:
-            with open(unit, "w", encoding="utf-8") as f:
-                f.write(text)
-        commands.append((path, [*compiler, "-std=gnu++23", "-O0", "-g0", "-Wall", "-Wextra", "-Werror", *include_flags(build),
-                                "-c", unit, "-o", unit[:-3] + ".o"], ROOT))
-    return run_all(commands)
+    """Each header in a unit of its own. Most of that time would go into the standard library, so this is precompiled; but no
+    header is given a part of it that it does not include."""
+    compiler = ["g++", "-std=gnu++23", "-Wall", "-Wextra", "-Werror", *include_flags(build)]
+    headers = [path for path in sources(".h") if path.startswith("src/")]
+    preamble_of = choose_preambles({path: system_includes(os.path.join(ROOT, path), build) for path in headers}, 8)
+    with tempfile.TemporaryDirectory() as folder:
+        files = {preamble: os.path.join(folder, f"{n}.h") for n, preamble in enumerate(set(preamble_of.values()))}
+        for preamble, file in files.items():
+            with open(file, "w", encoding="utf-8") as f:
+                f.writelines(f"#include <{name}>\n" for name in sorted(preamble))
+        found = run_all([(file, [*compiler, "-x", "c++-header", file], ROOT) for file in files.values()])
+        return found + run_all([(path, [*compiler, "-fsyntax-only", "-include", files[preamble_of[path]], "-include", path,
+                                        "-include", path, "-x", "c++", os.devnull], ROOT) for path in headers])
 
 
 def check_threads(build):
@@ -220,6 +247,9 @@ def self_test():
     ]
     wrong = [f"{check.__name__}({path!r}, {text!r}) should be {expected}" for check, path, text, expected in cases
              if bool(check(path, text)) != expected]
+    includes = {"a": frozenset("xy"), "b": frozenset("xyz"), "c": frozenset("z")}
+    if choose_preambles(includes, 1) != {"a": includes["a"], "b": includes["a"], "c": frozenset()}:
+        wrong.append("choose_preambles gives a header what it does not include, or nothing")
     print("\n".join(wrong) if wrong else f"{len(cases)} rules behave")
     return 1 if wrong else 0
 
