@@ -9,7 +9,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 option(CORDWOOD_TESTS "build the unit, property, crash, fault and fuzz-corpus tests" ON)
 option(CORDWOOD_BENCH "build the benchmarks" OFF)
 option(CORDWOOD_FUZZ "build the libFuzzer drivers (clang only)" OFF)
-option(CORDWOOD_UNITY "compile the libraries in groups of files: faster from scratch, slower after one change" OFF)
+option(CORDWOOD_UNITY "compile libraries and tests in groups of files: faster from scratch, slower after one change" OFF)
 option(CORDWOOD_JEMALLOC "link jemalloc into the broker" OFF)
 set(CORDWOOD_SANITIZE "" CACHE STRING "value for -fsanitize=, for example address,undefined or thread")
 

@@ -1,4 +1,4 @@
-# Compile settings shared by every target, and the two functions with which each folder declares itself.
+# Compile settings shared by every target, and the functions with which each folder declares itself.
 
 add_library(cordwood_settings INTERFACE)
 set(options -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers -Werror -fno-omit-frame-pointer)
@@ -26,6 +26,13 @@ if(CORDWOOD_MOLD)
   target_link_options(cordwood_settings INTERFACE $<BUILD_INTERFACE:-fuse-ld=mold>)
 endif()
 
+# cordwood_join_sources(<target>): with CORDWOOD_UNITY its files are compiled in groups, since most of a single file's time goes
+# into headers and templates that its neighbours have too. So file-local names differ within a folder, and each x_test.cc has a
+# namespace x_test.
+function(cordwood_join_sources target)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${CORDWOOD_UNITY} UNITY_BUILD_BATCH_SIZE 16)
+endfunction()
+
 # cordwood_library(<folder> DEPS <targets...>): library cordwood_<folder> from every .cc under the current folder, and
 # test program <folder>_test from every x_test.cc beside them. Sources are found by globbing, so that a new file needs
 # no edit here; helpers for tests alone are named *_testing.{h,cc} and go into the test program.
@@ -39,7 +46,7 @@ function(cordwood_library folder)
   if(sources)
     add_library(cordwood_${folder} STATIC ${sources})
     target_link_libraries(cordwood_${folder} PUBLIC cordwood_settings ${ARG_DEPS})
-    set_target_properties(cordwood_${folder} PROPERTIES UNITY_BUILD ${CORDWOOD_UNITY} UNITY_BUILD_BATCH_SIZE 16)
+    cordwood_join_sources(cordwood_${folder})
   else()
     add_library(cordwood_${folder} INTERFACE)
     target_link_libraries(cordwood_${folder} INTERFACE cordwood_settings ${ARG_DEPS})
@@ -64,10 +71,7 @@ function(cordwood_test name)
   endif()
   add_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE cordwood_settings ${ARG_DEPS} cordwood_source_path GTest::gtest GTest::gmock GTest::gtest_main)
-  if(CORDWOOD_SANITIZE)
-    # The sanitizers' checks make optimising the long bodies of tests the dearest part of a build, and gain nothing.
-    target_compile_options(${name} PRIVATE -O0)
-  endif()
+  cordwood_join_sources(${name})
   # Listing the tests of a sanitized program takes a second, and more than the default's five on a busy machine.
   gtest_discover_tests(${name} TEST_PREFIX "${name}." DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 120
                        PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")

@@ -14,7 +14,7 @@
 #include "base/types.h"
 #include "base/uuid.h"
 
-namespace cordwood {
+namespace cordwood::base_test {
 namespace {
 
 Result<int> half(int n) {
@@ -37,6 +37,25 @@ TEST(Result, TryHandsTheErrorToTheCaller) {
   EXPECT_EQ(quarter(6).error().code, Errc::invalid);
   EXPECT_TRUE(must_be_even(2));
   EXPECT_FALSE(must_be_even(1));
+}
+
+TEST(Result, CopiesMovesAndAssignmentsKeepValueOrError) {
+  const auto counted = std::make_shared<int>(7);
+  const Result<std::shared_ptr<int>> failed = Error{Errc::corrupt, "torn"};
+  Result<std::shared_ptr<int>> result = counted;
+  Result<std::shared_ptr<int>> copy = result;
+  EXPECT_EQ(counted.use_count(), 3);
+
+  result = failed;
+  EXPECT_EQ(counted.use_count(), 2);
+  result.error().what += " twice";
+  EXPECT_EQ(failed.error().what, "torn");
+
+  std::swap(result, copy);
+  EXPECT_EQ(*result, counted);
+  EXPECT_EQ(copy.error().what, "torn twice");
+  EXPECT_EQ(counted.use_count(), 2);
+  static_assert(!std::is_copy_constructible_v<Result<std::unique_ptr<int>>>);
 }
 
 // A range-for keeps alive only what its range expression gives by value: a reference into the Result would dangle.
@@ -229,4 +248,4 @@ TEST(Random, SeedsRepeat) {
 }
 
 }  // namespace
-}  // namespace cordwood
+}  // namespace cordwood::base_test

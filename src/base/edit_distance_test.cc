@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood {
+namespace cordwood::edit_distance_test {
 namespace {
 
 TEST(EditDistance, CountsLetters) {
@@ -17,4 +17,4 @@ TEST(EditDistance, CountsLetters) {
 }
 
 }  // namespace
-}  // namespace cordwood
+}  // namespace cordwood::edit_distance_test

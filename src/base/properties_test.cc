@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood {
+namespace cordwood::properties_test {
 namespace {
 
 using Pairs = std::vector<std::pair<std::string, std::string>>;
@@ -77,4 +77,4 @@ TEST(Properties, SayThatATextIsUtf16) {
 }
 
 }  // namespace
-}  // namespace cordwood
+}  // namespace cordwood::properties_test

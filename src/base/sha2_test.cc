@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace cordwood {
+namespace cordwood::sha2_test {
 namespace {
 
 std::string hex_digits(BytesView bytes) {
@@ -55,4 +55,4 @@ TEST(Sha2, Pbkdf2) {
 }
 
 }  // namespace
-}  // namespace cordwood
+}  // namespace cordwood::sha2_test

@@ -9,7 +9,7 @@
 #include "broker/configs/config_bindings.h"
 #include "broker/configs/topic_config_keys.h"
 
-namespace cordwood::broker {
+namespace cordwood::broker::config_test {
 namespace {
 
 using Pairs = std::vector<std::pair<std::string, std::string>>;
@@ -301,4 +301,4 @@ TEST(Config, ReadsListeners) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker
+}  // namespace cordwood::broker::config_test

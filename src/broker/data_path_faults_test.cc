@@ -12,7 +12,7 @@
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
 
-namespace cordwood::broker {
+namespace cordwood::broker::data_path_faults_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -308,4 +308,4 @@ TEST_F(DataPathFaultsTest, WhatWasAcknowledgedIsThereWhenTheDiskIsBack) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker
+}  // namespace cordwood::broker::data_path_faults_test

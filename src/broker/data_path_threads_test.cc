@@ -11,7 +11,7 @@
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
 
-namespace cordwood::broker {
+namespace cordwood::broker::data_path_threads_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -211,4 +211,4 @@ TEST(DataPathThreads, NoWakeUpIsLost) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker
+}  // namespace cordwood::broker::data_path_threads_test

@@ -4,7 +4,7 @@
 
 #include <limits>
 
-namespace cordwood::broker {
+namespace cordwood::broker::fetch_session_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -235,4 +235,4 @@ TEST_F(FetchSessionTest, FollowerTakesTheSlotOfAConsumer) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker
+}  // namespace cordwood::broker::fetch_session_test

@@ -23,7 +23,7 @@
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
 
-namespace cordwood::broker {
+namespace cordwood::broker::loading_test {
 namespace {
 
 using namespace protocol;
@@ -251,4 +251,4 @@ TEST_F(LoadingTest, GroupsWaitForTheirPartition) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker
+}  // namespace cordwood::broker::loading_test

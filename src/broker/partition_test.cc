@@ -8,7 +8,7 @@
 #include "io/memory_file_system.h"
 #include "record/builder.h"
 
-namespace cordwood::broker {
+namespace cordwood::broker::partition_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -188,4 +188,4 @@ TEST(ScratchPool, AnOwnerFindsWhatItLeft) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker
+}  // namespace cordwood::broker::partition_test

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-namespace cordwood::broker {
+namespace cordwood::broker::producer_ids_test {
 namespace {
 
 class ProducerIdTest : public ::testing::Test {
@@ -82,4 +82,4 @@ TEST(ProducerIds, BlockThatComesAfterTheEndIsDropped) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker
+}  // namespace cordwood::broker::producer_ids_test

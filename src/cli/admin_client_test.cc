@@ -7,7 +7,7 @@
 
 #include "cli/session_testing.h"
 
-namespace cordwood::cli {
+namespace cordwood::cli::admin_client_test {
 namespace {
 
 TEST(ClusterOptions, ComeFromProperties) {
@@ -52,4 +52,4 @@ TEST(PropertiesFile, ThatIsMissingIsNamed) {
 }
 
 }  // namespace
-}  // namespace cordwood::cli
+}  // namespace cordwood::cli::admin_client_test

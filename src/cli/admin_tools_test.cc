@@ -13,7 +13,7 @@
 #include "cli/topic_lines.h"
 #include "cli/topics_words.h"
 
-namespace cordwood::cli {
+namespace cordwood::cli::admin_tools_test {
 namespace {
 
 TEST(JavaRegex, FitsWholeTexts) {
@@ -198,4 +198,4 @@ TEST(ManPage, IsRoff) {
 }
 
 }  // namespace
-}  // namespace cordwood::cli
+}  // namespace cordwood::cli::admin_tools_test

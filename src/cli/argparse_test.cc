@@ -6,7 +6,7 @@
 #include <cmath>
 #include <sstream>
 
-namespace cordwood::cli {
+namespace cordwood::cli::argparse_test {
 namespace {
 
 constexpr std::string_view kColours[] = {"red", "green"};
@@ -216,4 +216,4 @@ TEST(ParseNumber, ReadsDoublesAsJavaDoes) {
 }
 
 }  // namespace
-}  // namespace cordwood::cli
+}  // namespace cordwood::cli::argparse_test

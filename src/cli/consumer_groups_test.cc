@@ -10,6 +10,9 @@
 namespace cordwood::cli {
 extern const Command consumer_groups_command;
 
+}  // namespace cordwood::cli
+
+namespace cordwood::cli::consumer_groups_test {
 namespace {
 
 TEST(TopicArguments, HavePartitionsBehindAColon) {
@@ -87,4 +90,4 @@ TEST(ConsumerGroups, RefusesWordsThatDoNotGoTogether) {
 }
 
 }  // namespace
-}  // namespace cordwood::cli
+}  // namespace cordwood::cli::consumer_groups_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::cli {
+namespace cordwood::cli::inspector_client_test {
 namespace {
 
 TEST(InspectorAddress, IsTheLineOfTheBrokerOrLessOfIt) {
@@ -40,4 +40,4 @@ TEST(PathWord, IsEncoded) {
 }
 
 }  // namespace
-}  // namespace cordwood::cli
+}  // namespace cordwood::cli::inspector_client_test

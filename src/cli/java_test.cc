@@ -8,7 +8,7 @@
 
 #include "cli/java_error.h"
 
-namespace cordwood::cli {
+namespace cordwood::cli::java_test {
 namespace {
 
 TEST(JavaDateTime, IsUtcWithoutAZone) {
@@ -57,4 +57,4 @@ TEST(JavaError, PrintsItsCauses) {
 }
 
 }  // namespace
-}  // namespace cordwood::cli
+}  // namespace cordwood::cli::java_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::cli {
+namespace cordwood::cli::options_test {
 namespace {
 
 constexpr std::string_view kColours[] = {"red", "green"};
@@ -98,4 +98,4 @@ TEST(OptionTable, WrapsAtTheColumnsGiven) {
 }
 
 }  // namespace
-}  // namespace cordwood::cli
+}  // namespace cordwood::cli::options_test

@@ -6,7 +6,7 @@
 #include "cli/refused_tools.h"
 #include "cli/session_testing.h"
 
-namespace cordwood::cli {
+namespace cordwood::cli::quorum_changes_test {
 namespace {
 
 void write_meta(io::FileSystem& files, const std::string& directory, std::string_view text) {
@@ -92,4 +92,4 @@ TEST(JsonRows, NameFieldsAndKeepNumbers) {
 }
 
 }  // namespace
-}  // namespace cordwood::cli
+}  // namespace cordwood::cli::quorum_changes_test

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace cordwood::cli {
+namespace cordwood::cli::reassignment_plan_test {
 namespace {
 
 TEST(ReassignmentPlan, ReadsReplicasAndDirectories) {
@@ -117,4 +117,4 @@ TEST(Throttles, NameSourcesAndTrueDestinations) {
 }
 
 }  // namespace
-}  // namespace cordwood::cli
+}  // namespace cordwood::cli::reassignment_plan_test

@@ -5,7 +5,7 @@
 
 #include <utility>
 
-namespace cordwood::cli {
+namespace cordwood::cli::regex_check_test {
 namespace {
 
 TEST(RegexCheck, AcceptsWhatRe2Does) {
@@ -43,4 +43,4 @@ TEST(RegexCheck, TellsWhatIsWrong) {
 }
 
 }  // namespace
-}  // namespace cordwood::cli
+}  // namespace cordwood::cli::regex_check_test

@@ -5,7 +5,7 @@
 
 #include "record/builder.h"
 
-namespace cordwood::cli {
+namespace cordwood::cli::replica_comparison_test {
 namespace {
 
 TEST(BatchMarks, AreThoseOfWholeBatches) {
@@ -65,4 +65,4 @@ TEST(ReplicaComparison, NamesWhatDiffers) {
 }
 
 }  // namespace
-}  // namespace cordwood::cli
+}  // namespace cordwood::cli::replica_comparison_test

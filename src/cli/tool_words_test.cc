@@ -9,6 +9,9 @@ extern const Command e2e_latency_command;
 extern const Command groups_command;
 extern const Command reassign_partitions_command;
 
+}  // namespace cordwood::cli
+
+namespace cordwood::cli::tool_words_test {
 namespace {
 
 struct Case {
@@ -71,4 +74,4 @@ TEST(ToolWords, MistakesOfReassignmentFilesGoToStdout) {
 }
 
 }  // namespace
-}  // namespace cordwood::cli
+}  // namespace cordwood::cli::tool_words_test

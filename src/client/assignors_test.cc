@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 
-namespace cordwood::client {
+namespace cordwood::client::assignors_test {
 namespace {
 
 std::vector<TopicPartition> partitions(const std::string& topic, std::vector<std::int32_t> indexes) {
@@ -160,4 +160,4 @@ TEST(Assignors, BytesThatAreCutOffDoNotParse) {
 }
 
 }  // namespace
-}  // namespace cordwood::client
+}  // namespace cordwood::client::assignors_test

@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "record/record.h"
 
-namespace cordwood::client {
+namespace cordwood::client::batching_test {
 namespace {
 
 constexpr MonotonicNs kNow{1'000'000'000};
@@ -139,4 +139,4 @@ TEST(Batching, TheCompressionEstimateFallsSlowlyAndRisesAtOnce) {
 }
 
 }  // namespace
-}  // namespace cordwood::client
+}  // namespace cordwood::client::batching_test

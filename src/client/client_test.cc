@@ -13,7 +13,7 @@
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
 
-namespace cordwood::client {
+namespace cordwood::client::client_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -253,4 +253,4 @@ TEST(ClientRecords, RefusesDamagedBatches) {
 }
 
 }  // namespace
-}  // namespace cordwood::client
+}  // namespace cordwood::client::client_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::client {
+namespace cordwood::client::cluster_test {
 namespace {
 
 TEST(BootstrapServers, AreHostAndPort) {
@@ -99,4 +99,4 @@ TEST(Cluster, EndsEarlyWhenTheUserWantsTo) {
 }
 
 }  // namespace
-}  // namespace cordwood::client
+}  // namespace cordwood::client::cluster_test

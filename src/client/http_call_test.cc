@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::client {
+namespace cordwood::client::http_call_test {
 namespace {
 
 TEST(HttpReply, HasStatusAndBody) {
@@ -28,4 +28,4 @@ TEST(HttpReply, ThatIsNoneIsRefused) {
 }
 
 }  // namespace
-}  // namespace cordwood::client
+}  // namespace cordwood::client::http_call_test

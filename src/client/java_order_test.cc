@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-namespace cordwood::client {
+namespace cordwood::client::java_order_test {
 namespace {
 
 TEST(JavaHash, IsThatOfStrings) {
@@ -49,4 +49,4 @@ TEST(JavaOrder, IsThatOfJavasMaps) {
 }
 
 }  // namespace
-}  // namespace cordwood::client
+}  // namespace cordwood::client::java_order_test

@@ -4,7 +4,7 @@
 
 #include <map>
 
-namespace cordwood::client {
+namespace cordwood::client::partitioner_test {
 namespace {
 
 // java.util.Random, whose bytes the vectors below are the hashes of.
@@ -94,4 +94,4 @@ TEST(StickyPartitioner, LetsGoOfAPartitionThatIsGone) {
 }
 
 }  // namespace
-}  // namespace cordwood::client
+}  // namespace cordwood::client::partitioner_test

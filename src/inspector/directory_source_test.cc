@@ -14,7 +14,7 @@
 #include "io/memory_file_system.h"
 #include "offline/offline_testing.h"
 
-namespace cordwood::inspector {
+namespace cordwood::inspector::directory_source_test {
 namespace {
 
 using offline::files_below;
@@ -368,4 +368,4 @@ TEST(TokenService, PutsTheTokenIntoACookieAndLeadsOn) {
 }
 
 }  // namespace
-}  // namespace cordwood::inspector
+}  // namespace cordwood::inspector::directory_source_test

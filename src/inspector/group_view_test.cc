@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::inspector {
+namespace cordwood::inspector::group_view_test {
 namespace {
 
 using api::OffsetStanding;
@@ -68,4 +68,4 @@ TEST(GroupView, TellsWhenRetentionOvertakes) {
 }
 
 }  // namespace
-}  // namespace cordwood::inspector
+}  // namespace cordwood::inspector::group_view_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::inspector {
+namespace cordwood::inspector::guard_test {
 namespace {
 
 GuardRules open_rules() { return {.token = {}, .bound_host = "127.0.0.1", .port = 9192, .actions = true}; }
@@ -131,4 +131,4 @@ TEST(Guard, FindsACookieByItsWholeName) {
 }
 
 }  // namespace
-}  // namespace cordwood::inspector
+}  // namespace cordwood::inspector::guard_test

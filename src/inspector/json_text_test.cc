@@ -7,7 +7,7 @@
 
 #include "inspector/api.h"
 
-namespace cordwood::inspector {
+namespace cordwood::inspector::json_text_test {
 namespace {
 
 std::string written(std::string_view text) {
@@ -95,4 +95,4 @@ TEST(Target, HasTheRouteOfItsMethodAndPath) {
 }
 
 }  // namespace
-}  // namespace cordwood::inspector
+}  // namespace cordwood::inspector::json_text_test

@@ -12,7 +12,7 @@
 #include "inspector/views/views.h"
 #include "protocol/messages/offset_commit.h"
 
-namespace cordwood::inspector {
+namespace cordwood::inspector::live_source_test {
 namespace {
 
 using broker::TestBroker;
@@ -254,4 +254,4 @@ TEST_F(LiveSourceTest, RefusesActionsOnWhatIsNotThere) {
 }
 
 }  // namespace
-}  // namespace cordwood::inspector
+}  // namespace cordwood::inspector::live_source_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::inspector {
+namespace cordwood::inspector::sentences_test {
 namespace {
 
 TEST(Sentences, WriteNumbersAsThePageDoes) {
@@ -28,4 +28,4 @@ TEST(Sentences, WriteNumbersAsThePageDoes) {
 }
 
 }  // namespace
-}  // namespace cordwood::inspector
+}  // namespace cordwood::inspector::sentences_test

@@ -7,7 +7,7 @@
 
 #include "io/memory_file_system.h"
 
-namespace cordwood::io {
+namespace cordwood::io::faulty_file_system_test {
 namespace {
 
 using Shape = Fault::Shape;
@@ -151,4 +151,4 @@ TEST_F(FaultyTest, TheOrderOfAnAtomicWriteIsWriteSyncRenameSync) {
 }
 
 }  // namespace
-}  // namespace cordwood::io
+}  // namespace cordwood::io::faulty_file_system_test

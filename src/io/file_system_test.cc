@@ -10,7 +10,7 @@
 #include "io/memory_file_system.h"
 #include "io/temporary_directory_testing.h"
 
-namespace cordwood::io {
+namespace cordwood::io::file_system_test {
 namespace {
 
 struct PathCase {
@@ -370,4 +370,4 @@ TYPED_TEST(FileSystemSuite, ReadsBesideAWriter) {
 }
 
 }  // namespace
-}  // namespace cordwood::io
+}  // namespace cordwood::io::file_system_test

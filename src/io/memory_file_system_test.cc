@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-namespace cordwood::io {
+namespace cordwood::io::memory_file_system_test {
 namespace {
 
 constexpr std::uint64_t kSeeds = 300;
@@ -315,4 +315,4 @@ TEST(MemFileSystem, AnswersTheSpaceItIsTold) {
 }
 
 }  // namespace
-}  // namespace cordwood::io
+}  // namespace cordwood::io::memory_file_system_test

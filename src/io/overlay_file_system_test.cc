@@ -5,7 +5,7 @@
 #include "base/random.h"
 #include "io/memory_file_system.h"
 
-namespace cordwood::io {
+namespace cordwood::io::overlay_file_system_test {
 namespace {
 
 class OverlayTest : public testing::Test {
@@ -129,4 +129,4 @@ TEST_F(OverlayTest, AgreesWithAModelOverManyOperations) {
 }
 
 }  // namespace
-}  // namespace cordwood::io
+}  // namespace cordwood::io::overlay_file_system_test

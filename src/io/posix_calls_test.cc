@@ -12,7 +12,7 @@
 #include "io/posix_file.h"
 #include "io/temporary_directory_testing.h"
 
-namespace cordwood::io {
+namespace cordwood::io::posix_calls_test {
 namespace {
 
 std::string text(std::size_t size) {
@@ -175,4 +175,4 @@ TEST(PosixCalls, EachRefusalNamesItsCallAndItsFile) {
 }
 
 }  // namespace
-}  // namespace cordwood::io
+}  // namespace cordwood::io::posix_calls_test

@@ -13,7 +13,7 @@
 #include "io/file_system.h"
 #include "io/temporary_directory_testing.h"
 
-namespace cordwood::io {
+namespace cordwood::io::posix_file_system_test {
 namespace {
 
 using Kind = DirectoryEntry::Kind;
@@ -196,4 +196,4 @@ TEST(PosixFileSystem, AFullDiskHasItsOwnCode) {
 }
 
 }  // namespace
-}  // namespace cordwood::io
+}  // namespace cordwood::io::posix_file_system_test

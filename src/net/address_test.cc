@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::net {
+namespace cordwood::net::address_test {
 namespace {
 
 TEST(Address, ReadsLiteralsOfBothFamilies) {
@@ -33,4 +33,4 @@ TEST(Address, PutsBracketsAroundIpv6) {
 }
 
 }  // namespace
-}  // namespace cordwood::net
+}  // namespace cordwood::net::address_test

@@ -8,7 +8,7 @@
 #include "net/connection_set.h"
 #include "net/net_testing.h"
 
-namespace cordwood::net {
+namespace cordwood::net::connection_test {
 namespace {
 
 struct Stepped {
@@ -397,4 +397,4 @@ TEST(Connection, ALargeRequestThatStopsArrivingMakesWayForThoseThatWait) {
 }
 
 }  // namespace
-}  // namespace cordwood::net
+}  // namespace cordwood::net::connection_test

@@ -7,7 +7,7 @@
 #include <string>
 #include <thread>
 
-namespace cordwood::net {
+namespace cordwood::net::event_loop_test {
 namespace {
 
 class CountingHandler final : public EventLoop::Handler {
@@ -186,4 +186,4 @@ TEST(EventLoop, SaysWhenADescriptorCannotBeWatched) {
 }
 
 }  // namespace
-}  // namespace cordwood::net
+}  // namespace cordwood::net::event_loop_test

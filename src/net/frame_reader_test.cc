@@ -6,7 +6,7 @@
 
 #include "net/net_testing.h"
 
-namespace cordwood::net {
+namespace cordwood::net::frame_reader_test {
 namespace {
 
 using State = FrameReader::State;
@@ -186,4 +186,4 @@ TEST(FramePool, KeepsUpToItsLimit) {
 }
 
 }  // namespace
-}  // namespace cordwood::net
+}  // namespace cordwood::net::frame_reader_test

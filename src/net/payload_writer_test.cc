@@ -8,7 +8,7 @@
 
 #include "net/net_testing.h"
 
-namespace cordwood::net {
+namespace cordwood::net::payload_writer_test {
 namespace {
 
 using Progress = PayloadWriter::Progress;
@@ -184,4 +184,4 @@ TEST(PayloadWriter, TellsAPeerThatWentFromOtherFailures) {
 }
 
 }  // namespace
-}  // namespace cordwood::net
+}  // namespace cordwood::net::payload_writer_test

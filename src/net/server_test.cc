@@ -14,7 +14,7 @@
 #include "base/random.h"
 #include "net/net_testing.h"
 
-namespace cordwood::net {
+namespace cordwood::net::server_test {
 namespace {
 
 TEST(Server, AnswersAFrame) {
@@ -414,4 +414,4 @@ TEST(Server, ManyClientsAtOnce) {
 }
 
 }  // namespace
-}  // namespace cordwood::net
+}  // namespace cordwood::net::server_test

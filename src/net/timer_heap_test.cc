@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 
-namespace cordwood::net {
+namespace cordwood::net::timer_heap_test {
 namespace {
 
 TEST(TimerHeap, GivesTimersInOrderOfDeadlineAndThenOfAdding) {
@@ -84,4 +84,4 @@ TEST(TimerHeap, AgreesWithASortedMapOverManyRandomSteps) {
 }
 
 }  // namespace
-}  // namespace cordwood::net
+}  // namespace cordwood::net::timer_heap_test

@@ -9,6 +9,9 @@ namespace cordwood::offline {
 
 extern const cli::Command find_command;
 
+}  // namespace cordwood::offline
+
+namespace cordwood::offline::find_test {
 namespace {
 
 using testing::HasSubstr;
@@ -189,4 +192,4 @@ TEST(RecordWalk, StartsAtTheIndexedBatch) {
 }
 
 }  // namespace
-}  // namespace cordwood::offline
+}  // namespace cordwood::offline::find_test

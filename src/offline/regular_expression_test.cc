@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::offline {
+namespace cordwood::offline::regular_expression_test {
 namespace {
 
 bool found(std::string_view expression, std::string_view text) {
@@ -64,4 +64,4 @@ TEST(RegularExpression, KnowsWhenItIsNothingButItsBytes) {
 }
 
 }  // namespace
-}  // namespace cordwood::offline
+}  // namespace cordwood::offline::regular_expression_test

@@ -8,6 +8,9 @@ namespace cordwood::offline {
 extern const cli::Command repair_command;
 extern const cli::Command verify_command;
 
+}  // namespace cordwood::offline
+
+namespace cordwood::offline::repair_test {
 namespace {
 
 const io::Path kPartition = "/data/g-size-0";
@@ -165,4 +168,4 @@ TEST(Repair, RefusesWhatABrokerUses) {
 }
 
 }  // namespace
-}  // namespace cordwood::offline
+}  // namespace cordwood::offline::repair_test

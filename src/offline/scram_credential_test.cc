@@ -6,7 +6,7 @@
 #include "offline/records/message_json.h"
 #include "offline/rendering.h"
 
-namespace cordwood::offline {
+namespace cordwood::offline::scram_credential_test {
 namespace {
 
 std::string refusal(std::string_view text) {
@@ -69,4 +69,4 @@ TEST(ScramCredential, MistakesAreToldInKafkasWords) {
 }
 
 }  // namespace
-}  // namespace cordwood::offline
+}  // namespace cordwood::offline::scram_credential_test

@@ -28,6 +28,9 @@ extern const cli::Command roll_command;
 extern const cli::Command stat_command;
 extern const cli::Command verify_command;
 
+}  // namespace cordwood::offline
+
+namespace cordwood::offline::tools_test {
 namespace {
 
 using testing::HasSubstr;
@@ -547,4 +550,4 @@ TEST(Tools, ReadersSurviveEveryGoldenDirectory) {
 }
 
 }  // namespace
-}  // namespace cordwood::offline
+}  // namespace cordwood::offline::tools_test

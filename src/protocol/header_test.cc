@@ -4,7 +4,7 @@
 
 #include "protocol/message_bytes_testing.h"
 
-namespace cordwood::protocol {
+namespace cordwood::protocol::header_test {
 namespace {
 
 TEST(Header, ReadsEachFormAndFindsTheBody) {
@@ -70,4 +70,4 @@ TEST(Header, TheResponseOfApiVersionsIsClassicInEveryVersion) {
 }
 
 }  // namespace
-}  // namespace cordwood::protocol
+}  // namespace cordwood::protocol::header_test

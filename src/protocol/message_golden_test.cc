@@ -11,7 +11,7 @@
 #include "protocol/message_bytes_testing.h"
 #include "protocol/messages/every_message.h"
 
-namespace cordwood::protocol {
+namespace cordwood::protocol::message_golden_test {
 namespace {
 
 constexpr Uuid kId{0x1112131415161718, 0x2122232425262728};
@@ -164,4 +164,4 @@ TEST(MessageGolden, EveryMessageIsReadAndWrittenUnchanged) {
 }
 
 }  // namespace
-}  // namespace cordwood::protocol
+}  // namespace cordwood::protocol::message_golden_test

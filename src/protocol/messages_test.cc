@@ -7,7 +7,7 @@
 #include "protocol/message_bytes_testing.h"
 #include "protocol/messages/random_messages_testing.h"
 
-namespace cordwood::protocol {
+namespace cordwood::protocol::messages_test {
 namespace {
 
 TEST(Messages, RoundTripInEveryVersion) {
@@ -157,4 +157,4 @@ TEST(Messages, MemoryGrowsWithWhatIsReadAndNotWithWhatIsPromised) {
 }
 
 }  // namespace
-}  // namespace cordwood::protocol
+}  // namespace cordwood::protocol::messages_test

@@ -5,7 +5,7 @@
 #include "protocol/message_bytes_testing.h"
 #include "protocol/message_coding.h"
 
-namespace cordwood::protocol {
+namespace cordwood::protocol::wire_test {
 namespace {
 
 Decoder decoder_of(const ByteVector& bytes, Form form) { return Decoder(bytes, form); }
@@ -317,4 +317,4 @@ TEST(Wire, OneVectorIsRefusedWhenThereAreFiles) {
 }
 
 }  // namespace
-}  // namespace cordwood::protocol
+}  // namespace cordwood::protocol::wire_test

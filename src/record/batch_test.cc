@@ -4,7 +4,7 @@
 
 #include "record/record_testing.h"
 
-namespace cordwood::record {
+namespace cordwood::record::batch_test {
 namespace {
 
 TEST(BatchHeader, ReadsEveryFieldOfAProducersBatch) {
@@ -190,4 +190,4 @@ TEST(Codec, NamesAndBits) {
 }
 
 }  // namespace
-}  // namespace cordwood::record
+}  // namespace cordwood::record::batch_test

@@ -5,7 +5,7 @@
 #include "base/random.h"
 #include "record/record_testing.h"
 
-namespace cordwood::record {
+namespace cordwood::record::builder_test {
 namespace {
 
 std::optional<BytesView> text(std::string_view text) {
@@ -157,4 +157,4 @@ TEST(BuilderProperty, WhatIsBuiltReadsBack) {
 }
 
 }  // namespace
-}  // namespace cordwood::record
+}  // namespace cordwood::record::builder_test

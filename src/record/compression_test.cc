@@ -6,7 +6,7 @@
 #include "record/codecs.h"
 #include "record/record_testing.h"
 
-namespace cordwood::record {
+namespace cordwood::record::compression_test {
 namespace {
 
 constexpr ByteCount kPlenty{64 * MiB};
@@ -332,4 +332,4 @@ TEST(XxHash32, KnownValues) {
 }
 
 }  // namespace
-}  // namespace cordwood::record
+}  // namespace cordwood::record::compression_test

@@ -5,7 +5,7 @@
 #include "record/builder.h"
 #include "record/record_testing.h"
 
-namespace cordwood::record {
+namespace cordwood::record::control_record_test {
 namespace {
 
 MarkerToWrite some_marker() {
@@ -114,4 +114,4 @@ TEST(ControlType, Names) {
 }
 
 }  // namespace
-}  // namespace cordwood::record
+}  // namespace cordwood::record::control_record_test

@@ -7,7 +7,7 @@
 #include "record/record_testing.h"
 #include "record/walk.h"
 
-namespace cordwood::record {
+namespace cordwood::record::legacy_test {
 namespace {
 
 // A message of an old format; `timestamp` is left out for magic 0.
@@ -189,4 +189,4 @@ TEST(Legacy, SmallestLengths) {
 }
 
 }  // namespace
-}  // namespace cordwood::record
+}  // namespace cordwood::record::legacy_test

@@ -7,7 +7,7 @@
 #include "record/record_testing.h"
 #include "record/record_walk.h"
 
-namespace cordwood::record {
+namespace cordwood::record::record_test {
 namespace {
 
 // The error of walking `batch`, or "" when it reads.
@@ -225,4 +225,4 @@ TEST(RecordShapes, SayWhatChecksNeed) {
 }
 
 }  // namespace
-}  // namespace cordwood::record
+}  // namespace cordwood::record::record_test

@@ -5,7 +5,7 @@
 #include "record/builder.h"
 #include "record/record_testing.h"
 
-namespace cordwood::record {
+namespace cordwood::record::validation_test {
 namespace {
 
 ValidationRules plain_rules() {
@@ -552,4 +552,4 @@ TEST(Validation, EveryFlippedBitIsRefusedOrHarmless) {
 }
 
 }  // namespace
-}  // namespace cordwood::record
+}  // namespace cordwood::record::validation_test

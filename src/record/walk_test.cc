@@ -4,7 +4,7 @@
 
 #include "record/record_testing.h"
 
-namespace cordwood::record {
+namespace cordwood::record::walk_test {
 namespace {
 
 TEST(Prefix, ReadsTheFirst17Bytes) {
@@ -83,4 +83,4 @@ TEST(CheckEntry, OtherMagicsAreUnsupported) {
 }
 
 }  // namespace
-}  // namespace cordwood::record
+}  // namespace cordwood::record::walk_test

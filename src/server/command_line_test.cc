@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::server {
+namespace cordwood::server::command_line_test {
 namespace {
 
 struct Case {
@@ -61,4 +61,4 @@ TEST(CommandLine, NamesTheNearestCommands) {
 }
 
 }  // namespace
-}  // namespace cordwood::server
+}  // namespace cordwood::server::command_line_test

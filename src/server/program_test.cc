@@ -19,7 +19,7 @@
 #include "base/check.h"
 #include "net/net_testing.h"
 
-namespace cordwood::server {
+namespace cordwood::server::program_test {
 namespace {
 
 using testing::HasSubstr;
@@ -243,4 +243,4 @@ TEST(Program, SaysWhyItCannotStart) {
 }
 
 }  // namespace
-}  // namespace cordwood::server
+}  // namespace cordwood::server::program_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::server {
+namespace cordwood::server::server_commands_test {
 namespace {
 
 TEST(ServerStop, KnowsBrokersByTheirCommandLine) {
@@ -17,4 +17,4 @@ TEST(ServerStop, KnowsBrokersByTheirCommandLine) {
 }
 
 }  // namespace
-}  // namespace cordwood::server
+}  // namespace cordwood::server::server_commands_test

@@ -2,7 +2,7 @@
 
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::batch_scan_test {
 namespace {
 
 using testing_support::BatchSpec;
@@ -125,4 +125,4 @@ TEST(BatchScan, DescribesMessagesOfOld) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::batch_scan_test

@@ -5,7 +5,7 @@
 #include "io/faulty_file_system.h"
 #include "io/memory_file_system.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::checkpoint_file_test {
 namespace {
 
 struct CheckpointTest : testing::Test {
@@ -142,4 +142,4 @@ TEST_F(CheckpointTest, IsOldOrNewAfterAPowerCutAtAnyInstant) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::checkpoint_file_test

@@ -5,7 +5,7 @@
 #include "io/faulty_file_system.h"
 #include "io/memory_file_system.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::directory_files_test {
 namespace {
 
 struct DirectoryFilesTest : testing::Test {
@@ -207,4 +207,4 @@ TEST(PartitionDirectoryNames, AreMade) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::directory_files_test

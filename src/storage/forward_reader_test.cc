@@ -9,7 +9,7 @@
 #include "io/faulty_file_system.h"
 #include "io/memory_file_system.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::forward_reader_test {
 namespace {
 
 constexpr ByteCount kPage{4 * KiB};
@@ -144,4 +144,4 @@ TEST(ForwardReader, AFailedReadIsAnErrorAndTheNextOneReadsAgain) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::forward_reader_test

@@ -6,7 +6,7 @@
 #include "io/faulty_file_system.h"
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::gathered_append_test {
 namespace {
 
 using namespace testing_support;
@@ -364,4 +364,4 @@ TEST(GatheredAppend, OfAClosedLogIsRefused) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::gathered_append_test

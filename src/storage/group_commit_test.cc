@@ -9,7 +9,7 @@
 #include "io/faulty_file_system.h"
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::group_commit_test {
 namespace {
 
 using namespace testing_support;
@@ -256,4 +256,4 @@ TEST(GroupCommit, WhatWasAcknowledgedSurvivesAPowerCut) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::group_commit_test

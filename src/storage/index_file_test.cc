@@ -11,7 +11,7 @@
 #include "io/memory_file_system.h"
 #include "io/temporary_directory_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::index_file_test {
 namespace {
 
 constexpr std::size_t kSize = 8;
@@ -430,4 +430,4 @@ TEST_F(IndexFileTest, OpeningTakesNoMoreCallsThanItMust) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::index_file_test

@@ -4,7 +4,7 @@
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::index_repair_test {
 namespace {
 
 using namespace testing_support;
@@ -237,4 +237,4 @@ TEST(IndexRepair, WithoutMarkersNoTransactionIndexAppears) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::index_repair_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::storage {
+namespace cordwood::storage::java_properties_test {
 namespace {
 
 std::string describe(std::string_view text) {
@@ -56,4 +56,4 @@ TEST(JavaProperties, EscapesWhatParsingWouldChange) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::java_properties_test

@@ -6,7 +6,7 @@
 #include "storage/log_testing.h"
 #include "storage/readable_batches.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::kept_damage_test {
 namespace {
 
 using namespace testing_support;
@@ -198,4 +198,4 @@ TEST(ReadableBatches, AreFoundBehindAnyDamage) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::kept_damage_test

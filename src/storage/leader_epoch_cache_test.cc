@@ -9,7 +9,7 @@
 #include "io/faulty_file_system.h"
 #include "io/memory_file_system.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::leader_epoch_cache_test {
 namespace {
 
 std::string describe(const std::vector<EpochEntry>& entries) {
@@ -165,4 +165,4 @@ TEST_F(CacheTest, AFailedWriteIsAnError) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::leader_epoch_cache_test

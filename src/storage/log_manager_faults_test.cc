@@ -13,7 +13,7 @@
 #include "storage/log_manager.h"
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::log_manager_faults_test {
 namespace {
 
 using namespace testing_support;
@@ -191,4 +191,4 @@ TEST(LogManagerFaults, ThePowerGoesAtEveryCall) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::log_manager_faults_test

@@ -10,7 +10,7 @@
 #include "storage/log_manager.h"
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::log_manager_loading_test {
 namespace {
 
 using namespace testing_support;
@@ -324,4 +324,4 @@ TEST(LogManagerLoading, AFlushAfterARecoverySyncsWhatWasRecovered) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::log_manager_loading_test

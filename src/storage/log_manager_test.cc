@@ -4,7 +4,7 @@
 #include "storage/checkpoint_file.h"
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::log_manager_test {
 namespace {
 
 using namespace testing_support;
@@ -511,4 +511,4 @@ TEST(LogManager, AbandoningWritesNothing) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::log_manager_test

@@ -8,7 +8,7 @@
 #include "storage/log_mover.h"
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::log_move_test {
 namespace {
 
 using namespace testing_support;
@@ -429,4 +429,4 @@ TEST_F(LogMoverTest, CopyWithoutItsLogIsOnlyTrustedWhenNothingIsMissing) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::log_move_test

@@ -7,7 +7,7 @@
 
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::lookup_trace_test {
 namespace {
 
 using testing_support::append;
@@ -122,4 +122,4 @@ TEST(LookupTrace, OutOfRangeEndsWithTheBounds) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::lookup_trace_test

@@ -9,7 +9,7 @@
 #include "base/random.h"
 #include "io/memory_file_system.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::offset_index_test {
 namespace {
 
 constexpr Offset kBase{1000};
@@ -200,4 +200,4 @@ TEST_F(OffsetIndexTest, TellsWhereTheOrderBreaks) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::offset_index_test

@@ -8,7 +8,7 @@
 #include "storage/log_manager.h"
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::open_files_test {
 namespace {
 
 using namespace testing_support;
@@ -241,4 +241,4 @@ TEST(OpenFilesOfLogs, RunningOutOfDescriptorsIsSurvived) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::open_files_test

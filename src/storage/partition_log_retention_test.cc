@@ -9,7 +9,7 @@
 #include "storage/log_testing.h"
 #include "storage/segment.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::partition_log_retention_test {
 namespace {
 
 using namespace testing_support;
@@ -354,4 +354,4 @@ TEST(TeachingExample, HasItsNumbers) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::partition_log_retention_test

@@ -2,7 +2,7 @@
 
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::partition_log_test {
 namespace {
 
 using namespace testing_support;
@@ -779,4 +779,4 @@ TEST(PartitionLog, AConfigCountsFromTheNextAppend) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::partition_log_test

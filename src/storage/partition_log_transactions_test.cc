@@ -4,7 +4,7 @@
 
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::partition_log_transactions_test {
 namespace {
 
 using namespace testing_support;
@@ -79,4 +79,4 @@ TEST(PartitionLogTransactions, MarkersHaveTheTimeOfTheAppendWhereTheLogWantsIt) 
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::partition_log_transactions_test

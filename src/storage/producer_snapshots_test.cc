@@ -2,7 +2,7 @@
 
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::producer_snapshots_test {
 namespace {
 
 using namespace testing_support;
@@ -165,4 +165,4 @@ TEST(NoteBatch, PassesOverEmptiedControlBatches) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::producer_snapshots_test

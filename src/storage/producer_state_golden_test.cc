@@ -9,7 +9,7 @@
 #include "base/source_path_testing.h"
 #include "storage/producer_state.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::producer_state_golden_test {
 namespace {
 
 using record::BatchHeader;
@@ -178,4 +178,4 @@ TEST(ProducerStateGolden, AnswersAsKafkaDoes) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::producer_state_golden_test

@@ -7,7 +7,7 @@
 
 #include "io/memory_file_system.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::producer_state_test {
 namespace {
 
 using record::BatchHeader;
@@ -252,4 +252,4 @@ TEST(ProducerSnapshot, ReplacesALongerFile) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::producer_state_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::storage {
+namespace cordwood::storage::retention_test {
 namespace {
 
 constexpr TimestampMs kNow{1'700'000'100'000};
@@ -188,4 +188,4 @@ TEST(RetentionRule, IsToldInOneSentence) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::retention_test

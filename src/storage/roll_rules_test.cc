@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::storage {
+namespace cordwood::storage::roll_rules_test {
 namespace {
 
 constexpr TimestampMs kFirst{1'000'000};
@@ -108,4 +108,4 @@ TEST(RollRules, RelativeOffsetsFit32Bits) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::roll_rules_test

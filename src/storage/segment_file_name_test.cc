@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::storage {
+namespace cordwood::storage::segment_file_name_test {
 namespace {
 
 TEST(SegmentFileName, SaysKindStateAndOffset) {
@@ -60,4 +60,4 @@ TEST(SegmentFileName, OddIsWhatLooksLikeOurs) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::segment_file_name_test

@@ -7,7 +7,7 @@
 #include "storage/log_testing.h"
 #include "storage/segment.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::segment_removal_test {
 namespace {
 
 using namespace testing_support;
@@ -165,4 +165,4 @@ TEST(SegmentRemoval, LeftOversGoAtTheNextLoad) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::segment_removal_test

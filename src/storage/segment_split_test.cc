@@ -5,7 +5,7 @@
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::segment_split_test {
 namespace {
 
 using namespace testing_support;
@@ -96,4 +96,4 @@ TEST(SegmentSplit, ACrashAtAnyCallLeavesOneOrTheOther) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::segment_split_test

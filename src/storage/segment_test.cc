@@ -2,7 +2,7 @@
 
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::segment_test {
 namespace {
 
 using namespace testing_support;
@@ -251,4 +251,4 @@ TEST(FloorSegment, IsTheLastAtOrBelow) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::segment_test

@@ -21,7 +21,7 @@
 #include "storage/producer_state.h"
 #include "storage/time_index.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::small_files_golden_test {
 namespace {
 
 namespace stdfs = std::filesystem;
@@ -249,4 +249,4 @@ TEST(GoldenFiles, EveryPartitionDirectoryHasANameThatWeRead) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::small_files_golden_test

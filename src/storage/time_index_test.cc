@@ -9,7 +9,7 @@
 #include "base/random.h"
 #include "io/memory_file_system.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::time_index_test {
 namespace {
 
 using Growth = OffsetIndex::Growth;
@@ -159,4 +159,4 @@ TEST_F(TimeIndexTest, TellsWhereTheOrderBreaks) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::time_index_test

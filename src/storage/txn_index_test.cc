@@ -3,7 +3,7 @@
 #include "io/faulty_file_system.h"
 #include "storage/log_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::txn_index_test {
 namespace {
 
 constexpr const char* kPath = "/00000000000000000100.txnindex";
@@ -76,4 +76,4 @@ TEST(TxnIndex, PassesOverAPartialEntryAndRefusesVersions) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::txn_index_test

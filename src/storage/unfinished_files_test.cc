@@ -2,7 +2,7 @@
 #include "storage/log_testing.h"
 #include "storage/directory_files.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::unfinished_files_test {
 namespace {
 
 using namespace testing_support;
@@ -134,4 +134,4 @@ TEST(UnfinishedFiles, OddNamesArePassedOverAndNamed) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::unfinished_files_test

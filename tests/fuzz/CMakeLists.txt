@@ -13,6 +13,9 @@ if(CORDWOOD_FUZZ)
   endif()
 endif()
 
+add_library(replay_main OBJECT replay_main.cc)
+target_link_libraries(replay_main PRIVATE cordwood_settings)
+
 file(GLOB entry_points CONFIGURE_DEPENDS fuzz_*.cc)
 foreach(source ${entry_points})
   get_filename_component(program ${source} NAME_WE)
@@ -28,8 +31,8 @@ foreach(source ${entry_points})
   endforeach()
   list(REMOVE_DUPLICATES libraries)
 
-  add_executable(${program}_replay ${source} replay_main.cc)
-  target_link_libraries(${program}_replay PRIVATE ${libraries})
+  add_executable(${program}_replay ${source})
+  target_link_libraries(${program}_replay PRIVATE replay_main ${libraries})
   add_test(NAME fuzz.${name} COMMAND ${program}_replay ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
   set_tests_properties(fuzz.${name} PROPERTIES LABELS quick TIMEOUT 120)
 

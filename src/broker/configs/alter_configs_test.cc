@@ -6,7 +6,7 @@
 
 #include "broker/metadata/features.h"
 
-namespace cordwood::broker::configs {
+namespace cordwood::broker::configs::alter_configs_test {
 namespace {
 
 using metadata::ConfigValues;
@@ -218,4 +218,4 @@ TEST(AlterConfigs, ReplacesEverything) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::configs
+}  // namespace cordwood::broker::configs::alter_configs_test

@@ -9,7 +9,7 @@
 
 #include "broker/configs/golden_testing.h"
 
-namespace cordwood::broker::configs {
+namespace cordwood::broker::configs::broker_configs_test {
 namespace {
 
 using metadata::ConfigValues;
@@ -229,4 +229,4 @@ TEST(WithoutListenerPrefix, FindsTheKey) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::configs
+}  // namespace cordwood::broker::configs::broker_configs_test

@@ -10,7 +10,7 @@
 #include "broker/configs/group_configs.h"
 #include "broker/configs/topic_config_keys.h"
 
-namespace cordwood::broker::configs {
+namespace cordwood::broker::configs::config_value_test {
 namespace {
 
 const KeyDefinition* find_key(const std::string& table, std::string_view name) {
@@ -156,4 +156,4 @@ TEST(InHashOrder, GrowsWithTheNumberOfNames) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::configs
+}  // namespace cordwood::broker::configs::config_value_test

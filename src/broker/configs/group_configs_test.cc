@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-namespace cordwood::broker::configs {
+namespace cordwood::broker::configs::group_configs_test {
 namespace {
 
 using metadata::ConfigValues;
@@ -168,4 +168,4 @@ TEST(ValidateClientMetricsConfigs, AnswersInKafkasWords) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::configs
+}  // namespace cordwood::broker::configs::group_configs_test

@@ -8,7 +8,7 @@
 #include "broker/configs/config_value.h"
 #include "broker/configs/golden_testing.h"
 
-namespace cordwood::broker::configs {
+namespace cordwood::broker::configs::topic_configs_test {
 namespace {
 
 using metadata::ConfigValues;
@@ -244,4 +244,4 @@ TEST(IsTopicListConfig, KnowsLists) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::configs
+}  // namespace cordwood::broker::configs::topic_configs_test

@@ -10,7 +10,7 @@
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/find_coordinator.h"
 
-namespace cordwood::broker::groups {
+namespace cordwood::broker::groups::coordinator_test {
 namespace {
 
 using namespace protocol;
@@ -473,4 +473,4 @@ TEST_F(CoordinatorTest, OffsetsExpireSevenDaysAfterTheGroupBecameEmpty) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::groups
+}  // namespace cordwood::broker::groups::coordinator_test

@@ -6,7 +6,7 @@
 #include "broker/groups/random_group_records_testing.h"
 #include "protocol/message_bytes_testing.h"
 
-namespace cordwood::broker::groups {
+namespace cordwood::broker::groups::group_records_test {
 namespace {
 
 using protocol::expect_bytes;
@@ -36,4 +36,4 @@ TEST(GroupRecords, AreWrittenAsKafkaWritesThem) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::groups
+}  // namespace cordwood::broker::groups::group_records_test

@@ -6,7 +6,7 @@
 #include "broker/groups/record_codec.h"
 #include "protocol/wire.h"
 
-namespace cordwood::broker::groups {
+namespace cordwood::broker::groups::group_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -183,4 +183,4 @@ TEST(GroupRecords, BadOnesAreNamed) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::groups
+}  // namespace cordwood::broker::groups::group_test

@@ -7,7 +7,7 @@
 #include "protocol/messages/offset_commit.h"
 #include "protocol/messages/offset_fetch.h"
 
-namespace cordwood::broker::groups {
+namespace cordwood::broker::groups::retained_offsets_test {
 namespace {
 
 using namespace protocol;
@@ -54,4 +54,4 @@ TEST(RetainedOffsets, ACommitOutlivesTheRecords) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::groups
+}  // namespace cordwood::broker::groups::retained_offsets_test

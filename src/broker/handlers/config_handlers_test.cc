@@ -8,7 +8,7 @@
 #include "protocol/messages/incremental_alter_configs.h"
 #include "protocol/messages/list_config_resources.h"
 
-namespace cordwood::broker {
+namespace cordwood::broker::config_handlers_test {
 namespace {
 
 using protocol::AlterConfigsRequest;
@@ -262,4 +262,4 @@ TEST_F(ConfigHandlersTest, AnEmptyRequestHasAnEmptyAnswer) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker
+}  // namespace cordwood::broker::config_handlers_test

@@ -12,7 +12,7 @@
 #include "record/batch.h"
 #include "record/builder.h"
 
-namespace cordwood::broker {
+namespace cordwood::broker::produce_turn_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -284,4 +284,4 @@ TEST_F(ProduceTurnTest, WhereAFlushIsDueAllOfTheTurnWaitForIt) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker
+}  // namespace cordwood::broker::produce_turn_test

@@ -7,7 +7,7 @@
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/list_partition_reassignments.h"
 
-namespace cordwood::broker {
+namespace cordwood::broker::reassignment_handlers_test {
 namespace {
 
 using protocol::AlterPartitionReassignmentsRequest;
@@ -56,4 +56,4 @@ TEST(ReassignmentHandlers, ListNothingWhereNothingGoesOn) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker
+}  // namespace cordwood::broker::reassignment_handlers_test

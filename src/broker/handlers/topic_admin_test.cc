@@ -12,7 +12,7 @@
 #include "protocol/messages/describe_topic_partitions.h"
 #include "protocol/messages/metadata.h"
 
-namespace cordwood::broker {
+namespace cordwood::broker::topic_admin_test {
 namespace {
 
 using protocol::CreatePartitionsRequest;
@@ -371,4 +371,4 @@ TEST(DescribeTopicPartitionsHandler, NamesAndCursorsThatAreNot) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker
+}  // namespace cordwood::broker::topic_admin_test

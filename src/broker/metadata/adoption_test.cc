@@ -7,7 +7,7 @@
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::adoption_test {
 namespace {
 
 using testing::ElementsAre;
@@ -170,4 +170,4 @@ TEST(Adoption, AStartOnSuchADirectoryLeadsThePartitions) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::adoption_test

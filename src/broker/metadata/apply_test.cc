@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::apply_test {
 namespace {
 
 constexpr Uuid kOrders{1, 100};
@@ -275,4 +275,4 @@ TEST_F(Apply, VotersComeFromControlRecords) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::apply_test

@@ -5,7 +5,7 @@
 #include "broker/metadata/apply.h"
 #include "broker/metadata/features.h"
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::broker_lifecycle_test {
 namespace {
 
 constexpr NodeId kUs{1};
@@ -265,4 +265,4 @@ TEST(BrokerLifecycle, AFailedDirectoryTakesItsPartitionsAlong) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::broker_lifecycle_test

@@ -10,7 +10,7 @@
 #include "broker/metadata/snapshot.h"
 #include "io/faulty_file_system.h"
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::controller_test {
 namespace {
 
 const std::string kLog = "/data/__cluster_metadata-0/00000000000000000000.log";
@@ -601,4 +601,4 @@ TEST(Controller, TakesOverKafkasDirectories) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::controller_test

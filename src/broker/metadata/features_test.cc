@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::features_test {
 namespace {
 
 std::string refusal(const std::map<std::string, std::int16_t>& features) {
@@ -33,4 +33,4 @@ TEST(Features, NamesLevels) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::features_test

@@ -14,7 +14,7 @@
 #include "broker/metadata/snapshot.h"
 #include "record/record.h"
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::golden_directories_test {
 namespace {
 
 const std::string kGolden = source_path("tests/golden/metadata/");
@@ -240,4 +240,4 @@ TEST(GoldenDirectories, OnlyTheirOwnVoterMayLead) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::golden_directories_test

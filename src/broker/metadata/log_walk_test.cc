@@ -5,7 +5,7 @@
 #include "broker/metadata/metadata_batch.h"
 #include "io/memory_file_system.h"
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::log_walk_test {
 namespace {
 
 constexpr const char* kFirst = "m/00000000000000000000.log";
@@ -150,4 +150,4 @@ TEST_F(LogWalk, ReadsBatchesLargerThanItsWindow) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::log_walk_test

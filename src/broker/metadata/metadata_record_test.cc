@@ -6,7 +6,7 @@
 #include "broker/metadata/control_record.h"
 #include "broker/metadata/random_metadata_records_testing.h"
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::metadata_record_test {
 namespace {
 
 ByteVector bytes(std::initializer_list<int> values) {
@@ -139,4 +139,4 @@ TEST(ControlRecord, RefusesWhatItDoesNotKnow) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::metadata_record_test

@@ -10,7 +10,7 @@
 #include "broker/metadata/random_metadata_records_testing.h"
 #include "protocol/message_bytes_testing.h"
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::metadata_records_test {
 namespace {
 
 using protocol::expect_bytes;
@@ -55,4 +55,4 @@ TEST(MetadataRecords, AreWrittenAsKafkaWritesThem) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::metadata_records_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::metadata_retention_test {
 namespace {
 
 constexpr TimestampMs kNow{1'000'000};
@@ -91,4 +91,4 @@ TEST(MetadataRetention, SaysItsNumbers) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::metadata_retention_test

@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 #include "io/memory_file_system.h"
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::quorum_state_test {
 namespace {
 
 // Both lines were written by Kafka 4.4.0.
@@ -77,4 +77,4 @@ TEST(QuorumState, IsReplacedAsAFile) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::quorum_state_test

@@ -5,7 +5,7 @@
 #include "broker/metadata/apply.h"
 #include "broker/metadata/features.h"
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::reassignment_test {
 namespace {
 
 using protocol::AlterPartitionReassignmentsRequest;
@@ -133,4 +133,4 @@ TEST_F(Reassignments, NeverLosesTheLastReplicaInSync) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::reassignment_test

@@ -5,7 +5,7 @@
 #include "broker/metadata/apply.h"
 #include "io/memory_file_system.h"
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::snapshot_test {
 namespace {
 
 Image full_image() {
@@ -148,4 +148,4 @@ TEST_F(Snapshot, ManyRecordsGoIntoSeveralBatches) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::snapshot_test

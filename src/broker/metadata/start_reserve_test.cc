@@ -5,7 +5,7 @@
 #include "io/faulty_file_system.h"
 #include "io/memory_file_system.h"
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::start_reserve_test {
 namespace {
 
 class StartReserveTest : public ::testing::Test {
@@ -61,4 +61,4 @@ TEST_F(StartReserveTest, NothingIsThereYet) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::start_reserve_test

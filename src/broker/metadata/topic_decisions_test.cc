@@ -5,7 +5,7 @@
 #include "broker/metadata/apply.h"
 #include "broker/metadata/features.h"
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::topic_decisions_test {
 namespace {
 
 using protocol::CreatePartitionsRequest;
@@ -328,4 +328,4 @@ TEST_F(TopicDecisions, GrowsAndRefusesToShrink) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::topic_decisions_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::broker::metadata {
+namespace cordwood::broker::metadata::topic_name_test {
 namespace {
 
 TEST(TopicName, SaysWhatIsWrongAsKafkaDoes) {
@@ -51,4 +51,4 @@ TEST(TopicName, KnowsTheInternalOnes) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::metadata
+}  // namespace cordwood::broker::metadata::topic_name_test

@@ -15,7 +15,7 @@
 
 #include "client/partitioner.h"
 
-namespace cordwood::inspector {
+namespace cordwood::inspector::demos_test {
 namespace {
 
 using testing::ElementsAre;
@@ -471,4 +471,4 @@ TEST(Demos, ATransaction) {
 }
 
 }  // namespace
-}  // namespace cordwood::inspector
+}  // namespace cordwood::inspector::demos_test

@@ -16,7 +16,7 @@
 #include "storage/log_testing.h"
 #include "storage/lookup_trace.h"
 
-namespace cordwood::inspector {
+namespace cordwood::inspector::views_test {
 namespace {
 
 using storage::testing_support::append;
@@ -869,4 +869,4 @@ TEST(HostileViews, RandomBytesAsFiles) {
 }
 
 }  // namespace
-}  // namespace cordwood::inspector
+}  // namespace cordwood::inspector::views_test

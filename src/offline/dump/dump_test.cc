@@ -6,7 +6,7 @@
 #include "offline/dump/text_writer.h"
 #include "offline/records/message_json.h"
 
-namespace cordwood::offline {
+namespace cordwood::offline::dump_test {
 namespace {
 
 std::string decoded(std::string_view bytes) {
@@ -159,4 +159,4 @@ TEST(Base64, ComesBack) {
 }
 
 }  // namespace
-}  // namespace cordwood::offline
+}  // namespace cordwood::offline::dump_test

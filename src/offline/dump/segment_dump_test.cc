@@ -9,7 +9,7 @@
 #include "io/memory_file_system.h"
 #include "record/builder.h"
 
-namespace cordwood::offline {
+namespace cordwood::offline::segment_dump_test {
 namespace {
 
 constexpr const char* kFile = "/log/00000000000000000000.log";
@@ -128,4 +128,4 @@ TEST(SegmentDump, TellsEveryOffsetAndTime) {
 }
 
 }  // namespace
-}  // namespace cordwood::offline
+}  // namespace cordwood::offline::segment_dump_test

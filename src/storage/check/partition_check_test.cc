@@ -8,7 +8,7 @@
 #include "storage/log_testing.h"
 #include "storage/segment_file_name.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::partition_check_test {
 namespace {
 
 using namespace testing_support;
@@ -219,4 +219,4 @@ TEST(PartitionCheck, FindsSwapsThatAreNotEnded) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::partition_check_test

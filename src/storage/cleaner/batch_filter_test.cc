@@ -2,7 +2,7 @@
 
 #include "storage/cleaner/cleaner_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::batch_filter_test {
 namespace {
 
 using namespace testing_support;
@@ -385,4 +385,4 @@ TEST(BatchFilter, AKeyLikeAMarkersDoesNotRemoveTheMarker) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::batch_filter_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::storage {
+namespace cordwood::storage::cleanable_test {
 namespace {
 
 constexpr TimestampMs kNow{1'000'000};
@@ -134,4 +134,4 @@ TEST(Cleanable, TheDirtiestComesFirst) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::cleanable_test

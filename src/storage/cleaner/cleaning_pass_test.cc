@@ -6,7 +6,7 @@
 #include "io/faulty_file_system.h"
 #include "storage/cleaner/cleaner_testing.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::cleaning_pass_test {
 namespace {
 
 using namespace testing_support;
@@ -376,4 +376,4 @@ TEST(CleaningPass, EveryFailingCallIsHandled) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::cleaning_pass_test

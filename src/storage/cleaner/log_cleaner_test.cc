@@ -4,7 +4,7 @@
 #include "storage/cleaner/cleaner_testing.h"
 #include "storage/log_manager.h"
 
-namespace cordwood::storage {
+namespace cordwood::storage::log_cleaner_test {
 namespace {
 
 using namespace testing_support;
@@ -328,4 +328,4 @@ TEST(LogCleaner, WaitsForItsTurnAtTheDisk) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::log_cleaner_test

@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-namespace cordwood::storage {
+namespace cordwood::storage::offset_map_test {
 namespace {
 
 ByteVector counting_bytes(std::size_t count) {
@@ -238,4 +238,4 @@ TEST(OffsetMap, AgreesWithAModelWhenNearlyFull) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::offset_map_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cordwood::storage {
+namespace cordwood::storage::segment_groups_test {
 namespace {
 
 SegmentFacts segment(std::int64_t base, std::int64_t size, std::int64_t index = 8, std::int64_t times = 12) {
@@ -46,4 +46,4 @@ TEST(SegmentGroups, AnEmptySegmentHasNoOffsets) {
 }
 
 }  // namespace
-}  // namespace cordwood::storage
+}  // namespace cordwood::storage::segment_groups_test
