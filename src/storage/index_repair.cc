@@ -14,6 +14,7 @@
 #include "storage/directory_files.h"
 #include "storage/partition_log_impl.h"
 #include "storage/segment_file_name.h"
+#include "storage/txn_index_check.h"
 
 namespace cordwood::storage {
 namespace {
@@ -78,14 +79,14 @@ Result<void> replay(ProducerState& state, FirstBatches& firsts, const Segment& s
   }
 }
 
-struct AbortedByBatches {
+struct ReplayedAbort {
   AbortedEntry entry;
   bool may_begin_below = false;  // the log begins inside the transaction, for all that is known
 };
 
 // What the segment's transaction index must hold, by the batches and the newest producer snapshot up to the one at the base of
 // the segment `newest`.
-Result<std::vector<AbortedByBatches>> aborted_by_batches(io::FileSystem& fs, const io::Path& directory, const SegmentList& list,
+Result<std::vector<ReplayedAbort>> aborted_by_batches(io::FileSystem& fs, const io::Path& directory, const SegmentList& list,
                                                          std::size_t index, std::size_t newest, FilePosition end, ProducerState& state) {
   std::size_t from = newest + 1;
   bool has_snapshot = false;
@@ -99,7 +100,7 @@ Result<std::vector<AbortedByBatches>> aborted_by_batches(io::FileSystem& fs, con
   }
   FirstBatches firsts;
   for (std::size_t i = from; i < index; ++i) TRY(replay(state, firsts, *list[i], list[i]->valid_end(), [](const auto&) {}));
-  std::vector<AbortedByBatches> aborted;
+  std::vector<ReplayedAbort> aborted;
   TRY(replay(state, firsts, *list[index], end, [&](const CompletedTransaction& completed) {
     if (!completed.aborted) return;
     aborted.push_back({{completed.producer_id, completed.first_offset, completed.last_offset, state.last_stable_offset_after(completed)},
@@ -121,11 +122,31 @@ Result<std::optional<record::BatchHeader>> header_at(const SegmentList& list, Of
   return std::optional(record::BatchView(raw).header());
 }
 
-// The data of some transactions went with compaction: then there is nothing to hide.
-Result<bool> has_data(const SegmentList& list, const AbortedEntry& entry) {
-  const std::optional<record::BatchHeader> header = TRY(header_at(list, entry.first_offset));
-  return header && header->base_offset == entry.first_offset && header->producer_id == entry.producer_id &&
-         header->is_transactional() && !header->is_control();
+bool is_data_of(const AbortedEntry& entry, const record::BatchHeader& header) {
+  return header.producer_id == entry.producer_id && header.is_transactional() && !header.is_control();
+}
+
+// Base offset of the transaction's first batch that reaches the log start. None where its data lies below that, or went with
+// compaction: then there is nothing to hide.
+Result<std::optional<Offset>> first_readable(const SegmentList& list, const AbortedEntry& entry, Offset log_start) {
+  if (entry.first_offset >= log_start) {
+    const std::optional<record::BatchHeader> header = TRY(header_at(list, entry.first_offset));
+    const bool is_there = header && header->base_offset == entry.first_offset && is_data_of(entry, *header);
+    return is_there ? std::optional(entry.first_offset) : std::nullopt;
+  }
+  for (std::size_t i = floor_segment(list, log_start); i < list.size() && log_start < entry.last_offset; ++i) {
+    const std::shared_ptr<io::File> log = TRY(list[i]->file());
+    BatchScan scan(*log, FilePosition{0}, list[i]->valid_end());
+    while (true) {
+      const Result<std::optional<BatchInfo>> batch = scan.next();
+      if (!batch && batch.error().code != Errc::corrupt) return batch.error();
+      if (!batch || !*batch) break;
+      const BatchInfo& info = **batch;
+      if (info.last_offset >= entry.last_offset) return std::nullopt;
+      if (info.magic >= 2 && info.last_offset >= log_start && is_data_of(entry, scan.header())) return info.base_offset;
+    }
+  }
+  return std::nullopt;
 }
 
 Result<bool> has_marker(const SegmentList& list, const AbortedEntry& entry) {
@@ -158,21 +179,20 @@ Result<void> PartitionLog::Impl::compare_txn_index(const SegmentList& list, std:
     return {};
   }
 
+  const Offset readable_from = std::max(log_start.load(), list.front()->base_offset());
   const auto told_with_snapshots_to = [&](std::size_t newest, ProducerState& state) -> Result<std::vector<AbortedEntry>> {
     std::vector<AbortedEntry> right;
     for (const auto& [entry, may_begin_below] :
          TRY(aborted_by_batches(*env.fs, *directory.load(), list, index, newest, segment.valid_end(), state))) {
       const auto same = std::ranges::find(found, entry.last_offset, &AbortedEntry::last_offset);
-      // One that starts below what the batches tell has lost its first ones to retention, DeleteRecords or the cleaner.
-      const bool is_there = same != found.end() && same->producer_id == entry.producer_id &&
-                            same->first_offset <= entry.first_offset && same->last_stable_offset <= entry.last_stable_offset;
-      const bool began_below = is_there && may_begin_below && same->first_offset < list.front()->base_offset();
-      if (is_there && (same->first_offset == entry.first_offset || began_below || !TRY(has_data(list, entry)))) {
-        right.push_back(*same);
-      } else if (TRY(has_data(list, entry))) {
+      if (same != found.end() && *same == entry) {
         right.push_back(entry);
+      } else if (const std::optional<Offset> readable = TRY(first_readable(list, entry, readable_from))) {
+        const bool began_below = same != found.end() && may_begin_below && same->first_offset < list.front()->base_offset();
+        right.push_back(same != found.end() && fits(*same, {entry, *readable, began_below}, readable_from) ? *same : entry);
       }
     }
+    // Those that hide nothing stay as long as their markers do.
     for (const AbortedEntry& entry : found) {
       if (std::ranges::find(right, entry.last_offset, &AbortedEntry::last_offset) != right.end()) continue;
       if (TRY(has_marker(list, entry))) right.push_back(entry);

@@ -1,6 +1,7 @@
 // Indexes that do not fit the batches: look-ups are right all the same, and repair_indexes() makes the files what they were.
 #include <algorithm>
 
+#include "storage/check/partition_check.h"
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"
 
@@ -219,6 +220,33 @@ TEST(IndexRepair, ALostTransactionIndexIsMadeAnewBeforeTheFirstAnswer) {
       log->close_cleanly().value();
     }
   }
+}
+
+TEST(IndexRepair, ALostTransactionIndexComesBackThoughRetentionTookTheFirstRecords) {
+  World world;
+  {
+    auto log = open_log(world, small_segments());
+    for (int sequence = 0; sequence < 2; ++sequence) {
+      append(*log, {.producer_id = 7, .sequence = sequence, .transactional = true});
+      log->roll().value();
+    }
+    append_marker(*log, 7, true);
+    log->close_cleanly().value();
+  }
+  for (const std::string& name : names_in(*world.fs, kDirectory)) {
+    if (name.starts_with("00000000000000000000.")) world.fs->remove_file(io::join(kDirectory, name)).value();
+  }
+  EXPECT_FALSE(check_partition(*world.fs, kDirectory, {}).value().is_damaged());
+  const io::Path path = io::join(kDirectory, "00000000000000000002.txnindex");
+  const std::string good = content_of(*world.fs, path);
+  world.fs->remove_file(path).value();
+  EXPECT_TRUE(check_partition(*world.fs, kDirectory, {}).value().is_damaged());
+
+  auto log = open_log(world, small_segments());
+  log->set_high_watermark(log->log_end_offset());
+  EXPECT_EQ(log->read({{1}, ByteCount{1'000'000}, true, ReadLimit::last_stable}).value().aborted,
+            (std::vector<AbortedTransaction>{{7, {0}}}));
+  EXPECT_EQ(content_of(*world.fs, path), good);
 }
 
 TEST(IndexRepair, WithoutMarkersNoTransactionIndexAppears) {

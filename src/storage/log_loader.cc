@@ -164,7 +164,8 @@ class Loader {
     if (!batch && batch.error().code != Errc::corrupt) return batch.error();
     if (!batch || !*batch || (*batch)->magic < 2 || (*batch)->leader_epoch < 0) return {};
     const std::optional<EpochEntry> earliest = log.epochs.earliest();
-    if (!epochs_wrong_ && earliest && earliest->start_offset <= (*batch)->base_offset) return {};
+    const Offset first_served = std::max((*batch)->base_offset, options_.log_start_checkpoint);
+    if (!epochs_wrong_ && earliest && earliest->start_offset <= first_served) return {};
     const std::vector<EpochEntry> told = TRY(epochs_in(log.segments));
     if (!earliest && told.empty()) return {};
     if (std::ranges::none_of(report_.verdicts, [](const auto& v) { return v.file == kLeaderEpochCheckpoint; })) {

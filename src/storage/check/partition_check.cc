@@ -17,7 +17,7 @@
 #include "storage/producer_state.h"
 #include "storage/readable_batches.h"
 #include "storage/segment_file_name.h"
-#include "storage/txn_index.h"
+#include "storage/txn_index_check.h"
 
 namespace cordwood::storage {
 namespace {
@@ -154,6 +154,7 @@ class TransactionFollower {
   Result<void> begin_segment(io::FileSystem& fs, const io::Path& directory, Offset base, bool there) {
     base_ = base;
     first_base_ = std::min(first_base_, base);
+    log_start_ = std::max(log_start_, first_base_);
     fault_.reset();
     aborted_.clear();
     entries_.clear();
@@ -172,22 +173,18 @@ class TransactionFollower {
   }
 
   void see(const record::BatchHeader& header, BytesView bytes) {
-    if (first_batches_.size() < kMostRemembered && header.is_transactional() && !header.is_control()) {
-      first_batches_.emplace(header.producer_id, header.base_offset);
-      last_data_[header.producer_id] = header.last_offset();
-    }
+    const bool is_readable_data = header.is_transactional() && !header.is_control() && header.last_offset() >= log_start_;
+    if (is_readable_data && first_readable_.size() < kMostRemembered) first_readable_.emplace(header.producer_id, header.base_offset);
     if (header.is_control()) markers_.emplace(header.base_offset, header.producer_id);
     if (firsts_.size() < kMostRemembered) firsts_.try_emplace(header.producer_id, header.base_offset);
     const Result<std::optional<CompletedTransaction>> completed = note_batch(state_, header, bytes);
     if (!completed || !*completed) return;
     // The data of some transactions went with compaction, or lies below the log start: then there is nothing to hide.
-    const auto first = first_batches_.find((*completed)->producer_id);
-    const bool has_data = first != first_batches_.end() && first->second == (*completed)->first_offset &&
-                          last_data_[(*completed)->producer_id] >= log_start_;
-    if (first != first_batches_.end()) first_batches_.erase(first);
-    if ((*completed)->aborted && has_data) {
-      aborted_.push_back({(*completed)->producer_id, (*completed)->first_offset, (*completed)->last_offset, state_.last_stable_offset_after(**completed)});
-    }
+    const CompletedTransaction& ended = **completed;
+    const auto readable = first_readable_.extract(ended.producer_id);
+    const bool has_data = readable && (readable.mapped() == ended.first_offset || ended.first_offset < log_start_);
+    if (!ended.aborted || !has_data) return;
+    aborted_.push_back({{ended.producer_id, ended.first_offset, ended.last_offset, state_.last_stable_offset_after(ended)}, readable.mapped()});
   }
   void skip_damage() { is_torn_ = true; }
   void note_gap() { has_gaps_ = true; }
@@ -196,16 +193,15 @@ class TransactionFollower {
   std::optional<IndexFault> end_segment() {
     // What a damaged log holds of a transaction may be less than the index rightly tells.
     if (is_torn_) return fault_;
-    for (const AbortedEntry& transaction : aborted_) {
+    for (AbortedByBatches& aborted : aborted_) {
+      const AbortedEntry& transaction = aborted.entry;
       const auto entry = std::ranges::find(entries_, transaction.last_offset, &AbortedEntry::last_offset);
       // The log may begin inside a transaction; a snapshot that would tell its begin goes with the segments before.
       const auto first = firsts_.find(transaction.producer_id);
       const bool may_begin_below = entry != entries_.end() && entry->first_offset < first_base_ && first != firsts_.end() &&
                                    first->second == transaction.first_offset;
-      const bool is_told = entry != entries_.end() && entry->producer_id == transaction.producer_id &&
-                           (has_gaps_ || may_begin_below ? entry->first_offset <= transaction.first_offset : entry->first_offset == transaction.first_offset) &&
-                           entry->last_stable_offset <= transaction.last_stable_offset;
-      if (is_told) continue;
+      aborted.may_begin_earlier = has_gaps_ || may_begin_below;
+      if (entry != entries_.end() && fits(*entry, aborted, log_start_)) continue;
       refuse(static_cast<std::size_t>(entry - entries_.begin()),
              fmt::format("the transaction of producer {}, offsets {} to {}, was aborted, and the file does not say so", transaction.producer_id,
                          transaction.first_offset, transaction.last_offset));
@@ -247,14 +243,13 @@ class TransactionFollower {
   }
 
   ProducerState state_{DurationMs{INT64_MAX}};
-  std::map<std::int64_t, Offset> first_batches_;  // of open transactions, as the batches tell; by producer
+  std::map<std::int64_t, Offset> first_readable_;  // batch of each open transaction, by producer
   std::map<std::int64_t, Offset> firsts_;         // the first batch of each producer that was seen
-  std::map<std::int64_t, Offset> last_data_;      // the last offset of each producer's transactional batches
-  const Offset log_start_;
+  Offset log_start_;
   Offset first_base_{INT64_MAX};                  // of the segments
   Offset base_;
   std::vector<AbortedEntry> entries_;         // of the segment's file
-  std::vector<AbortedEntry> aborted_;         // by its batches
+  std::vector<AbortedByBatches> aborted_;     // by its batches
   std::map<Offset, std::int64_t> markers_;    // of the segment, with their producers
   bool has_gaps_ = false;                     // offsets are missing: it was compacted, or repaired
   bool is_torn_ = false;
@@ -610,7 +605,8 @@ class PartitionChecker {
     if (served.empty() || context_.log_start >= check_.log_end || context_.is_in_use) return {};
     if (told->empty()) {
       // What a process that dies has not written yet is found again by recovery.
-      if (context_.last_stop == StopKind::unclean && served.front().start_offset >= first_unflushed_) return {};
+      const Offset first_served = std::max(served.front().start_offset, context_.log_start);
+      if (context_.last_stop == StopKind::unclean && first_served >= first_unflushed_) return {};
       finding.finding = RecoveryFinding::missing;
       finding.why = "no entry";
       add(std::move(finding));

@@ -224,8 +224,6 @@ class Driver {
     const CheckContext context = context_at_next_start(fs_, root_, kPartition);
     std::string complaint;
     for (const CheckFinding& finding : check_partition(fs_, io::join(root_, "t-0"), context).value().findings) {
-      // Of a transaction that began below the log start the checker may expect an entry that recovery rightly wrote otherwise.
-      if (context.log_start > Offset{0} && finding.file.ends_with(".txnindex")) continue;
       if (finding.weight == CheckFinding::Weight::damage) complaint += "checker: " + describe(finding) + "; ";
     }
     for (const std::string& line : logger_->lines()) {
