@@ -8,6 +8,7 @@ and over ours (log_driver.cc) leaves equal files and gives equal answers; a toy 
   histories.py --kafka FILE                   one history, what Kafka says to each line; no driver of ours needed
   histories.py DRIVER --seed 7 --print        the history of a seed
   ... --without damage,compaction             leaves features out (generator.FEATURES)
+  ... --no-shrink                             only names the histories that differ, which is much quicker
   ... --keep DIRECTORY                        where shrunk failures are written (tests/golden/histories replays them)
 
 CORDWOOD_KAFKA_LIBS names the folder with Kafka's jars (./dev sets it). A failing history is shrunk and printed.
@@ -28,6 +29,7 @@ with +n or -n behind it.
   read OFFSET [max=BYTES] [to=end|hw|lso] [one] | time TIME | max-time | epoch-end E | offsets | producers | files
 """
 import argparse
+import collections
 import glob
 import os
 import re
@@ -103,7 +105,8 @@ class Comparison:
         self.scratch = scratch
         self.kafka = start_kafka(scratch)
         self.ours = Driver([ours], os.path.join(scratch, "ours", "data")) if ours else None
-        self.runs = 0
+        self.compared = 0  # answers
+        self.parted = collections.Counter()  # histories that were not compared to their end, by reason
 
     def answers(self, lines):
         path = os.path.join(self.scratch, "history.txt")
@@ -114,7 +117,6 @@ class Comparison:
             return theirs, {}, {}
         with open(path, "a", encoding="ascii") as file:
             file.writelines(f"{number} = {batch}\n" for number, batch in batches.items())
-        self.runs += 1
         return theirs, self.ours.run(path)[0], batches
 
     def difference(self, lines):
@@ -125,11 +127,13 @@ class Comparison:
         for number in sorted(theirs):
             if number not in ours:
                 break
-            if parts_ways(lines, number, theirs[number], ours[number]):
+            if reason := parts_ways(lines, number, theirs[number], ours[number]):
+                self.parted[reason] += 1
                 return None
+            self.compared += 1
             if names_more(theirs[number], ours[number]):
                 continue
-            if comparable(lines, number, theirs[number]) != comparable(lines, number, ours[number]):
+            if theirs[number] != ours[number] and comparable(lines, number, theirs[number]) != comparable(lines, number, ours[number]):
                 return number, theirs[number], ours[number], "ours"
             if complaint and complaint[0] == number:
                 return number, theirs[number], complaint[1], "the model's"
@@ -197,23 +201,28 @@ def comparable(lines, number, answer):
 
 
 def parts_ways(lines, number, theirs, ours):
-    """Whether the two sides differ from here on for a reason that is a row of docs/compat.md."""
+    """Why the two sides differ from here on, where that is a row of docs/compat.md; else None."""
+    line = lines[number - 1]
     if "UNKNOWN_SERVER_ERROR" in theirs:
-        return True  # Kafka has met what it did not expect
-    if theirs == ours and theirs.startswith("refused") and re.match(r"follow at=end\+[1-9]", lines[number - 1]):
-        return True  # Kafka may have rolled to a base above the log end
-    if lines[number - 1] == "compact" and "uncleanable" in theirs and "uncleanable" not in ours:
-        return True  # Kafka gives a log up whose cleaned index has no room
-    if lines[number - 1] == "open":
-        # Kafka refuses to start where an index made anew has no room, and over some damage.
-        return theirs == "refused" and ours == "ok"
-    if lines[number - 1].startswith("stop"):
-        # Kafka takes no snapshot of a log that DeleteRecords emptied, at the stop or at a roll, and forgets its producers.
-        theirs, ours = (set(comparable(lines, number, answer).split()) for answer in (theirs, ours))
-        extra = ours - theirs
-        emptied = any(line.split()[0] in ("delete-records", "retention") for line in lines[:number])
-        return emptied and bool(extra) and theirs < ours and all(".snapshot" in name for name in extra)
-    return False
+        return "Kafka meets an exception that it does not expect"
+    if theirs == ours and theirs.startswith("refused") and re.match(r"follow at=end\+[1-9]", line):
+        return "a refused append over a gap, for which Kafka may have rolled"
+    if line == "compact" and "uncleanable" in theirs and "uncleanable" not in ours:
+        return "Kafka gives up cleaning"
+    if line == "open" and theirs == "refused" and ours == "ok":
+        return "Kafka refuses to start"  # where an index made anew has no room, and over some damage
+    if not line.startswith("stop"):
+        return None
+    theirs, ours = (set(comparable(lines, number, answer).split()) for answer in (theirs, ours))
+    if not theirs < ours:
+        return None
+    before = "\n".join(lines[:number])
+    if re.search(r"^(delete-records|retention)", before, re.MULTILINE) and all(".snapshot=" in name for name in ours - theirs):
+        return "Kafka takes no producer snapshot of an emptied log"
+    no_epochs = "complaint=checker:_leader-epoch-checkpoint:_missing_(no_entry);_at_the_next_start:_rebuilt;_"
+    if re.search(r" magic=.*\ntruncate ", before, re.DOTALL) and ours - theirs == {no_epochs}:
+        return "legacy messages emptied the epoch file and were truncated away"
+    return None
 
 
 def names_more(theirs, ours):
@@ -274,12 +283,15 @@ def hex_files(scratch, lines):
                   f"{b[at:at + 64].hex(' ', 4)}")
 
 
-def examine(comparison, name, lines, keep):
+def examine(comparison, name, lines, keep, shrink):
     found = comparison.difference(lines)
     if not found:
         return True
     print(f"=== {name} of {len(lines)} lines")
     explain(comparison, lines, found)
+    sys.stdout.flush()
+    if not shrink:
+        return False
     lines = comparison.shrink(lines, found)
     found = comparison.difference(lines)
     if found:
@@ -324,6 +336,7 @@ def main():
     parser.add_argument("--length", type=int, default=60)
     parser.add_argument("--without", default="")
     parser.add_argument("--keep")
+    parser.add_argument("--no-shrink", dest="shrink", action="store_false")
     parser.add_argument("--stop-after", type=int, default=3, help="failures")
     parser.add_argument("--show")
     parser.add_argument("--kafka")
@@ -345,14 +358,18 @@ def main():
         failed, done = 0, 0
         for path in sorted(glob.glob(os.path.join(GOLDEN, "*.txt"))):
             done += 1
-            failed += not examine(comparison, os.path.basename(path), read_history(path), None)
+            failed += not examine(comparison, os.path.basename(path), read_history(path), None, arguments.shrink)
         for seed in range(arguments.seed, arguments.seed + arguments.count):
             if failed >= arguments.stop_after:
                 break
             done += 1
             history = generator.generate(seed, features, arguments.length)
-            failed += not examine(comparison, f"seed {seed}", history, arguments.keep)
-        print(f"{done} histories, {failed} differ")
+            failed += not examine(comparison, f"seed {seed}", history, arguments.keep, arguments.shrink)
+            if sys.stderr.isatty():
+                print(f"{seed - arguments.seed + 1} of {arguments.count}", end="\r", file=sys.stderr)
+        for reason, count in comparison.parted.most_common():
+            print(f"{count} compared up to a known difference: {reason}")
+        print(f"{done} histories, {failed} differ; {comparison.compared} answers compared")
         sys.exit(1 if failed else 0)
     finally:
         comparison.stop()
