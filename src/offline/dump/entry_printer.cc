@@ -20,6 +20,17 @@ char* put_literal(char* at, const char (&text)[N]) {
 
 BytesView sized_view(const std::byte* start, std::int32_t size) { return {start, static_cast<std::size_t>(std::max(size, 0))}; }
 
+// The keys of a walked record's headers with commas between them, which take less room than the headers. Null where one is no ASCII.
+char* put_header_keys(char* at, const record::RecordShape& shape) {
+  ByteReader headers(BytesView(shape.headers, shape.end));
+  for (std::int32_t i = 0; i < shape.header_count && at != nullptr; ++i) {
+    if (i > 0) *at++ = ',';
+    at = copy_ascii(at, headers.bytes(headers.varint()));
+    headers.skip(std::max(headers.varint(), 0));
+  }
+  return at;
+}
+
 }  // namespace
 
 void EntryPrinter::Digits::set(std::int64_t number) {
@@ -29,7 +40,7 @@ void EntryPrinter::Digits::set(std::int64_t number) {
 
 void EntryPrinter::Digits::follow(std::int64_t number) {
   if (number == value && size > 0) return;
-  if (value < 0 || number != value + 1 || size == 0) return set(number);
+  if (number <= 0 || number - 1 != value || size == 0) return set(number);
   std::size_t at = size;
   while (at > 0 && text[at - 1] == '9') text[--at] = '0';
   if (at == 0) return set(number);  // one digit more
@@ -228,19 +239,18 @@ void EntryPrinter::utf8(BytesView bytes) {
 void EntryPrinter::note_offset(std::int64_t offset) {
   if (!first_offset_) {
     first_offset_ = offset;
-  } else if (last_offset_ + 1 != offset) {
+  } else if (record::add_wrapping(last_offset_, 1) != offset) {
     gaps_[last_offset_] = offset;
   }
   last_offset_ = offset;
 }
 
-// False where the record is not as most are: it has headers, or a key that is not shown as it lies, or is very long.
+// False where the record is not as most are: its key or a header's is not shown as it lies, or it is very long.
 bool EntryPrinter::print_shape(const record::BatchHeader& header, const record::RecordShape& shape) {
-  if (shape.header_count != 0) return false;
   const BytesView key = sized_view(shape.key, shape.key_size);
   const BytesView value = sized_view(shape.value, shape.value_size);
   constexpr std::size_t kWords = 128;  // of what is printed between the six numbers, and a bit more
-  char* at = out_.room(kWords + 6 * TextWriter::kLongestNumber + key.size() + value.size());
+  char* at = out_.room(kWords + 6 * TextWriter::kLongestNumber + static_cast<std::size_t>(shape.body_size));
   if (at == nullptr) return false;
   const std::int64_t offset = record::add_wrapping(header.base_offset.value, shape.offset_delta);
   const bool append_time = header.timestamp_type() == record::TimestampType::log_append_time;
@@ -257,7 +267,9 @@ bool EntryPrinter::print_shape(const record::BatchHeader& header, const record::
   at = TextWriter::put_number(at, std::max(shape.value_size, -1));
   at = put_literal(at, " sequence: ");
   at = TextWriter::put_number(at, header.base_sequence >= 0 ? increment_sequence(header.base_sequence, shape.offset_delta) : -1);
-  at = put_literal(at, " headerKeys: []");
+  at = put_header_keys(put_literal(at, " headerKeys: ["), shape);
+  if (at == nullptr) return false;
+  *at++ = ']';
   if (shape.key_size >= 0) {
     at = put_literal(at, " key: ");
     at = copy_ascii(at, key);

@@ -21,7 +21,7 @@ class OffsetRun {
 
   void add(const EntryPrinter& printer) {
     if (!printer.first_offset()) return;
-    if (last_ + 1 != *printer.first_offset()) gaps_[last_] = *printer.first_offset();
+    if (record::add_wrapping(last_, 1) != *printer.first_offset()) gaps_[last_] = *printer.first_offset();
     for (const auto& [offset, found] : printer.gaps()) gaps_[offset] = found;
     last_ = *printer.last_offset();
   }

@@ -111,6 +111,25 @@ TEST(SegmentDump, OfSeveralThreadsEndsWhereThatOfOneDoes) {
   EXPECT_GT(torn, 20);
 }
 
+TEST(SegmentDump, TellsTheKeysOfHeaders) {
+  const record::HeaderToWrite headers[] = {{"trace", as_bytes("1")}, {"", std::nullopt}, {"span", as_bytes("")}, {"\xff", std::nullopt}};
+  record::BatchBuilder builder(record::BatchOptions{});
+  builder.add(TimestampMs{5}, std::nullopt, as_bytes("v"), std::span(headers, 3));
+  builder.add(TimestampMs{5}, std::nullopt, as_bytes("v"), headers);
+  const Dumped dumped = dump_of(builder.build(), 1, 1024);
+  EXPECT_EQ(dumped.text.substr(dumped.text.find('\n') + 1),
+            "| offset: 0 CreateTime: 5 keySize: -1 valueSize: 1 sequence: -1 headerKeys: [trace,,span] payload: v\n"
+            "| offset: 1 CreateTime: 5 keySize: -1 valueSize: 1 sequence: -1 headerKeys: [trace,,span,\uFFFD] payload: v\n");
+}
+
+TEST(SegmentDump, OffsetsWrapAroundAsJavasDo) {
+  record::BatchBuilder builder(record::BatchOptions{});
+  for (int i = 0; i < 2; ++i) builder.add(TimestampMs{5}, std::nullopt, as_bytes("v"));
+  ByteVector batch = builder.build();
+  store_be<std::int64_t>(batch, record::kBaseOffset, INT64_MAX);
+  EXPECT_NE(dump_of(batch, 1, 1024).text.find("| offset: -9223372036854775808 "), std::string::npos);
+}
+
 TEST(SegmentDump, TellsEveryOffsetAndTime) {
   // Nines that carry, and one digit more.
   record::BatchOptions options;
