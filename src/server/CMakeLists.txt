@@ -9,6 +9,7 @@ target_link_libraries(cordwood_server PUBLIC cordwood_settings cordwood_base cor
                       cordwood_protocol cordwood_storage cordwood_net cordwood_broker cordwood_node cordwood_cli
                       cordwood_offline cordwood_inspector)
 target_compile_definitions(cordwood_server PRIVATE CORDWOOD_VERSION="${PROJECT_VERSION}")
+cordwood_join_sources(cordwood_server)
 
 add_executable(cordwood main.cc)
 target_link_libraries(cordwood PRIVATE cordwood_server)
