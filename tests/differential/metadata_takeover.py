@@ -15,8 +15,11 @@ import sys
 import tempfile
 import time
 
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
+import harness  # noqa: E402
+
 LIBS = os.environ.get("CORDWOOD_KAFKA_LIBS", "")
-JAVA = ["java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-cp", f"{LIBS}/*"]
+JAVA = [*harness.JAVA, "-cp", f"{LIBS}/*"]
 
 
 def check(condition, what):

@@ -150,6 +150,10 @@ class Cordwood(Process):
 
 
 JAVA = ["java", "-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto"]
+# Made by tests/oracle/archive_classes.py. Where it does not fit, as with another class path, Java does without and must not say so.
+CLASS_ARCHIVE = os.path.join(ROOT, "build/tools/kafka-classes.jsa")
+if os.path.exists(CLASS_ARCHIVE):
+    JAVA += [f"-XX:SharedArchiveFile={CLASS_ARCHIVE}", "-Xlog:cds*=off"]
 QUIET = ["-Dorg.slf4j.simpleLogger.defaultLogLevel=error"]
 
 
@@ -197,7 +201,7 @@ class Kafka(Process):
 
 def java(main, *args, timeout=180, classpath=(), stdin=None):
     """Runs a class of Apache Kafka (or a single .java file of ours) and gives what it printed on stdout."""
-    done = subprocess.run([*JAVA, *QUIET, "-cp", ":".join([*classpath, f"{kafka_libs()}/*"]), main, *args],
+    done = subprocess.run([*JAVA, *QUIET, "-cp", ":".join([f"{kafka_libs()}/*", *classpath]), main, *args],
                           capture_output=True, text=True, timeout=timeout, input=stdin)
     return done
 
