@@ -167,7 +167,7 @@ class Loader {
     const Offset first_served = std::max((*batch)->base_offset, options_.log_start_checkpoint);
     if (!epochs_wrong_ && earliest && earliest->start_offset <= first_served) return {};
     const std::vector<EpochEntry> told = TRY(epochs_in(log.segments));
-    if (!earliest && told.empty()) return {};
+    if (std::ranges::equal(told, log.epochs.entries())) return {};
     if (std::ranges::none_of(report_.verdicts, [](const auto& v) { return v.file == kLeaderEpochCheckpoint; })) {
       const bool is_missing = !there || !earliest;
       std::string kept;
