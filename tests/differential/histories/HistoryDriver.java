@@ -257,6 +257,8 @@ public class HistoryDriver {
         if (file.isFile() && (file.getName().equals(words[1]) || file.getName().endsWith("." + words[1]))) found.add(file);
       }
     }
+    // Whether a segment without batches has its index files yet differs (docs/compat.md), so they are not counted.
+    found.removeIf(file -> file.getName().endsWith("index") && new File(inLog, file.getName().replaceAll("\\w+$", "log")).length() == 0);
     found.sort(Comparator.comparing(File::getName));
     int index = found.size() - 1 - Integer.parseInt(words[2]);
     if (index < 0) return "none";

@@ -272,6 +272,13 @@ class Driver {
         }
       }
     }
+    // Whether a segment without batches has its index files yet differs (docs/compat.md), so they are not counted.
+    std::erase_if(found, [&](const auto& file) {
+      const io::Path& path = file.second;
+      if (!path.ends_with("index")) return false;
+      const auto log = fs_.status(path.substr(0, path.rfind('.')) + ".log");
+      return !log || log->size == ByteCount{0};
+    });
     std::ranges::sort(found);
     const std::size_t back = std::stoul(words[2]);
     if (back >= found.size()) return "none";
