@@ -1,4 +1,4 @@
-// kafka-cluster: the id of a cluster, its endpoints, what its brokers speak; brokers taken out of it.
+// kafka-cluster: the id of a cluster, its endpoints, what its brokers speak; nodes taken out of it.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,6 +10,7 @@
 #include "client/call.h"
 #include "protocol/messages/describe_cluster.h"
 #include "protocol/messages/unregister_broker.h"
+#include "protocol/messages/unregister_controller.h"
 
 namespace cordwood::cli {
 namespace {
@@ -23,7 +24,7 @@ namespace {
 constexpr OptionSpec kJson{.name = "json", .help = "JSON instead of text (Cordwood's own)"};
 constexpr OptionSpec kClusterOptions[] = {CORDWOOD_CLUSTER_OPTIONS, kJson};
 constexpr OptionSpec kUnregisterOptions[] = {
-    CORDWOOD_CLUSTER_OPTIONS, {.name = "id", .argument = "ID", .help = "id of the broker", .letter = 'i', .required = true, .number = Number::int32}};
+    CORDWOOD_CLUSTER_OPTIONS, {.name = "id", .argument = "ID", .help = "id of the node", .letter = 'i', .required = true, .number = Number::int32}};
 constexpr OptionSpec kEndpointOptions[] = {
     CORDWOOD_CLUSTER_OPTIONS, {.name = "include-fenced-brokers", .help = "fenced brokers, too"}, kJson};
 #undef CORDWOOD_CLUSTER_OPTIONS
@@ -36,6 +37,7 @@ constexpr Grammar kEndpointsGrammar{.habit = Habit::argparse4j, .options = kEndp
 constexpr Grammar::Sub kClusterCommands[] = {
     {"cluster-id", "print the id of the cluster", &kPlainGrammar},
     {"unregister", "take a broker out of the cluster", &kUnregisterGrammar},
+    {"unregister-controller", "take away the registration of a controller", &kUnregisterGrammar},
     {"list-endpoints", "print where the brokers listen", &kEndpointsGrammar},
     {"api-versions", "print the versions of requests that each broker takes", &kPlainGrammar},
 };
@@ -86,22 +88,23 @@ Tried<std::monostate> list_endpoints(client::Cluster& cluster, bool fenced, bool
   return std::monostate{};
 }
 
-Tried<std::monostate> unregister(client::Cluster& cluster, std::int32_t id, Session& session) {
-  protocol::UnregisterBrokerRequest request;
-  request.broker_id = id;
-  auto answer = client::ask_controller<protocol::UnregisterBrokerResponse>(cluster, "unregisterBroker", request);
+// `role` is "broker" or "controller"; `title` the same at the start of a sentence.
+template <class Request, class Response>
+Tried<std::monostate> unregister(client::Cluster& cluster, std::string_view role, std::string_view title, const Options& options, Session& session) {
+  const std::int32_t id = NEED(tried(options.int_value("id"))).value_or(0);
+  auto answer = client::ask_controller<Response>(cluster, fmt::format("unregister{}", title), Request{id});
   if (!answer && answer.failure().code == protocol::ErrorCode::UNSUPPORTED_VERSION) {
-    session.out.write("The target cluster does not support the broker unregistration API.\n");
+    session.out.print("The target cluster does not support the {} unregistration API.\n", role);
     return std::monostate{};
   }
   if (!answer) return std::unexpected(execution_exception(answer.failure()));
   if ((*answer)->error_code == protocol::ErrorCode::NONE) {
-    session.out.print("Broker {} is no longer registered.\n", id);
+    session.out.print("{} {} is no longer registered.\n", title, id);
     return std::monostate{};
   }
   auto failure = client::failure_of((*answer)->error_code, (*answer)->error_message);
   log_line(session, Level::error,
-           fmt::format("[AdminClient clientId={}] Unregister broker request for broker ID {} failed: {}", cluster.options().client_id, id,
+           fmt::format("[AdminClient clientId={}] Unregister {} request for {} ID {} failed: {}", cluster.options().client_id, role, role, id,
                        failure.message),
            "org.apache.kafka.clients.admin.KafkaAdminClient");
   return std::unexpected(execution_exception(failure));
@@ -127,7 +130,12 @@ Tried<std::monostate> act_on_cluster(const Arguments& arguments, Session& sessio
     return std::monostate{};
   }
   if (name == "list-endpoints") return list_endpoints(cluster, options.has("include-fenced-brokers"), options.has("json"), session);
-  if (name == "unregister") return unregister(cluster, NEED(tried(options.int_value("id"))).value_or(0), session);
+  if (name == "unregister") {
+    return unregister<protocol::UnregisterBrokerRequest, protocol::UnregisterBrokerResponse>(cluster, "broker", "Broker", options, session);
+  }
+  if (name == "unregister-controller") {
+    return unregister<protocol::UnregisterControllerRequest, protocol::UnregisterControllerResponse>(cluster, "controller", "Controller", options, session);
+  }
   MonotonicNs deadline = cluster.deadline();
   NEED(tried_get(cluster.metadata(std::vector<std::string>(), "listNodes", deadline)));
   for (const auto& [id, node] : std::map(cluster.nodes())) {
@@ -151,7 +159,7 @@ int run_cluster(const Command& self, const Words& words, Session& session) {
 extern const Command cluster_command{
     .name = "cluster",
     .kafka_name = "kafka-cluster",
-    .summary = "print the id, endpoints and versions of a cluster; take brokers out of it",
+    .summary = "print the id, endpoints and versions of a cluster; take nodes out of it",
     .grammar = &kClusterGrammar,
     .run = run_cluster,
 };

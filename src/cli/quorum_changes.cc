@@ -11,7 +11,7 @@
 #include "client/call.h"
 #include "protocol/messages/add_raft_voter.h"
 #include "protocol/messages/remove_raft_voter.h"
-#include "protocol/messages/unregister_broker.h"
+#include "protocol/messages/unregister_controller.h"
 
 namespace cordwood::cli {
 namespace {
@@ -152,9 +152,9 @@ Tried<Done> remove_controller(const Options& options, client::Cluster& cluster, 
   if (!options.has("unregister")) return Done{};
   session.out.flush();
   if (!dry) {
-    protocol::UnregisterBrokerRequest request;
-    request.broker_id = id;
-    NEED(checked(client::ask_any<protocol::UnregisterBrokerResponse>(cluster, "unregisterController", request)));
+    protocol::UnregisterControllerRequest request;
+    request.controller_id = id;
+    NEED(checked(client::ask_any<protocol::UnregisterControllerResponse>(cluster, "unregisterController", request)));
   }
   session.out.print("{} KRaft controller {}\n", dry ? "DRY RUN of unregistering" : "Unregistered", id);
   return Done{};
