@@ -23,6 +23,7 @@ compared. Both kinds of brokers are asked: a pair of Kafka's and a pair of Cordw
   $ kafka-topics --bootstrap-server {broker} --list         {dead}: a port where nobody listens
   < a line for its stdin                                    <| the same without the newline
   ! slow                                                    it waits for a minute: only with --slow
+  ! together                                                it needs no broker and no file: all such wait side by side, first
   ! kafka: REASON     ! cordwood: REASON                    only towards such a broker
   ! unordered: REASON                                       the lines of a stream may come in any order
   ! differs: REASON                                         on purpose; told when it no longer does
@@ -31,9 +32,11 @@ compared. Both kinds of brokers are asked: a pair of Kafka's and a pair of Cordw
   ! with --flag ...                                         words that only ours gets
 
 A line of JSON or of a command that ends in \\ goes on in the next one. What differs from run to run is made equal by normal().
+The text of --help is ours, but it must have every flag and sub-command that Kafka's has.
 """
 import argparse
 import base64
+import concurrent.futures
 import contextlib
 import difflib
 import json
@@ -205,10 +208,10 @@ def read_cases(path):
                 case.seconds = int(value)
             elif key == "with":
                 case.extra = value.split()
-            elif key.rstrip(":") in ("slow", "kafka", "cordwood", "unordered", "differs"):
-                if not value and key != "slow":
+            elif key.rstrip(":") in ("slow", "together", "kafka", "cordwood", "unordered", "differs"):
+                if not value and key not in ("slow", "together"):
                     sys.exit(f"{path}:{number}: '{key}' needs a reason")
-                case.marks[key.rstrip(":")] = value or "slow"
+                case.marks[key.rstrip(":")] = value or key
             else:
                 sys.exit(f"{path}:{number}: no mark '{key}'")
         elif line and not line.startswith("#"):
@@ -383,6 +386,7 @@ class KafkasTools:
         self.steps = self.start()
         self.tools = self.start()
         self.left = []
+        self.runs_overlap = False  # then left threads are no reason to replace the process
 
     def start(self):
         return JavaProcess(self.classes, self.directory, self.log)
@@ -406,7 +410,7 @@ class KafkasTools:
             self.replace_tools()
             return f"none: {e}", "", ""
         self.left += answer["left"]
-        if len(self.left) > self.MOST_LEFT_THREADS:
+        if len(self.left) > self.MOST_LEFT_THREADS and not self.runs_overlap:
             self.replace_tools()
         out, err = (base64.b64decode(answer[stream]).decode(errors="replace") for stream in ("out", "err"))
         if "NoClassDefFoundError: Could not initialize class" in err and again:
@@ -512,6 +516,10 @@ def both(function, sides):
     return results
 
 
+def run_on_both(case, sides):
+    return both(lambda side: side.run(case, case.seconds or 100), sides)
+
+
 # --- comparing --------------------------------------------------------------------------------------------------------
 
 def difference(kafkas, ours):
@@ -528,6 +536,18 @@ def difference(kafkas, ours):
                                     f"Kafka's {stream}", f"our {stream}", lineterm="", n=2)
         said += [f"  {line}".replace("\t", "⇥") for line in list(diff)[:60]]
     return "\n".join(said)
+
+
+def flags_in(help_text):
+    """The flags that a table of options declares: not those that its descriptions speak of."""
+    declarations = re.findall(r"^(?:\* | {0,6})(-{1,2}[a-zA-Z].*?)(?:  |$)", help_text, flags=re.M)
+    return {flag for declaration in declarations for flag in re.findall(r"(?:^|, )(-{1,2}[a-zA-Z][\w.-]*)", declaration)}
+
+
+def missing_in_help(kafkas, ours):
+    """Flags and sub-commands of Kafka's help that ours lacks. Our help and our parser are made of one declaration."""
+    commands = {name for names in re.findall(r"^  \{([\w,-]+)\}", kafkas, flags=re.M) for name in names.split(",")}
+    return sorted(flags_in(kafkas) - flags_in(ours) | commands - set(re.findall(r"[\w-]+", ours)))
 
 
 class Comparison:
@@ -548,6 +568,17 @@ class Comparison:
         if "slow" in case.marks and not self.arguments.slow or self.arguments.everyday and not case.everyday:
             return False
         return not self.arguments.k or re.search(self.arguments.k, case.name())
+
+    def run_together(self, files, kind, sides):
+        """The cases that only wait, all at once."""
+        cases = [item for items in files for item in items if isinstance(item, Case) and "together" in item.marks and self.selected(item)]
+        self.found = {}
+        self.runner.runs_overlap = True
+        with concurrent.futures.ThreadPoolExecutor(len(cases) or 1) as pool:
+            for case, results in zip(cases, pool.map(lambda case: run_on_both(case, sides), cases)):
+                self.judge(case, kind, results)
+        self.runner.runs_overlap = False
+        self.failures += [told for _, told in self.found.values()]
 
     def run_file(self, path, items, kind, sides):
         """All of the file. When something differs, all of it once more: what then does not differ again is told as chance (the
@@ -582,6 +613,7 @@ class Comparison:
         print(self.found[name][1], flush=True)
 
     def run_items(self, items, kind, sides):
+        items = [item for item in items if not (isinstance(item, Case) and "together" in item.marks)]
         cases = [i for i, item in enumerate(items) if isinstance(item, Case) and self.selected(item)]
         if not cases:
             return
@@ -608,12 +640,17 @@ class Comparison:
             if selected:
                 self.note(kind, case.file, "not ours")
             return
-        begun = time.monotonic()
-        (kafkas, raw_kafkas), (ours, raw_ours) = both(lambda side: side.run(case, case.seconds or 100), sides)
-        if not selected:
-            return
-        self.times.append((time.monotonic() - begun, f"{case.name()} [{kind}]"))
+        results = run_on_both(case, sides)
+        if selected:
+            self.judge(case, kind, results)
+
+    def judge(self, case, kind, results):
+        (kafkas, raw_kafkas), (ours, raw_ours) = results
+        seconds = max(kafkas["seconds"], ours["seconds"])
+        self.times.append((seconds, f"{case.name()} [{kind}]"))
         told = difference(kafkas, ours)
+        if "--help" in case.words and (missing := missing_in_help("".join(raw_kafkas), "".join(raw_ours))):
+            told += f"\n  our help lacks {' '.join(missing)}"
         if "slow" in case.marks and abs(kafkas["seconds"] - ours["seconds"]) > 15:
             told += f"\n  Kafka's took {kafkas['seconds']:.0f} s, ours {ours['seconds']:.0f} s"
         if not case.seconds and kafkas["code"] == "still running" == ours["code"]:
@@ -624,7 +661,7 @@ class Comparison:
             verdict = "different" if told else "equal"
         self.note(kind, case.file, verdict)
         if self.arguments.show:
-            print(f"--- {case.name()} [{kind}] {time.monotonic() - begun:.1f} s\n$ {shlex.join(case.words)}")
+            print(f"--- {case.name()} [{kind}] {seconds:.1f} s\n$ {shlex.join(case.words)}")
             print(f"Kafka's: {kafkas['code']}\n{raw_kafkas[0]}\n[stderr]\n{raw_kafkas[1]}\nours: {ours['code']}\n{raw_ours[0]}\n[stderr]\n{raw_ours[1]}")
         if verdict == "equal after all":
             told = f"  is marked as different ({case.marks['differs']}) and no longer is"
@@ -686,7 +723,9 @@ def compare(arguments, paths):
                 for broker in pair:
                     runner.run(["kafka-console-consumer", "--bootstrap-server", broker.address(), "--topic", "warm", "--from-beginning",
                                 "--max-messages", "1", "--timeout-ms", "20000"], "", 60)
+                comparison.run_together(files, kind, sides)
                 for path, items in zip(paths, files):
+                    print(f"{os.path.basename(path)} [{kind} brokers]", flush=True)
                     comparison.run_file(path, items, kind, sides)
     finally:
         runner.close()
@@ -713,6 +752,7 @@ def self_test(arguments):
     harness.check(equal("[2026-11-29 22:17:20,123] WARN a\n[2026-11-29 22:17:21,123] WARN a\n", "[2027-11-29 22:17:20,000] WARN a\n"), "times")
     harness.check(not equal("a\nb\n", "b\na\n") and not equal("a\n", "a"), "order and ends of lines")
     harness.check(not equal("1700000000001", "1700000000002") and equal("1795992448549", "1795992448550"), "times of records and now")
+    harness.check_equal(missing_in_help("--a <X>   as --b\n  --c C, -d C\n  {e,f}\n", "  --a X  or --c\n  e  words\n"), ["--c", "-d", "f"], "flags")
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "self.txt")
         with open(path, "w", encoding="utf-8") as f:

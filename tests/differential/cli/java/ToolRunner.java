@@ -34,6 +34,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import javax.management.InstanceNotFoundException;
 import javax.management.MBeanServer;
 import javax.management.ObjectName;
 import org.apache.kafka.common.utils.internals.Exit;
@@ -111,7 +112,13 @@ public class ToolRunner {
     // A client that was cut off leaves its beans registered, and the next one with the same client id would warn of them.
     static void forgetBeans() throws Exception {
         MBeanServer beans = ManagementFactory.getPlatformMBeanServer();
-        for (ObjectName name : beans.queryNames(new ObjectName("kafka.*:*"), null)) beans.unregisterMBean(name);
+        for (ObjectName name : beans.queryNames(new ObjectName("kafka.*:*"), null)) {
+            try {
+                beans.unregisterMBean(name);
+            } catch (InstanceNotFoundException e) {
+                // a run beside this one has just ended
+            }
+        }
     }
 
     static Run current() {
