@@ -180,6 +180,7 @@ Result<client::ConsumerOptions> consumer_options(const Properties& properties) {
     return Error{Errc::unsupported, "group.protocol=consumer: only the classic protocol is spoken by this consumer"};
   }
   options.group.group_id = reader.text("group.id");
+  options.group.rack = reader.text("client.rack");
   if (std::string instance = reader.text("group.instance.id"); !instance.empty()) options.group.instance_id = instance;
   TRY(reader.duration<std::int32_t>("session.timeout.ms", options.group.session_timeout, 0));
   TRY(reader.duration<std::int32_t>("max.poll.interval.ms", options.group.rebalance_timeout, 1));

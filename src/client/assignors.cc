@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/check.h"
+#include "client/trading.h"
 
 namespace cordwood::client {
 namespace {
@@ -50,6 +51,105 @@ std::vector<TopicPartition> all_partitions(const PartitionCounts& counts, const 
     for (std::int32_t i = 0; i < counts.at(topic); ++i) partitions.push_back({topic, {i}});
   }
   return partitions;
+}
+
+const std::set<std::string>& racks_of(const PartitionRacks& racks, const TopicPartition& partition) {
+  static const std::set<std::string> kNoRacks;
+  const auto found = racks.find(partition);
+  return found == racks.end() ? kNoRacks : found->second;
+}
+
+// A member without a rack is near everything.
+bool is_near(const Subscription& member, const TopicPartition& partition, const PartitionRacks& racks) {
+  return member.rack.empty() || racks_of(racks, partition).contains(member.rack);
+}
+
+// They do not when no taker shares a rack with a replica, or when all partitions are in the same racks.
+bool racks_matter(const std::vector<TopicPartition>& partitions, const std::vector<std::string>& takers,
+                  const Subscriptions& members, const PartitionRacks& racks) {
+  std::set<std::string> all;
+  for (const TopicPartition& partition : partitions) {
+    const auto& its = racks_of(racks, partition);
+    all.insert(its.begin(), its.end());
+  }
+  return std::ranges::any_of(takers, [&](const std::string& id) { return all.contains(members.at(id).rack); }) &&
+         std::ranges::any_of(partitions, [&](const TopicPartition& one) { return racks_of(racks, one) != all; });
+}
+
+// The range rule, for topics with the same takers and the same number of partitions. A taker gets the same numbers of
+// each, so that it can join them.
+class RangeSharing {
+ public:
+  RangeSharing(std::size_t takers, std::size_t partitions)
+      : least_(partitions / takers), spare_(partitions % takers), sizes_(takers), taker_of_(partitions) {}
+
+  // `suits(taker, number)` says what may be given.
+  void deal_by_taker(const auto& suits) {
+    for (std::size_t taker = 0; taker < sizes_.size(); ++taker) {
+      for (std::size_t number = 0; number < taker_of_.size(); ++number) offer(taker, number, suits);
+    }
+  }
+  void deal_by_number(const auto& suits) {
+    for (std::size_t number = 0; number < taker_of_.size(); ++number) {
+      for (std::size_t taker = 0; taker < sizes_.size(); ++taker) offer(taker, number, suits);
+    }
+  }
+  // Of a number that has been dealt.
+  std::size_t taker_of(std::size_t number) const { return *taker_of_[number]; }
+
+ private:
+  void offer(std::size_t taker, std::size_t number, const auto& suits) {
+    const std::size_t most = least_ + (spare_ > 0 ? 1 : 0);
+    if (taker_of_[number] || sizes_[taker] >= most || !suits(taker, number)) return;
+    taker_of_[number] = taker;
+    if (++sizes_[taker] > least_) --spare_;
+  }
+
+  std::size_t least_;
+  std::size_t spare_;  // so many takers may still get one more
+  std::vector<std::size_t> sizes_;
+  std::vector<std::optional<std::size_t>> taker_of_;
+};
+
+// Topics with the same takers and the same number of partitions.
+struct AlikeTopics {
+  std::vector<std::string> names;
+  std::vector<std::string> takers;
+  std::size_t partitions = 0;
+  bool racks_matter = false;
+};
+
+std::vector<AlikeTopics> alike_topics(const PartitionCounts& counts, const Subscriptions& members, const PartitionRacks& racks) {
+  std::vector<AlikeTopics> kinds;
+  const std::vector<std::string> order = in_order(members);
+  for (const std::string& topic : subscribed_topics(counts, members)) {
+    std::vector<std::string> takers = order;
+    std::erase_if(takers, [&](const std::string& id) { return !wants(members.at(id), topic); });
+    std::vector<TopicPartition> partitions;
+    for (std::int32_t i = 0; i < counts.at(topic); ++i) partitions.push_back({topic, {i}});
+    auto kind = std::ranges::find_if(kinds, [&](const AlikeTopics& one) { return one.partitions == partitions.size() && one.takers == takers; });
+    if (kind == kinds.end()) kind = kinds.insert(kind, AlikeTopics{{}, takers, partitions.size()});
+    kind->names.push_back(topic);
+    kind->racks_matter |= racks_matter(partitions, takers, members, racks);
+  }
+  return kinds;
+}
+
+// The orders of dealing are those that give what Kafka 4.4.0's assignor gives.
+RangeSharing share_ranges(const AlikeTopics& topics, bool racks_matter_anywhere, const Subscriptions& members, const PartitionRacks& racks) {
+  const auto near_in_all = [&](std::size_t taker, std::size_t number) {
+    return std::ranges::all_of(topics.names, [&](const std::string& topic) {
+      return is_near(members.at(topics.takers[taker]), {topic, {static_cast<std::int32_t>(number)}}, racks);
+    });
+  };
+  RangeSharing sharing(topics.takers.size(), topics.partitions);
+  if (topics.names.size() > 1 && racks_matter_anywhere) {
+    sharing.deal_by_number(near_in_all);
+  } else if (topics.racks_matter) {
+    sharing.deal_by_taker(near_in_all);
+  }
+  sharing.deal_by_taker([](std::size_t, std::size_t) { return true; });
+  return sharing;
 }
 
 void write_string(ByteWriter& writer, std::string_view text) {
@@ -108,11 +208,13 @@ class StickySharing {
     shares_ = nothing_for(members);
   }
 
-  Assignment share() {
+  Assignment share(const PartitionRacks& racks) {
     keep_owned();
     deal_out();
     balance();
     send_home();
+    const auto has_rack = [](const auto& member) { return !member.second.rack.empty(); };
+    if (!racks.empty() && std::ranges::any_of(members_, has_rack)) bring_near(racks);
     return shares_;
   }
 
@@ -217,6 +319,18 @@ class StickySharing {
     }
   }
 
+  // One partition in another rack costs more than all moves together.
+  void bring_near(const PartitionRacks& racks) {
+    const auto far = static_cast<std::int64_t>(homes_.size()) + 1;
+    trade_until_cheapest(shares_, [&](const std::string& id, const TopicPartition& partition) -> std::optional<std::int64_t> {
+      const Subscription& member = members_.at(id);
+      if (!wants(member, partition.topic)) return {};
+      const auto home = homes_.find(partition);
+      const bool moves = home != homes_.end() && home->second != id;
+      return (is_near(member, partition, racks) ? 0 : far) + (moves ? 1 : 0);
+    });
+  }
+
   bool has_for(const std::string& giver, const std::string& taker) const {
     const Subscription& wanting = members_.at(taker);
     return std::ranges::any_of(shares_.at(giver), [&](const TopicPartition& partition) { return wants(wanting, partition.topic); });
@@ -240,25 +354,22 @@ class StickySharing {
 
 }  // namespace
 
-Assignment assign_ranges(const PartitionCounts& counts, const Subscriptions& members) {
+Assignment assign_ranges(const PartitionCounts& counts, const Subscriptions& members, const PartitionRacks& racks) {
   Assignment assignment = nothing_for(members);
-  const std::vector<std::string> order = in_order(members);
-  for (const std::string& topic : subscribed_topics(counts, members)) {
-    std::vector<std::string> takers;
-    for (const std::string& id : order) {
-      if (wants(members.at(id), topic)) takers.push_back(id);
-    }
-    const auto taker_count = static_cast<std::int32_t>(takers.size());
-    std::int32_t next = 0;
-    for (std::int32_t i = 0; i < taker_count; ++i) {
-      std::int32_t share = counts.at(topic) / taker_count + (i < counts.at(topic) % taker_count ? 1 : 0);
-      for (std::int32_t k = 0; k < share; ++k) assignment[takers[static_cast<std::size_t>(i)]].push_back({topic, {next++}});
+  const std::vector<AlikeTopics> kinds = alike_topics(counts, members, racks);
+  const bool racks_matter_anywhere = std::ranges::any_of(kinds, &AlikeTopics::racks_matter);
+  for (const AlikeTopics& topics : kinds) {
+    const RangeSharing sharing = share_ranges(topics, racks_matter_anywhere, members, racks);
+    for (const std::string& topic : topics.names) {
+      for (std::size_t number = 0; number < topics.partitions; ++number) {
+        assignment[topics.takers[sharing.taker_of(number)]].push_back({topic, {static_cast<std::int32_t>(number)}});
+      }
     }
   }
   return assignment;
 }
 
-Assignment assign_round_robin(const PartitionCounts& counts, const Subscriptions& members) {
+Assignment assign_round_robin(const PartitionCounts& counts, const Subscriptions& members, const PartitionRacks&) {
   Assignment assignment = nothing_for(members);
   const std::vector<std::string> order = in_order(members);
   std::size_t turn = 0;
@@ -269,12 +380,12 @@ Assignment assign_round_robin(const PartitionCounts& counts, const Subscriptions
   return assignment;
 }
 
-Assignment assign_sticky(const PartitionCounts& counts, const Subscriptions& members) {
-  return StickySharing(counts, members).share();
+Assignment assign_sticky(const PartitionCounts& counts, const Subscriptions& members, const PartitionRacks& racks) {
+  return StickySharing(counts, members).share(racks);
 }
 
-Assignment assign_cooperatively(const PartitionCounts& counts, const Subscriptions& members) {
-  Assignment assignment = assign_sticky(counts, members);
+Assignment assign_cooperatively(const PartitionCounts& counts, const Subscriptions& members, const PartitionRacks& racks) {
+  Assignment assignment = assign_sticky(counts, members, racks);
   std::map<TopicPartition, std::string> owners;
   for (const auto& [id, subscription] : members) {
     for (const TopicPartition& partition : subscription.owned) owners[partition] = id;
@@ -306,7 +417,11 @@ ByteVector encode_subscription(const Subscription& subscription, StickyProtocol 
   }
   write_partitions(writer, is_eager ? std::vector<TopicPartition>() : subscription.owned);
   writer.i32(subscription.generation);
-  writer.i16(-1);  // rack: none
+  if (subscription.rack.empty()) {
+    writer.i16(-1);
+  } else {
+    write_string(writer, subscription.rack);
+  }
   return writer.take();
 }
 
@@ -320,6 +435,7 @@ Result<Subscription> decode_subscription(BytesView bytes) {
   const BytesView user_data = user_data_size > 0 ? reader.bytes(user_data_size) : BytesView();
   if (version >= 1) subscription.owned = read_partitions(reader);
   if (version >= 2) subscription.generation = reader.i32();
+  if (const int rack_size = version >= 3 ? reader.i16() : 0; rack_size > 0) subscription.rack = as_text(reader.bytes(rack_size));
   if (!reader.ok() || version < 0) return Error{Errc::corrupt, "a member's subscription does not parse"};
   if (subscription.owned.empty()) read_sticky_data(user_data, subscription);
   return subscription;

@@ -62,6 +62,25 @@ TEST(Assignors, StickyIsEvenOverChainsOfMembers) {
   for (const auto& [id, share] : shares) EXPECT_EQ(share.size(), 2u) << id;
 }
 
+TEST(Assignors, MembersGetWhatIsInTheirRack) {
+  const Subscriptions members{{"a", {{"t"}, partitions("t", {0}), 1, {}, "east"}}, {"b", {{"t"}, partitions("t", {1}), 1, {}, "west"}}};
+  const PartitionRacks racks{{{"t", {0}}, {"west"}}, {{"t", {1}}, {"east"}}};
+  const Assignment near{{"a", partitions("t", {1})}, {"b", partitions("t", {0})}};
+  EXPECT_EQ(assign_ranges({{"t", 2}}, members, racks), near);
+  EXPECT_EQ(assign_sticky({{"t", 2}}, members, racks), near);
+  EXPECT_EQ(assign_cooperatively({{"t", 2}}, members, racks), (Assignment{{"a", {}}, {"b", {}}}));
+}
+
+TEST(Assignors, EvennessComesBeforeRacks) {
+  const Subscriptions members{{"a", {.topics = {"t"}, .rack = "east"}}, {"b", {.topics = {"t"}, .rack = "west"}}};
+  const PartitionRacks racks{{{"t", {0}}, {"west"}}, {{"t", {1}}, {"west"}}, {{"t", {2}}, {"west", "north"}}};
+  for (auto* assign : {assign_ranges, assign_sticky}) {
+    auto shares = assign({{"t", 3}}, members, racks);
+    EXPECT_EQ(shares["a"].size(), 1u);
+    EXPECT_EQ(shares["b"].size(), 2u);
+  }
+}
+
 // Any group: each partition that somebody wants has one owner, and nobody could give one away to a member with two less.
 TEST(Assignors, SharesAreWholeAndEven) {
   SeededRandom random(7);
@@ -81,7 +100,7 @@ TEST(Assignors, SharesAreWholeAndEven) {
       member.generation = static_cast<std::int32_t>(random.below(3));
     }
     for (auto* assign : {assign_ranges, assign_round_robin, assign_sticky}) {
-      auto shares = assign(counts, members);
+      auto shares = assign(counts, members, {});
       std::set<TopicPartition> given;
       for (const auto& [id, share] : shares) {
         for (const TopicPartition& partition : share) {
@@ -109,7 +128,7 @@ TEST(Assignors, SharesAreWholeAndEven) {
 }
 
 TEST(Assignors, SubscriptionsAndAssignmentsReadBack) {
-  Subscription subscription{{"a", "b"}, {{"a", {3}}, {"b", {0}}}, 5, {}};
+  Subscription subscription{{"a", "b"}, {{"a", {3}}, {"b", {0}}}, 5, {}, "east"};
   EXPECT_EQ(decode_subscription(encode_subscription(subscription)).value(), subscription);
   for (StickyProtocol told : {StickyProtocol::eager, StickyProtocol::cooperative}) {
     EXPECT_EQ(decode_subscription(encode_subscription(subscription, told)).value(), subscription);
@@ -150,7 +169,7 @@ TEST(Assignors, BytesThatAreCutOffDoNotParse) {
   ByteVector whole = encode_assignment(partitions("topic", {1, 2, 3}));
   for (std::size_t size = 1; size + 4 < whole.size(); ++size) EXPECT_FALSE(decode_assignment(BytesView(whole).first(size)).has_value()) << size;
   ByteVector subscription = encode_subscription({{"topic"}, {}, 1, {}});
-  for (std::size_t size = 0; size + 2 < subscription.size(); ++size) {
+  for (std::size_t size = 0; size < subscription.size(); ++size) {
     EXPECT_FALSE(decode_subscription(BytesView(subscription).first(size)).has_value()) << size;
   }
   // A count far beyond the bytes must not make it allocate.

@@ -127,29 +127,52 @@ void Consumer::look_at_topics() {
     }
   }
   member_->want(topics_);
-  if (member_->leads() && member_->is_stable()) {
-    std::vector<std::string> names;
-    for (const auto& [name, count] : shared_out_) names.push_back(name);
-    for (const std::string& name : topics_) names.push_back(name);
-    if (count_partitions(names) != shared_out_) member_->rejoin();
-  }
+  if (!member_->leads() || !member_->is_stable()) return;
+  const TopicLayout layout = layout_of(topics_to_watch());
+  const bool racks_changed = !options_.group.rack.empty() && layout.racks != shared_out_.racks;
+  if (layout.counts != shared_out_.counts || racks_changed) member_->rejoin();
 }
 
-PartitionCounts Consumer::count_partitions(const std::vector<std::string>& topics) const {
-  PartitionCounts counts;
+// Its own, and as a leader those of the other members.
+std::vector<std::string> Consumer::topics_to_watch() const {
+  std::set<std::string> topics(topics_.begin(), topics_.end());
+  if (subscribed_ && member_->leads()) topics.insert(group_topics_.begin(), group_topics_.end());
+  return {topics.begin(), topics.end()};
+}
+
+TopicLayout Consumer::layout_of(const std::vector<std::string>& topics) const {
+  TopicLayout layout;
   for (const std::string& name : topics) {
-    if (auto topic = known_.topics.find(name); topic != known_.topics.end()) {
-      counts[name] = static_cast<std::int32_t>(topic->second.partitions.size());
+    const auto topic = known_.topics.find(name);
+    if (topic == known_.topics.end()) continue;
+    std::int32_t& count = layout.counts[name];
+    for (const TopicPartitions::Partition& partition : topic->second.partitions) {
+      for (std::int32_t replica : partition.replicas) {
+        const auto node = known_.nodes.find(replica);
+        if (node != known_.nodes.end() && node->second.rack) layout.racks[{name, {count}}].insert(*node->second.rack);
+      }
+      ++count;
     }
   }
-  return counts;
+  return layout;
+}
+
+// Other members may want topics that this one has never asked about. What is learnt only later is shared out then.
+TopicLayout Consumer::layout_to_share(const std::vector<std::string>& topics) {
+  group_topics_ = topics;
+  if (topics_to_watch().size() > topics_.size()) {
+    auto found = look_up(cluster_, topics, false, clock_.monotonic() + to_ns(cluster_.options().request_timeout));
+    if (found) known_.topics.merge(found->topics);
+    if (!found || !found->mistakes.empty()) metadata_wanted_ = true;
+  }
+  return shared_out_ = layout_of(topics);
 }
 
 Outcome<Nothing> Consumer::update_metadata(MonotonicNs deadline) {
   const MonotonicNs now = clock_.monotonic();
   if (!metadata_wanted_ && now - learnt_ < to_ns(options_.metadata_max_age)) return Nothing{};
   if (now < next_metadata_) return Nothing{};
-  std::optional<std::vector<std::string>> topics = topics_;
+  std::optional<std::vector<std::string>> topics = topics_to_watch();
   if (wanted_) topics.reset();
   auto found = look_up(cluster_, topics, options_.create_topics, deadline);
   ++metadata_attempts_;
@@ -176,9 +199,9 @@ Outcome<Nothing> Consumer::update_metadata(MonotonicNs deadline) {
 Outcome<Nothing> Consumer::update_group(MonotonicNs deadline) {
   // Before the first metadata nobody knows whether the topics are there.
   if (learnt_.value == 0) return Nothing{};
-  auto count = [&](const std::vector<std::string>& topics) { return shared_out_ = count_partitions(topics); };
+  auto lay_out = [&](const std::vector<std::string>& topics) { return layout_to_share(topics); };
   for (;;) {
-    switch (ATTEMPT(member_->step(deadline, count))) {
+    switch (ATTEMPT(member_->step(deadline, lay_out))) {
       case GroupMember::Step::nothing: return Nothing{};
       case GroupMember::Step::must_revoke:
         if (options_.auto_commit) commit(left_ms(deadline - clock_.monotonic()));

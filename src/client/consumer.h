@@ -138,7 +138,9 @@ class Consumer {
                                  std::int64_t& count);
   void place(State& state, Offset at, std::int32_t leader_epoch = -1);
   void link_lost(std::int32_t node);
-  PartitionCounts count_partitions(const std::vector<std::string>& topics) const;
+  TopicLayout layout_of(const std::vector<std::string>& topics) const;
+  TopicLayout layout_to_share(const std::vector<std::string>& topics);
+  std::vector<std::string> topics_to_watch() const;
   DurationMs until_due(MonotonicNs deadline) const;
   void look_at_topics();
   std::map<TopicPartition, Position> positions() const;
@@ -158,7 +160,8 @@ class Consumer {
   MonotonicNs next_metadata_{0};
   int metadata_attempts_ = 0;
   MonotonicNs next_commit_{0};
-  PartitionCounts shared_out_;  // by this member, when it led
+  std::vector<std::string> group_topics_;  // of all members, when this one led
+  TopicLayout shared_out_;  // by this member, when it led
   std::vector<TopicPartition> order_;  // of states_, as Java's consumer walks them
   std::map<TopicPartition, State> states_;
   std::map<std::int32_t, Request> requests_;

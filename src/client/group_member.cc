@@ -35,13 +35,13 @@ constexpr AssignorName kAssignors[] = {
     {Assignor::cooperative_sticky, "cooperative-sticky", "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"},
 };
 
-Assignment assign(std::string_view protocol, const PartitionCounts& counts, const Subscriptions& members) {
+Assignment assign(std::string_view protocol, const TopicLayout& layout, const Subscriptions& members) {
   auto assignor = assignor_from_name(protocol);
   switch (assignor.value_or(Assignor::range)) {
-    case Assignor::range: return assign_ranges(counts, members);
-    case Assignor::round_robin: return assign_round_robin(counts, members);
-    case Assignor::sticky: return assign_sticky(counts, members);
-    case Assignor::cooperative_sticky: return assign_cooperatively(counts, members);
+    case Assignor::range: return assign_ranges(layout.counts, members, layout.racks);
+    case Assignor::round_robin: return assign_round_robin(layout.counts, members, layout.racks);
+    case Assignor::sticky: return assign_sticky(layout.counts, members, layout.racks);
+    case Assignor::cooperative_sticky: return assign_cooperatively(layout.counts, members, layout.racks);
   }
   return {};
 }
@@ -106,7 +106,7 @@ MonotonicNs GroupMember::due() const {
   return not_before_;
 }
 
-Outcome<GroupMember::Step> GroupMember::step(MonotonicNs deadline, const CountTopics& count) {
+Outcome<GroupMember::Step> GroupMember::step(MonotonicNs deadline, const LayOutTopics& lay_out) {
   switch (state_) {
     case State::outside:
       if (topics_.empty() || clock_.monotonic() < not_before_) return Step::nothing;
@@ -115,7 +115,7 @@ Outcome<GroupMember::Step> GroupMember::step(MonotonicNs deadline, const CountTo
         return Step::must_revoke;
       }
       return join(deadline);
-    case State::joining: return take_join(count);
+    case State::joining: return take_join(lay_out);
     case State::syncing: return take_sync();
     case State::stable: return clock_.monotonic() < next_heartbeat_ ? Step::nothing : heartbeat(deadline);
   }
@@ -139,7 +139,7 @@ Outcome<GroupMember::Step> GroupMember::join(MonotonicNs deadline) {
   request.protocol_type = kProtocolType;
   std::vector<ByteVector> metadata;
   for (Assignor assignor : options_.assignors) {
-    Subscription subscription{topics_, {}, -1, {}};
+    Subscription subscription{.topics = topics_, .rack = options_.rack};
     // Eager assignors have given up everything by now; the sticky ones tell what they had.
     StickyProtocol told = StickyProtocol::none;
     if (assignor == Assignor::sticky) told = StickyProtocol::eager;
@@ -189,7 +189,7 @@ Outcome<GroupMember::Step> GroupMember::failed(ErrorCode code, MonotonicNs) {
   return Step::nothing;
 }
 
-Outcome<GroupMember::Step> GroupMember::take_join(const CountTopics& count) {
+Outcome<GroupMember::Step> GroupMember::take_join(const LayOutTopics& lay_out) {
   auto ready = link_->connection().wait_readable({0});
   if (ready && !*ready) return Step::nothing;
   auto answer = link_->connection().receive<protocol::JoinGroupResponse>(version_);
@@ -227,7 +227,7 @@ Outcome<GroupMember::Step> GroupMember::take_join(const CountTopics& count) {
     }
     std::ranges::sort(topics);
     topics.erase(std::unique(topics.begin(), topics.end()), topics.end());
-    Assignment assignment = assign(protocol_, count(topics), members);
+    Assignment assignment = assign(protocol_, lay_out(topics), members);
     shares.reserve(assignment.size());
     for (const auto& [id, share] : assignment) {
       auto& entry = request.assignments.emplace_back();

@@ -25,6 +25,7 @@ std::optional<Assignor> assignor_from_name(std::string_view name);
 struct GroupOptions {
   std::string group_id;  // empty: no group
   std::optional<std::string> instance_id;
+  std::string rack;  // client.rack; empty: none
   DurationMs session_timeout{45'000};
   DurationMs rebalance_timeout{300'000};  // max.poll.interval.ms
   DurationMs heartbeat_interval{3'000};
@@ -39,6 +40,13 @@ struct Position {
   bool operator==(const Position&) const = default;
 };
 
+// What a leader must know of the topics that it shares out.
+struct TopicLayout {
+  PartitionCounts counts;
+  PartitionRacks racks;
+  bool operator==(const TopicLayout&) const = default;
+};
+
 class GroupMember {
  public:
   // `clock` and `listener` must outlive it; `cluster` becomes the coordinator's connection.
@@ -51,12 +59,12 @@ class GroupMember {
   void rejoin();
   bool leads() const { return leads_; }
   // The partitions of topics, for when it leads.
-  using CountTopics = std::function<PartitionCounts(const std::vector<std::string>&)>;
+  using LayOutTopics = std::function<TopicLayout(const std::vector<std::string>&)>;
 
   enum class Step { nothing, must_revoke, assigned };
   // Does what is due and takes answers that are there. must_revoke: the partitions are to be given up (commit them now) before
   // the next step joins again. assigned: partitions() are new.
-  Outcome<Step> step(MonotonicNs deadline, const CountTopics& count);
+  Outcome<Step> step(MonotonicNs deadline, const LayOutTopics& lay_out);
   const std::vector<TopicPartition>& partitions() const { return partitions_; }
   // Where an answer is waited for; -1: nowhere.
   int descriptor() const;
@@ -78,7 +86,7 @@ class GroupMember {
 
   Outcome<Link*> coordinator(MonotonicNs deadline);
   Outcome<Step> join(MonotonicNs deadline);
-  Outcome<Step> take_join(const CountTopics& count);
+  Outcome<Step> take_join(const LayOutTopics& lay_out);
   Outcome<Step> take_sync();
   Outcome<Step> heartbeat(MonotonicNs deadline);
   Outcome<Step> failed(protocol::ErrorCode code, MonotonicNs deadline);

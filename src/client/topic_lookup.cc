@@ -22,7 +22,7 @@ std::optional<TopicPartitions> partitions_of(const protocol::MetadataResponse::T
     if (partition.partition_index < 0 || partition.partition_index >= kMostPartitions) return {};
     auto index = static_cast<std::size_t>(partition.partition_index);
     if (index >= known.partitions.size()) known.partitions.resize(index + 1);
-    known.partitions[index] = {partition.leader_id, partition.leader_epoch};
+    known.partitions[index] = {partition.leader_id, partition.leader_epoch, partition.replica_nodes};
     if (partition.leader_id >= 0) known.available.push_back(partition.partition_index);
   }
   return known;

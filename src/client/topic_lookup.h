@@ -22,6 +22,7 @@ struct TopicPartitions {
   struct Partition {
     std::int32_t leader = -1;
     std::int32_t leader_epoch = -1;
+    std::vector<std::int32_t> replicas;
   };
   std::vector<Partition> partitions;    // by number
   std::vector<std::int32_t> available;  // those that have a leader

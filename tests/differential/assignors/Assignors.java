@@ -28,7 +28,7 @@ import org.apache.kafka.common.PartitionInfo;
 import org.apache.kafka.common.TopicPartition;
 
 public class Assignors {
-  record Member(List<String> topics, List<TopicPartition> owned, int generation, Optional<String> instance) {}
+  record Member(List<String> topics, List<TopicPartition> owned, int generation, Optional<String> instance, Optional<String> rack) {}
 
   static List<String> split(String text) {
     return text.equals("-") ? List.of() : List.of(text.split(","));
@@ -53,18 +53,21 @@ public class Assignors {
     return assignor.subscriptionUserData(new HashSet<>(member.topics));
   }
 
-  static void answer(String id, Map<String, Integer> topics, Map<String, Member> members) {
+  static void answer(String id, Map<String, Integer> topics, Map<String, Member> members, Map<String, Node[]> replicas) {
     Node node = new Node(1, "localhost", 1);
     List<PartitionInfo> infos = new ArrayList<>();
     topics.forEach((topic, count) -> {
-      for (int i = 0; i < count; ++i) infos.add(new PartitionInfo(topic, i, node, new Node[] {node}, new Node[] {node}));
+      for (int i = 0; i < count; ++i) {
+        Node[] nodes = replicas.getOrDefault(topic + ":" + i, new Node[] {node});
+        infos.add(new PartitionInfo(topic, i, node, nodes, nodes));
+      }
     });
     Cluster cluster = new Cluster("c", List.of(node), infos, Set.of(), Set.of());
     for (String name : List.of("range", "roundrobin", "sticky", "cooperative-sticky")) {
       Map<String, Subscription> subscriptions = new LinkedHashMap<>();
       members.forEach((member, said) -> {
         Subscription subscription = new Subscription(said.topics, userData(named(name), said), name.equals("sticky") ? List.of() : said.owned,
-            said.generation, Optional.empty());
+            said.generation, said.rack);
         // As it travels.
         Subscription arrived = ConsumerProtocol.deserializeSubscription(ConsumerProtocol.serializeSubscription(subscription));
         arrived.setGroupInstanceId(said.instance);
@@ -89,20 +92,24 @@ public class Assignors {
     BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
     Map<String, Integer> topics = new LinkedHashMap<>();
     Map<String, Member> members = new LinkedHashMap<>();
+    Map<String, Node[]> replicas = new LinkedHashMap<>();
     for (String line; (line = in.readLine()) != null;) {
       String[] words = line.split(" ");
       switch (words[0]) {
         case "topic" -> topics.put(words[1], Integer.parseInt(words[2]));
+        case "replicas" -> replicas.put(words[1], split(words[2]).stream().map(rack -> new Node(rack.hashCode(), rack, 1, rack)).toArray(Node[]::new));
         case "member" -> {
           List<TopicPartition> owned = new ArrayList<>();
           for (String one : split(words[3])) {
             int colon = one.lastIndexOf(':');
             owned.add(new TopicPartition(one.substring(0, colon), Integer.parseInt(one.substring(colon + 1))));
           }
-          members.put(words[1], new Member(split(words[2]), owned, Integer.parseInt(words[4]), words[5].equals("-") ? Optional.empty() : Optional.of(words[5])));
+          members.put(words[1], new Member(split(words[2]), owned, Integer.parseInt(words[4]),
+              split(words[5]).stream().findAny(), split(words[6]).stream().findAny()));
         }
         default -> {
-          answer(words[1], topics, members);
+          answer(words[1], topics, members, replicas);
+          replicas.clear();
           topics.clear();
           members.clear();
         }
