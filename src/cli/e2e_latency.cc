@@ -187,33 +187,32 @@ class LatencyTest {
   client::Consumer& consumer_;
 };
 
+Tried<std::monostate> create_latency_topic(const std::string& topic, client::Cluster& cluster, Output& remarks) {
+  constexpr std::int32_t kPartitions = 1;
+  constexpr std::int16_t kFactor = 1;
+  remarks.print("Topic \"{}\" does not exist. Will create topic with {} partition(s) and replication factor = {}\n", topic, kPartitions, kFactor);
+  remarks.flush();
+  auto made = client::create_topic(cluster, {.name = topic, .partitions = kPartitions, .replication_factor = kFactor});
+  if (made) return std::monostate{};
+  remarks.print("Creation of topic {} failed\n", topic);
+  remarks.flush();
+  return std::unexpected(execution_exception(made.failure()));
+}
+
 // The topic's partitions; it is made when it is not there.
-Tried<std::vector<TopicPartition>> partitions_to_read(const std::string& topic, AdminClient& admin, Session& session) {
-  auto names = NEED(tried_get(client::list_topics(admin.cluster)));
-  std::vector<TopicPartition> partitions;
-  if (std::ranges::find(names, topic, &client::TopicListing::name) == names.end()) {
-    constexpr std::int32_t kPartitions = 1;
-    constexpr std::int16_t kFactor = 1;
-    session.out.print("Topic \"{}\" does not exist. Will create topic with {} partition(s) and replication factor = {}\n", topic, kPartitions, kFactor);
-    session.out.flush();
-    auto made = client::create_topic(admin.cluster, {.name = topic, .partitions = kPartitions, .replication_factor = kFactor, .assignment = {}, .configs = {}});
-    if (!made) {
-      session.out.print("Creation of topic {} failed\n", topic);
-      session.out.flush();
-      return std::unexpected(execution_exception(made.failure()));
-    }
-  }
+Tried<std::vector<TopicPartition>> partitions_to_read(const std::string& topic, client::Cluster& cluster, Output& remarks) {
+  const auto wanted = [&](const client::TopicListing& listed) { return listed.name == topic; };
+  auto found = NEED(tried_get(client::describe_wanted_topics(cluster, wanted)));
+  if (found.empty()) NEED(create_latency_topic(topic, cluster, remarks));
   // A topic that was just made may not be known everywhere yet.
-  MonotonicNs deadline = admin.cluster.deadline();
-  for (int attempt = 0;; ++attempt) {
-    auto described = client::describe_topics(admin.cluster, std::vector<std::string>{topic});
-    if (described) {
-      for (const auto& partition : described->front().partitions) partitions.push_back({topic, PartitionId{partition.partition}});
-      return partitions;
-    }
-    if (described.failure().code != protocol::ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) return std::unexpected(java_error(described.failure()));
-    NEED(tried(admin.cluster.back_off(attempt, "describeTopics", deadline)));
+  const MonotonicNs deadline = cluster.deadline();
+  for (int attempt = 0; found.empty(); ++attempt) {
+    if (attempt > 0) NEED(tried(cluster.back_off(attempt, "describeTopics", deadline)));
+    found = NEED(tried(client::describe_wanted_topics(cluster, wanted)));
   }
+  std::vector<TopicPartition> partitions;
+  for (const auto& partition : found.front().partitions) partitions.push_back({topic, PartitionId{partition.partition}});
+  return partitions;
 }
 
 JavaError not_constructed(std::string_view what, const Error& error) {
@@ -251,7 +250,7 @@ Tried<std::monostate> measure(const LatencyWords& words, const Options& options,
   if (!producer_cluster) return std::unexpected(not_constructed("producer", producer_cluster.error()));
 
   auto admin = NEED(make_admin_client(session, servers, config));
-  auto partitions = NEED(partitions_to_read(words.topic, *admin, session));
+  auto partitions = NEED(partitions_to_read(words.topic, admin->cluster, session.out));
   ConsumerLog consumer_log(session, consumer_cluster->client_id, consumer_settings->group.group_id);
   client::Consumer consumer(*std::move(consumer_cluster), *std::move(consumer_settings), session.clock, consumer_log);
   ProducerLog producer_log(session, producer_cluster->client_id);

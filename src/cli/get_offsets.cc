@@ -90,17 +90,13 @@ client::AskLeader ask_offsets(std::int64_t time, const client::Cluster& cluster,
 
 Tried<std::vector<client::PartitionKey>> wanted_partitions(const Options& options, const PartitionFilter& filter,
                                                            client::Cluster& cluster) {
-  std::vector<std::string> names;
-  for (const auto& topic : NEED(tried_get(client::list_topics(cluster)))) {
-    if (topic.is_internal && options.has("exclude-internal-topics")) continue;
-    if (filter.allows_topic(topic.name)) names.push_back(topic.name);
-  }
+  const auto wanted = [&](const client::TopicListing& topic) {
+    return !(topic.is_internal && options.has("exclude-internal-topics")) && filter.allows_topic(topic.name);
+  };
   std::vector<client::PartitionKey> keys;
-  if (!names.empty()) {
-    for (const auto& topic : NEED(tried_get(client::describe_topics(cluster, names)))) {
-      for (const auto& partition : topic.partitions) {
-        if (filter.allows(topic.name, partition.partition)) keys.emplace_back(topic.name, partition.partition);
-      }
+  for (const auto& topic : NEED(tried_get(client::describe_wanted_topics(cluster, wanted)))) {
+    for (const auto& partition : topic.partitions) {
+      if (filter.allows(topic.name, partition.partition)) keys.emplace_back(topic.name, partition.partition);
     }
   }
   std::ranges::sort(keys);

@@ -204,15 +204,15 @@ class ReplicaVerification {
 
 // All partitions of the topics wanted, in the order of Java's map. None: no topic fits.
 Tried<std::vector<ReplicatedPartition>> partitions_to_verify(const ReplicaWords& words, client::Cluster& cluster) {
-  std::vector<std::string> names;
-  for (const auto& topic : NEED(tried_get(client::list_topics(cluster)))) names.push_back(topic.name);
+  const auto filter = compile_topic_filter(words.topics);
+  const auto wanted = [&](const client::TopicListing& topic) { return !filter || filter->matches(topic.name); };
+  const auto topics = NEED(tried_get(client::describe_wanted_topics(cluster, wanted)));
+  // A wrong expression is told only where there is a topic to try it on.
+  if (!filter && !topics.empty()) {
+    return std::unexpected(JavaError{"java.lang.RuntimeException", fmt::format("{} is an invalid regex", words.topics)});
+  }
   std::vector<ReplicatedPartition> partitions;
-  if (names.empty()) return partitions;
-  auto wanted = compile_topic_filter(words.topics);
-  if (!wanted) return std::unexpected(JavaError{"java.lang.RuntimeException", fmt::format("{} is an invalid regex", words.topics)});
-  std::erase_if(names, [&](const std::string& name) { return !wanted->matches(name); });
-  if (names.empty()) return partitions;
-  for (const auto& topic : NEED(tried_get(client::describe_topics(cluster, names)))) {
+  for (const auto& topic : topics) {
     for (const auto& partition : topic.partitions) {
       partitions.push_back({.key = {topic.name, partition.partition}, .replicas = partition.replicas});
     }

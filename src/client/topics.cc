@@ -107,6 +107,15 @@ Outcome<std::vector<TopicDescription>> describe_topics(Cluster& cluster, const s
   return found;
 }
 
+Outcome<std::vector<TopicDescription>> describe_wanted_topics(Cluster& cluster, const std::function<bool(const TopicListing&)>& wanted) {
+  std::vector<std::string> names;
+  for (const TopicListing& topic : ATTEMPT(list_topics(cluster))) {
+    if (wanted(topic)) names.push_back(topic.name);
+  }
+  if (names.empty()) return std::vector<TopicDescription>();
+  return describe_topics(cluster, names);
+}
+
 Outcome<Nothing> create_topic(Cluster& cluster, const NewTopic& topic) {
   if (topic.name.empty()) {
     return Failure{ErrorCode::INVALID_TOPIC_EXCEPTION, "The given topic name '' cannot be represented in a request."};

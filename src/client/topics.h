@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -58,6 +59,8 @@ Outcome<std::vector<TopicListing>> list_topics(Cluster& cluster);
 Outcome<std::vector<TopicDescription>> describe_topics(Cluster& cluster, const std::vector<std::string>& names,
                                                        std::int32_t partitions_per_page = 2000);
 Outcome<std::vector<TopicDescription>> describe_topics(Cluster& cluster, const std::vector<Uuid>& ids);
+// Those of all topics that `wanted` accepts; empty when it accepts none.
+Outcome<std::vector<TopicDescription>> describe_wanted_topics(Cluster& cluster, const std::function<bool(const TopicListing&)>& wanted);
 
 Outcome<Nothing> create_topic(Cluster& cluster, const NewTopic& topic);
 // The first failure of those that there are.
