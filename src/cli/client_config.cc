@@ -77,6 +77,17 @@ class PropertyReader {
   const Properties& properties_;
 };
 
+Result<void> read_transaction_options(const PropertyReader& reader, client::ProducerOptions& options) {
+  TRY(reader.duration<std::int32_t>("transaction.timeout.ms", options.transaction_timeout, INT32_MIN));
+  if (!reader.has("transactional.id")) return {};
+  options.transactional_id = reader.text("transactional.id");
+  if (options.transactional_id.empty()) {
+    return Error{Errc::invalid, "Invalid value  for configuration transactional.id: String must be non-empty"};
+  }
+  if (!options.idempotence) return Error{Errc::invalid, "Cannot set a transactional.id without also enabling idempotence."};
+  return {};
+}
+
 }  // namespace
 
 bool has_property(const Properties& properties, std::string_view key) {
@@ -166,9 +177,7 @@ Result<client::ProducerOptions> producer_options(const Properties& properties) {
     }
     options.idempotence = false;
   }
-  if (!reader.text("transactional.id").empty()) {
-    return Error{Errc::unsupported, "transactional.id: transactions are not spoken by this producer"};
-  }
+  TRY(read_transaction_options(reader, options));
   return options;
 }
 

@@ -297,6 +297,7 @@ int run_console_producer(const Command&, const Words& words, Session& session) {
   };
   auto options = producer_options(settings.producer);
   if (!options) return refused(options.error());
+  if (!options->transactional_id.empty()) return refused(Error{Errc::unsupported, "transactional.id: this command begins no transactions"});
   auto cluster = client_cluster(settings.producer, session);
   if (!cluster) return refused(cluster.error());
   ProducerLog log(session, cluster->client_id);

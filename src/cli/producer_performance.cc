@@ -6,10 +6,12 @@
 #include <filesystem>
 #include <limits>
 
+#include "base/uuid.h"
 #include "cli/argparse.h"
 #include "cli/client_config.h"
 #include "cli/client_log.h"
 #include "cli/command.h"
+#include "cli/java_error.h"
 #include "client/producer.h"
 #include "io/file_system.h"
 
@@ -33,8 +35,8 @@ constexpr OptionSpec kPerfProducerOptions[] = {
     {.name = "command-config", .argument = "FILE", .help = "properties of the producer, from a file"},
     {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "where the cluster is reached"},
     {.name = "print-metrics", .help = "accepted; this client keeps no metrics"},
-    {.name = "transactional-id", .argument = "ID", .help = "transactions are not spoken here"},
-    {.name = "transaction-duration-ms", .argument = "MS", .help = "transactions are not spoken here", .number = Number::int64},
+    {.name = "transactional-id", .argument = "ID", .help = "send in transactions, under this id"},
+    {.name = "transaction-duration-ms", .argument = "MS", .help = "send in transactions, and commit each after so long", .default_text = "3000", .number = Number::int64},
     {.name = "warmup-records", .argument = "COUNT", .help = "records at the start that a second summary leaves out", .default_text = "0", .number = Number::int64},
     {.name = "reporting-interval", .argument = "MS", .help = "how often a line tells of the progress", .default_text = "5000", .number = Number::int64},
     {.name = "key-distribution", .argument = "KIND", .help = "how keys are chosen", .default_text = "none", .choices = kKeyDistributions},
@@ -112,6 +114,7 @@ struct PerfProducerSettings {
   std::string key_distribution = "none";
   std::int32_t key_range = 0;
   std::uint64_t seed = 0;
+  std::optional<DurationMs> transaction_duration;  // nothing: no transactions
   Properties producer;
 };
 
@@ -123,6 +126,39 @@ std::vector<std::string> split_payloads(std::string_view text, std::string_view 
     text.remove_prefix(std::min(end + delimiter.size(), text.size()));
   }
   return payloads;
+}
+
+// What is wrong with options that each parse.
+std::optional<std::string> mistake_in_load(const Options& options, const PerfProducerSettings& settings) {
+  for (std::string_view name : {"num-records", "record-size", "reporting-interval", "transaction-duration-ms", "record-key-range"}) {
+    if ((*options.long_value(name)).value_or(1) <= 0) return fmt::format("--{} should be greater than zero.", name);
+  }
+  if (settings.warmup >= settings.records) {
+    return "The value for --warmup-records must be strictly fewer than the number of records in the test, --num-records.";
+  }
+  if (!options.has("bootstrap-server") && !options.has("command-property") && !options.has("producer-props") &&
+      !options.has("producer.config") && !options.has("command-config")) {
+    return "At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or --command-config must be specified.";
+  }
+  for (const auto& [name, old_name] : {std::pair{"command-property", "producer-props"}, std::pair{"command-config", "producer.config"}}) {
+    if (options.has(name) && options.has(old_name)) return fmt::format("--{} and --{} cannot be specified together.", name, old_name);
+  }
+  const bool has_keys = settings.key_distribution != "none";
+  if (has_keys == options.has("record-key-range")) return {};
+  return has_keys ? "--record-key-range is required when --key-distribution is 'range' or 'random'."
+                  : "--key-distribution must be 'range' or 'random' when --record-key-range is specified.";
+}
+
+// An id, as an option or a property, asks for transactions, and so does a duration.
+void choose_transactions(const Options& options, PerfProducerSettings& settings, Random& random) {
+  if (options.has("transactional-id")) {
+    set_property(settings.producer, "transactional.id", options.values("transactional-id").back());
+  }
+  if (!has_property(settings.producer, "transactional.id")) {
+    if (!options.has("transaction-duration-ms")) return;
+    set_property(settings.producer, "transactional.id", fmt::format("performance-producer-{}", Uuid::random(random).to_string()));
+  }
+  settings.transaction_duration = DurationMs{(*options.long_value("transaction-duration-ms")).value_or(3000)};
 }
 
 std::variant<PerfProducerSettings, int> read_perf_producer_words(const Command& self, const Words& words, Session& session) {
@@ -148,16 +184,7 @@ std::variant<PerfProducerSettings, int> read_perf_producer_words(const Command& 
   settings.key_range = (*options.int_value("record-key-range")).value_or(0);
   settings.seed = static_cast<std::uint64_t>((*options.long_value("random-seed")).value_or(0));
   if (options.has("key-distribution")) settings.key_distribution = text("key-distribution");
-  if (settings.records <= 0) return refuse("--num-records should be greater than zero.");
-  if (settings.record_size && *settings.record_size <= 0) return refuse("--record-size should be greater than zero.");
-  if (settings.warmup >= settings.records) {
-    return refuse("The value for --warmup-records must be strictly fewer than the number of records in the test, --num-records.");
-  }
-  if (!options.has("bootstrap-server") && !options.has("command-property") && !options.has("producer-props") &&
-      !options.has("producer.config") && !options.has("command-config")) {
-    return refuse("At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or --command-config must be "
-                  "specified.");
-  }
+  if (auto mistake = mistake_in_load(options, settings)) return refuse(*std::move(mistake));
   if (options.has("producer-props")) {
     session.out.write("Option --producer-props has been deprecated and will be removed in a future version. Use --command-property instead.\n");
   }
@@ -180,7 +207,7 @@ std::variant<PerfProducerSettings, int> read_perf_producer_words(const Command& 
     set_property(settings.producer, pair.substr(0, equals), pair.substr(equals + 1));
   }
   if (options.has("bootstrap-server")) set_property(settings.producer, "bootstrap.servers", text("bootstrap-server"));
-  if (options.has("transactional-id")) set_property(settings.producer, "transactional.id", text("transactional-id"));
+  choose_transactions(options, settings, session.random);
   if (!has_property(settings.producer, "client.id")) set_property(settings.producer, "client.id", "perf-producer-client");
   if (options.has("payload-file")) {
     std::string path = text("payload-file");
@@ -207,7 +234,7 @@ class LoadSender {
         window_(settings.records, session.clock.now()),
         steady_(settings.records, session.clock.now()) {}
 
-  int run() {
+  Tried<std::monostate> run() {
     if (settings_.warmup > 0) {
       session_.out.print("Warmup first {} records. Steady state results will print after the complete test summary.\n", settings_.warmup);
       session_.out.flush();
@@ -216,16 +243,31 @@ class LoadSender {
     for (std::int64_t i = 0; i < settings_.records && !session_.interrupted; ++i) {
       if (i == settings_.warmup) steady_.restart(session_.clock.now());
       send(i);
+      if (transaction_is_due()) NEED(commit());
       keep_pace(start, i + 1);
     }
+    if (settings_.transaction_duration) NEED(commit());
     producer_.flush();
     TimestampMs now = session_.clock.now();
     session_.out.write(all_.summary(" records", now));
     if (settings_.warmup > 0) session_.out.write(steady_.summary(" steady state records", now));
-    return 0;
+    return std::monostate{};
   }
 
  private:
+  bool transaction_is_due() const {
+    return settings_.transaction_duration && session_.clock.now() - last_commit_ >= *settings_.transaction_duration;
+  }
+
+  Tried<std::monostate> commit() {
+    auto committed = producer_.commit_transaction();
+    last_commit_ = session_.clock.now();
+    if (committed) return std::monostate{};
+    JavaError error = java_error(committed.failure());
+    if (!producer_.transaction_failure()) return std::unexpected(std::move(error));
+    return std::unexpected(with_cause({"org.apache.kafka.common.KafkaException", "Cannot execute transactional method because we are in an error state"}, std::move(error)));
+  }
+
   void send(std::int64_t number) {
     std::string_view payload = next_payload(number);
     std::string key = next_key(number);
@@ -294,7 +336,20 @@ class LoadSender {
   Latencies window_;
   Latencies steady_;
   std::string payload_;
+  TimestampMs last_commit_ = session_.clock.now();
 };
+
+JavaError refusal_of_transactions(const client::Failure& failure) {
+  if (failure.code != protocol::ErrorCode::INVALID_TRANSACTION_TIMEOUT) return java_error(failure);
+  return {"org.apache.kafka.common.KafkaException", fmt::format("Unexpected error in InitProducerIdResponse; {}", failure.message)};
+}
+
+Tried<std::monostate> send_load(const PerfProducerSettings& settings, client::Producer& producer, Session& session) {
+  if (settings.transaction_duration) {
+    if (auto begun = producer.begin_transactions(); !begun) return std::unexpected(refusal_of_transactions(begun.failure()));
+  }
+  return LoadSender(settings, producer, session).run();
+}
 
 int run_producer_perf_test(const Command& self, const Words& words, Session& session) {
   auto read = read_perf_producer_words(self, words, session);
@@ -310,7 +365,11 @@ int run_producer_perf_test(const Command& self, const Words& words, Session& ses
   if (!cluster) return refuse(cluster.error());
   ProducerLog log(session, cluster->client_id);
   client::Producer producer(*std::move(cluster), *std::move(options), session.clock, session.random, log);
-  return LoadSender(settings, producer, session).run();
+  if (auto sent = send_load(settings, producer, session); !sent) {
+    session.err.print("Exception in thread \"main\" {}", sent.error().stack_trace());
+    return 1;
+  }
+  return 0;
 }
 
 }  // namespace

@@ -119,8 +119,41 @@ bool Producer::make_room(std::int64_t bytes, Delivery& refused) {
   return true;
 }
 
+Outcome<Nothing> Producer::begin_transactions() {
+  CHECK(!options_.transactional_id.empty() && options_.idempotence, "transactions need an id and idempotence");
+  transactions_.emplace(cluster_, options_.transactional_id);
+  identity_ = ATTEMPT(transactions_->initialize(options_.transaction_timeout, clock_.monotonic() + to_ns(options_.max_block)));
+  return Nothing{};
+}
+
+Outcome<Nothing> Producer::commit_transaction() {
+  CHECK(transactions_.has_value(), "transactions have not begun");
+  flush();
+  const MonotonicNs deadline = clock_.monotonic() + to_ns(options_.max_block);
+  if (idle() && !transaction_failure_) return transactions_->end(TransactionEnd::commit, deadline);
+  // Where this fails too, the coordinator aborts at the transaction's time-out.
+  (void)transactions_->end(TransactionEnd::abort, deadline);
+  return transaction_failure_.value_or(timed_out("Ended before all records of the transaction were answered."));
+}
+
+DeliveryHandler Producer::noting_failure(DeliveryHandler handler) {
+  return [this, inner = std::move(handler)](const Delivery& delivery) {
+    if (!transaction_failure_) transaction_failure_ = delivery.failure;
+    if (inner) inner(delivery);
+  };
+}
+
+bool Producer::join_transaction(const TopicPartition& partition, Delivery& refused) {
+  refused.failure = transaction_failure_;
+  if (refused.failure) return false;
+  auto added = transactions_->add(partition, clock_.monotonic() + to_ns(options_.max_block));
+  if (!added) refused.failure = added.failure();
+  return added.has_value();
+}
+
 void Producer::send(const std::string& topic, std::optional<PartitionId> partition, const RecordToSend& record,
                     DeliveryHandler handler) {
+  if (transactions_) handler = noting_failure(std::move(handler));
   Delivery refused;
   auto refuse = [&] {
     if (handler) handler(refused);
@@ -147,6 +180,7 @@ void Producer::send(const std::string& topic, std::optional<PartitionId> partiti
   if (!partition) {
     partition = PartitionId{sticky ? state->sticky.partition(count, state->known.available) : partition_of_key(*record.key, count)};
   }
+  if (transactions_ && !join_transaction({topic, *partition}, refused)) return refuse();
   CompressionRatio& ratio = ratios_[options_.batching.compression.codec];
   PartitionState& of_partition = state->partitions[partition->value];
   bool needs_batch = of_partition.queue.empty() || !of_partition.queue.batches().back()->has_room_for(record, ratio);
@@ -185,7 +219,8 @@ void Producer::refresh_metadata() {
 
 // Whether batches may be given sequences: asks for a producer id, or raises the epoch, where that is due.
 bool Producer::has_identity() {
-  if (!options_.idempotence) return true;
+  // With transactions only the coordinator raises the epoch.
+  if (!options_.idempotence || transactions_) return true;
   if (bump_wanted_ && identity_.id >= 0) {
     if (identity_.epoch < std::numeric_limits<std::int16_t>::max()) {
       ++identity_.epoch;
@@ -231,7 +266,7 @@ void Producer::give_sequence(PartitionState& state, GatheredBatch& batch) {
     state.begin_anew = false;
   }
   if (!fresh && batch.identity() == state.identity) return;
-  batch.set_identity(state.identity, state.next_sequence, false);
+  batch.set_identity(state.identity, state.next_sequence, transactions_.has_value());
   state.next_sequence = record::add_sequence(state.next_sequence, batch.record_count());
 }
 
@@ -276,6 +311,7 @@ bool Producer::send_due() {
 void Producer::send_request(std::int32_t node, std::vector<UnderWay> batches) {
   Request under_way{0, clock_.monotonic(), std::move(batches)};
   protocol::ProduceRequest request;
+  if (transactions_) request.transactional_id = options_.transactional_id;
   request.acks = options_.acks;
   request.timeout_ms = static_cast<std::int32_t>(options_.request_timeout.value);
   for (UnderWay& each : under_way.batches) {
@@ -289,7 +325,7 @@ void Producer::send_request(std::int32_t node, std::vector<UnderWay> batches) {
   auto link = links_.to(nodes_.at(node));
   std::optional<std::int16_t> version;
   if (link) {
-    version = (*link)->common_version(protocol::ProduceRequest::kApiKey, protocol::ProduceRequest::kMinVersion, kNewestProduceVersion);
+    version = (*link)->common_version(protocol::ProduceRequest::kApiKey, protocol::ProduceRequest::kMinVersion, transactions_ ? kNewestTransactionalProduce : kNewestProduceVersion);
   }
   under_way.version = version.value_or(0);
   Failure failure = link ? failure_of(ErrorCode::UNSUPPORTED_VERSION) : link.failure();
@@ -354,8 +390,9 @@ void Producer::settle(UnderWay under_way, const protocol::ProduceResponse::Parti
   if (code == ErrorCode::MESSAGE_TOO_LARGE && batch.record_count() > 1) return split(std::move(under_way));
   if (may_retry(under_way)) {
     if (options_.idempotence && is_about_sequences(code)) {
-      if (refused_for_its_sequence(under_way, code)) wish_new_epoch(under_way.partition);
-      return retry(std::move(under_way), failure);
+      const bool needs_new_epoch = refused_for_its_sequence(under_way, code);
+      if (needs_new_epoch) wish_new_epoch(under_way.partition);
+      if (!needs_new_epoch || !transactions_) return retry(std::move(under_way), failure);
     }
     if (protocol::is_retriable(code)) return retry(std::move(under_way), failure);
   }
@@ -446,7 +483,7 @@ void Producer::close_gap(const TopicPartition& partition, const GatheredBatch& m
   auto move_up = [&](GatheredBatch& batch) {
     if (batch.base_sequence() < 0 || batch.identity() != missing.identity()) return;
     if (record::subtract_sequence(batch.base_sequence(), missing.base_sequence()) >= INT32_MAX / 2) return;
-    batch.set_identity(batch.identity(), record::subtract_sequence(batch.base_sequence(), count), false);
+    batch.set_identity(batch.identity(), record::subtract_sequence(batch.base_sequence(), count), transactions_.has_value());
   };
   for (auto& waiting : state.queue.batches()) move_up(*waiting);
   for (auto& [node, queue] : requests_) {

@@ -1,4 +1,4 @@
-// client/producer.h — sends records to partitions: batches, compression, several requests under way, retries, idempotence.
+// client/producer.h — sends records to partitions: batches, compression, several requests under way, retries, idempotence, transactions.
 //
 // Behaves as Kafka's producer (seen on Kafka 4.4.0) but has no thread of its own: send() only gathers, poll() sends what is due
 // and takes answers. Handlers are called from send(), poll(), flush() and close().
@@ -24,6 +24,7 @@
 #include "client/node_links.h"
 #include "client/partitioner.h"
 #include "client/topic_lookup.h"
+#include "client/transactions.h"
 #include "protocol/messages/produce.h"
 
 namespace cordwood::client {
@@ -44,6 +45,8 @@ struct ProducerOptions {
   DurationMs request_timeout{30'000};
   DurationMs max_block{60'000};
   DurationMs metadata_max_age{300'000};
+  std::string transactional_id;  // empty: none; needs idempotence
+  DurationMs transaction_timeout{60'000};
 };
 
 class ProducerListener : public ClusterListener {
@@ -74,6 +77,15 @@ class Producer {
   // Records not sent yet, or not answered.
   bool idle() const { return waiting_batches_ == 0 && in_flight_batches_ == 0; }
 
+  // Once, before the first record, and only with a transactional id: from now on each record belongs to a transaction.
+  // Waits up to max_block. Failures: those of Transactions.
+  Outcome<Nothing> begin_transactions();
+  // Flushes, and commits what was sent since the last commit. When a record has failed or the user wants to end, it
+  // aborts instead and fails; the producer is of no use after that.
+  Outcome<Nothing> commit_transaction();
+  // Of the first record that failed in a transaction.
+  const std::optional<Failure>& transaction_failure() const { return transaction_failure_; }
+
  private:
   struct PartitionState {
     BatchQueue queue;
@@ -102,7 +114,8 @@ class Producer {
 
   TopicState* topic_state(const std::string& topic, std::optional<PartitionId> partition, Delivery& refused);
   bool make_room(std::int64_t bytes, Delivery& refused);
-  bool pause(DurationMs wait);
+  DeliveryHandler noting_failure(DeliveryHandler handler);
+  bool join_transaction(const TopicPartition& partition, Delivery& refused);
   void refresh_metadata();
   bool has_identity();
   bool may_leave(const PartitionState& state, MonotonicNs now) const;
@@ -133,6 +146,8 @@ class Producer {
   std::map<std::int32_t, std::deque<Request>> requests_;
   std::map<record::Codec, CompressionRatio> ratios_;
   ProducerIdentity identity_;
+  std::optional<Transactions> transactions_;
+  std::optional<Failure> transaction_failure_;
   bool bump_wanted_ = false;
   bool send_now_ = false;  // whatever waits, it lingers no longer
   bool metadata_wanted_ = false;
