@@ -3,11 +3,13 @@
 
 #include <algorithm>
 #include <ctime>
-#include <regex>
 
 #include "cli/client_config.h"
 #include "cli/client_log.h"
 #include "cli/command.h"
+#include "cli/java_regex.h"
+#include "cli/json_rows.h"
+#include "cli/print_metrics.h"
 #include "client/consumer.h"
 
 namespace cordwood::cli {
@@ -28,9 +30,10 @@ constexpr OptionSpec kPerfConsumerOptions[] = {
     {"help", {}, "print this"},
     {"hide-header", {}, "leave the line with the names of the columns out"},
     {"include", "PATTERN", "a regular expression: all topics whose whole name it matches"},
+    {"json", {}, "a JSON object a line; remarks go to stderr (Cordwood's own)"},
     {"messages", "COUNT", "the old name of --num-records"},
     {"num-records", "COUNT", "end after so many records", 0, {}, false, true},
-    {"print-metrics", {}, "accepted; this client keeps no metrics"},
+    {"print-metrics", {}, "at the end, print what the client has counted"},
     {"reporting-interval", "MS", "how often --show-detailed-stats prints", 0, "5000"},
     {"show-detailed-stats", {}, "print a line in every interval, and no summary"},
     {"socket-buffer-size", "BYTES", "the size of the socket's buffer", 0, "2097152"},
@@ -86,19 +89,68 @@ struct Totals {
   TimestampMs at;
 };
 
-// The columns behind the times, for what came between two moments.
-std::string columns(const Totals& from, const Totals& to) {
-  auto ms = static_cast<double>((to.at - from.at).value);
-  double seconds = ms / 1000;
-  double megabytes = static_cast<double>(to.bytes - from.bytes) / static_cast<double>(MiB);
-  auto records = static_cast<double>(to.records - from.records);
-  double joining = static_cast<double>((to.joining - from.joining).value);
-  double fetching = ms - joining;
-  auto rate = [](double amount, double time) { return time <= 0 ? 0.0 : amount / time; };
-  return fmt::format("{:.4f}, {:.4f}, {}, {:.4f}, {}, {}, {:.4f}, {:.4f}", static_cast<double>(to.bytes) / static_cast<double>(MiB),
-                     rate(megabytes, seconds), to.records, rate(records, seconds), static_cast<std::int64_t>(joining),
-                     static_cast<std::int64_t>(fetching), rate(megabytes, fetching / 1000), rate(records, fetching / 1000));
-}
+// What came between two moments.
+struct Stretch {
+  Totals from;
+  Totals to;
+
+  double megabytes() const { return static_cast<double>(to.bytes - from.bytes) / static_cast<double>(MiB); }
+  double records() const { return static_cast<double>(to.records - from.records); }
+  std::int64_t all_ms() const { return (to.at - from.at).value; }
+  std::int64_t joining_ms() const { return (to.joining - from.joining).value; }
+  std::int64_t fetching_ms() const { return all_ms() - joining_ms(); }
+  static double rate(double amount, std::int64_t ms) { return ms <= 0 ? 0.0 : amount * 1000 / static_cast<double>(ms); }
+
+  // Those behind the times.
+  std::string columns() const {
+    return fmt::format("{:.4f}, {:.4f}, {}, {:.4f}, {}, {}, {:.4f}, {:.4f}", static_cast<double>(to.bytes) / static_cast<double>(MiB),
+                       rate(megabytes(), all_ms()), to.records, rate(records(), all_ms()), joining_ms(), fetching_ms(),
+                       rate(megabytes(), fetching_ms()), rate(records(), fetching_ms()));
+  }
+  std::string json(std::string_view event) const {
+    return figures_as_json_line(event, {{"startTimeMs", from.at.value}, {"endTimeMs", to.at.value}, {"records", records()}, {"bytes", to.bytes - from.bytes},
+      {"recordsPerSecond", rate(records(), all_ms())}, {"megabytesPerSecond", rate(megabytes(), all_ms())}, {"rebalanceTimeMs", joining_ms()}, {"fetchTimeMs", fetching_ms()},
+      {"fetchRecordsPerSecond", rate(records(), fetching_ms())}, {"fetchMegabytesPerSecond", rate(megabytes(), fetching_ms())}});
+  }
+};
+
+// The lines of a run, as text or as JSON.
+class ReadingReport {
+ public:
+  ReadingReport(const Options& options, Session& session)
+      : options_(options), session_(session), json_(options.has("json")), detailed_(options.has("show-detailed-stats")) {}
+
+  Output& remarks() const { return json_ ? session_.err : session_.out; }
+
+  void header() const {
+    if (json_ || options_.has("hide-header")) return;
+    session_.out.print("{}, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec\n",
+                      detailed_ ? "time, threadId" : "start.time, end.time");
+    session_.out.flush();
+  }
+  void progress(const Stretch& stretch) const {
+    if (!detailed_) return;
+    session_.out.write(json_ ? stretch.json("progress") : fmt::format("{}, 0, {}\n", date(stretch.to.at), stretch.columns()));
+    session_.out.flush();
+  }
+  void summary(const Stretch& all) const {
+    if (json_) return session_.out.write(all.json("summary"));
+    if (!detailed_) session_.out.print("{}, {}, {}\n", date(all.from.at), date(all.to.at), all.columns());
+  }
+  void metrics(const NamedMetrics& named, std::string_view client_id) const {
+    if (options_.has("print-metrics")) session_.out.write(json_ ? metrics_json(named) : metrics_table(named, client_id));
+  }
+
+ private:
+  std::string date(TimestampMs at) const {
+    return format_time(at, options_.has("date-format") ? options_.values("date-format").back() : "yyyy-MM-dd HH:mm:ss:SSS");
+  }
+
+  const Options& options_;
+  Session& session_;
+  bool json_;
+  bool detailed_;
+};
 
 int run_consumer_perf_test(const Command&, const Words& words, Session& session) {
   auto parsed = parse_options(kPerfConsumerGrammar, words);
@@ -117,9 +169,10 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
   if (options.has("messages") == options.has("num-records")) {
     return refuse_perf_consumer_words(session, "Exactly one of the following arguments is required: [messages], [num-records]");
   }
-  if (options.has("messages")) session.out.write("Warning: --messages is deprecated. Use --num-records instead.\n");
+  const ReadingReport report(options, session);
+  if (options.has("messages")) report.remarks().write("Warning: --messages is deprecated. Use --num-records instead.\n");
   if (options.has("consumer.config")) {
-    session.out.write("Warning: --consumer.config is deprecated. Use --command-config instead.\n");
+    report.remarks().write("Warning: --consumer.config is deprecated. Use --command-config instead.\n");
   }
   if (!options.has("bootstrap-server")) {
     return refuse_perf_consumer_words(session, "Missing required argument \"[bootstrap-server]\"");
@@ -129,13 +182,7 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
     return 1;
   };
 
-  const bool detailed = options.has("show-detailed-stats");
-  if (!options.has("hide-header")) {
-    session.out.print("{}, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, "
-                      "fetch.MB.sec, fetch.nMsg.sec\n",
-                      detailed ? "time, threadId" : "start.time, end.time");
-    session.out.flush();
-  }
+  report.header();
   std::int64_t numbers[] = {0, 10'000, 5'000, 1'048'576};
   const std::string_view names[] = {options.has("messages") ? "messages" : "num-records", "timeout", "reporting-interval", "fetch-size"};
   for (std::size_t i = 0; i < std::size(names); ++i) {
@@ -176,20 +223,14 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
 
   ConsumerLog log(session, cluster->client_id, settings->group.group_id);
   client::Consumer consumer(*std::move(cluster), *std::move(settings), session.clock, log);
-  std::optional<std::regex> pattern;
   if (options.has("include")) {
-    try {
-      pattern.emplace(options.values("include").back(), std::regex::ECMAScript);
-    } catch (const std::regex_error&) {
-      return fail(options.values("include").back(), "java.util.regex.PatternSyntaxException");
-    }
-    consumer.subscribe([&pattern](std::string_view name) { return std::regex_match(name.begin(), name.end(), *pattern); });
+    auto pattern = JavaRegex::compile(options.values("include").back());
+    if (!pattern) return fail(options.values("include").back(), "java.util.regex.PatternSyntaxException");
+    consumer.subscribe([wanted_topics = *pattern](std::string_view name) { return wanted_topics.matches(name); });
   } else {
     consumer.subscribe({options.values("topic").back()});
   }
 
-  const std::string date_format =
-      options.has("date-format") ? options.values("date-format").back() : std::string("yyyy-MM-dd HH:mm:ss:SSS");
   constexpr DurationMs kPatience{100};
   const Totals start{0, 0, {0}, session.clock.now()};
   Totals now = start;
@@ -208,22 +249,20 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
     now.joining = consumer.joining_time();
     if (!got) return fail(got.failure().message, client::java_class_of(got.failure().code));
     if (*got > 0) last_record = now.at;
-    if (detailed && *got > 0 && (now.at - reported.at).value >= interval_ms) {
-      session.out.print("{}, 0, {}\n", format_time(now.at, date_format), columns(reported, now));
-      session.out.flush();
+    if (*got > 0 && (now.at - reported.at).value >= interval_ms) {
+      report.progress({reported, now});
       reported = now;
     }
   }
   if (now.records < wanted) {
-    session.out.print("WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can use the "
+    report.remarks().print("WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can use the "
                       "--timeout option to increase the timeout.\n",
                       timeout_ms);
   }
   now.at = session.clock.now();
   consumer.close({30'000});
-  if (!detailed) {
-    session.out.print("{}, {}, {}\n", format_time(start.at, date_format), format_time(now.at, date_format), columns(start, now));
-  }
+  report.summary({start, now});
+  report.metrics(named_metrics(consumer.metrics()), property(properties, "client.id"));
   return 0;
 }
 
@@ -234,7 +273,7 @@ const Command consumer_perf_test_command{
     .name = "consumer-perf-test",
     .kafka_name = "kafka-consumer-perf-test",
     .summary = "read records and tell how fast that went",
-    .details = {},
+    .details = "With --json the field event is progress, summary or metrics.",
     .grammar = &kPerfConsumerGrammar,
     .run = run_consumer_perf_test,
 };

@@ -2,12 +2,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <numeric>
 #include <span>
 
 #include "cli/client_config.h"
 #include "cli/client_log.h"
 #include "cli/command.h"
 #include "cli/java_text.h"
+#include "cli/json_rows.h"
 #include "cli/kafka_tool.h"
 #include "client/call.h"
 #include "client/topics.h"
@@ -28,6 +30,7 @@ constexpr OptionSpec kLatencyOptions[] = {
     {.name = "record-header-size", .argument = "BYTES", .help = "of each header's value; -1 for null", .default_text = "0", .value_is_optional = true, .number = Number::int32},
     {.name = "num-headers", .argument = "COUNT", .help = "headers of each record", .default_text = "0", .value_is_optional = true, .number = Number::int32},
     {.name = "command-config", .argument = "FILE", .help = "properties of the clients", .value_is_optional = true},
+    {.name = "json", .help = "a JSON object a line; remarks go to stderr (Cordwood's own)"},
     {.name = "version", .help = "print Kafka's version"},
     {.name = "help", .help = "this text"},
 };
@@ -45,6 +48,7 @@ struct LatencyWords {
   std::int32_t header_key_size = 0;
   std::int32_t header_size = 0;  // -1: null
   std::int32_t headers = 0;
+  bool json = false;
 };
 
 bool names_its_words(const Words& words) {
@@ -116,30 +120,41 @@ class LatencyTest {
       : words_(std::move(words)), session_(session), producer_(producer), consumer_(consumer) {}
 
   Tried<std::monostate> run() {
-    std::int64_t total_ns = 0;
-    std::vector<std::int64_t> latencies_ms;
+    std::vector<double> latencies_ms;
     for (std::int32_t i = 0; i < words_.records && !session_.interrupted; ++i) {
-      std::int64_t taken_ns = NEED(one_record());
+      const std::int64_t taken_ns = NEED(one_record());
+      latencies_ms.push_back(static_cast<double>(taken_ns) / 1e6);
       constexpr std::int32_t kRecordsBetweenLines = 1000;
-      if (i % kRecordsBetweenLines == 0) {
-        session_.out.print("{}\t{}\n", i, java_double(static_cast<double>(taken_ns) / 1000.0 / 1000.0));
-        session_.out.flush();
-      }
-      total_ns += taken_ns;
-      latencies_ms.push_back(taken_ns / 1'000'000);
+      if (i % kRecordsBetweenLines == 0) print_progress(i, latencies_ms.back());
     }
     if (latencies_ms.empty()) return std::monostate{};
-    auto count = static_cast<double>(latencies_ms.size());
-    session_.out.print("Avg latency: {:.4f} ms\n", static_cast<double>(total_ns) / count / 1000.0 / 1000.0);
-    std::ranges::sort(latencies_ms);
-    auto at = [&](double part) { return latencies_ms[static_cast<std::size_t>(count * part)]; };
-    session_.out.print("Percentiles: 50th = {}, 99th = {}, 99.9th = {}\n", at(0.5), at(0.99), at(0.999));
+    print_summary(std::move(latencies_ms));
     constexpr DurationMs kPatience{30'000};
     consumer_.commit(kPatience);
     return std::monostate{};
   }
 
  private:
+  void print_progress(std::int32_t number, double latency_ms) {
+    session_.out.write(words_.json ? figures_as_json_line("progress", {{"record", number}, {"latencyMs", latency_ms}})
+                                   : fmt::format("{}\t{}\n", number, java_double(latency_ms)));
+    session_.out.flush();
+  }
+
+  // Kafka's text has percentiles in whole milliseconds; JSON keeps the fractions.
+  void print_summary(std::vector<double> latencies_ms) {
+    std::ranges::sort(latencies_ms);
+    const auto count = static_cast<double>(latencies_ms.size());
+    const double average = std::accumulate(latencies_ms.begin(), latencies_ms.end(), 0.0) / count;
+    const auto at = [&](double part) { return latencies_ms[static_cast<std::size_t>(count * part)]; };
+    if (words_.json) {
+      return session_.out.write(figures_as_json_line("summary", {{"records", count}, {"avgLatencyMs", average}, {"p50LatencyMs", at(0.5)}, {"p99LatencyMs", at(0.99)}, {"p999LatencyMs", at(0.999)}}));
+    }
+    const auto whole = [&](double part) { return static_cast<std::int64_t>(at(part)); };
+    session_.out.print("Avg latency: {:.4f} ms\n", average);
+    session_.out.print("Percentiles: 50th = {}, 99th = {}, 99.9th = {}\n", whole(0.5), whole(0.99), whole(0.999));
+  }
+
   // How many nanoseconds passed until it came back.
   Tried<std::int64_t> one_record() {
     LatencyRecord sent = random_record(words_, session_.random);
@@ -250,7 +265,7 @@ Tried<std::monostate> measure(const LatencyWords& words, const Options& options,
   if (!producer_cluster) return std::unexpected(not_constructed("producer", producer_cluster.error()));
 
   auto admin = NEED(make_admin_client(session, servers, config));
-  auto partitions = NEED(partitions_to_read(words.topic, admin->cluster, session.out));
+  auto partitions = NEED(partitions_to_read(words.topic, admin->cluster, words.json ? session.err : session.out));
   ConsumerLog consumer_log(session, consumer_cluster->client_id, consumer_settings->group.group_id);
   client::Consumer consumer(*std::move(consumer_cluster), *std::move(consumer_settings), session.clock, consumer_log);
   ProducerLog producer_log(session, producer_cluster->client_id);
@@ -278,6 +293,7 @@ Tried<std::variant<LatencyWords, int>> read_latency_words(const Command& self, c
                                               "Please use '1' or 'all'.");
   }
   LatencyWords words;
+  words.json = options.has("json");
   words.topic = NEED(tried(options.value("topic"))).value_or("");
   struct Field {
     std::string_view name;

@@ -1,6 +1,7 @@
 #include "cli/json_rows.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include <boost/json.hpp>
 
@@ -101,6 +102,14 @@ std::string rows_as_json_lines(const std::vector<std::string>& titles, const std
     text += boost::json::serialize(object) + "\n";
   }
   return text;
+}
+
+std::string figures_as_json_line(std::string_view event, const std::vector<Figure>& figures) {
+  std::string line = fmt::format(R"({{"event":"{}")", event);
+  for (const auto& [name, value] : figures) {
+    line += std::isfinite(value) ? fmt::format(R"(,"{}":{})", name, value) : fmt::format(R"(,"{}":null)", name);
+  }
+  return line + "}\n";
 }
 
 }  // namespace cordwood::cli

@@ -12,6 +12,8 @@
 #include "cli/client_log.h"
 #include "cli/command.h"
 #include "cli/java_error.h"
+#include "cli/json_rows.h"
+#include "cli/print_metrics.h"
 #include "client/producer.h"
 #include "io/file_system.h"
 
@@ -34,7 +36,8 @@ constexpr OptionSpec kPerfProducerOptions[] = {
     {.name = "command-property", .argument = "KEY=VALUE", .help = "properties of the producer", .takes_several = true},
     {.name = "command-config", .argument = "FILE", .help = "properties of the producer, from a file"},
     {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "where the cluster is reached"},
-    {.name = "print-metrics", .help = "accepted; this client keeps no metrics"},
+    {.name = "print-metrics", .help = "at the end, print what the client has counted"},
+    {.name = "json", .help = "a JSON object a line; remarks go to stderr (Cordwood's own)"},
     {.name = "transactional-id", .argument = "ID", .help = "send in transactions, under this id"},
     {.name = "transaction-duration-ms", .argument = "MS", .help = "send in transactions, and commit each after so long", .default_text = "3000", .number = Number::int64},
     {.name = "warmup-records", .argument = "COUNT", .help = "records at the start that a second summary leaves out", .default_text = "0", .number = Number::int64},
@@ -72,14 +75,16 @@ class Latencies {
   std::string summary(std::string_view what, TimestampMs now) {
     Rates rates = rates_until(now);
     std::ranges::sort(samples_);
-    auto at = [&](double part) -> std::int64_t {
-      if (samples_.empty()) return 0;
-      return samples_[std::min(static_cast<std::size_t>(part * static_cast<double>(samples_.size())), samples_.size() - 1)];
-    };
     return fmt::format("{}{} sent, {:f} records/sec ({:.2f} MB/sec), {} ms avg latency, {:.2f} ms max latency, {} ms 50th, {} ms 95th, "
                        "{} ms 99th, {} ms 99.9th.\n",
                        count_, what, rates.records, rates.megabytes, count_ == 0 ? "NaN" : fmt::format("{:.2f}", average()),
                        static_cast<double>(most_), at(0.5), at(0.95), at(0.99), at(0.999));
+  }
+  std::string json(std::string_view event, TimestampMs now) {
+    const Rates rates = rates_until(now);
+    std::ranges::sort(samples_);
+    return figures_as_json_line(event, {{"records", count_}, {"bytes", bytes_}, {"recordsPerSecond", rates.records}, {"megabytesPerSecond", rates.megabytes},
+       {"avgLatencyMs", average()}, {"maxLatencyMs", most_}, {"p50LatencyMs", at(0.5)}, {"p95LatencyMs", at(0.95)}, {"p99LatencyMs", at(0.99)}, {"p999LatencyMs", at(0.999)}});
   }
 
  private:
@@ -91,6 +96,11 @@ class Latencies {
   Rates rates_until(TimestampMs now) const {
     double seconds = static_cast<double>(std::max<std::int64_t>(1, (now - start_).value)) / 1000;
     return {static_cast<double>(count_) / seconds, static_cast<double>(bytes_) / seconds / static_cast<double>(MiB)};
+  }
+  // The samples must be sorted.
+  std::int64_t at(double part) const {
+    if (samples_.empty()) return 0;
+    return samples_[std::min(static_cast<std::size_t>(part * static_cast<double>(samples_.size())), samples_.size() - 1)];
   }
   double average() const { return static_cast<double>(total_) / static_cast<double>(count_); }
 
@@ -115,6 +125,8 @@ struct PerfProducerSettings {
   std::int32_t key_range = 0;
   std::uint64_t seed = 0;
   std::optional<DurationMs> transaction_duration;  // nothing: no transactions
+  bool json = false;
+  bool print_metrics = false;
   Properties producer;
 };
 
@@ -175,6 +187,9 @@ std::variant<PerfProducerSettings, int> read_perf_producer_words(const Command& 
   };
   auto text = [&](std::string_view name) { return options.has(name) ? options.values(name).back() : std::string(); };
   PerfProducerSettings settings;
+  settings.json = options.has("json");
+  settings.print_metrics = options.has("print-metrics");
+  Output& remarks = settings.json ? session.err : session.out;
   settings.topic = text("topic");
   settings.records = (*options.long_value("num-records")).value_or(0);
   settings.throughput = (*options.double_value("throughput")).value_or(-1);
@@ -186,10 +201,10 @@ std::variant<PerfProducerSettings, int> read_perf_producer_words(const Command& 
   if (options.has("key-distribution")) settings.key_distribution = text("key-distribution");
   if (auto mistake = mistake_in_load(options, settings)) return refuse(*std::move(mistake));
   if (options.has("producer-props")) {
-    session.out.write("Option --producer-props has been deprecated and will be removed in a future version. Use --command-property instead.\n");
+    remarks.write("Option --producer-props has been deprecated and will be removed in a future version. Use --command-property instead.\n");
   }
   if (options.has("producer.config")) {
-    session.out.write("Option --producer.config has been deprecated and will be removed in a future version. Use --command-config instead.\n");
+    remarks.write("Option --producer.config has been deprecated and will be removed in a future version. Use --command-config instead.\n");
   }
   auto thrown = [&](std::string_view java_class, std::string_view message) {
     session.err.print("Exception in thread \"main\" {}: {}\n", java_class, message);
@@ -211,13 +226,13 @@ std::variant<PerfProducerSettings, int> read_perf_producer_words(const Command& 
   if (!has_property(settings.producer, "client.id")) set_property(settings.producer, "client.id", "perf-producer-client");
   if (options.has("payload-file")) {
     std::string path = text("payload-file");
-    session.out.print("Reading payloads from: {}\n", std::filesystem::absolute(path).string());
-    session.out.flush();
+    remarks.print("Reading payloads from: {}\n", std::filesystem::absolute(path).string());
+    remarks.flush();
     auto bytes = io::read_file(session.files, path, kLargestPayloadFile);
     if (!bytes || bytes->empty()) return thrown("java.lang.IllegalArgumentException", "File does not exist or empty file provided.");
     std::string delimiter = options.has("payload-delimiter") ? text("payload-delimiter") : "\\n";
     settings.payloads = split_payloads(as_text(*bytes), delimiter == "\\n" ? "\n" : delimiter == "\\t" ? "\t" : delimiter);
-    session.out.print("Number of records read: {}\n", settings.payloads.size());
+    remarks.print("Number of records read: {}\n", settings.payloads.size());
     if (settings.payloads.empty()) return thrown("java.lang.IllegalArgumentException", "File does not exist or empty file provided.");
   }
   return settings;
@@ -235,7 +250,7 @@ class LoadSender {
         steady_(settings.records, session.clock.now()) {}
 
   Tried<std::monostate> run() {
-    if (settings_.warmup > 0) {
+    if (settings_.warmup > 0 && !settings_.json) {
       session_.out.print("Warmup first {} records. Steady state results will print after the complete test summary.\n", settings_.warmup);
       session_.out.flush();
     }
@@ -249,8 +264,10 @@ class LoadSender {
     if (settings_.transaction_duration) NEED(commit());
     producer_.flush();
     TimestampMs now = session_.clock.now();
-    session_.out.write(all_.summary(" records", now));
-    if (settings_.warmup > 0) session_.out.write(steady_.summary(" steady state records", now));
+    session_.out.write(settings_.json ? all_.json("summary", now) : all_.summary(" records", now));
+    if (settings_.warmup > 0) {
+ session_.out.write(settings_.json ? steady_.json("steadyState", now) : steady_.summary(" steady state records", now));
+}
     return std::monostate{};
   }
 
@@ -287,7 +304,7 @@ class LoadSender {
       window_.add(now.value - begun, size);
       if (steady) steady_.add(now.value - begun, size);
       if ((now - window_.start()).value < settings_.interval_ms) return;
-      session_.out.write(window_.progress(now));
+      session_.out.write(settings_.json ? window_.json("progress", now) : window_.progress(now));
       session_.out.flush();
       window_.restart(now);
     });
@@ -369,6 +386,10 @@ int run_producer_perf_test(const Command& self, const Words& words, Session& ses
     session.err.print("Exception in thread \"main\" {}", sent.error().stack_trace());
     return 1;
   }
+  if (settings.print_metrics) {
+    const NamedMetrics metrics = named_metrics(producer.metrics());
+    session.out.write(settings.json ? metrics_json(metrics) : metrics_table(metrics, property(settings.producer, "client.id")));
+  }
   return 0;
 }
 
@@ -379,7 +400,7 @@ const Command producer_perf_test_command{
     .name = "producer-perf-test",
     .kafka_name = "kafka-producer-perf-test",
     .summary = "send records and tell how fast that went",
-    .details = {},
+    .details = "With --json the field event is progress, summary, steadyState or metrics.",
     .grammar = &kPerfProducerGrammar,
     .run = run_producer_perf_test,
 };

@@ -236,6 +236,8 @@ Outcome<Nothing> Consumer::take_assignment(const std::vector<TopicPartition>& pa
   }
   order_ = in_consumers_order(partitions);
   next_commit_ = clock_.monotonic() + to_ns(options_.auto_commit_interval);
+  metrics_.assigned_partitions = std::ssize(partitions);
+  metrics_.rebalance_latency_ms.add(joining_time().value - metrics_.rebalance_latency_ms.total);
   listener_.partitions_assigned(fresh);
   return Nothing{};
 }
@@ -400,6 +402,8 @@ Outcome<Nothing> Consumer::receive(std::int32_t node) {
   }
   Request request = std::move(found->second);
   requests_.erase(found);
+  metrics_.fetch_latency_ms.add(left_ms(clock_.monotonic() - request.sent).value);
+  metrics_.throttle_time_ms.add((*answer)->throttle_time_ms);
   for (const auto& [partition, seek_count] : request.partitions) {
     if (auto state = states_.find(partition); state != states_.end()) state->second.under_way = false;
   }
@@ -554,6 +558,7 @@ Outcome<std::int64_t> Consumer::poll(DurationMs patience, const Visitor& visit) 
     ATTEMPT(update_positions(deadline));
     send_fetches();
     std::int64_t count = ATTEMPT(hand_out(visit));
+    metrics_.records_consumed += count;
     if (count > 0) return count;
     if (clock_.monotonic() >= deadline || !cluster_.options().pause({0})) return 0;
     std::vector<std::int32_t> nodes;

@@ -22,6 +22,7 @@
 #include "base/clock.h"
 #include "client/cluster.h"
 #include "client/group_member.h"
+#include "client/metrics.h"
 #include "client/node_links.h"
 #include "client/topic_lookup.h"
 #include "protocol/messages/fetch.h"
@@ -94,7 +95,8 @@ class Consumer {
   void close(DurationMs patience);
 
   std::optional<Offset> position(const TopicPartition& partition) const;
-  // How many milliseconds were spent joining groups, and how often that was.
+  const ConsumerMetrics& metrics() const { return metrics_; }
+  // How long it has spent joining its group.
   DurationMs joining_time() const { return member_ ? member_->joining_time() : DurationMs{0}; }
   bool has_assignment() const { return !states_.empty(); }
 
@@ -154,6 +156,7 @@ class Consumer {
   std::vector<std::string> topics_;
   std::function<bool(std::string_view)> wanted_;
   bool subscribed_ = false;
+  ConsumerMetrics metrics_;
   Lookup known_;
   MonotonicNs learnt_{0};
   bool metadata_wanted_ = true;

@@ -156,6 +156,7 @@ void Producer::send(const std::string& topic, std::optional<PartitionId> partiti
   if (transactions_) handler = noting_failure(std::move(handler));
   Delivery refused;
   auto refuse = [&] {
+    ++metrics_.records_failed;
     if (handler) handler(refused);
   };
   TopicState* state = topic_state(topic, partition, refused);
@@ -331,6 +332,7 @@ void Producer::send_request(std::int32_t node, std::vector<UnderWay> batches) {
   Failure failure = link ? failure_of(ErrorCode::UNSUPPORTED_VERSION) : link.failure();
   if (version) {
     auto sent = (*link)->connection().send(request, *version);
+    if (sent) count_sent(under_way);
     if (sent && options_.acks != 0) {
       queue.push_back(std::move(under_way));
       return;
@@ -349,6 +351,16 @@ void Producer::send_request(std::int32_t node, std::vector<UnderWay> batches) {
   link_lost(node, failure);
 }
 
+void Producer::count_sent(const Request& request) {
+  std::int64_t records = 0;
+  for (const UnderWay& each : request.batches) {
+    metrics_.batch_bytes.add(std::ssize(each.batch->bytes()));
+    metrics_.queue_time_ms.add(left_ms(request.sent - each.batch->created()).value);
+    records += each.batch->record_count();
+  }
+  metrics_.records_per_request.add(records);
+}
+
 // A batch leaves the buffer for good.
 void Producer::release(const GatheredBatch& batch) {
   buffered_bytes_ -= batch.memory();
@@ -363,6 +375,8 @@ void Producer::receive(std::int32_t node) {
   if (!answer) return link_lost(node, {ErrorCode::NETWORK_EXCEPTION, answer.error().message()});
   Request request = std::move(queue.front());
   queue.pop_front();
+  metrics_.request_latency_ms.add(left_ms(clock_.monotonic() - request.sent).value);
+  metrics_.throttle_time_ms.add((*answer)->throttle_time_ms);
   std::map<TopicPartition, const protocol::ProduceResponse::Partition*> answers;
   for (const auto& topic : (*answer)->responses) {
     for (const auto& partition : topic.partition_responses) answers[{topic.name, {partition.index}}] = &partition;
@@ -407,6 +421,7 @@ void Producer::settle(UnderWay under_way, const protocol::ProduceResponse::Parti
       wish_new_epoch(under_way.partition);
     }
   }
+  metrics_.records_failed += batch.record_count();
   Delivery delivery{.failure = failure, .partition = under_way.partition.partition};
   if (answer.record_errors.empty()) return batch.complete(delivery);
   batch.complete([&](std::int32_t index) {
@@ -451,6 +466,7 @@ bool Producer::may_retry(const UnderWay& under_way) const {
 }
 
 void Producer::retry(UnderWay under_way, const Failure& failure) {
+  metrics_.records_retried += under_way.batch->record_count();
   listener_.will_retry(under_way.partition, failure, options_.retries - under_way.batch->attempts);
   PartitionState& state = state_of(under_way.partition);
   under_way.batch->not_before =
@@ -466,6 +482,7 @@ void Producer::split(UnderWay under_way) {
   PartitionState& state = state_of(under_way.partition);
   release(*under_way.batch);
   --state.in_flight;
+  ++metrics_.batches_split;
   auto halves = under_way.batch->split(options_.batching);
   for (auto half = halves.rbegin(); half != halves.rend(); ++half) {
     buffered_bytes_ += (*half)->memory();
@@ -518,6 +535,7 @@ void Producer::link_lost(std::int32_t node, const Failure& failure) {
       --state_of(each.partition).in_flight;
       release(*each.batch);
       if (each.batch->base_sequence() >= 0) wish_new_epoch(each.partition);
+      metrics_.records_failed += each.batch->record_count();
       each.batch->complete({.failure = failure_of(failure.code), .partition = each.partition.partition});
     }
   }
@@ -534,6 +552,7 @@ void Producer::give_up_overdue() {
         buffered_bytes_ -= batch->memory();
         TopicPartition partition{name, {index}};
         if (batch->base_sequence() >= 0) wish_new_epoch(partition);
+        metrics_.records_failed += batch->record_count();
         batch->complete({.failure = timed_out(fmt::format(
                              "Expiring {} record(s) for {}:{} ms has passed since batch creation. The request has not been sent, or no "
                              "server response has been received yet.",

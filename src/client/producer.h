@@ -21,6 +21,7 @@
 #include "base/random.h"
 #include "client/batching.h"
 #include "client/cluster.h"
+#include "client/metrics.h"
 #include "client/node_links.h"
 #include "client/partitioner.h"
 #include "client/topic_lookup.h"
@@ -76,6 +77,7 @@ class Producer {
   void flush();
   // Records not sent yet, or not answered.
   bool idle() const { return waiting_batches_ == 0 && in_flight_batches_ == 0; }
+  const ProducerMetrics& metrics() const { return metrics_; }
 
   // Once, before the first record, and only with a transactional id: from now on each record belongs to a transaction.
   // Waits up to max_block. Failures: those of Transactions.
@@ -121,6 +123,7 @@ class Producer {
   bool may_leave(const PartitionState& state, MonotonicNs now) const;
   bool send_due();
   void send_request(std::int32_t node, std::vector<UnderWay> batches);
+  void count_sent(const Request& request);
   void give_sequence(PartitionState& state, GatheredBatch& batch);
   void receive(std::int32_t node);
   void settle(UnderWay under_way, const protocol::ProduceResponse::Partition& answer);
@@ -145,6 +148,7 @@ class Producer {
   std::map<std::int32_t, Node> nodes_;
   std::map<std::int32_t, std::deque<Request>> requests_;
   std::map<record::Codec, CompressionRatio> ratios_;
+  ProducerMetrics metrics_;
   ProducerIdentity identity_;
   std::optional<Transactions> transactions_;
   std::optional<Failure> transaction_failure_;

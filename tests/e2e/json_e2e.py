@@ -34,8 +34,26 @@ def records(to, folder):
                 [(0, times[0], ["h"], "k", 'ä "b"'), (1, times[1], [], None, None)], "records in the log")
 
 
+def measurements(to):
+    """The perf tests and kafka-e2e-latency."""
+    load = [*to, "--topic", "load", "--json"]
+    code, rows, err = run("e2e-latency", *load, "--num-records", "5", "--producer-acks", "1", "--record-size", "10")
+    check_equal((code, [row["event"] for row in rows], rows[-1]["records"]), (0, ["progress", "summary"], 5), f"e2e-latency: {err}")
+    check(0 < rows[-1]["p50LatencyMs"] <= rows[-1]["p999LatencyMs"] and "does not exist" in err, f"e2e-latency: {rows} {err}")
+    producer = ["producer-perf-test", *load, "--throughput", "-1", "--print-metrics", "--num-records"]
+    _, (summary, steady, metrics), err = run(*producer, "95", "--record-size", "10", "--warmup-records", "15", "--producer-props", "acks=1")
+    check_equal((summary["records"], summary["bytes"], steady["records"]), (95, 950, 80), "producer-perf-test")
+    check_equal(metrics["producer-metrics:record-send-total"], 95, "records sent")
+    check("deprecated" in err, f"a remark: {err}")
+    _, (summary, metrics), _ = run(*producer, "2", "--record-size", "2000000")
+    check_equal((summary["avgLatencyMs"], metrics["producer-metrics:record-error-total"]), (None, 2), "nothing is sent")
+    _, (summary, metrics), _ = run("consumer-perf-test", *load, "--messages", "100", "--print-metrics")
+    check_equal((summary["records"], summary["bytes"]), (100, 1000), "consumer-perf-test")
+    check_equal(metrics["consumer-fetch-manager-metrics:records-consumed-total"], 100, "records read")
+
+
 def main():
-    with harness.workspace("json") as folder, harness.Cordwood(folder) as broker:
+    with harness.workspace("json") as folder, harness.Cordwood(folder, overrides={"group.initial.rebalance.delay.ms": "0"}) as broker:
         broker.start()
         to = ["--bootstrap-server", broker.address()]
         subprocess.run([harness.binary(), "topics", *to, "--create", "--topic", "t", "--partitions", "2"], check=True, capture_output=True)
@@ -61,6 +79,7 @@ def main():
         check_equal(rows, [[{"name": "eligible.leader.replicas.version", "level": 1, "dependencies": {"metadata.version": 23}},
                             {"name": "transaction.version", "level": 2, "dependencies": {}}]], "feature-dependencies")
         records(to, folder)
+        measurements(to)
 
 
 if __name__ == "__main__":
