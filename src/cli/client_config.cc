@@ -77,6 +77,11 @@ class PropertyReader {
   const Properties& properties_;
 };
 
+Result<void> read_socket_buffers(const PropertyReader& reader, client::SocketBuffers& buffers) {
+  TRY(reader.number("send.buffer.bytes", buffers.send_bytes, -1));
+  return reader.number("receive.buffer.bytes", buffers.receive_bytes, -1);
+}
+
 Result<void> read_transaction_options(const PropertyReader& reader, client::ProducerOptions& options) {
   TRY(reader.duration<std::int32_t>("transaction.timeout.ms", options.transaction_timeout, INT32_MIN));
   if (!reader.has("transactional.id")) return {};
@@ -139,6 +144,7 @@ Result<client::ProducerOptions> producer_options(const Properties& properties) {
     }
     if (reader.has(key)) options.batching.compression.level = level;
   }
+  TRY(read_socket_buffers(reader, options.socket_buffers));
   TRY(reader.number("batch.size", options.batching.batch_size, 0));
   TRY(reader.duration<std::int64_t>("linger.ms", options.linger, 0));
   TRY(reader.number("buffer.memory", options.buffer_memory, 0));
@@ -226,6 +232,7 @@ Result<client::ConsumerOptions> consumer_options(const Properties& properties) {
   }
   std::string isolation = TRY(reader.one_of("isolation.level", "read_uncommitted", {"read_committed", "read_uncommitted"}));
   if (isolation == "read_committed") options.isolation = client::Isolation::read_committed;
+  TRY(read_socket_buffers(reader, options.socket_buffers));
   TRY(reader.number("fetch.min.bytes", options.fetch_min_bytes, 0));
   TRY(reader.duration<std::int32_t>("fetch.max.wait.ms", options.fetch_max_wait, 0));
   TRY(reader.number("fetch.max.bytes", options.fetch_max_bytes, 0));

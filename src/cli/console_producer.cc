@@ -42,7 +42,7 @@ constexpr OptionSpec kProducerOptions[] = {
     {"request-required-acks", "ACKS", "0, 1, or all (-1)", 0, "-1"},
     {"request-timeout-ms", "MS", "how long one request may take", 0, "1500"},
     {"retry-backoff-ms", "MS", "how long to wait before a batch is sent again", 0, "100"},
-    {"socket-buffer-size", "BYTES", "the size of the socket's buffer", 0, "102400"},
+    {"socket-buffer-size", "BYTES", "the size of the socket's buffer", 0, "the kernel's"},
     {"sync", {}, "wait for each record's answer before the next line"},
     {"timeout", "MS", "how long a batch that is not full waits for more", 0, "1000"},
     {"topic", "TOPIC", "where the records go", 0, {}, false, true},
@@ -65,7 +65,7 @@ constexpr NumberOption kNumberOptions[] = {
     {"metadata-expiry-ms", "metadata.max.age.ms", "300000", true},
     {"max-block-ms", "max.block.ms", "60000", true},
     {"max-memory-bytes", "buffer.memory", "33554432", true},
-    {"socket-buffer-size", "send.buffer.bytes", "102400", false},
+    {"socket-buffer-size", "send.buffer.bytes", "", false},
     {"max-partition-memory-bytes", "batch.size", "", false},
     {"batch-size", "batch.size", "16384", false},
 };

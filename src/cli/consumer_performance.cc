@@ -36,7 +36,7 @@ constexpr OptionSpec kPerfConsumerOptions[] = {
     {"print-metrics", {}, "at the end, print what the client has counted"},
     {"reporting-interval", "MS", "how often --show-detailed-stats prints", 0, "5000"},
     {"show-detailed-stats", {}, "print a line in every interval, and no summary"},
-    {"socket-buffer-size", "BYTES", "the size of the socket's buffer", 0, "2097152"},
+    {"socket-buffer-size", "BYTES", "the size of the socket's buffer", 0, "the kernel's"},
     {"timeout", "MS", "end when no record comes for so long", 0, "10000"},
     {"topic", "TOPIC", "the topic to read"},
     {"version", {}, "print the version"},
@@ -183,8 +183,8 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
   };
 
   report.header();
-  std::int64_t numbers[] = {0, 10'000, 5'000, 1'048'576};
-  const std::string_view names[] = {options.has("messages") ? "messages" : "num-records", "timeout", "reporting-interval", "fetch-size"};
+  std::int64_t numbers[] = {0, 10'000, 5'000, 1'048'576, -1};
+  const std::string_view names[] = {options.has("messages") ? "messages" : "num-records", "timeout", "reporting-interval", "fetch-size", "socket-buffer-size"};
   for (std::size_t i = 0; i < std::size(names); ++i) {
     auto value = options.long_value(names[i]);
     if (!value) {
@@ -194,7 +194,7 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
     }
     if (*value) numbers[i] = **value;
   }
-  const auto [wanted, timeout_ms, interval_ms, fetch_size] = numbers;
+  const auto [wanted, timeout_ms, interval_ms, fetch_size, buffer_size] = numbers;
   if (interval_ms <= 0) return fail("Reporting interval must be greater than 0.", "java.lang.IllegalArgumentException");
 
   Properties properties;
@@ -213,6 +213,7 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
   set_property(properties, "group.id",
                options.has("group") ? options.values("group").back() : fmt::format("perf-consumer-{}", session.random.below(kRandomGroups)));
   set_property(properties, "max.partition.fetch.bytes", std::to_string(fetch_size));
+  set_property(properties, "receive.buffer.bytes", std::to_string(buffer_size));
   set_property(properties, "auto.offset.reset", options.has("from-latest") ? "latest" : "earliest");
   set_property(properties, "check.crcs", "false");
   if (!has_property(properties, "client.id")) set_property(properties, "client.id", "perf-consumer-client");

@@ -39,7 +39,7 @@ Failure damaged(const TopicPartition& partition, Offset at, std::string_view cau
 
 Consumer::Consumer(ClusterOptions cluster, ConsumerOptions options, const Clock& clock, ConsumerListener& listener)
     : cluster_(cluster, clock, listener),
-      links_(cluster, clock, listener),
+      links_(cluster, options.socket_buffers, clock, listener),
       options_(std::move(options)),
       clock_(clock),
       listener_(listener) {

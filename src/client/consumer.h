@@ -35,6 +35,7 @@ enum class Isolation : std::int8_t { read_uncommitted = 0, read_committed = 1 };
 
 struct ConsumerOptions {
   GroupOptions group;  // without a group id: no commits
+  SocketBuffers socket_buffers;
   OffsetReset reset = OffsetReset::latest;
   Isolation isolation = Isolation::read_uncommitted;
   std::int32_t fetch_min_bytes = 1;

@@ -1,6 +1,7 @@
 #include "client/node_links.h"
 
 #include <fmt/format.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 
@@ -13,6 +14,11 @@ using protocol::ErrorCode;
 
 // ApiVersions as every broker since 2.4 answers it.
 constexpr std::int16_t kApiVersionsVersion = 3;
+
+// A wish: the kernel keeps it within its own limits.
+void size_buffer(int socket, int which, int bytes) {
+  if (bytes >= 0) (void)::setsockopt(socket, SOL_SOCKET, which, &bytes, sizeof bytes);
+}
 
 }  // namespace
 
@@ -28,6 +34,8 @@ Outcome<Link*> NodeLinks::to(const Node& node) {
   request.client_software_name = "cordwood";
   request.client_software_version = "1";
   if (connection) {
+    size_buffer(connection->fd(), SO_SNDBUF, buffers_.send_bytes);
+    size_buffer(connection->fd(), SO_RCVBUF, buffers_.receive_bytes);
     auto answer = connection->call<protocol::ApiVersionsResponse>(request, kApiVersionsVersion);
     if (answer && (*answer)->error_code == ErrorCode::NONE) {
       refused_.erase(node.id);

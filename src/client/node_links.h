@@ -22,11 +22,17 @@ namespace cordwood::client {
 // Whole milliseconds of what is left; 0 when the time is over.
 constexpr DurationMs left_ms(DurationNs left) { return {left.value <= 0 ? 0 : left.value / 1'000'000}; }
 
+// send.buffer.bytes and receive.buffer.bytes. -1 leaves the size to the kernel, which then grows it as needed.
+struct SocketBuffers {
+  std::int32_t send_bytes = -1;
+  std::int32_t receive_bytes = -1;
+};
+
 class NodeLinks {
  public:
   // `clock` and `listener` must outlive it.
-  NodeLinks(ClusterOptions options, const Clock& clock, ClusterListener& listener)
-      : options_(std::move(options)), clock_(clock), listener_(listener) {}
+  NodeLinks(ClusterOptions options, SocketBuffers buffers, const Clock& clock, ClusterListener& listener)
+      : options_(std::move(options)), buffers_(buffers), clock_(clock), listener_(listener) {}
 
   // The link to a broker, made when there is none. Failure: NETWORK_EXCEPTION when it cannot be reached, or could not a moment ago.
   Outcome<Link*> to(const Node& node);
@@ -42,6 +48,7 @@ class NodeLinks {
   };
 
   ClusterOptions options_;
+  SocketBuffers buffers_;
   const Clock& clock_;
   ClusterListener& listener_;
   std::map<std::int32_t, std::unique_ptr<Link>> links_;

@@ -44,7 +44,7 @@ Failure timed_out(std::string text) { return {ErrorCode::REQUEST_TIMED_OUT, std:
 Producer::Producer(ClusterOptions cluster, ProducerOptions options, const Clock& clock, Random& random,
                    ProducerListener& listener)
     : cluster_(cluster, clock, listener),
-      links_(std::move(cluster), clock, listener),
+      links_(std::move(cluster), options.socket_buffers, clock, listener),
       options_(std::move(options)),
       clock_(clock),
       random_(random),

@@ -32,6 +32,7 @@ namespace cordwood::client {
 
 struct ProducerOptions {
   BatchingOptions batching;
+  SocketBuffers socket_buffers;
   DurationMs linger{5};
   std::int64_t buffer_memory = 32 * MiB;
   std::int64_t max_request_size = 1 * MiB;
