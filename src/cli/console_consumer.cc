@@ -11,6 +11,7 @@
 #include "cli/command.h"
 #include "cli/java_regex.h"
 #include "cli/message_formatter.h"
+#include "cli/watched_output.h"
 #include "client/consumer.h"
 
 namespace cordwood::cli {
@@ -18,6 +19,8 @@ namespace {
 
 constexpr std::string_view kLogger = "org.apache.kafka.tools.consumer.ConsoleConsumer";
 constexpr int kInterruptedCode = 130;
+// How often it is looked whether a heartbeat is due while the output stands still.
+constexpr DurationMs kStallCheckInterval{250};
 
 constexpr OptionSpec kConsumerOptions[] = {
     {"bootstrap-server", "HOST:PORT,…", "where the cluster is reached", 0, {}, false, true},
@@ -257,7 +260,8 @@ ConsumerWords read_consumer_words(const Words& words, Session& session) {
 class RecordPrinter {
  public:
   RecordPrinter(client::Consumer& consumer, MessageFormatter& formatter, bool skip_mistakes, Session& session)
-      : consumer_(consumer), formatter_(formatter), skip_mistakes_(skip_mistakes), session_(session) {}
+      : consumer_(consumer), formatter_(formatter), skip_mistakes_(skip_mistakes), session_(session),
+ out_(session.out, session.clock, kStallCheckInterval, [&consumer](DurationMs waited) { consumer.stay_in_group(waited); }) {}
 
   // Nothing when there is no limit. Answers the exception that ends the program with exit code 1.
   std::optional<std::string> run(std::optional<std::int64_t> most, std::optional<std::int64_t> timeout_ms) {
@@ -268,7 +272,7 @@ class RecordPrinter {
       auto got = consumer_.poll({std::max<std::int64_t>(0, std::min(timeout_ms.value_or(kForever), kForever))},
                                 [&](const client::ConsumedRecord& record) { return print(record); });
       // A reader at the other end of a pipe sees each record when it came.
-      session_.out.flush();
+      out_.flush();
       if (mistake_) return mistake_;
       if (session_.interrupted || session_.out.failed()) break;
       if (!got) {
@@ -299,7 +303,7 @@ class RecordPrinter {
 
   record::Walk print(const client::ConsumedRecord& record) {
     ++count_;
-    if (auto mistake = formatter_.write(record, session_.out)) {
+    if (auto mistake = formatter_.write(record, out_)) {
       std::string lines = fmt::format("{}: {}", mistake->java_class, mistake->message);
       if (!skip_mistakes_) {
         mistake_ = std::move(lines);
@@ -315,6 +319,7 @@ class RecordPrinter {
   MessageFormatter& formatter_;
   bool skip_mistakes_;
   Session& session_;
+  WatchedOutput out_;
   std::optional<std::int64_t> most_;
   std::int64_t count_ = 0;
   std::optional<std::string> mistake_;

@@ -589,6 +589,16 @@ std::map<TopicPartition, Position> Consumer::positions() const {
   return positions;
 }
 
+void Consumer::stay_in_group(DurationMs held_up) {
+  if (!subscribed_) return;
+  const MonotonicNs deadline = clock_.monotonic() + to_ns(options_.group.heartbeat_interval);
+  if (held_up < options_.group.rebalance_timeout) {
+    member_->keep_alive(deadline);
+  } else if (member_->descriptor() < 0) {
+    member_->leave(deadline);
+  }
+}
+
 void Consumer::commit(DurationMs patience) {
   if (!member_) return;
   // What could not be committed is committed next time, or read again by whoever comes then.

@@ -2,7 +2,7 @@
 //
 // Behaves as Kafka's consumer with the classic group protocol (seen on Kafka 4.4.0) but has no thread of its own: poll() takes part
 // in the group, fetches, and hands out records. While the caller keeps away from poll(), nobody sends heartbeats: a member that is
-// slower than its session loses its partitions.
+// slower than its session loses its partitions, unless it calls stay_in_group().
 // Records are handed out in the order of offsets within a partition; control records and, with read_committed, records of aborted
 // transactions are left out.
 #pragma once
@@ -89,6 +89,10 @@ class Consumer {
   // record; the next poll goes on behind it. Answers how many records were handed out.
   // Failures: what cannot get better by waiting.
   Outcome<std::int64_t> poll(DurationMs patience, const Visitor& visit);
+
+  // For a caller that has been held up for `held_up`, between polls or in its visitor: sends a heartbeat when one is due,
+  // and leaves the group once max.poll.interval.ms is over. Touches neither positions nor records.
+  void stay_in_group(DurationMs held_up);
 
   // Commits the positions reached and waits for the answer, at most `patience`.
   void commit(DurationMs patience);

@@ -305,6 +305,12 @@ Outcome<GroupMember::Step> GroupMember::heartbeat(MonotonicNs deadline) {
   return failed(code, deadline);
 }
 
+void GroupMember::keep_alive(MonotonicNs deadline) {
+  if (link_ != nullptr || generation_ < 0 || member_id_.empty() || clock_.monotonic() < next_heartbeat_) return;
+  // What is refused for good is refused again at the next step, which tells it.
+  (void)heartbeat(deadline);
+}
+
 Outcome<std::map<TopicPartition, Position>> GroupMember::committed(const std::vector<TopicPartition>& partitions,
                                                                    MonotonicNs deadline) {
   protocol::OffsetFetchRequest request;

@@ -65,6 +65,8 @@ class GroupMember {
   // Does what is due and takes answers that are there. must_revoke: the partitions are to be given up (commit them now) before
   // the next step joins again. assigned: partitions() are new.
   Outcome<Step> step(MonotonicNs deadline, const LayOutTopics& lay_out);
+  // Sends a heartbeat when one is due, also in a rebalance that it has not joined yet. The next step acts on the answer.
+  void keep_alive(MonotonicNs deadline);
   const std::vector<TopicPartition>& partitions() const { return partitions_; }
   // Where an answer is waited for; -1: nowhere.
   int descriptor() const;

@@ -7,6 +7,7 @@ script_test(e2e.moves COMMAND ${Python3_EXECUTABLE} tests/e2e/moves_e2e.py TIMEO
 script_test(e2e.reassign COMMAND ${Python3_EXECUTABLE} tests/e2e/reassign_e2e.py TIMEOUT 600)
 script_test(e2e.closed_streams COMMAND ${Python3_EXECUTABLE} tests/e2e/closed_streams_e2e.py TIMEOUT 120)
 script_test(e2e.json COMMAND ${Python3_EXECUTABLE} tests/e2e/json_e2e.py TIMEOUT 600)
+script_test(e2e.console_group COMMAND ${Python3_EXECUTABLE} tests/e2e/console_group_e2e.py TIMEOUT 120)
 script_test(e2e.maintenance COMMAND ${Python3_EXECUTABLE} tests/e2e/maintenance_e2e.py TIMEOUT 600)
 script_test(e2e.tools_doc COMMAND ${Python3_EXECUTABLE} tests/e2e/tools_doc.py TIMEOUT 600)
 script_test(e2e.embed COMMAND ${Python3_EXECUTABLE} tests/e2e/embed_e2e.py ${CMAKE_BINARY_DIR} TIMEOUT 600)
