@@ -62,6 +62,16 @@ Tried<Done> checked(const client::Outcome<client::Answer<Response>>& answer) {
   return std::unexpected(execution_exception(client::failure_of((*answer)->error_code, (*answer)->error_message)));
 }
 
+// Of remove-controller --unregister: what failed, and how the registration can still be taken away.
+std::unexpected<JavaError> still_registered(std::string_view step, std::int32_t id, const JavaError& error) {
+  return refuse_change(fmt::format("Failed to {} {}: {}. To unregister the controller from the cluster, run `kafka-cluster.sh unregister-controller --id {}`.", step, id, error.root().message, id));
+}
+
+bool is_no_voter(const JavaError& error) {
+  return error.root().java_class == client::java_class_of(protocol::ErrorCode::VOTER_NOT_FOUND) ||
+         error.root().java_class == client::java_class_of(protocol::ErrorCode::UNSUPPORTED_VERSION);
+}
+
 }  // namespace
 
 Tried<Uuid> parse_directory_id(std::string_view text) {
@@ -146,7 +156,11 @@ Tried<Done> remove_controller(const Options& options, client::Cluster& cluster, 
     protocol::RemoveRaftVoterRequest request;
     request.voter_id = id;
     request.voter_directory_id = *directory;
-    NEED(checked(client::ask_any<protocol::RemoveRaftVoterResponse>(cluster, "removeRaftVoter", request)));
+    auto removed = checked(client::ask_any<protocol::RemoveRaftVoterResponse>(cluster, "removeRaftVoter", request));
+    if (!removed && options.has("unregister") && is_no_voter(removed.error())) {
+      return still_registered("remove KRaft voter", id, removed.error());
+    }
+    if (!removed) return removed;
   }
   session.out.print("{} KRaft controller {} with directory id {}\n", dry ? "DRY RUN of removing" : "Removed", id, directory->to_string());
   if (!options.has("unregister")) return Done{};
@@ -154,7 +168,8 @@ Tried<Done> remove_controller(const Options& options, client::Cluster& cluster, 
   if (!dry) {
     protocol::UnregisterControllerRequest request;
     request.controller_id = id;
-    NEED(checked(client::ask_any<protocol::UnregisterControllerResponse>(cluster, "unregisterController", request)));
+    auto gone = checked(client::ask_any<protocol::UnregisterControllerResponse>(cluster, "unregisterController", request));
+    if (!gone) return still_registered("unregister controller", id, gone.error());
   }
   session.out.print("{} KRaft controller {}\n", dry ? "DRY RUN of unregistering" : "Unregistered", id);
   return Done{};
