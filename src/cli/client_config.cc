@@ -35,11 +35,12 @@ class PropertyReader {
     Number value = 0;
     auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
     if (error != std::errc() || end != digits.data() + digits.size()) {
-      return Error{Errc::invalid, fmt::format("Invalid value {} for configuration {}: Not a number of type {}", given, key,
-                                              sizeof(Number) == 4 ? "INT" : "LONG")};
+      return Error{Errc::invalid, fmt::format("Invalid value {} for configuration {}: Not a number of type {}", given,
+                                              key, sizeof(Number) == 4 ? "INT" : "LONG")};
     }
     if (value < least) {
-      return Error{Errc::invalid, fmt::format("Invalid value {} for configuration {}: Value must be at least {}", value, key, least)};
+      return Error{Errc::invalid,
+                   fmt::format("Invalid value {} for configuration {}: Value must be at least {}", value, key, least)};
     }
     into = value;
     return {};
@@ -55,20 +56,23 @@ class PropertyReader {
     if (!has(key)) return {};
     std::string given = text(key);
     std::string lower = given;
-    std::ranges::transform(lower, lower.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+    std::ranges::transform(lower, lower.begin(),
+                           [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
     if (lower != "true" && lower != "false") {
-      return Error{Errc::invalid,
-                   fmt::format("Invalid value {} for configuration {}: Expected value to be either true or false", given, key)};
+      return Error{
+          Errc::invalid,
+          fmt::format("Invalid value {} for configuration {}: Expected value to be either true or false", given, key)};
     }
     into = lower == "true";
     return {};
   }
-  Result<std::string> one_of(std::string_view key, std::string_view otherwise, std::initializer_list<std::string_view> allowed) const {
+  Result<std::string> one_of(std::string_view key, std::string_view otherwise,
+                             std::initializer_list<std::string_view> allowed) const {
     if (!has(key)) return std::string(otherwise);
     std::string given = text(key);
     if (std::ranges::find(allowed, std::string_view(given)) == allowed.end()) {
-      return Error{Errc::invalid, fmt::format("Invalid value {} for configuration {}: String must be one of: {}", given, key,
-                                              fmt::join(allowed, ", "))};
+      return Error{Errc::invalid, fmt::format("Invalid value {} for configuration {}: String must be one of: {}", given,
+                                              key, fmt::join(allowed, ", "))};
     }
     return given;
   }
@@ -89,7 +93,8 @@ Result<void> read_transaction_options(const PropertyReader& reader, client::Prod
   if (options.transactional_id.empty()) {
     return Error{Errc::invalid, "Invalid value  for configuration transactional.id: String must be non-empty"};
   }
-  if (!options.idempotence) return Error{Errc::invalid, "Cannot set a transactional.id without also enabling idempotence."};
+  if (!options.idempotence)
+    return Error{Errc::invalid, "Cannot set a transactional.id without also enabling idempotence."};
   return {};
 }
 
@@ -108,7 +113,8 @@ Result<Properties> pairs_of(const std::vector<std::string>& words) {
   Properties pairs;
   for (const std::string& word : words) {
     auto equals = word.find('=');
-    if (equals == 0 || word.empty()) return Error{Errc::invalid, fmt::format("Invalid command line properties: {}", word)};
+    if (equals == 0 || word.empty())
+      return Error{Errc::invalid, fmt::format("Invalid command line properties: {}", word)};
     set_property(pairs, word.substr(0, equals), equals == std::string::npos ? "" : word.substr(equals + 1));
   }
   return pairs;
@@ -138,9 +144,12 @@ Result<client::ProducerOptions> producer_options(const Properties& properties) {
     std::int32_t level = 0;
     TRY(reader.number(key, level, INT32_MIN));
     auto in_range = [&](int low, int high) { return level >= low && level <= high; };
-    bool allowed = codec == "gzip" ? level == -1 || in_range(1, 9) : codec == "lz4" ? in_range(1, 17) : in_range(-131072, 22);
+    bool allowed = codec == "gzip"  ? level == -1 || in_range(1, 9)
+                   : codec == "lz4" ? in_range(1, 17)
+                                    : in_range(-131072, 22);
     if (reader.has(key) && !allowed) {
-      return Error{Errc::invalid, fmt::format("Invalid value {} for configuration {}: no level of {}", level, key, codec)};
+      return Error{Errc::invalid,
+                   fmt::format("Invalid value {} for configuration {}: no level of {}", level, key, codec)};
     }
     if (reader.has(key)) options.batching.compression.level = level;
   }
@@ -162,24 +171,28 @@ Result<client::ProducerOptions> producer_options(const Properties& properties) {
   TRY(reader.duration<std::int64_t>("metadata.max.age.ms", options.metadata_max_age, 0));
   if (options.delivery_timeout < options.linger + options.request_timeout) {
     if (reader.has("delivery.timeout.ms")) {
-      return Error{Errc::invalid, "delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms"};
+      return Error{Errc::invalid,
+                   "delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms"};
     }
     options.delivery_timeout = options.linger + options.request_timeout;
   }
   TRY(reader.boolean("enable.idempotence", options.idempotence));
   const bool asked_for = reader.has("enable.idempotence") && options.idempotence;
   if (options.acks != -1 || options.retries == 0) {
-    if (asked_for && options.retries == 0) return Error{Errc::invalid, "Must set retries to non-zero when using the idempotent producer."};
+    if (asked_for && options.retries == 0)
+      return Error{Errc::invalid, "Must set retries to non-zero when using the idempotent producer."};
     if (asked_for) {
-      return Error{Errc::invalid,
-                   "Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee idempotence."};
+      return Error{
+          Errc::invalid,
+          "Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee idempotence."};
     }
     options.idempotence = false;
   }
   constexpr std::int32_t kMostWithIdempotence = 5;
   if (options.idempotence && options.max_in_flight > kMostWithIdempotence) {
     if (asked_for) {
-      return Error{Errc::invalid, "Must set max.in.flight.requests.per.connection to at most 5 to use the idempotent producer."};
+      return Error{Errc::invalid,
+                   "Must set max.in.flight.requests.per.connection to at most 5 to use the idempotent producer."};
     }
     options.idempotence = false;
   }
@@ -190,7 +203,8 @@ Result<client::ProducerOptions> producer_options(const Properties& properties) {
 Result<client::ConsumerOptions> consumer_options(const Properties& properties) {
   PropertyReader reader(properties);
   client::ConsumerOptions options;
-  std::string protocol = TRY(reader.one_of("group.protocol", "classic", {"consumer", "classic", "CONSUMER", "CLASSIC"}));
+  std::string protocol =
+      TRY(reader.one_of("group.protocol", "classic", {"consumer", "classic", "CONSUMER", "CLASSIC"}));
   if (protocol == "consumer" || protocol == "CONSUMER") {
     return Error{Errc::unsupported, "group.protocol=consumer: only the classic protocol is spoken by this consumer"};
   }
@@ -214,7 +228,8 @@ Result<client::ConsumerOptions> consumer_options(const Properties& properties) {
       std::string name = trimmed(rest.substr(0, comma));
       rest.remove_prefix(std::min(comma + 1, rest.size()));
       auto assignor = client::assignor_from_name(name);
-      if (!assignor) return Error{Errc::unsupported, fmt::format("partition.assignment.strategy: {} is not there", name)};
+      if (!assignor)
+        return Error{Errc::unsupported, fmt::format("partition.assignment.strategy: {} is not there", name)};
       options.group.assignors.push_back(*assignor);
     }
   }
@@ -224,13 +239,15 @@ Result<client::ConsumerOptions> consumer_options(const Properties& properties) {
   } else if (reset == "none") {
     options.reset = client::OffsetReset::none;
   } else if (reset != "latest") {
-    return Error{Errc::invalid,
-                 fmt::format("Invalid value {} for configuration auto.offset.reset: Invalid value `{}` for configuration "
-                             "auto.offset.reset. The value must be either 'earliest', 'latest', 'none' or of the format "
-                             "'by_duration:<PnDTnHnMn.nS.>'.",
-                             reset, reset)};
+    return Error{
+        Errc::invalid,
+        fmt::format("Invalid value {} for configuration auto.offset.reset: Invalid value `{}` for configuration "
+                    "auto.offset.reset. The value must be either 'earliest', 'latest', 'none' or of the format "
+                    "'by_duration:<PnDTnHnMn.nS.>'.",
+                    reset, reset)};
   }
-  std::string isolation = TRY(reader.one_of("isolation.level", "read_uncommitted", {"read_committed", "read_uncommitted"}));
+  std::string isolation =
+      TRY(reader.one_of("isolation.level", "read_uncommitted", {"read_committed", "read_uncommitted"}));
   if (isolation == "read_committed") options.isolation = client::Isolation::read_committed;
   TRY(read_socket_buffers(reader, options.socket_buffers));
   TRY(reader.number("fetch.min.bytes", options.fetch_min_bytes, 0));

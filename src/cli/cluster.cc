@@ -15,16 +15,24 @@
 namespace cordwood::cli {
 namespace {
 
-#define CORDWOOD_CLUSTER_OPTIONS                                                                                             \
-  {.name = "bootstrap-server", .argument = "BOOTSTRAP_SERVER", .help = "brokers to start from", .letter = 'b'},              \
-      {.name = "bootstrap-controller", .argument = "BOOTSTRAP_CONTROLLER", .help = "controllers to start from", .letter = 'C'}, \
-      {.name = "config", .argument = "CONFIG", .help = "the old name of --command-config"},                                  \
+#define CORDWOOD_CLUSTER_OPTIONS                                                                                \
+  {.name = "bootstrap-server", .argument = "BOOTSTRAP_SERVER", .help = "brokers to start from", .letter = 'b'}, \
+      {.name = "bootstrap-controller",                                                                          \
+       .argument = "BOOTSTRAP_CONTROLLER",                                                                      \
+       .help = "controllers to start from",                                                                     \
+       .letter = 'C'},                                                                                          \
+      {.name = "config", .argument = "CONFIG", .help = "the old name of --command-config"},                     \
       {.name = "command-config", .argument = "COMMAND_CONFIG", .help = "properties of the client", .letter = 'c'}
 
 constexpr OptionSpec kJson{.name = "json", .help = "JSON instead of text (Cordwood's own)"};
 constexpr OptionSpec kClusterOptions[] = {CORDWOOD_CLUSTER_OPTIONS, kJson};
-constexpr OptionSpec kUnregisterOptions[] = {
-    CORDWOOD_CLUSTER_OPTIONS, {.name = "id", .argument = "ID", .help = "id of the node", .letter = 'i', .required = true, .number = Number::int32}};
+constexpr OptionSpec kUnregisterOptions[] = {CORDWOOD_CLUSTER_OPTIONS,
+                                             {.name = "id",
+                                              .argument = "ID",
+                                              .help = "id of the node",
+                                              .letter = 'i',
+                                              .required = true,
+                                              .number = Number::int32}};
 constexpr OptionSpec kEndpointOptions[] = {
     CORDWOOD_CLUSTER_OPTIONS, {.name = "include-fenced-brokers", .help = "fenced brokers, too"}, kJson};
 #undef CORDWOOD_CLUSTER_OPTIONS
@@ -32,8 +40,10 @@ constexpr OptionSpec kEndpointOptions[] = {
 constexpr std::string_view kClusterServers[] = {"bootstrap-server", "bootstrap-controller"};
 constexpr Exclusive kClusterExclusive[] = {{kClusterServers, true}};
 constexpr Grammar kPlainGrammar{.habit = Habit::argparse4j, .options = kClusterOptions, .exclusive = kClusterExclusive};
-constexpr Grammar kUnregisterGrammar{.habit = Habit::argparse4j, .options = kUnregisterOptions, .exclusive = kClusterExclusive};
-constexpr Grammar kEndpointsGrammar{.habit = Habit::argparse4j, .options = kEndpointOptions, .exclusive = kClusterExclusive};
+constexpr Grammar kUnregisterGrammar{
+    .habit = Habit::argparse4j, .options = kUnregisterOptions, .exclusive = kClusterExclusive};
+constexpr Grammar kEndpointsGrammar{
+    .habit = Habit::argparse4j, .options = kEndpointOptions, .exclusive = kClusterExclusive};
 constexpr Grammar::Sub kClusterCommands[] = {
     {"cluster-id", "print the id of the cluster", &kPlainGrammar},
     {"unregister", "take a broker out of the cluster", &kUnregisterGrammar},
@@ -67,7 +77,11 @@ Tried<std::monostate> list_endpoints(client::Cluster& cluster, bool fenced, bool
   if (json) {
     boost::json::array array;
     for (const auto& broker : described.brokers) {
-      boost::json::object object{{"brokerId", broker.broker_id}, {"host", broker.host}, {"port", broker.port}, {"rack", nullptr}, {"isFenced", broker.is_fenced}};
+      boost::json::object object{{"brokerId", broker.broker_id},
+                                 {"host", broker.host},
+                                 {"port", broker.port},
+                                 {"rack", nullptr},
+                                 {"isFenced", broker.is_fenced}};
       if (broker.rack) object["rack"] = *broker.rack;
       array.push_back(std::move(object));
     }
@@ -75,22 +89,24 @@ Tried<std::monostate> list_endpoints(client::Cluster& cluster, bool fenced, bool
     return std::monostate{};
   }
   const bool of_controllers = cluster.options().endpoints == client::Endpoints::controllers;  // which are never fenced
-  auto line = [&](auto id, std::string_view host, auto port, std::string_view rack, std::string_view state, std::string_view kind) {
+  auto line = [&](auto id, std::string_view host, auto port, std::string_view rack, std::string_view state,
+                  std::string_view kind) {
     session.out.print("{:<10} {:<{}} {:<10} {:<{}} ", id, host, host_width, port, rack, rack_width);
     if (!of_controllers) session.out.print("{:<10} ", state);
     session.out.print("{:<15}\n", kind);
   };
   line("ID", "HOST", "PORT", "RACK", "STATE", "ENDPOINT_TYPE");
   for (const auto& broker : described.brokers) {
-    line(broker.broker_id, broker.host, broker.port, broker.rack.value_or("null"), broker.is_fenced ? "fenced" : "unfenced",
-         of_controllers ? "controller" : "broker");
+    line(broker.broker_id, broker.host, broker.port, broker.rack.value_or("null"),
+         broker.is_fenced ? "fenced" : "unfenced", of_controllers ? "controller" : "broker");
   }
   return std::monostate{};
 }
 
 // `role` is "broker" or "controller"; `title` the same at the start of a sentence.
 template <class Request, class Response>
-Tried<std::monostate> unregister(client::Cluster& cluster, std::string_view role, std::string_view title, const Options& options, Session& session) {
+Tried<std::monostate> unregister(client::Cluster& cluster, std::string_view role, std::string_view title,
+                                 const Options& options, Session& session) {
   const std::int32_t id = NEED(tried(options.int_value("id"))).value_or(0);
   auto answer = client::ask_controller<Response>(cluster, fmt::format("unregister{}", title), Request{id});
   if (!answer && answer.failure().code == protocol::ErrorCode::UNSUPPORTED_VERSION) {
@@ -104,8 +120,8 @@ Tried<std::monostate> unregister(client::Cluster& cluster, std::string_view role
   }
   auto failure = client::failure_of((*answer)->error_code, (*answer)->error_message);
   log_line(session, Level::error,
-           fmt::format("[AdminClient clientId={}] Unregister {} request for {} ID {} failed: {}", cluster.options().client_id, role, role, id,
-                       failure.message),
+           fmt::format("[AdminClient clientId={}] Unregister {} request for {} ID {} failed: {}",
+                       cluster.options().client_id, role, role, id, failure.message),
            "org.apache.kafka.clients.admin.KafkaAdminClient");
   return std::unexpected(execution_exception(failure));
 }
@@ -115,33 +131,42 @@ Tried<std::monostate> act_on_cluster(const Arguments& arguments, Session& sessio
   std::string_view name = arguments.command->name;
   auto config = NEED(tried(options.value("command-config")));
   if (options.has("config")) {
-    session.out.write("Option --config has been deprecated and will be removed in a future version. Use --command-config instead.\n");
+    session.out.write(
+        "Option --config has been deprecated and will be removed in a future version. Use --command-config instead.\n");
     config = NEED(tried(options.value("config")));
   }
   if (options.has("include-fenced-brokers") && options.has("bootstrap-controller")) {
-    return std::unexpected(illegal_argument("The option --include-fenced-brokers is only supported with --bootstrap-server option"));
+    return std::unexpected(
+        illegal_argument("The option --include-fenced-brokers is only supported with --bootstrap-server option"));
   }
   auto admin = NEED(make_admin_client(session, options, config.value_or("")));
   client::Cluster& cluster = admin->cluster;
   if (name == "cluster-id") {
     auto described = NEED(describe_cluster(cluster, false));
-    if (options.has("json")) session.out.print("{}\n", boost::json::serialize(boost::json::object{{"clusterId", described.cluster_id}}));
-    else session.out.print("Cluster ID: {}\n", described.cluster_id);
+    if (options.has("json"))
+      session.out.print("{}\n", boost::json::serialize(boost::json::object{{"clusterId", described.cluster_id}}));
+    else
+      session.out.print("Cluster ID: {}\n", described.cluster_id);
     return std::monostate{};
   }
-  if (name == "list-endpoints") return list_endpoints(cluster, options.has("include-fenced-brokers"), options.has("json"), session);
+  if (name == "list-endpoints")
+    return list_endpoints(cluster, options.has("include-fenced-brokers"), options.has("json"), session);
   if (name == "unregister") {
-    return unregister<protocol::UnregisterBrokerRequest, protocol::UnregisterBrokerResponse>(cluster, "broker", "Broker", options, session);
+    return unregister<protocol::UnregisterBrokerRequest, protocol::UnregisterBrokerResponse>(
+        cluster, "broker", "Broker", options, session);
   }
   if (name == "unregister-controller") {
-    return unregister<protocol::UnregisterControllerRequest, protocol::UnregisterControllerResponse>(cluster, "controller", "Controller", options, session);
+    return unregister<protocol::UnregisterControllerRequest, protocol::UnregisterControllerResponse>(
+        cluster, "controller", "Controller", options, session);
   }
   MonotonicNs deadline = cluster.deadline();
   NEED(tried_get(cluster.metadata(std::vector<std::string>(), "listNodes", deadline)));
   for (const auto& [id, node] : std::map(cluster.nodes())) {
     client::Link* link = NEED(tried_get(cluster.broker(id, "listNodes", deadline)));
-    if (options.has("json")) session.out.print("{}\n", boost::json::serialize(api_versions_json(*link)));
-    else session.out.write(api_versions_text(*link));
+    if (options.has("json"))
+      session.out.print("{}\n", boost::json::serialize(api_versions_json(*link)));
+    else
+      session.out.write(api_versions_text(*link));
   }
   return std::monostate{};
 }

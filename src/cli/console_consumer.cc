@@ -31,16 +31,24 @@ constexpr OptionSpec kConsumerOptions[] = {
     {"enable-systest-events", {}, "print a line when the consumer has ended"},
     {"formatter", "CLASS", "how a record is printed", 0, kDefaultFormatter},
     {"formatter-config", "FILE", "properties of the formatter, from a file"},
-    {"formatter-property", "KEY=VALUE",
-     "print.timestamp, print.partition, print.offset, print.delivery, print.epoch, print.headers, print.key, print.value, key.separator, "
+    {"formatter-property",
+     "KEY=VALUE",
+     "print.timestamp, print.partition, print.offset, print.delivery, print.epoch, print.headers, print.key, "
+     "print.value, key.separator, "
      "line.separator, headers.separator, null.literal, key.deserializer, value.deserializer, headers.deserializer",
-     0, {}, true},
+     0,
+     {},
+     true},
     {"from-beginning", {}, "where the group has no position, begin with the first record there is"},
     {"group", "GROUP", "the group to take part in; without it nothing is committed"},
     {"help", {}, "print this"},
     {"include", "PATTERN", "a regular expression: all topics whose whole name it matches"},
-    {"isolation-level", "LEVEL", "read_committed leaves out what belongs to open or aborted transactions", 0, "read_uncommitted"},
-    {"json", {}, "a JSON object a line: topic, partition, offset, timestamp, headers, key and value of each record (Cordwood's own)"},
+    {"isolation-level", "LEVEL", "read_committed leaves out what belongs to open or aborted transactions", 0,
+     "read_uncommitted"},
+    {"json",
+     {},
+     "a JSON object a line: topic, partition, offset, timestamp, headers, key and value of each record (Cordwood's "
+     "own)"},
     {"key-deserializer", "CLASS", "how keys become text"},
     {"max-messages", "COUNT", "end after so many records"},
     {"offset", "OFFSET", "where to begin in the partition: a number, earliest or latest", 0, "latest"},
@@ -89,8 +97,9 @@ struct ConsoleConsumerSettings {
 using ConsumerWords = std::variant<ConsoleConsumerSettings, int>;
 
 // The properties of one kind: a file, and before it what the line says, each under its new or its old name.
-std::variant<Properties, int> consumer_properties(const Options& options, std::string_view file, std::string_view old_file,
-                                                  std::string_view pairs, std::string_view old_pairs, Session& session) {
+std::variant<Properties, int> consumer_properties(const Options& options, std::string_view file,
+                                                  std::string_view old_file, std::string_view pairs,
+                                                  std::string_view old_pairs, Session& session) {
   Properties properties;
   auto path = options.value(file);
   if (path && !*path && !old_file.empty()) path = options.value(old_file);
@@ -112,8 +121,8 @@ std::variant<Properties, int> consumer_properties(const Options& options, std::s
 }
 
 // The group's id, wherever it was given. Answers the exit code when that was in two places that differ.
-std::optional<int> choose_group(const Options& options, Properties& consumer, const Properties& from_file, const Properties& from_line,
-                                Session& session) {
+std::optional<int> choose_group(const Options& options, Properties& consumer, const Properties& from_file,
+                                const Properties& from_line, Session& session) {
   std::vector<std::string> ids;
   auto note = [&](const std::string& id) {
     if (std::ranges::find(ids, id) == ids.end()) ids.push_back(id);
@@ -126,10 +135,11 @@ std::optional<int> choose_group(const Options& options, Properties& consumer, co
   if (ids.size() > 1) {
     std::vector<std::string> quoted;
     for (const std::string& id : ids) quoted.push_back(fmt::format("'{}'", id));
-    return refuse_consumer_words(session, fmt::format("The group ids provided in different places (directly using '--group', via "
-                                                      "'--consumer-property', or via '--consumer.config') do not match. Detected group "
-                                                      "ids: {}",
-                                                      fmt::join(quoted, ", ")));
+    return refuse_consumer_words(
+        session, fmt::format("The group ids provided in different places (directly using '--group', via "
+                             "'--consumer-property', or via '--consumer.config') do not match. Detected group "
+                             "ids: {}",
+                             fmt::join(quoted, ", ")));
   }
   if (!ids.empty()) {
     set_property(consumer, "group.id", ids.front());
@@ -147,7 +157,8 @@ ConsumerWords read_consumer_words(const Words& words, Session& session) {
   ConsoleConsumerSettings settings{*std::move(parsed), {}, {}, {}, {}, {}, {}};
   const Options& options = settings.options;
   if (words.empty() || options.has("help")) {
-    return refuse_consumer_words(session, "This tool helps to read data from Kafka topics and outputs it to standard output.");
+    return refuse_consumer_words(session,
+                                 "This tool helps to read data from Kafka topics and outputs it to standard output.");
   }
   if (options.has("version")) {
     session.out.print("{}\n", kKafkaVersion);
@@ -163,11 +174,13 @@ ConsumerWords read_consumer_words(const Words& words, Session& session) {
   }
   auto partition = options.int_value("partition");
   if (!partition) {
-    session.err.print("Exception in thread \"main\" {}\n", mistake_in_java(partition.mistake(), options.values("partition").front()));
+    session.err.print("Exception in thread \"main\" {}\n",
+                      mistake_in_java(partition.mistake(), options.values("partition").front()));
     return 1;
   }
   settings.partition = *partition;
-  if (settings.partition && !settings.topic) return refuse_consumer_words(session, "The topic is required when partition is specified.");
+  if (settings.partition && !settings.topic)
+    return refuse_consumer_words(session, "The topic is required when partition is specified.");
   if (options.has("offset") && !settings.partition) {
     return refuse_consumer_words(session, "The partition is required when offset is specified.");
   }
@@ -177,16 +190,19 @@ ConsumerWords read_consumer_words(const Words& words, Session& session) {
   if (options.has("offset")) {
     settings.offset = (*options.value("offset")).value_or("");
     std::int64_t number = 0;
-    auto [end, error] = std::from_chars(settings.offset.data(), settings.offset.data() + settings.offset.size(), number);
+    auto [end, error] =
+        std::from_chars(settings.offset.data(), settings.offset.data() + settings.offset.size(), number);
     std::string lower = settings.offset;
-    std::ranges::transform(lower, lower.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+    std::ranges::transform(lower, lower.begin(),
+                           [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
     bool is_number = error == std::errc() && end == settings.offset.data() + settings.offset.size() && number >= 0;
     if (lower == "earliest" || lower == "latest") {
       settings.offset = lower;
     } else if (!is_number) {
-      return refuse_consumer_words(session, fmt::format("The provided offset value '{}' is incorrect. Valid values are 'earliest', "
-                                                        "'latest', or a non-negative long.",
-                                                        settings.offset));
+      return refuse_consumer_words(
+          session, fmt::format("The provided offset value '{}' is incorrect. Valid values are 'earliest', "
+                               "'latest', or a non-negative long.",
+                               settings.offset));
     }
   } else {
     settings.offset = options.has("from-beginning") ? "earliest" : "latest";
@@ -195,18 +211,22 @@ ConsumerWords read_consumer_words(const Words& words, Session& session) {
     std::string_view old_name;
     std::string_view new_name;
   };
-  constexpr OldName kOldNames[] = {
-      {"property", "formatter-property"}, {"consumer-property", "command-property"}, {"consumer.config", "command-config"}};
+  constexpr OldName kOldNames[] = {{"property", "formatter-property"},
+                                   {"consumer-property", "command-property"},
+                                   {"consumer.config", "command-config"}};
   for (const OldName& name : kOldNames) {
     if (options.has(name.old_name) && options.has(name.new_name)) {
-      return refuse_consumer_words(session, fmt::format("Options --{} and --{} cannot be specified together.", name.old_name, name.new_name));
+      return refuse_consumer_words(
+          session, fmt::format("Options --{} and --{} cannot be specified together.", name.old_name, name.new_name));
     }
   }
   for (const OldName& name : kOldNames) {
     if (!options.has(name.old_name)) continue;
-    session.out.print("Option --{} is deprecated and will be removed in a future version. Use --{} instead.\n", name.old_name, name.new_name);
+    session.out.print("Option --{} is deprecated and will be removed in a future version. Use --{} instead.\n",
+                      name.old_name, name.new_name);
   }
-  if (!options.has("bootstrap-server")) return refuse_consumer_words(session, "Missing required argument \"[bootstrap-server]\"");
+  if (!options.has("bootstrap-server"))
+    return refuse_consumer_words(session, "Missing required argument \"[bootstrap-server]\"");
   if (options.has("group") && settings.partition) {
     return refuse_consumer_words(session, "Options group and partition cannot be specified together.");
   }
@@ -222,14 +242,18 @@ ConsumerWords read_consumer_words(const Words& words, Session& session) {
     const std::string name = property(format, which);
     if (name.empty() || Deserializer::of(name)) continue;
     // As Kafka's: told, and the bytes are printed as they are.
-    log_line(session, Level::error, fmt::format("Unable to instantiate a deserializer from {}", name), kDefaultFormatter);
+    log_line(session, Level::error, fmt::format("Unable to instantiate a deserializer from {}", name),
+             kDefaultFormatter);
     session.err.print("java.lang.ClassNotFoundException: {}\n", name);
     set_property(format, which, "");
   }
-  auto formatter = options.has("json") ? make_json_formatter(format)
-                                       : make_formatter((*options.value("formatter")).value_or(std::string(kDefaultFormatter)), format);
-  if (!formatter && formatter.error().code == Errc::not_found) return refuse_consumer_words(session, formatter.error().what);
-  if (!formatter) return fail_consumer(session, fmt::format("java.lang.IllegalArgumentException: {}", formatter.error().what));
+  auto formatter = options.has("json")
+                       ? make_json_formatter(format)
+                       : make_formatter((*options.value("formatter")).value_or(std::string(kDefaultFormatter)), format);
+  if (!formatter && formatter.error().code == Errc::not_found)
+    return refuse_consumer_words(session, formatter.error().what);
+  if (!formatter)
+    return fail_consumer(session, fmt::format("java.lang.IllegalArgumentException: {}", formatter.error().what));
   settings.formatter = *std::move(formatter);
 
   auto file = consumer_properties(options, "command-config", "consumer.config", "help", "help", session);
@@ -243,9 +267,11 @@ ConsumerWords read_consumer_words(const Words& words, Session& session) {
   auto isolation = *options.value("isolation-level");
   set_property(settings.consumer, "isolation.level", isolation.value_or("read_uncommitted"));
   if (options.has("from-beginning")) {
-    if (has_property(settings.consumer, "auto.offset.reset") && property(settings.consumer, "auto.offset.reset") != "earliest") {
-      session.err.print("Can't simultaneously specify --from-beginning and 'auto.offset.reset={}', please remove one option\n",
-                        property(settings.consumer, "auto.offset.reset"));
+    if (has_property(settings.consumer, "auto.offset.reset") &&
+        property(settings.consumer, "auto.offset.reset") != "earliest") {
+      session.err.print(
+          "Can't simultaneously specify --from-beginning and 'auto.offset.reset={}', please remove one option\n",
+          property(settings.consumer, "auto.offset.reset"));
       return 1;
     }
     set_property(settings.consumer, "auto.offset.reset", "earliest");
@@ -260,8 +286,12 @@ ConsumerWords read_consumer_words(const Words& words, Session& session) {
 class RecordPrinter {
  public:
   RecordPrinter(client::Consumer& consumer, MessageFormatter& formatter, bool skip_mistakes, Session& session)
-      : consumer_(consumer), formatter_(formatter), skip_mistakes_(skip_mistakes), session_(session),
- out_(session.out, session.clock, kStallCheckInterval, [&consumer](DurationMs waited) { consumer.stay_in_group(waited); }) {}
+      : consumer_(consumer),
+        formatter_(formatter),
+        skip_mistakes_(skip_mistakes),
+        session_(session),
+        out_(session.out, session.clock, kStallCheckInterval,
+             [&consumer](DurationMs waited) { consumer.stay_in_group(waited); }) {}
 
   // Nothing when there is no limit. Answers the exception that ends the program with exit code 1.
   std::optional<std::string> run(std::optional<std::int64_t> most, std::optional<std::int64_t> timeout_ms) {
@@ -279,7 +309,9 @@ class RecordPrinter {
         const client::Failure& failure = got.failure();
         // The protocol has no code for it, as no broker says it.
         const bool has_no_position = failure.message.starts_with("Undefined offset with no reset policy");
-        end_with(has_no_position ? fmt::format("org.apache.kafka.clients.consumer.NoOffsetForPartitionException: {}", failure.message) : client::to_java(failure));
+        end_with(has_no_position ? fmt::format("org.apache.kafka.clients.consumer.NoOffsetForPartitionException: {}",
+                                               failure.message)
+                                 : client::to_java(failure));
         break;
       }
       if (*got == 0 && timeout_ms && session_.clock.monotonic() >= until) {
@@ -334,17 +366,21 @@ int run_console_consumer(const Command&, const Words& words, Session& session) {
   if (!options) return fail_consumer(session, java_config_error(options.error()));
   auto cluster = client_cluster(settings.consumer, session);
   if (!cluster) {
-    return fail_consumer(session, fmt::format("org.apache.kafka.common.KafkaException: Failed to construct kafka consumer\nCaused by: {}",
-                                              java_config_error(cluster.error())));
+    return fail_consumer(
+        session,
+        fmt::format("org.apache.kafka.common.KafkaException: Failed to construct kafka consumer\nCaused by: {}",
+                    java_config_error(cluster.error())));
   }
   std::optional<JavaRegex> pattern;
   if (settings.include) {
     auto compiled = JavaRegex::compile(*settings.include);
-    if (!compiled) return fail_consumer(session, fmt::format("java.util.regex.PatternSyntaxException: {}", *settings.include));
+    if (!compiled)
+      return fail_consumer(session, fmt::format("java.util.regex.PatternSyntaxException: {}", *settings.include));
     pattern = *std::move(compiled);
   }
   auto timeout = words_of.long_value("timeout-ms");
-  if (!timeout) return fail_consumer(session, mistake_in_java(timeout.mistake(), words_of.values("timeout-ms").front()));
+  if (!timeout)
+    return fail_consumer(session, mistake_in_java(timeout.mistake(), words_of.values("timeout-ms").front()));
   ConsumerLog log(session, cluster->client_id, options->group.group_id);
   client::Consumer consumer(*std::move(cluster), *std::move(options), session.clock, log);
   if (settings.partition) {

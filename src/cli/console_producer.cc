@@ -1,7 +1,7 @@
 // kafka-console-producer: lines of standard input become records of a topic.
 //
-// As Kafka's tool: a failed record is only logged and the exit code stays 0, except with --sync; a line that makes no record ends the
-// program after what came before was sent.
+// As Kafka's tool: a failed record is only logged and the exit code stays 0, except with --sync; a line that makes no
+// record ends the program after what came before was sent.
 #include <fmt/format.h>
 
 #include <array>
@@ -24,7 +24,14 @@ constexpr OptionSpec kProducerOptions[] = {
     {"bootstrap-server", "HOST:PORT,…", "where the cluster is reached", 0, {}, false, true},
     {"command-config", "FILE", "properties of the producer, from a file"},
     {"command-property", "KEY=VALUE", "a property of the producer, before those of the file", 0, {}, true},
-    {"compression-codec", "CODEC", "none, gzip, snappy, lz4 or zstd; gzip when no codec is named", 0, {}, false, false, true},
+    {"compression-codec",
+     "CODEC",
+     "none, gzip, snappy, lz4 or zstd; gzip when no codec is named",
+     0,
+     {},
+     false,
+     false,
+     true},
     {"help", {}, "print this"},
     {"line-reader", "CLASS", "how lines are read; there is one way here", 0, kLineReaderClass},
     {"max-block-ms", "MS", "how long one record may wait for metadata or for buffer space", 0, "60000"},
@@ -36,9 +43,13 @@ constexpr OptionSpec kProducerOptions[] = {
     {"producer.config", "FILE", "the old name of --command-config"},
     {"property", "KEY=VALUE", "the old name of --reader-property", 0, {}, true},
     {"reader-config", "FILE", "properties of the line reader, from a file"},
-    {"reader-property", "KEY=VALUE",
-     "parse.key, key.separator, parse.headers, headers.delimiter, headers.separator, headers.key.separator, null.marker, ignore.error", 0,
-     {}, true},
+    {"reader-property",
+     "KEY=VALUE",
+     "parse.key, key.separator, parse.headers, headers.delimiter, headers.separator, headers.key.separator, "
+     "null.marker, ignore.error",
+     0,
+     {},
+     true},
     {"request-required-acks", "ACKS", "0, 1, or all (-1)", 0, "-1"},
     {"request-timeout-ms", "MS", "how long one request may take", 0, "1500"},
     {"retry-backoff-ms", "MS", "how long to wait before a batch is sent again", 0, "100"},
@@ -50,7 +61,8 @@ constexpr OptionSpec kProducerOptions[] = {
 };
 constexpr Grammar kProducerGrammar{.habit = Habit::joptsimple, .options = kProducerOptions};
 
-// A number of the command line that becomes a property. Where the property was given by itself, it counts unless the option was.
+// A number of the command line that becomes a property. Where the property was given by itself, it counts unless the
+// option was.
 struct NumberOption {
   std::string_view option;
   std::string_view property;
@@ -113,12 +125,14 @@ std::variant<ConsoleProducerSettings, int> read_producer_words(const Words& word
                                    {"max-partition-memory-bytes", "batch-size", false, "Apache Kafka 5.0"}};
   for (const OldName& name : kOldNames) {
     if (name.exclusive && options.has(name.old_name) && options.has(name.new_name)) {
-      return refuse_producer_words(session, fmt::format("Options --{} and --{} cannot be specified together.", name.new_name, name.old_name));
+      return refuse_producer_words(
+          session, fmt::format("Options --{} and --{} cannot be specified together.", name.new_name, name.old_name));
     }
   }
   for (const OldName& name : kOldNames) {
     if (!options.has(name.old_name)) continue;
-    session.out.print("Warning: --{} is deprecated and will be removed in {}. Use --{} instead.\n", name.old_name, name.until, name.new_name);
+    session.out.print("Warning: --{} is deprecated and will be removed in {}. Use --{} instead.\n", name.old_name,
+                      name.until, name.new_name);
   }
   auto bootstrap = options.value("bootstrap-server");
   if (!bootstrap) return fail_producer(session, bootstrap.mistake().message);
@@ -233,7 +247,8 @@ class LineSender {
       if (input < 0) return true;
       std::vector<int> descriptors = producer_.descriptors();
       descriptors.push_back(input);
-      std::vector<bool> readable = client::wait_readable(descriptors, producer_.idle() ? DurationMs{60'000} : producer_.until_due());
+      std::vector<bool> readable =
+          client::wait_readable(descriptors, producer_.idle() ? DurationMs{60'000} : producer_.until_due());
       if (readable.back()) return true;
       producer_.poll({0});
     }
@@ -273,7 +288,8 @@ class LineSender {
     producer_.send(settings_.topic, {}, record, [this](const client::Delivery& delivery) {
       if (!delivery.failure) return;
       std::string lines = java_lines(delivery);
-      session_.err.print("java.util.concurrent.ExecutionException: {}Caused by: {}", lines.substr(0, lines.find('\n') + 1), lines);
+      session_.err.print("java.util.concurrent.ExecutionException: {}Caused by: {}",
+                         lines.substr(0, lines.find('\n') + 1), lines);
       code_ = 1;
     });
     producer_.flush();
@@ -292,12 +308,14 @@ int run_console_producer(const Command&, const Words& words, Session& session) {
   const ConsoleProducerSettings& settings = std::get<ConsoleProducerSettings>(read);
   auto refused = [&](const Error& error) {
     const bool address = error.what.contains("bootstrap") && !error.what.starts_with("Configuration '");
-    if (address) session.err.write("org.apache.kafka.common.KafkaException: Failed to construct kafka producer\nCaused by: ");
+    if (address)
+      session.err.write("org.apache.kafka.common.KafkaException: Failed to construct kafka producer\nCaused by: ");
     return fail_producer(session, java_config_error(error));
   };
   auto options = producer_options(settings.producer);
   if (!options) return refused(options.error());
-  if (!options->transactional_id.empty()) return refused(Error{Errc::unsupported, "transactional.id: this command begins no transactions"});
+  if (!options->transactional_id.empty())
+    return refused(Error{Errc::unsupported, "transactional.id: this command begins no transactions"});
   auto cluster = client_cluster(settings.producer, session);
   if (!cluster) return refused(cluster.error());
   ProducerLog log(session, cluster->client_id);

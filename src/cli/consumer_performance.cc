@@ -67,14 +67,29 @@ std::string format_time(TimestampMs time, std::string_view pattern) {
     }
     std::int64_t number = -1;
     switch (quoted ? ' ' : letter) {
-      case 'y': number = width == 2 ? (local.tm_year + 1900) % 100 : local.tm_year + 1900; break;
-      case 'M': number = local.tm_mon + 1; break;
-      case 'd': number = local.tm_mday; break;
-      case 'H': number = local.tm_hour; break;
-      case 'm': number = local.tm_min; break;
-      case 's': number = local.tm_sec; break;
-      case 'S': number = time.value % 1000; break;
-      default: break;
+      case 'y':
+        number = width == 2 ? (local.tm_year + 1900) % 100 : local.tm_year + 1900;
+        break;
+      case 'M':
+        number = local.tm_mon + 1;
+        break;
+      case 'd':
+        number = local.tm_mday;
+        break;
+      case 'H':
+        number = local.tm_hour;
+        break;
+      case 'm':
+        number = local.tm_min;
+        break;
+      case 's':
+        number = local.tm_sec;
+        break;
+      case 'S':
+        number = time.value % 1000;
+        break;
+      default:
+        break;
     }
     text += number < 0 ? std::string(pattern.substr(at, end - at)) : fmt::format("{:0{}}", number, width);
     at = end;
@@ -103,14 +118,22 @@ struct Stretch {
 
   // Those behind the times.
   std::string columns() const {
-    return fmt::format("{:.4f}, {:.4f}, {}, {:.4f}, {}, {}, {:.4f}, {:.4f}", static_cast<double>(to.bytes) / static_cast<double>(MiB),
-                       rate(megabytes(), all_ms()), to.records, rate(records(), all_ms()), joining_ms(), fetching_ms(),
+    return fmt::format("{:.4f}, {:.4f}, {}, {:.4f}, {}, {}, {:.4f}, {:.4f}",
+                       static_cast<double>(to.bytes) / static_cast<double>(MiB), rate(megabytes(), all_ms()),
+                       to.records, rate(records(), all_ms()), joining_ms(), fetching_ms(),
                        rate(megabytes(), fetching_ms()), rate(records(), fetching_ms()));
   }
   std::string json(std::string_view event) const {
-    return figures_as_json_line(event, {{"startTimeMs", from.at.value}, {"endTimeMs", to.at.value}, {"records", records()}, {"bytes", to.bytes - from.bytes},
-      {"recordsPerSecond", rate(records(), all_ms())}, {"megabytesPerSecond", rate(megabytes(), all_ms())}, {"rebalanceTimeMs", joining_ms()}, {"fetchTimeMs", fetching_ms()},
-      {"fetchRecordsPerSecond", rate(records(), fetching_ms())}, {"fetchMegabytesPerSecond", rate(megabytes(), fetching_ms())}});
+    return figures_as_json_line(event, {{"startTimeMs", from.at.value},
+                                        {"endTimeMs", to.at.value},
+                                        {"records", records()},
+                                        {"bytes", to.bytes - from.bytes},
+                                        {"recordsPerSecond", rate(records(), all_ms())},
+                                        {"megabytesPerSecond", rate(megabytes(), all_ms())},
+                                        {"rebalanceTimeMs", joining_ms()},
+                                        {"fetchTimeMs", fetching_ms()},
+                                        {"fetchRecordsPerSecond", rate(records(), fetching_ms())},
+                                        {"fetchMegabytesPerSecond", rate(megabytes(), fetching_ms())}});
   }
 };
 
@@ -118,19 +141,25 @@ struct Stretch {
 class ReadingReport {
  public:
   ReadingReport(const Options& options, Session& session)
-      : options_(options), session_(session), json_(options.has("json")), detailed_(options.has("show-detailed-stats")) {}
+      : options_(options),
+        session_(session),
+        json_(options.has("json")),
+        detailed_(options.has("show-detailed-stats")) {}
 
   Output& remarks() const { return json_ ? session_.err : session_.out; }
 
   void header() const {
     if (json_ || options_.has("hide-header")) return;
-    session_.out.print("{}, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec\n",
-                      detailed_ ? "time, threadId" : "start.time, end.time");
+    session_.out.print(
+        "{}, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, "
+        "fetch.MB.sec, fetch.nMsg.sec\n",
+        detailed_ ? "time, threadId" : "start.time, end.time");
     session_.out.flush();
   }
   void progress(const Stretch& stretch) const {
     if (!detailed_) return;
-    session_.out.write(json_ ? stretch.json("progress") : fmt::format("{}, 0, {}\n", date(stretch.to.at), stretch.columns()));
+    session_.out.write(json_ ? stretch.json("progress")
+                             : fmt::format("{}, 0, {}\n", date(stretch.to.at), stretch.columns()));
     session_.out.flush();
   }
   void summary(const Stretch& all) const {
@@ -138,12 +167,14 @@ class ReadingReport {
     if (!detailed_) session_.out.print("{}, {}, {}\n", date(all.from.at), date(all.to.at), all.columns());
   }
   void metrics(const NamedMetrics& named, std::string_view client_id) const {
-    if (options_.has("print-metrics")) session_.out.write(json_ ? metrics_json(named) : metrics_table(named, client_id));
+    if (options_.has("print-metrics"))
+      session_.out.write(json_ ? metrics_json(named) : metrics_table(named, client_id));
   }
 
  private:
   std::string date(TimestampMs at) const {
-    return format_time(at, options_.has("date-format") ? options_.values("date-format").back() : "yyyy-MM-dd HH:mm:ss:SSS");
+    return format_time(at,
+                       options_.has("date-format") ? options_.values("date-format").back() : "yyyy-MM-dd HH:mm:ss:SSS");
   }
 
   const Options& options_;
@@ -164,13 +195,16 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
     return 0;
   }
   if (options.has("topic") == options.has("include")) {
-    return refuse_perf_consumer_words(session, "Exactly one of the following arguments is required: [topic], [include]");
+    return refuse_perf_consumer_words(session,
+                                      "Exactly one of the following arguments is required: [topic], [include]");
   }
   if (options.has("messages") == options.has("num-records")) {
-    return refuse_perf_consumer_words(session, "Exactly one of the following arguments is required: [messages], [num-records]");
+    return refuse_perf_consumer_words(session,
+                                      "Exactly one of the following arguments is required: [messages], [num-records]");
   }
   const ReadingReport report(options, session);
-  if (options.has("messages")) report.remarks().write("Warning: --messages is deprecated. Use --num-records instead.\n");
+  if (options.has("messages"))
+    report.remarks().write("Warning: --messages is deprecated. Use --num-records instead.\n");
   if (options.has("consumer.config")) {
     report.remarks().write("Warning: --consumer.config is deprecated. Use --command-config instead.\n");
   }
@@ -184,11 +218,13 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
 
   report.header();
   std::int64_t numbers[] = {0, 10'000, 5'000, 1'048'576, -1};
-  const std::string_view names[] = {options.has("messages") ? "messages" : "num-records", "timeout", "reporting-interval", "fetch-size", "socket-buffer-size"};
+  const std::string_view names[] = {options.has("messages") ? "messages" : "num-records", "timeout",
+                                    "reporting-interval", "fetch-size", "socket-buffer-size"};
   for (std::size_t i = 0; i < std::size(names); ++i) {
     auto value = options.long_value(names[i]);
     if (!value) {
-      std::string cause = fmt::format("java.lang.NumberFormatException: For input string: \"{}\"", options.values(names[i]).front());
+      std::string cause =
+          fmt::format("java.lang.NumberFormatException: For input string: \"{}\"", options.values(names[i]).front());
       return fail(value.mistake().message, value.mistake().java_class(),
                   fmt::format("Caused by: joptsimple.internal.ReflectionException: {}\nCaused by: {}\n", cause, cause));
     }
@@ -211,7 +247,8 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
   constexpr std::uint64_t kRandomGroups = 100'000;
   set_property(properties, "bootstrap.servers", options.values("bootstrap-server").back());
   set_property(properties, "group.id",
-               options.has("group") ? options.values("group").back() : fmt::format("perf-consumer-{}", session.random.below(kRandomGroups)));
+               options.has("group") ? options.values("group").back()
+                                    : fmt::format("perf-consumer-{}", session.random.below(kRandomGroups)));
   set_property(properties, "max.partition.fetch.bytes", std::to_string(fetch_size));
   set_property(properties, "receive.buffer.bytes", std::to_string(buffer_size));
   set_property(properties, "auto.offset.reset", options.has("from-latest") ? "latest" : "earliest");
@@ -256,9 +293,10 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
     }
   }
   if (now.records < wanted) {
-    report.remarks().print("WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can use the "
-                      "--timeout option to increase the timeout.\n",
-                      timeout_ms);
+    report.remarks().print(
+        "WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can use the "
+        "--timeout option to increase the timeout.\n",
+        timeout_ms);
   }
   now.at = session.clock.now();
   consumer.close({30'000});

@@ -17,7 +17,8 @@
 namespace cordwood::cli {
 namespace {
 
-constexpr std::string_view kAboutLatency = "This tool measures end-to-end latency in Kafka by sending messages and timing their reception.";
+constexpr std::string_view kAboutLatency =
+    "This tool measures end-to-end latency in Kafka by sending messages and timing their reception.";
 
 constexpr OptionSpec kLatencyOptions[] = {
     {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to start from", .required = true},
@@ -25,10 +26,30 @@ constexpr OptionSpec kLatencyOptions[] = {
     {.name = "num-records", .argument = "COUNT", .help = "how many records", .required = true},
     {.name = "producer-acks", .argument = "ACKS", .help = "1 or all", .required = true},
     {.name = "record-size", .argument = "BYTES", .help = "of each value", .required = true},
-    {.name = "record-key-size", .argument = "BYTES", .help = "of each key; none without it", .default_text = "0", .value_is_optional = true, .number = Number::int32},
-    {.name = "record-header-key-size", .argument = "BYTES", .help = "of each header's key", .default_text = "0", .value_is_optional = true, .number = Number::int32},
-    {.name = "record-header-size", .argument = "BYTES", .help = "of each header's value; -1 for null", .default_text = "0", .value_is_optional = true, .number = Number::int32},
-    {.name = "num-headers", .argument = "COUNT", .help = "headers of each record", .default_text = "0", .value_is_optional = true, .number = Number::int32},
+    {.name = "record-key-size",
+     .argument = "BYTES",
+     .help = "of each key; none without it",
+     .default_text = "0",
+     .value_is_optional = true,
+     .number = Number::int32},
+    {.name = "record-header-key-size",
+     .argument = "BYTES",
+     .help = "of each header's key",
+     .default_text = "0",
+     .value_is_optional = true,
+     .number = Number::int32},
+    {.name = "record-header-size",
+     .argument = "BYTES",
+     .help = "of each header's value; -1 for null",
+     .default_text = "0",
+     .value_is_optional = true,
+     .number = Number::int32},
+    {.name = "num-headers",
+     .argument = "COUNT",
+     .help = "headers of each record",
+     .default_text = "0",
+     .value_is_optional = true,
+     .number = Number::int32},
     {.name = "command-config", .argument = "FILE", .help = "properties of the clients", .value_is_optional = true},
     {.name = "json", .help = "a JSON object a line; remarks go to stderr (Cordwood's own)"},
     {.name = "version", .help = "print Kafka's version"},
@@ -37,7 +58,8 @@ constexpr OptionSpec kLatencyOptions[] = {
 constexpr Grammar kLatencyGrammar{.habit = Habit::joptsimple, .options = kLatencyOptions};
 
 // Without one of these the words are taken by their places, in this order, as long ago.
-constexpr std::string_view kNamedWords[] = {"bootstrap-server", "topic", "num-records", "producer-acks", "record-size", "command-config"};
+constexpr std::string_view kNamedWords[] = {"bootstrap-server", "topic",       "num-records",
+                                            "producer-acks",    "record-size", "command-config"};
 constexpr std::size_t kFewestWords = 5;
 
 struct LatencyWords {
@@ -84,7 +106,9 @@ LatencyRecord random_record(const LatencyWords& words, Random& random) {
   return record;
 }
 
-JavaError unexpected_record(std::string message) { return {"java.lang.RuntimeException", std::move(message)}; }
+JavaError unexpected_record(std::string message) {
+  return {"java.lang.RuntimeException", std::move(message)};
+}
 
 std::optional<JavaError> mistake_in_record(const LatencyRecord& sent, const record::RecordView& got) {
   BytesView value = got.value.value_or(BytesView());
@@ -94,7 +118,9 @@ std::optional<JavaError> mistake_in_record(const LatencyRecord& sent, const reco
   }
   if (sent.key.has_value() != got.key.has_value() || (sent.key && !std::ranges::equal(*got.key, *sent.key))) {
     if (!got.key) return unexpected_record("Expected message key but received null");
-    if (!sent.key) return unexpected_record(fmt::format("Expected null message key but received [{}]", repaired_utf8(as_text(*got.key))));
+    if (!sent.key)
+      return unexpected_record(
+          fmt::format("Expected null message key but received [{}]", repaired_utf8(as_text(*got.key))));
     return unexpected_record(fmt::format("The message key read [{}] did not match the message key sent [{}]",
                                          repaired_utf8(as_text(*got.key)), as_text(*sent.key)));
   }
@@ -105,11 +131,13 @@ std::optional<JavaError> mistake_in_record(const LatencyRecord& sent, const reco
   for (std::size_t i = 0; i < sent.headers.size(); ++i) {
     const auto& header = got.headers[i];
     const auto& [key, wanted] = sent.headers[i];
-    bool same_value = header.value.has_value() == wanted.has_value() && (!wanted || std::ranges::equal(*header.value, *wanted));
+    bool same_value =
+        header.value.has_value() == wanted.has_value() && (!wanted || std::ranges::equal(*header.value, *wanted));
     if (same_value && header.key == key) continue;
     auto text = [](BytesView bytes) { return repaired_utf8(as_text(bytes)); };
-    return unexpected_record(fmt::format("The message header read [{}:{}] did not match the message header sent [{}:{}]", header.key,
-                                         header.value ? text(*header.value) : "null", key, wanted ? text(*wanted) : "null"));
+    return unexpected_record(
+        fmt::format("The message header read [{}:{}] did not match the message header sent [{}:{}]", header.key,
+                    header.value ? text(*header.value) : "null", key, wanted ? text(*wanted) : "null"));
   }
   return {};
 }
@@ -148,7 +176,11 @@ class LatencyTest {
     const double average = std::accumulate(latencies_ms.begin(), latencies_ms.end(), 0.0) / count;
     const auto at = [&](double part) { return latencies_ms[static_cast<std::size_t>(count * part)]; };
     if (words_.json) {
-      return session_.out.write(figures_as_json_line("summary", {{"records", count}, {"avgLatencyMs", average}, {"p50LatencyMs", at(0.5)}, {"p99LatencyMs", at(0.99)}, {"p999LatencyMs", at(0.999)}}));
+      return session_.out.write(figures_as_json_line("summary", {{"records", count},
+                                                                 {"avgLatencyMs", average},
+                                                                 {"p50LatencyMs", at(0.5)},
+                                                                 {"p99LatencyMs", at(0.99)},
+                                                                 {"p999LatencyMs", at(0.999)}}));
     }
     const auto whole = [&](double part) { return static_cast<std::int64_t>(at(part)); };
     session_.out.print("Avg latency: {:.4f} ms\n", average);
@@ -168,12 +200,14 @@ class LatencyTest {
     std::optional<client::Delivery> delivered;
     producer_.send(words_.topic, {}, record, [&](const client::Delivery& delivery) { delivered = delivery; });
     producer_.flush();
-    if (!delivered) return std::unexpected(JavaError{"org.apache.kafka.common.errors.InterruptException", "interrupted"});
+    if (!delivered)
+      return std::unexpected(JavaError{"org.apache.kafka.common.errors.InterruptException", "interrupted"});
     if (delivered->failure) {
       JavaError cause = java_error(*delivered->failure);
       if (!delivered->java_class.empty()) cause.java_class = delivered->java_class;
       std::string text = cause.to_string();
-      return std::unexpected(with_cause({"java.util.concurrent.ExecutionException", std::move(text)}, std::move(cause)));
+      return std::unexpected(
+          with_cause({"java.util.concurrent.ExecutionException", std::move(text)}, std::move(cause)));
     }
     constexpr DurationMs kPatience{60'000};
     std::int64_t count = 0;
@@ -188,10 +222,12 @@ class LatencyTest {
       if (!polled) return std::unexpected(java_error(polled.failure()));
     }
     std::int64_t taken = (session_.clock.monotonic() - begun).value;
-    if (count == 0) return std::unexpected(unexpected_record("poll() timed out before finding a result (timeout:[60000ms])"));
+    if (count == 0)
+      return std::unexpected(unexpected_record("poll() timed out before finding a result (timeout:[60000ms])"));
     if (mistake) return std::unexpected(*std::move(mistake));
     if (count > 1) {
-      return std::unexpected(unexpected_record(fmt::format("Only one result was expected during this test. We found [{}]", count)));
+      return std::unexpected(
+          unexpected_record(fmt::format("Only one result was expected during this test. We found [{}]", count)));
     }
     return taken;
   }
@@ -205,7 +241,8 @@ class LatencyTest {
 Tried<std::monostate> create_latency_topic(const std::string& topic, client::Cluster& cluster, Output& remarks) {
   constexpr std::int32_t kPartitions = 1;
   constexpr std::int16_t kFactor = 1;
-  remarks.print("Topic \"{}\" does not exist. Will create topic with {} partition(s) and replication factor = {}\n", topic, kPartitions, kFactor);
+  remarks.print("Topic \"{}\" does not exist. Will create topic with {} partition(s) and replication factor = {}\n",
+                topic, kPartitions, kFactor);
   remarks.flush();
   auto made = client::create_topic(cluster, {.name = topic, .partitions = kPartitions, .replication_factor = kFactor});
   if (made) return std::monostate{};
@@ -215,7 +252,8 @@ Tried<std::monostate> create_latency_topic(const std::string& topic, client::Clu
 }
 
 // The topic's partitions; it is made when it is not there.
-Tried<std::vector<TopicPartition>> partitions_to_read(const std::string& topic, client::Cluster& cluster, Output& remarks) {
+Tried<std::vector<TopicPartition>> partitions_to_read(const std::string& topic, client::Cluster& cluster,
+                                                      Output& remarks) {
   const auto wanted = [&](const client::TopicListing& listed) { return listed.name == topic; };
   auto found = NEED(tried_get(client::describe_wanted_topics(cluster, wanted)));
   if (found.empty()) NEED(create_latency_topic(topic, cluster, remarks));
@@ -226,7 +264,8 @@ Tried<std::vector<TopicPartition>> partitions_to_read(const std::string& topic, 
     found = NEED(tried(client::describe_wanted_topics(cluster, wanted)));
   }
   std::vector<TopicPartition> partitions;
-  for (const auto& partition : found.front().partitions) partitions.push_back({topic, PartitionId{partition.partition}});
+  for (const auto& partition : found.front().partitions)
+    partitions.push_back({topic, PartitionId{partition.partition}});
   return partitions;
 }
 
@@ -269,11 +308,13 @@ Tried<std::monostate> measure(const LatencyWords& words, const Options& options,
   ConsumerLog consumer_log(session, consumer_cluster->client_id, consumer_settings->group.group_id);
   client::Consumer consumer(*std::move(consumer_cluster), *std::move(consumer_settings), session.clock, consumer_log);
   ProducerLog producer_log(session, producer_cluster->client_id);
-  client::Producer producer(*std::move(producer_cluster), *std::move(producer_settings), session.clock, session.random, producer_log);
+  client::Producer producer(*std::move(producer_cluster), *std::move(producer_settings), session.clock, session.random,
+                            producer_log);
   consumer.assign(partitions);
   for (const TopicPartition& partition : partitions) consumer.seek_by_reset(partition, client::OffsetReset::latest);
   // Only what is sent after the ends are known may be read.
-  while (std::ranges::any_of(partitions, [&](const TopicPartition& partition) { return !consumer.position(partition); })) {
+  while (
+      std::ranges::any_of(partitions, [&](const TopicPartition& partition) { return !consumer.position(partition); })) {
     auto polled = consumer.poll({10}, [](const client::ConsumedRecord&) { return record::Walk::go_on; });
     if (!polled) return std::unexpected(java_error(polled.failure()));
     if (session.interrupted) return std::monostate{};
@@ -282,22 +323,25 @@ Tried<std::monostate> measure(const LatencyWords& words, const Options& options,
 }
 
 // Words that make no sense are told with the table of options; numbers that are none as exceptions.
-Tried<std::variant<LatencyWords, int>> read_latency_words(const Command& self, const Options& options, Session& session) {
+Tried<std::variant<LatencyWords, int>> read_latency_words(const Command& self, const Options& options,
+                                                          Session& session) {
   for (std::string_view name : kNamedWords) {
     if (name == "command-config") continue;
     if (auto code = check_required(self, options, session, {name})) return *code;
   }
   std::string acks = NEED(tried(options.value("producer-acks"))).value_or("");
   if (acks != "1" && acks != "all") {
-    return usage_and_exit_code(self, session, "Invalid value for --producer-acks. Latency testing requires synchronous acknowledgement. "
-                                              "Please use '1' or 'all'.");
+    return usage_and_exit_code(
+        self, session,
+        "Invalid value for --producer-acks. Latency testing requires synchronous acknowledgement. "
+        "Please use '1' or 'all'.");
   }
   LatencyWords words;
   words.json = options.has("json");
   words.topic = NEED(tried(options.value("topic"))).value_or("");
   struct Field {
     std::string_view name;
-    std::int32_t LatencyWords::*place;
+    std::int32_t LatencyWords::* place;
     std::int32_t lowest;
     std::string_view rule;
   };
@@ -321,13 +365,17 @@ int run_e2e_latency(const Command& self, const Words& given, Session& session) {
   Words words = given;
   if (!words.empty() && !names_its_words(words)) {
     if (words.size() < kFewestWords || words.size() > std::size(kNamedWords)) {
-      session.err.print("Invalid number of arguments. Expected 5 or 6 positional arguments, but got {}. Usage: bootstrap-server topic "
-                        "num-records producer-acks record-size [optional] command-config\n",
-                        words.size());
+      session.err.print(
+          "Invalid number of arguments. Expected 5 or 6 positional arguments, but got {}. Usage: bootstrap-server "
+          "topic "
+          "num-records producer-acks record-size [optional] command-config\n",
+          words.size());
       return 1;
     }
-    session.out.write("WARNING: Positional argument usage is deprecated and will be removed in Apache Kafka 5.0. Please use named arguments "
-                      "instead: --bootstrap-server, --topic, --num-records, --producer-acks, --record-size, --command-config\n");
+    session.out.write(
+        "WARNING: Positional argument usage is deprecated and will be removed in Apache Kafka 5.0. Please use named "
+        "arguments "
+        "instead: --bootstrap-server, --topic, --num-records, --producer-acks, --record-size, --command-config\n");
     session.out.flush();
     words.clear();
     for (std::size_t i = 0; i < given.size(); ++i) {

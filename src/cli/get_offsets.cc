@@ -1,4 +1,5 @@
-// kafka-get-offsets: offsets of partitions at a time: their ends, their starts, the first record at or after a timestamp.
+// kafka-get-offsets: offsets of partitions at a time: their ends, their starts, the first record at or after a
+// timestamp.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -12,7 +13,6 @@
 #include "client/topics.h"
 #include "protocol/messages/list_offsets.h"
 
-
 namespace cordwood::cli {
 namespace {
 
@@ -21,10 +21,19 @@ constexpr std::string_view kAbout = "An interactive shell for getting topic-part
 constexpr OptionSpec kGetOffsetsOptions[] = {
     {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to start from", .required = true},
     {.name = "command-config", .argument = "FILE", .help = "properties of the client"},
-    {.name = "topic", .argument = "TOPIC", .help = "a regular expression that names of topics fit; all topics without it"},
+    {.name = "topic",
+     .argument = "TOPIC",
+     .help = "a regular expression that names of topics fit; all topics without it"},
     {.name = "partitions", .argument = "0,1,…", .help = "only these partitions"},
-    {.name = "topic-partitions", .argument = "TOPIC:0-3,…", .help = "topics (a regular expression) with a partition or a range, whose upper end is left out; either part may be missing"},
-    {.name = "time", .argument = "TIME", .help = "milliseconds since 1970: the first record of that time or later; or latest, earliest, max-timestamp, earliest-local, latest-tiered, earliest-pending-upload, the same as -1 to -6", .default_text = "latest"},
+    {.name = "topic-partitions",
+     .argument = "TOPIC:0-3,…",
+     .help = "topics (a regular expression) with a partition or a range, whose upper end is left out; either part may "
+             "be missing"},
+    {.name = "time",
+     .argument = "TIME",
+     .help = "milliseconds since 1970: the first record of that time or later; or latest, earliest, max-timestamp, "
+             "earliest-local, latest-tiered, earliest-pending-upload, the same as -1 to -6",
+     .default_text = "latest"},
     {.name = "exclude-internal-topics", .help = "leave out internal topics"},
     {.name = "json", .help = "one JSON array instead of lines (Cordwood's own)"},
     {.name = "version", .help = "print Kafka's version"},
@@ -33,15 +42,15 @@ constexpr OptionSpec kGetOffsetsOptions[] = {
 constexpr Grammar kGetOffsetsGrammar{.habit = Habit::joptsimple, .options = kGetOffsetsOptions};
 
 Tried<std::int64_t> parse_time(std::string_view text) {
-  constexpr std::string_view kNames[] = {"latest",        "earliest",      "max-timestamp",
+  constexpr std::string_view kNames[] = {"latest",         "earliest",      "max-timestamp",
                                          "earliest-local", "latest-tiered", "earliest-pending-upload"};
   auto name = std::ranges::find(kNames, text);
   if (name != std::end(kNames)) return -1 - (name - std::begin(kNames));
   if (auto number = parse_java_long(text)) return *number;
-  return std::unexpected(terse_exception(
-      fmt::format("Malformed time argument {}. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or "
-                  "earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp",
-                  text)));
+  return std::unexpected(terse_exception(fmt::format(
+      "Malformed time argument {}. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or "
+      "earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp",
+      text)));
 }
 
 // The lowest version of ListOffsets that knows a special time.
@@ -76,11 +85,13 @@ client::AskLeader ask_offsets(std::int64_t time, const client::Cluster& cluster,
         if (partition.error_code == ErrorCode::NONE) {
           offsets[key] = partition.offset;
         } else if (!protocol::is_retriable(partition.error_code)) {
-          log_line(session, Level::error,
-                   fmt::format("[AdminClient clientId={}] ListOffsets request for topic partition {}-{} failed due to an unexpected "
-                               "error {}",
-                               cluster.options().client_id, key.first, key.second, protocol::name_of(partition.error_code)),
-                   "org.apache.kafka.clients.admin.internals.ListOffsetsHandler");
+          log_line(
+              session, Level::error,
+              fmt::format(
+                  "[AdminClient clientId={}] ListOffsets request for topic partition {}-{} failed due to an unexpected "
+                  "error {}",
+                  cluster.options().client_id, key.first, key.second, protocol::name_of(partition.error_code)),
+              "org.apache.kafka.clients.admin.internals.ListOffsetsHandler");
         }
       }
     }
@@ -100,7 +111,8 @@ Tried<std::vector<client::PartitionKey>> wanted_partitions(const Options& option
     }
   }
   std::ranges::sort(keys);
-  if (keys.empty()) return std::unexpected(terse_exception("Could not match any topic-partitions with the specified filters"));
+  if (keys.empty())
+    return std::unexpected(terse_exception("Could not match any topic-partitions with the specified filters"));
   return keys;
 }
 
@@ -123,7 +135,8 @@ Tried<std::monostate> get_offsets(const Options& options, const std::string& ser
   auto rules = NEED(tried(options.value("topic-partitions")));
   auto topic = NEED(tried(options.value("topic")));
   auto partitions = NEED(tried(options.value("partitions")));
-  PartitionFilter filter = NEED(rules ? PartitionFilter::from_rules(*rules) : PartitionFilter::from_topic(topic, partitions));
+  PartitionFilter filter =
+      NEED(rules ? PartitionFilter::from_rules(*rules) : PartitionFilter::from_topic(topic, partitions));
   auto config = NEED(tried(options.value("command-config")));
   client::ClusterOptions defaults;
   defaults.client_id = "GetOffsetShell";
@@ -131,7 +144,8 @@ Tried<std::monostate> get_offsets(const Options& options, const std::string& ser
   client::Cluster& cluster = admin->cluster;
   auto keys = NEED(wanted_partitions(options, filter, cluster));
   Offsets offsets;
-  auto outcome = client::ask_leaders(cluster, "listOffsets(api=METADATA)", keys, ask_offsets(time, cluster, offsets, session));
+  auto outcome =
+      client::ask_leaders(cluster, "listOffsets(api=METADATA)", keys, ask_offsets(time, cluster, offsets, session));
   for (const auto& [key, failure] : outcome) {
     if (failure.code == protocol::ErrorCode::NONE) continue;
     session.err.print("Skip getting offsets for topic-partition {}-{} due to error: {}\n", key.first, key.second,
@@ -175,7 +189,8 @@ extern const Command get_offsets_command{
     .name = "get-offsets",
     .kafka_name = "kafka-get-offsets",
     .summary = "print offsets of partitions: ends, starts, or at a time",
-    .details = "--json prints an array of {topic, partition, offset}, the offset as text: numbers of JavaScript end at 2^53.",
+    .details =
+        "--json prints an array of {topic, partition, offset}, the offset as text: numbers of JavaScript end at 2^53.",
     .grammar = &kGetOffsetsGrammar,
     .run = run_get_offsets,
 };

@@ -1,9 +1,8 @@
 #include "cli/json_rows.h"
 
 #include <algorithm>
-#include <cmath>
-
 #include <boost/json.hpp>
+#include <cmath>
 
 #include "base/check.h"
 #include "cli/java_text.h"
@@ -91,7 +90,8 @@ boost::json::value json_of_cell(const std::string& cell, JsonCell kind) {
 
 }  // namespace
 
-std::string rows_as_json_lines(const std::vector<std::string>& titles, const std::vector<std::vector<std::string>>& rows) {
+std::string rows_as_json_lines(const std::vector<std::string>& titles,
+                               const std::vector<std::vector<std::string>>& rows) {
   std::string text;
   for (const auto& row : rows) {
     boost::json::object object;

@@ -15,9 +15,12 @@ struct MetricGroup {
   NamedMetrics& into;
   std::string_view group;
 
-  void number(std::string_view name, std::int64_t value) const { into[fmt::format("{}:{}", group, name)] = static_cast<double>(value); }
+  void number(std::string_view name, std::int64_t value) const {
+    into[fmt::format("{}:{}", group, name)] = static_cast<double>(value);
+  }
   void average(std::string_view name, const client::Tally& tally) const {
-    into[fmt::format("{}:{}-avg", group, name)] = tally.count == 0 ? NAN : static_cast<double>(tally.total) / static_cast<double>(tally.count);
+    into[fmt::format("{}:{}-avg", group, name)] =
+        tally.count == 0 ? NAN : static_cast<double>(tally.total) / static_cast<double>(tally.count);
   }
   void average_and_max(std::string_view name, const client::Tally& tally) const {
     average(name, tally);

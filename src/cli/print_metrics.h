@@ -1,4 +1,5 @@
-// cli/print_metrics.h — --print-metrics of the perf tests: what our client counts, under the names that Kafka's has for it.
+// cli/print_metrics.h — --print-metrics of the perf tests: what our client counts, under the names that Kafka's has for
+// it.
 #pragma once
 
 #include <map>

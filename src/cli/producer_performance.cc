@@ -29,9 +29,19 @@ constexpr Exclusive kPayloads[] = {{kPayloadNames, true}};
 constexpr OptionSpec kPerfProducerOptions[] = {
     {.name = "topic", .argument = "TOPIC", .help = "where the records go", .required = true},
     {.name = "num-records", .argument = "COUNT", .help = "how many", .required = true, .number = Number::int64},
-    {.name = "payload-delimiter", .argument = "TEXT", .help = "what stands between the payloads of the file", .default_text = "\\n"},
-    {.name = "throughput", .argument = "RATE", .help = "records a second; -1 for as many as there can be", .required = true, .number = Number::float64},
-    {.name = "producer-props", .argument = "KEY=VALUE", .help = "the old name of --command-property", .takes_several = true},
+    {.name = "payload-delimiter",
+     .argument = "TEXT",
+     .help = "what stands between the payloads of the file",
+     .default_text = "\\n"},
+    {.name = "throughput",
+     .argument = "RATE",
+     .help = "records a second; -1 for as many as there can be",
+     .required = true,
+     .number = Number::float64},
+    {.name = "producer-props",
+     .argument = "KEY=VALUE",
+     .help = "the old name of --command-property",
+     .takes_several = true},
     {.name = "producer.config", .argument = "FILE", .help = "the old name of --command-config"},
     {.name = "command-property", .argument = "KEY=VALUE", .help = "properties of the producer", .takes_several = true},
     {.name = "command-config", .argument = "FILE", .help = "properties of the producer, from a file"},
@@ -39,22 +49,47 @@ constexpr OptionSpec kPerfProducerOptions[] = {
     {.name = "print-metrics", .help = "at the end, print what the client has counted"},
     {.name = "json", .help = "a JSON object a line; remarks go to stderr (Cordwood's own)"},
     {.name = "transactional-id", .argument = "ID", .help = "send in transactions, under this id"},
-    {.name = "transaction-duration-ms", .argument = "MS", .help = "send in transactions, and commit each after so long", .default_text = "3000", .number = Number::int64},
-    {.name = "warmup-records", .argument = "COUNT", .help = "records at the start that a second summary leaves out", .default_text = "0", .number = Number::int64},
-    {.name = "reporting-interval", .argument = "MS", .help = "how often a line tells of the progress", .default_text = "5000", .number = Number::int64},
-    {.name = "key-distribution", .argument = "KIND", .help = "how keys are chosen", .default_text = "none", .choices = kKeyDistributions},
+    {.name = "transaction-duration-ms",
+     .argument = "MS",
+     .help = "send in transactions, and commit each after so long",
+     .default_text = "3000",
+     .number = Number::int64},
+    {.name = "warmup-records",
+     .argument = "COUNT",
+     .help = "records at the start that a second summary leaves out",
+     .default_text = "0",
+     .number = Number::int64},
+    {.name = "reporting-interval",
+     .argument = "MS",
+     .help = "how often a line tells of the progress",
+     .default_text = "5000",
+     .number = Number::int64},
+    {.name = "key-distribution",
+     .argument = "KIND",
+     .help = "how keys are chosen",
+     .default_text = "none",
+     .choices = kKeyDistributions},
     {.name = "record-key-range", .argument = "COUNT", .help = "how many keys there are", .number = Number::int32},
-    {.name = "random-seed", .argument = "NUMBER", .help = "what chance begins with", .default_text = "0", .number = Number::int64},
-    {.name = "record-size", .argument = "BYTES", .help = "payloads of random letters, each so long", .number = Number::int32},
+    {.name = "random-seed",
+     .argument = "NUMBER",
+     .help = "what chance begins with",
+     .default_text = "0",
+     .number = Number::int64},
+    {.name = "record-size",
+     .argument = "BYTES",
+     .help = "payloads of random letters, each so long",
+     .number = Number::int32},
     {.name = "payload-file", .argument = "FILE", .help = "payloads out of this file, at random"},
     {.name = "payload-monotonic", .help = "payloads 0, 1, 2 and so on"},
 };
-constexpr Grammar kPerfProducerGrammar{.habit = Habit::argparse4j, .options = kPerfProducerOptions, .exclusive = kPayloads};
+constexpr Grammar kPerfProducerGrammar{
+    .habit = Habit::argparse4j, .options = kPerfProducerOptions, .exclusive = kPayloads};
 
 // Latencies of records, in milliseconds, and what follows from them.
 class Latencies {
  public:
-  Latencies(std::int64_t records, TimestampMs start) : sampling_(std::max<std::int64_t>(1, records / kMostSamples)), start_(start) {}
+  Latencies(std::int64_t records, TimestampMs start)
+      : sampling_(std::max<std::int64_t>(1, records / kMostSamples)), start_(start) {}
 
   void add(std::int64_t ms, std::int64_t bytes) {
     if (count_++ % sampling_ == 0) samples_.push_back(ms);
@@ -69,22 +104,33 @@ class Latencies {
   // "999 records sent, 497.8 records/sec (0.05 MB/sec), 7.7 ms avg latency, 139.0 ms max latency."
   std::string progress(TimestampMs now) const {
     Rates rates = rates_until(now);
-    return fmt::format("{} records sent, {:.1f} records/sec ({:.2f} MB/sec), {:.1f} ms avg latency, {:.1f} ms max latency.\n", count_,
-                       rates.records, rates.megabytes, average(), static_cast<double>(most_));
+    return fmt::format(
+        "{} records sent, {:.1f} records/sec ({:.2f} MB/sec), {:.1f} ms avg latency, {:.1f} ms max latency.\n", count_,
+        rates.records, rates.megabytes, average(), static_cast<double>(most_));
   }
   std::string summary(std::string_view what, TimestampMs now) {
     Rates rates = rates_until(now);
     std::ranges::sort(samples_);
-    return fmt::format("{}{} sent, {:f} records/sec ({:.2f} MB/sec), {} ms avg latency, {:.2f} ms max latency, {} ms 50th, {} ms 95th, "
-                       "{} ms 99th, {} ms 99.9th.\n",
-                       count_, what, rates.records, rates.megabytes, count_ == 0 ? "NaN" : fmt::format("{:.2f}", average()),
-                       static_cast<double>(most_), at(0.5), at(0.95), at(0.99), at(0.999));
+    return fmt::format(
+        "{}{} sent, {:f} records/sec ({:.2f} MB/sec), {} ms avg latency, {:.2f} ms max latency, {} ms 50th, {} ms "
+        "95th, "
+        "{} ms 99th, {} ms 99.9th.\n",
+        count_, what, rates.records, rates.megabytes, count_ == 0 ? "NaN" : fmt::format("{:.2f}", average()),
+        static_cast<double>(most_), at(0.5), at(0.95), at(0.99), at(0.999));
   }
   std::string json(std::string_view event, TimestampMs now) {
     const Rates rates = rates_until(now);
     std::ranges::sort(samples_);
-    return figures_as_json_line(event, {{"records", count_}, {"bytes", bytes_}, {"recordsPerSecond", rates.records}, {"megabytesPerSecond", rates.megabytes},
-       {"avgLatencyMs", average()}, {"maxLatencyMs", most_}, {"p50LatencyMs", at(0.5)}, {"p95LatencyMs", at(0.95)}, {"p99LatencyMs", at(0.99)}, {"p999LatencyMs", at(0.999)}});
+    return figures_as_json_line(event, {{"records", count_},
+                                        {"bytes", bytes_},
+                                        {"recordsPerSecond", rates.records},
+                                        {"megabytesPerSecond", rates.megabytes},
+                                        {"avgLatencyMs", average()},
+                                        {"maxLatencyMs", most_},
+                                        {"p50LatencyMs", at(0.5)},
+                                        {"p95LatencyMs", at(0.95)},
+                                        {"p99LatencyMs", at(0.99)},
+                                        {"p999LatencyMs", at(0.999)}});
   }
 
  private:
@@ -100,7 +146,8 @@ class Latencies {
   // The samples must be sorted.
   std::int64_t at(double part) const {
     if (samples_.empty()) return 0;
-    return samples_[std::min(static_cast<std::size_t>(part * static_cast<double>(samples_.size())), samples_.size() - 1)];
+    return samples_[std::min(static_cast<std::size_t>(part * static_cast<double>(samples_.size())),
+                             samples_.size() - 1)];
   }
   double average() const { return static_cast<double>(total_) / static_cast<double>(count_); }
 
@@ -142,18 +189,23 @@ std::vector<std::string> split_payloads(std::string_view text, std::string_view 
 
 // What is wrong with options that each parse.
 std::optional<std::string> mistake_in_load(const Options& options, const PerfProducerSettings& settings) {
-  for (std::string_view name : {"num-records", "record-size", "reporting-interval", "transaction-duration-ms", "record-key-range"}) {
+  for (std::string_view name :
+       {"num-records", "record-size", "reporting-interval", "transaction-duration-ms", "record-key-range"}) {
     if ((*options.long_value(name)).value_or(1) <= 0) return fmt::format("--{} should be greater than zero.", name);
   }
   if (settings.warmup >= settings.records) {
-    return "The value for --warmup-records must be strictly fewer than the number of records in the test, --num-records.";
+    return "The value for --warmup-records must be strictly fewer than the number of records in the test, "
+           "--num-records.";
   }
   if (!options.has("bootstrap-server") && !options.has("command-property") && !options.has("producer-props") &&
       !options.has("producer.config") && !options.has("command-config")) {
-    return "At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or --command-config must be specified.";
+    return "At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or "
+           "--command-config must be specified.";
   }
-  for (const auto& [name, old_name] : {std::pair{"command-property", "producer-props"}, std::pair{"command-config", "producer.config"}}) {
-    if (options.has(name) && options.has(old_name)) return fmt::format("--{} and --{} cannot be specified together.", name, old_name);
+  for (const auto& [name, old_name] :
+       {std::pair{"command-property", "producer-props"}, std::pair{"command-config", "producer.config"}}) {
+    if (options.has(name) && options.has(old_name))
+      return fmt::format("--{} and --{} cannot be specified together.", name, old_name);
   }
   const bool has_keys = settings.key_distribution != "none";
   if (has_keys == options.has("record-key-range")) return {};
@@ -168,12 +220,14 @@ void choose_transactions(const Options& options, PerfProducerSettings& settings,
   }
   if (!has_property(settings.producer, "transactional.id")) {
     if (!options.has("transaction-duration-ms")) return;
-    set_property(settings.producer, "transactional.id", fmt::format("performance-producer-{}", Uuid::random(random).to_string()));
+    set_property(settings.producer, "transactional.id",
+                 fmt::format("performance-producer-{}", Uuid::random(random).to_string()));
   }
   settings.transaction_duration = DurationMs{(*options.long_value("transaction-duration-ms")).value_or(3000)};
 }
 
-std::variant<PerfProducerSettings, int> read_perf_producer_words(const Command& self, const Words& words, Session& session) {
+std::variant<PerfProducerSettings, int> read_perf_producer_words(const Command& self, const Words& words,
+                                                                 Session& session) {
   if (words.empty()) {
     session.out.write(argument_help_text("kafka-producer-perf-test", self, nullptr));
     return 0;
@@ -182,7 +236,8 @@ std::variant<PerfProducerSettings, int> read_perf_producer_words(const Command& 
   if (auto* code = std::get_if<int>(&read)) return *code;
   const Options& options = std::get<Arguments>(read).options;
   auto refuse = [&](std::string message) {
-    session.err.write(mistake_text("kafka-producer-perf-test", kPerfProducerGrammar, {std::move(message), {}, nullptr}));
+    session.err.write(
+        mistake_text("kafka-producer-perf-test", kPerfProducerGrammar, {std::move(message), {}, nullptr}));
     return 1;
   };
   auto text = [&](std::string_view name) { return options.has(name) ? options.values(name).back() : std::string(); };
@@ -201,10 +256,14 @@ std::variant<PerfProducerSettings, int> read_perf_producer_words(const Command& 
   if (options.has("key-distribution")) settings.key_distribution = text("key-distribution");
   if (auto mistake = mistake_in_load(options, settings)) return refuse(*std::move(mistake));
   if (options.has("producer-props")) {
-    remarks.write("Option --producer-props has been deprecated and will be removed in a future version. Use --command-property instead.\n");
+    remarks.write(
+        "Option --producer-props has been deprecated and will be removed in a future version. Use --command-property "
+        "instead.\n");
   }
   if (options.has("producer.config")) {
-    remarks.write("Option --producer.config has been deprecated and will be removed in a future version. Use --command-config instead.\n");
+    remarks.write(
+        "Option --producer.config has been deprecated and will be removed in a future version. Use --command-config "
+        "instead.\n");
   }
   auto thrown = [&](std::string_view java_class, std::string_view message) {
     session.err.print("Exception in thread \"main\" {}: {}\n", java_class, message);
@@ -216,24 +275,31 @@ std::variant<PerfProducerSettings, int> read_perf_producer_words(const Command& 
     if (!properties) return thrown("java.nio.file.NoSuchFileException", properties.error().what);
     settings.producer = *std::move(properties);
   }
-  for (const std::string& pair : options.values(options.has("command-property") ? "command-property" : "producer-props")) {
+  for (const std::string& pair :
+       options.values(options.has("command-property") ? "command-property" : "producer-props")) {
     auto equals = pair.find('=');
-    if (equals == std::string::npos) return thrown("java.lang.IllegalArgumentException", fmt::format("Invalid property: {}", pair));
+    if (equals == std::string::npos)
+      return thrown("java.lang.IllegalArgumentException", fmt::format("Invalid property: {}", pair));
     set_property(settings.producer, pair.substr(0, equals), pair.substr(equals + 1));
   }
   if (options.has("bootstrap-server")) set_property(settings.producer, "bootstrap.servers", text("bootstrap-server"));
   choose_transactions(options, settings, session.random);
-  if (!has_property(settings.producer, "client.id")) set_property(settings.producer, "client.id", "perf-producer-client");
+  if (!has_property(settings.producer, "client.id"))
+    set_property(settings.producer, "client.id", "perf-producer-client");
   if (options.has("payload-file")) {
     std::string path = text("payload-file");
     remarks.print("Reading payloads from: {}\n", std::filesystem::absolute(path).string());
     remarks.flush();
     auto bytes = io::read_file(session.files, path, kLargestPayloadFile);
-    if (!bytes || bytes->empty()) return thrown("java.lang.IllegalArgumentException", "File does not exist or empty file provided.");
+    if (!bytes || bytes->empty())
+      return thrown("java.lang.IllegalArgumentException", "File does not exist or empty file provided.");
     std::string delimiter = options.has("payload-delimiter") ? text("payload-delimiter") : "\\n";
-    settings.payloads = split_payloads(as_text(*bytes), delimiter == "\\n" ? "\n" : delimiter == "\\t" ? "\t" : delimiter);
+    settings.payloads = split_payloads(as_text(*bytes), delimiter == "\\n"   ? "\n"
+                                                        : delimiter == "\\t" ? "\t"
+                                                                             : delimiter);
     remarks.print("Number of records read: {}\n", settings.payloads.size());
-    if (settings.payloads.empty()) return thrown("java.lang.IllegalArgumentException", "File does not exist or empty file provided.");
+    if (settings.payloads.empty())
+      return thrown("java.lang.IllegalArgumentException", "File does not exist or empty file provided.");
   }
   return settings;
 }
@@ -251,7 +317,8 @@ class LoadSender {
 
   Tried<std::monostate> run() {
     if (settings_.warmup > 0 && !settings_.json) {
-      session_.out.print("Warmup first {} records. Steady state results will print after the complete test summary.\n", settings_.warmup);
+      session_.out.print("Warmup first {} records. Steady state results will print after the complete test summary.\n",
+                         settings_.warmup);
       session_.out.flush();
     }
     const MonotonicNs start = session_.clock.monotonic();
@@ -266,8 +333,9 @@ class LoadSender {
     TimestampMs now = session_.clock.now();
     session_.out.write(settings_.json ? all_.json("summary", now) : all_.summary(" records", now));
     if (settings_.warmup > 0) {
- session_.out.write(settings_.json ? steady_.json("steadyState", now) : steady_.summary(" steady state records", now));
-}
+      session_.out.write(settings_.json ? steady_.json("steadyState", now)
+                                        : steady_.summary(" steady state records", now));
+    }
     return std::monostate{};
   }
 
@@ -282,7 +350,9 @@ class LoadSender {
     if (committed) return std::monostate{};
     JavaError error = java_error(committed.failure());
     if (!producer_.transaction_failure()) return std::unexpected(std::move(error));
-    return std::unexpected(with_cause({"org.apache.kafka.common.KafkaException", "Cannot execute transactional method because we are in an error state"}, std::move(error)));
+    return std::unexpected(with_cause({"org.apache.kafka.common.KafkaException",
+                                       "Cannot execute transactional method because we are in an error state"},
+                                      std::move(error)));
   }
 
   void send(std::int64_t number) {
@@ -341,7 +411,8 @@ class LoadSender {
   std::string next_key(std::int64_t number) {
     if (settings_.key_distribution == "none" || settings_.key_range <= 0) return {};
     auto range = static_cast<std::uint64_t>(settings_.key_range);
-    std::uint64_t key = settings_.key_distribution == "range" ? static_cast<std::uint64_t>(number) % range : chance_.below(range);
+    std::uint64_t key =
+        settings_.key_distribution == "range" ? static_cast<std::uint64_t>(number) % range : chance_.below(range);
     return std::to_string(key);
   }
 
@@ -358,12 +429,14 @@ class LoadSender {
 
 JavaError refusal_of_transactions(const client::Failure& failure) {
   if (failure.code != protocol::ErrorCode::INVALID_TRANSACTION_TIMEOUT) return java_error(failure);
-  return {"org.apache.kafka.common.KafkaException", fmt::format("Unexpected error in InitProducerIdResponse; {}", failure.message)};
+  return {"org.apache.kafka.common.KafkaException",
+          fmt::format("Unexpected error in InitProducerIdResponse; {}", failure.message)};
 }
 
 Tried<std::monostate> send_load(const PerfProducerSettings& settings, client::Producer& producer, Session& session) {
   if (settings.transaction_duration) {
-    if (auto begun = producer.begin_transactions(); !begun) return std::unexpected(refusal_of_transactions(begun.failure()));
+    if (auto begun = producer.begin_transactions(); !begun)
+      return std::unexpected(refusal_of_transactions(begun.failure()));
   }
   return LoadSender(settings, producer, session).run();
 }
@@ -388,7 +461,8 @@ int run_producer_perf_test(const Command& self, const Words& words, Session& ses
   }
   if (settings.print_metrics) {
     const NamedMetrics metrics = named_metrics(producer.metrics());
-    session.out.write(settings.json ? metrics_json(metrics) : metrics_table(metrics, property(settings.producer, "client.id")));
+    session.out.write(settings.json ? metrics_json(metrics)
+                                    : metrics_table(metrics, property(settings.producer, "client.id")));
   }
   return 0;
 }

@@ -20,7 +20,9 @@ using Done = std::monostate;
 
 constexpr std::string_view kIsItValid = "Is this a valid controller configuration file?";
 
-std::unexpected<JavaError> refuse_change(std::string message) { return std::unexpected(terse_exception(std::move(message))); }
+std::unexpected<JavaError> refuse_change(std::string message) {
+  return std::unexpected(terse_exception(std::move(message)));
+}
 
 std::vector<std::string> listed_items(std::string_view text) {
   std::vector<std::string> items;
@@ -64,7 +66,10 @@ Tried<Done> checked(const client::Outcome<client::Answer<Response>>& answer) {
 
 // Of remove-controller --unregister: what failed, and how the registration can still be taken away.
 std::unexpected<JavaError> still_registered(std::string_view step, std::int32_t id, const JavaError& error) {
-  return refuse_change(fmt::format("Failed to {} {}: {}. To unregister the controller from the cluster, run `kafka-cluster.sh unregister-controller --id {}`.", step, id, error.root().message, id));
+  return refuse_change(
+      fmt::format("Failed to {} {}: {}. To unregister the controller from the cluster, run `kafka-cluster.sh "
+                  "unregister-controller --id {}`.",
+                  step, id, error.root().message, id));
 }
 
 bool is_no_voter(const JavaError& error) {
@@ -80,10 +85,12 @@ Tried<Uuid> parse_directory_id(std::string_view text) {
   constexpr std::size_t kLongest = 24;
   auto wrong = [](std::string message) { return std::unexpected(illegal_argument(std::move(message))); };
   if (text.size() > kLongest) {
-    return wrong(fmt::format("Input string with prefix `{}` is too long to be decoded as a base64 UUID", text.substr(0, kLongest)));
+    return wrong(fmt::format("Input string with prefix `{}` is too long to be decoded as a base64 UUID",
+                             text.substr(0, kLongest)));
   }
   std::string_view letters = text;
-  while (!letters.empty() && letters.back() == '=' && text.size() % 4 == 0 && text.size() - letters.size() < 2) letters.remove_suffix(1);
+  while (!letters.empty() && letters.back() == '=' && text.size() % 4 == 0 && text.size() - letters.size() < 2)
+    letters.remove_suffix(1);
   if (letters.size() == 1) return wrong("Input byte[] should at least have 2 bytes for base64 bytes");
   for (char letter : letters) {
     if (kLetters.find(letter) == std::string_view::npos) {
@@ -91,8 +98,9 @@ Tried<Uuid> parse_directory_id(std::string_view text) {
     }
   }
   if (letters.size() % 4 == 1) return wrong("Last unit does not have enough valid bits");
-  return wrong(fmt::format("Input string `{}` decoded as {} bytes, which is not equal to the expected 16 bytes of a base64-encoded UUID",
-                           text, letters.size() * 6 / 8));
+  return wrong(fmt::format(
+      "Input string `{}` decoded as {} bytes, which is not equal to the expected 16 bytes of a base64-encoded UUID",
+      text, letters.size() * 6 / 8));
 }
 
 Tried<NewController> new_controller(const Properties& properties, Session& session) {
@@ -105,27 +113,33 @@ Tried<NewController> new_controller(const Properties& properties, Session& sessi
   controller.id = *number;
   auto roles = listed_items(property(properties, "process.roles"));
   if (std::ranges::find(roles, "controller") == roles.end()) {
-    return refuse_change(fmt::format("process.roles did not contain 'controller' in configuration file. {}", kIsItValid));
+    return refuse_change(
+        fmt::format("process.roles did not contain 'controller' in configuration file. {}", kIsItValid));
   }
   std::string directory = property(properties, "metadata.log.dir");
   auto directories = listed_items(property(properties, "log.dirs"));
   if (directory.empty() && !directories.empty()) directory = directories.front();
-  if (directory.empty()) return refuse_change(fmt::format("Neither metadata.log.dir nor log.dirs were found. {}", kIsItValid));
+  if (directory.empty())
+    return refuse_change(fmt::format("Neither metadata.log.dir nor log.dirs were found. {}", kIsItValid));
   controller.directory_id = NEED(directory_id_of(directory, session));
   auto endpoints = endpoints_of(property(properties, "listeners"));
   for (auto& [name, endpoint] : endpoints_of(property(properties, "advertised.listeners"))) endpoints[name] = endpoint;
   for (const std::string& name : listed_items(property(properties, "controller.listener.names"))) {
     auto found = endpoints.find(name);
-    if (found == endpoints.end()) return refuse_change(fmt::format("Cannot find information about controller listener name: {}", name));
+    if (found == endpoints.end())
+      return refuse_change(fmt::format("Cannot find information about controller listener name: {}", name));
     controller.endpoints.push_back(found->second);
   }
-  if (controller.endpoints.empty()) return refuse_change(fmt::format("controller.listener.names was not found. {}", kIsItValid));
+  if (controller.endpoints.empty())
+    return refuse_change(fmt::format("controller.listener.names was not found. {}", kIsItValid));
   return controller;
 }
 
-Tried<Done> add_controller(const Options& options, const std::string& config, client::Cluster& cluster, Session& session) {
+Tried<Done> add_controller(const Options& options, const std::string& config, client::Cluster& cluster,
+                           Session& session) {
   if (config.empty()) {
-    return refuse_change("You must supply the configuration file of the controller you are adding when using add-controller.");
+    return refuse_change(
+        "You must supply the configuration file of the controller you are adding when using add-controller.");
   }
   auto properties = read_properties_file(session, config);
   if (!properties) return refuse_change(fmt::format("Properties file {} does not exist.", config));
@@ -136,13 +150,15 @@ Tried<Done> add_controller(const Options& options, const std::string& config, cl
     request.timeout_ms = static_cast<std::int32_t>(cluster.options().request_timeout.value);
     request.voter_id = controller.id;
     request.voter_directory_id = controller.directory_id;
-    for (const auto& endpoint : controller.endpoints) request.listeners.push_back({endpoint.name, endpoint.host, endpoint.port});
+    for (const auto& endpoint : controller.endpoints)
+      request.listeners.push_back({endpoint.name, endpoint.host, endpoint.port});
     NEED(checked(client::ask_any<protocol::AddRaftVoterResponse>(cluster, "addRaftVoter", request)));
   }
   std::vector<std::string> texts;
-  for (const auto& endpoint : controller.endpoints) texts.push_back(fmt::format("{}://{}:{}", endpoint.name, endpoint.host, endpoint.port));
-  session.out.print("{} controller {} with directory id {} and endpoints: {}\n", dry ? "DRY RUN of adding" : "Added", controller.id,
-                    controller.directory_id.to_string(), fmt::join(texts, ", "));
+  for (const auto& endpoint : controller.endpoints)
+    texts.push_back(fmt::format("{}://{}:{}", endpoint.name, endpoint.host, endpoint.port));
+  session.out.print("{} controller {} with directory id {} and endpoints: {}\n", dry ? "DRY RUN of adding" : "Added",
+                    controller.id, controller.directory_id.to_string(), fmt::join(texts, ", "));
   return Done{};
 }
 
@@ -150,7 +166,8 @@ Tried<Done> remove_controller(const Options& options, client::Cluster& cluster, 
   std::int32_t id = NEED(tried(options.int_value("controller-id"))).value_or(-1);
   if (id < 0) return refuse_change(fmt::format("Invalid negative --controller-id: {}", id));
   auto directory = parse_directory_id(options.values("controller-directory-id").front());
-  if (!directory) return refuse_change(fmt::format("Failed to parse --controller-directory-id: {}", directory.error().message));
+  if (!directory)
+    return refuse_change(fmt::format("Failed to parse --controller-directory-id: {}", directory.error().message));
   bool dry = options.has("dry-run");
   if (!dry) {
     protocol::RemoveRaftVoterRequest request;
@@ -162,13 +179,15 @@ Tried<Done> remove_controller(const Options& options, client::Cluster& cluster, 
     }
     if (!removed) return removed;
   }
-  session.out.print("{} KRaft controller {} with directory id {}\n", dry ? "DRY RUN of removing" : "Removed", id, directory->to_string());
+  session.out.print("{} KRaft controller {} with directory id {}\n", dry ? "DRY RUN of removing" : "Removed", id,
+                    directory->to_string());
   if (!options.has("unregister")) return Done{};
   session.out.flush();
   if (!dry) {
     protocol::UnregisterControllerRequest request;
     request.controller_id = id;
-    auto gone = checked(client::ask_any<protocol::UnregisterControllerResponse>(cluster, "unregisterController", request));
+    auto gone =
+        checked(client::ask_any<protocol::UnregisterControllerResponse>(cluster, "unregisterController", request));
     if (!gone) return still_registered("unregister controller", id, gone.error());
   }
   session.out.print("{} KRaft controller {}\n", dry ? "DRY RUN of unregistering" : "Unregistered", id);

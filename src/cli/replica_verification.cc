@@ -1,11 +1,10 @@
-// kafka-replica-verification: reads the same partitions from all of their replicas and tells where batches differ, and how far the
-// slowest partition is behind.
+// kafka-replica-verification: reads the same partitions from all of their replicas and tells where batches differ, and
+// how far the slowest partition is behind.
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
-
 #include <boost/json.hpp>
+#include <map>
 
 #include "cli/command.h"
 #include "cli/java_regex.h"
@@ -25,10 +24,19 @@ constexpr std::string_view kReplicaLogger = "org.apache.kafka.tools.ReplicaVerif
 constexpr OptionSpec kReplicaOptions[] = {
     {.name = "broker-list", .argument = "HOST:PORT,…", .help = "brokers to start from", .required = true},
     {.name = "topics-include", .argument = "REGEX", .help = "only topics whose names it fits", .default_text = ".*"},
-    {.name = "time", .argument = "TIME", .help = "where to begin: milliseconds since 1970, -1 for the ends, -2 for the starts", .default_text = "-1"},
-    {.name = "report-interval-ms", .argument = "MS", .help = "how often the largest lag is told", .default_text = "30000"},
+    {.name = "time",
+     .argument = "TIME",
+     .help = "where to begin: milliseconds since 1970, -1 for the ends, -2 for the starts",
+     .default_text = "-1"},
+    {.name = "report-interval-ms",
+     .argument = "MS",
+     .help = "how often the largest lag is told",
+     .default_text = "30000"},
     {.name = "fetch-size", .argument = "BYTES", .help = "of each partition in one request", .default_text = "1048576"},
-    {.name = "max-wait-ms", .argument = "MS", .help = "how long a broker may wait for new records", .default_text = "1000"},
+    {.name = "max-wait-ms",
+     .argument = "MS",
+     .help = "how long a broker may wait for new records",
+     .default_text = "1000"},
     {.name = "json", .help = "a JSON object a line instead (Cordwood's own)"},
     {.name = "version", .help = "print Kafka's version"},
     {.name = "help", .help = "this text"},
@@ -54,7 +62,8 @@ struct ReplicatedPartition {
 
 class ReplicaVerification {
  public:
-  ReplicaVerification(const ReplicaWords& words, client::Cluster& cluster, std::vector<ReplicatedPartition> partitions, Session& session)
+  ReplicaVerification(const ReplicaWords& words, client::Cluster& cluster, std::vector<ReplicatedPartition> partitions,
+                      Session& session)
       : words_(words), cluster_(cluster), partitions_(std::move(partitions)), session_(session) {}
 
   // Until the user ends it (0), or until offsets differ (1).
@@ -95,7 +104,8 @@ class ReplicaVerification {
       constexpr DurationMs kPatience{1'000};
       auto link = cluster_.broker(broker, "fetch", session_.clock.monotonic() + to_ns(kPatience));
       if (!link) continue;
-      const auto version = (*link)->common_version(protocol::FetchRequest::kApiKey, protocol::FetchRequest::kMinVersion, kLastByName);
+      const auto version =
+          (*link)->common_version(protocol::FetchRequest::kApiKey, protocol::FetchRequest::kMinVersion, kLastByName);
       if (!version || !(*link)->connection().send(request_for(its), *version)) {
         (*link)->give_up();
       } else {
@@ -104,8 +114,10 @@ class ReplicaVerification {
     }
     for (const UnderWay& one : under_way) {
       auto answer = one.link->connection().receive<protocol::FetchResponse>(one.version);
-      if (answer) take(one.link->node().id, **answer);
-      else one.link->give_up();
+      if (answer)
+        take(one.link->node().id, **answer);
+      else
+        one.link->give_up();
     }
     // Who gave no answer has no high watermark either, so that nothing is held to be alike.
     for (ReplicatedPartition& partition : partitions_) {
@@ -151,7 +163,8 @@ class ReplicaVerification {
           return one.key.partition == answer.partition_index && one.key.topic == topic.topic;
         });
         if (partition == partitions_.end()) continue;
-        partition->answers.push_back({broker, answer.high_watermark, answer.records ? batch_marks(answer.records->bytes) : std::vector<BatchMark>()});
+        partition->answers.push_back({broker, answer.high_watermark,
+                                      answer.records ? batch_marks(answer.records->bytes) : std::vector<BatchMark>()});
       }
     }
   }
@@ -169,15 +182,18 @@ class ReplicaVerification {
 
   void tell(const ReplicatedPartition& partition, const ReplicaMismatch& found) {
     const auto& [first, second, one, other] = found;
-    boost::json::object json{{"event", found.by_offset() ? "offsetMismatch" : "checksumMismatch"},
-                             {"topic", partition.key.topic},
-                             {"partition", partition.key.partition},
-                             {"replicas", {{{"replicaId", first}, {"lastOffset", one.last_offset}, {"checksum", one.checksum}},
-                                           {{"replicaId", second}, {"lastOffset", other.last_offset}, {"checksum", other.checksum}}}}};
+    boost::json::object json{
+        {"event", found.by_offset() ? "offsetMismatch" : "checksumMismatch"},
+        {"topic", partition.key.topic},
+        {"partition", partition.key.partition},
+        {"replicas",
+         {{{"replicaId", first}, {"lastOffset", one.last_offset}, {"checksum", one.checksum}},
+          {{"replicaId", second}, {"lastOffset", other.last_offset}, {"checksum", other.checksum}}}}};
     tell(found.by_offset()
-             ? fmt::format("partition {}: replica {}'s offset {} doesn't match replica {}'s offset {}", partition.key.to_string(), first,
-                           one.last_offset, second, other.last_offset)
-             : fmt::format("partition {} has unmatched checksum at offset {}; replica {}'s checksum {}; replica {}'s checksum {}",
+             ? fmt::format("partition {}: replica {}'s offset {} doesn't match replica {}'s offset {}",
+                           partition.key.to_string(), first, one.last_offset, second, other.last_offset)
+             : fmt::format("partition {} has unmatched checksum at offset {}; replica {}'s checksum {}; replica {}'s "
+                           "checksum {}",
                            partition.key.to_string(), other.last_offset, first, one.checksum, second, other.checksum),
          std::move(json));
   }
@@ -190,7 +206,8 @@ class ReplicaVerification {
       json["offset"] = slowest->next;
     }
     tell(fmt::format("max lag is {} for partition {} at offset {} among {} partitions", lag,
-                     slowest != nullptr ? slowest->key.to_string() : "null", slowest != nullptr ? slowest->next : -1, partitions_.size()),
+                     slowest != nullptr ? slowest->key.to_string() : "null", slowest != nullptr ? slowest->next : -1,
+                     partitions_.size()),
          std::move(json));
   }
 
@@ -209,7 +226,8 @@ Tried<std::vector<ReplicatedPartition>> partitions_to_verify(const ReplicaWords&
   const auto topics = NEED(tried_get(client::describe_wanted_topics(cluster, wanted)));
   // A wrong expression is told only where there is a topic to try it on.
   if (!filter && !topics.empty()) {
-    return std::unexpected(JavaError{"java.lang.RuntimeException", fmt::format("{} is an invalid regex", words.topics)});
+    return std::unexpected(
+        JavaError{"java.lang.RuntimeException", fmt::format("{} is an invalid regex", words.topics)});
   }
   std::vector<ReplicatedPartition> partitions;
   for (const auto& topic : topics) {
@@ -217,19 +235,24 @@ Tried<std::vector<ReplicatedPartition>> partitions_to_verify(const ReplicaWords&
       partitions.push_back({.key = {topic.name, partition.partition}, .replicas = partition.replicas});
     }
   }
-  client::order_as_java(partitions, [](const ReplicatedPartition& one) { return client::java_hash_code(one.key.topic, one.key.partition); });
+  client::order_as_java(partitions, [](const ReplicatedPartition& one) {
+    return client::java_hash_code(one.key.topic, one.key.partition);
+  });
   return partitions;
 }
 
-Tried<std::monostate> find_starts(const ReplicaWords& words, client::Cluster& cluster, std::vector<ReplicatedPartition>& partitions) {
+Tried<std::monostate> find_starts(const ReplicaWords& words, client::Cluster& cluster,
+                                  std::vector<ReplicatedPartition>& partitions) {
   std::map<client::GroupPartition, std::int64_t> wanted;
   for (const ReplicatedPartition& partition : partitions) wanted[partition.key] = words.time;
-  auto offsets = NEED(tried(client::Groups(cluster, [](const std::string&, std::string_view) {}).offsets_at(wanted, cluster.deadline())));
+  auto offsets = NEED(tried(
+      client::Groups(cluster, [](const std::string&, std::string_view) {}).offsets_at(wanted, cluster.deadline())));
   for (ReplicatedPartition& partition : partitions) {
     client::FoundOffset offset = offsets[partition.key];
     if (!offset) {
-      return std::unexpected(JavaError{"java.lang.IllegalArgumentException",
-                                       fmt::format("{} has no record of the time {} or later", partition.key.to_string(), words.time)});
+      return std::unexpected(
+          JavaError{"java.lang.IllegalArgumentException",
+                    fmt::format("{} has no record of the time {} or later", partition.key.to_string(), words.time)});
     }
     partition.next = *offset;
   }
@@ -240,15 +263,17 @@ Tried<int> verify_replicas(const Command& self, const Options& options, Session&
   ReplicaWords words;
   const std::string servers = NEED(tried(options.value("broker-list"))).value_or("");
   if (!client::parse_bootstrap_servers(servers)) {
-    return usage_and_exit_code(self, session, servers.empty() ? "Error while validating the bootstrap address\n"
-                                                              : "Please provide valid host:port like host1:9091,host2:9092\n");
+    return usage_and_exit_code(self, session,
+                               servers.empty() ? "Error while validating the bootstrap address\n"
+                                               : "Please provide valid host:port like host1:9091,host2:9092\n");
   }
   auto admin = NEED(make_admin_client(session, servers, ""));
   words.topics = NEED(tried(options.value("topics-include"))).value_or(words.topics);
   words.json = options.has("json");
   auto partitions = NEED(partitions_to_verify(words, admin->cluster));
   if (partitions.empty()) {
-    log_line(session, Level::error, "No topics found. [topics-include] if specified, is either filtering out all topics or there is no topic.",
+    log_line(session, Level::error,
+             "No topics found. [topics-include] if specified, is either filtering out all topics or there is no topic.",
              kReplicaLogger);
     return 1;
   }
@@ -261,7 +286,8 @@ Tried<int> verify_replicas(const Command& self, const Options& options, Session&
 }
 
 int run_replica_verification(const Command& self, const Words& words, Session& session) {
-  log_line(session, Level::warn, "This tool is deprecated and may be removed in a future major release.", kReplicaLogger);
+  log_line(session, Level::warn, "This tool is deprecated and may be removed in a future major release.",
+           kReplicaLogger);
   auto options = parse_options(*self.grammar, words);
   if (!options) return print_parse_error(self, session, options.mistake());
   if (auto code = help_or_version(self, *options, session, kAboutReplicas)) return *code;
@@ -278,7 +304,9 @@ extern const Command replica_verification_command{
     .name = "replica-verification",
     .kafka_name = "kafka-replica-verification",
     .summary = "compare the replicas of partitions over the network",
-    .details = "Deprecated in Kafka. It runs until it is ended. A node of Cordwood has one replica of each partition, which 'cordwood verify' checks on disk.",
+    .details =
+        "Deprecated in Kafka. It runs until it is ended. A node of Cordwood has one replica of each partition, which "
+        "'cordwood verify' checks on disk.",
     .grammar = &kReplicaGrammar,
     .run = run_replica_verification,
 };

@@ -119,7 +119,8 @@ struct AlikeTopics {
   bool racks_matter = false;
 };
 
-std::vector<AlikeTopics> alike_topics(const PartitionCounts& counts, const Subscriptions& members, const PartitionRacks& racks) {
+std::vector<AlikeTopics> alike_topics(const PartitionCounts& counts, const Subscriptions& members,
+                                      const PartitionRacks& racks) {
   std::vector<AlikeTopics> kinds;
   const std::vector<std::string> order = in_order(members);
   for (const std::string& topic : subscribed_topics(counts, members)) {
@@ -127,7 +128,8 @@ std::vector<AlikeTopics> alike_topics(const PartitionCounts& counts, const Subsc
     std::erase_if(takers, [&](const std::string& id) { return !wants(members.at(id), topic); });
     std::vector<TopicPartition> partitions;
     for (std::int32_t i = 0; i < counts.at(topic); ++i) partitions.push_back({topic, {i}});
-    auto kind = std::ranges::find_if(kinds, [&](const AlikeTopics& one) { return one.partitions == partitions.size() && one.takers == takers; });
+    auto kind = std::ranges::find_if(
+        kinds, [&](const AlikeTopics& one) { return one.partitions == partitions.size() && one.takers == takers; });
     if (kind == kinds.end()) kind = kinds.insert(kind, AlikeTopics{{}, takers, partitions.size()});
     kind->names.push_back(topic);
     kind->racks_matter |= racks_matter(partitions, takers, members, racks);
@@ -136,7 +138,8 @@ std::vector<AlikeTopics> alike_topics(const PartitionCounts& counts, const Subsc
 }
 
 // The orders of dealing are those that give what Kafka 4.4.0's assignor gives.
-RangeSharing share_ranges(const AlikeTopics& topics, bool racks_matter_anywhere, const Subscriptions& members, const PartitionRacks& racks) {
+RangeSharing share_ranges(const AlikeTopics& topics, bool racks_matter_anywhere, const Subscriptions& members,
+                          const PartitionRacks& racks) {
   const auto near_in_all = [&](std::size_t taker, std::size_t number) {
     return std::ranges::all_of(topics.names, [&](const std::string& topic) {
       return is_near(members.at(topics.takers[taker]), {topic, {static_cast<std::int32_t>(number)}}, racks);
@@ -157,7 +160,9 @@ void write_string(ByteWriter& writer, std::string_view text) {
   writer.text(text);
 }
 
-std::string read_string(ByteReader& reader) { return std::string(as_text(reader.bytes(reader.i16()))); }
+std::string read_string(ByteReader& reader) {
+  return std::string(as_text(reader.bytes(reader.i16())));
+}
 
 void write_partitions(ByteWriter& writer, const std::vector<TopicPartition>& partitions) {
   std::map<std::string, std::vector<std::int32_t>> by_topic;
@@ -184,7 +189,8 @@ std::vector<TopicPartition> read_partitions(ByteReader& reader) {
   return partitions;
 }
 
-// What the eager sticky assignor of Kafka's client tells: partitions and their generation; of the cooperative one, the generation alone.
+// What the eager sticky assignor of Kafka's client tells: partitions and their generation; of the cooperative one, the
+// generation alone.
 void read_sticky_data(BytesView user_data, Subscription& subscription) {
   ByteReader generation_alone(user_data);
   const std::int32_t generation = generation_alone.i32();
@@ -252,7 +258,8 @@ class StickySharing {
     }
   }
 
-  // Each free partition goes to the member with the least of those that want its topic; the topics with the fewest takers first.
+  // Each free partition goes to the member with the least of those that want its topic; the topics with the fewest
+  // takers first.
   void deal_out() {
     std::map<std::string, std::vector<std::string>> takers;
     for (const auto& [id, subscription] : members_) {
@@ -261,7 +268,8 @@ class StickySharing {
       }
     }
     std::vector<TopicPartition> order(free_.begin(), free_.end());
-    std::ranges::stable_sort(order, {}, [&](const TopicPartition& partition) { return takers.at(partition.topic).size(); });
+    std::ranges::stable_sort(order, {},
+                             [&](const TopicPartition& partition) { return takers.at(partition.topic).size(); });
     for (const TopicPartition& partition : order) {
       const auto& candidates = takers.at(partition.topic);
       auto least = std::ranges::min_element(candidates, {}, [&](const std::string& id) { return size_of(id); });
@@ -283,8 +291,8 @@ class StickySharing {
     }
   }
 
-  // The shortest chain of members, each of which has a partition that the next one wants, from `giver` to one with at least two less:
-  // each passes one on. `by_size`: all members, those with least first. False: there is none.
+  // The shortest chain of members, each of which has a partition that the next one wants, from `giver` to one with at
+  // least two less: each passes one on. `by_size`: all members, those with least first. False: there is none.
   bool move_along_chain(const std::string& giver, const std::vector<std::string>& by_size) {
     std::map<std::string, std::string> before{{giver, ""}};
     std::vector<std::string> reached{giver};
@@ -302,7 +310,8 @@ class StickySharing {
     return false;
   }
 
-  // Balancing may have moved more than it had to: what can go back to its owner without making the sizes less even does.
+  // Balancing may have moved more than it had to: what can go back to its owner without making the sizes less even
+  // does.
   void send_home() {
     for (bool moved = true; moved;) {
       moved = false;
@@ -322,25 +331,28 @@ class StickySharing {
   // One partition in another rack costs more than all moves together.
   void bring_near(const PartitionRacks& racks) {
     const auto far = static_cast<std::int64_t>(homes_.size()) + 1;
-    trade_until_cheapest(shares_, [&](const std::string& id, const TopicPartition& partition) -> std::optional<std::int64_t> {
-      const Subscription& member = members_.at(id);
-      if (!wants(member, partition.topic)) return {};
-      const auto home = homes_.find(partition);
-      const bool moves = home != homes_.end() && home->second != id;
-      return (is_near(member, partition, racks) ? 0 : far) + (moves ? 1 : 0);
-    });
+    trade_until_cheapest(shares_,
+                         [&](const std::string& id, const TopicPartition& partition) -> std::optional<std::int64_t> {
+                           const Subscription& member = members_.at(id);
+                           if (!wants(member, partition.topic)) return {};
+                           const auto home = homes_.find(partition);
+                           const bool moves = home != homes_.end() && home->second != id;
+                           return (is_near(member, partition, racks) ? 0 : far) + (moves ? 1 : 0);
+                         });
   }
 
   bool has_for(const std::string& giver, const std::string& taker) const {
     const Subscription& wanting = members_.at(taker);
-    return std::ranges::any_of(shares_.at(giver), [&](const TopicPartition& partition) { return wants(wanting, partition.topic); });
+    return std::ranges::any_of(shares_.at(giver),
+                               [&](const TopicPartition& partition) { return wants(wanting, partition.topic); });
   }
 
   void move_one(const std::string& giver, const std::string& taker) {
     auto& from = shares_[giver];
     const Subscription& wanting = members_.at(taker);
     // The last one that it got: what it owned longest stays.
-    const auto found = std::find_if(from.rbegin(), from.rend(), [&](const TopicPartition& partition) { return wants(wanting, partition.topic); });
+    const auto found = std::find_if(from.rbegin(), from.rend(),
+                                    [&](const TopicPartition& partition) { return wants(wanting, partition.topic); });
     CHECK(found != from.rend(), "{} has nothing for {}", giver, taker);
     shares_[taker].push_back(*found);
     from.erase(std::next(found).base());
@@ -384,7 +396,8 @@ Assignment assign_sticky(const PartitionCounts& counts, const Subscriptions& mem
   return StickySharing(counts, members).share(racks);
 }
 
-Assignment assign_cooperatively(const PartitionCounts& counts, const Subscriptions& members, const PartitionRacks& racks) {
+Assignment assign_cooperatively(const PartitionCounts& counts, const Subscriptions& members,
+                                const PartitionRacks& racks) {
   Assignment assignment = assign_sticky(counts, members, racks);
   std::map<TopicPartition, std::string> owners;
   for (const auto& [id, subscription] : members) {
@@ -435,7 +448,8 @@ Result<Subscription> decode_subscription(BytesView bytes) {
   const BytesView user_data = user_data_size > 0 ? reader.bytes(user_data_size) : BytesView();
   if (version >= 1) subscription.owned = read_partitions(reader);
   if (version >= 2) subscription.generation = reader.i32();
-  if (const int rack_size = version >= 3 ? reader.i16() : 0; rack_size > 0) subscription.rack = as_text(reader.bytes(rack_size));
+  if (const int rack_size = version >= 3 ? reader.i16() : 0; rack_size > 0)
+    subscription.rack = as_text(reader.bytes(rack_size));
   if (!reader.ok() || version < 0) return Error{Errc::corrupt, "a member's subscription does not parse"};
   if (subscription.owned.empty()) read_sticky_data(user_data, subscription);
   return subscription;

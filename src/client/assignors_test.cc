@@ -63,7 +63,8 @@ TEST(Assignors, StickyIsEvenOverChainsOfMembers) {
 }
 
 TEST(Assignors, MembersGetWhatIsInTheirRack) {
-  const Subscriptions members{{"a", {{"t"}, partitions("t", {0}), 1, {}, "east"}}, {"b", {{"t"}, partitions("t", {1}), 1, {}, "west"}}};
+  const Subscriptions members{{"a", {{"t"}, partitions("t", {0}), 1, {}, "east"}},
+                              {"b", {{"t"}, partitions("t", {1}), 1, {}, "west"}}};
   const PartitionRacks racks{{{"t", {0}}, {"west"}}, {{"t", {1}}, {"east"}}};
   const Assignment near{{"a", partitions("t", {1})}, {"b", partitions("t", {0})}};
   EXPECT_EQ(assign_ranges({{"t", 2}}, members, racks), near);
@@ -81,12 +82,14 @@ TEST(Assignors, EvennessComesBeforeRacks) {
   }
 }
 
-// Any group: each partition that somebody wants has one owner, and nobody could give one away to a member with two less.
+// Any group: each partition that somebody wants has one owner, and nobody could give one away to a member with two
+// less.
 TEST(Assignors, SharesAreWholeAndEven) {
   SeededRandom random(7);
   for (int round = 0; round < 300; ++round) {
     PartitionCounts counts;
-    for (char topic = 'a'; topic < 'a' + 4; ++topic) counts[std::string(1, topic)] = static_cast<std::int32_t>(random.below(6));
+    for (char topic = 'a'; topic < 'a' + 4; ++topic)
+      counts[std::string(1, topic)] = static_cast<std::int32_t>(random.below(6));
     Subscriptions members;
     const std::uint64_t member_count = 1 + random.below(5);
     for (std::uint64_t i = 0; i < member_count; ++i) {
@@ -110,7 +113,8 @@ TEST(Assignors, SharesAreWholeAndEven) {
       }
       std::size_t wanted = 0;
       for (const auto& [topic, count] : counts) {
-        bool somebody = std::ranges::any_of(members, [&](const auto& member) { return std::ranges::count(member.second.topics, topic) > 0; });
+        bool somebody = std::ranges::any_of(
+            members, [&](const auto& member) { return std::ranges::count(member.second.topics, topic) > 0; });
         if (somebody) wanted += static_cast<std::size_t>(count);
       }
       EXPECT_EQ(given.size(), wanted) << "round " << round;
@@ -167,7 +171,8 @@ TEST(Assignors, PartitionsInUserDataAreOwned) {
 
 TEST(Assignors, BytesThatAreCutOffDoNotParse) {
   ByteVector whole = encode_assignment(partitions("topic", {1, 2, 3}));
-  for (std::size_t size = 1; size + 4 < whole.size(); ++size) EXPECT_FALSE(decode_assignment(BytesView(whole).first(size)).has_value()) << size;
+  for (std::size_t size = 1; size + 4 < whole.size(); ++size)
+    EXPECT_FALSE(decode_assignment(BytesView(whole).first(size)).has_value()) << size;
   ByteVector subscription = encode_subscription({{"topic"}, {}, 1, {}});
   for (std::size_t size = 0; size < subscription.size(); ++size) {
     EXPECT_FALSE(decode_subscription(BytesView(subscription).first(size)).has_value()) << size;

@@ -22,17 +22,19 @@ constexpr std::int16_t kNewestFetch = 12;
 constexpr std::int64_t kLatest = -1;
 constexpr std::int64_t kEarliest = -2;
 
-std::int32_t hash_of(const TopicPartition& partition) { return java_hash_code(partition.topic, partition.partition.value); }
+std::int32_t hash_of(const TopicPartition& partition) {
+  return java_hash_code(partition.topic, partition.partition.value);
+}
 
-// In the order in which Java's HashMap of that many entries holds them: the order of requests and of what is handed out when several
-// partitions have records.
+// In the order in which Java's HashMap of that many entries holds them: the order of requests and of what is handed out
+// when several partitions have records.
 std::vector<TopicPartition> in_consumers_order(const std::vector<TopicPartition>& partitions) {
   return in_java_order(partitions, hash_of, partitions.size());
 }
 
 Failure damaged(const TopicPartition& partition, Offset at, std::string_view cause) {
-  return {ErrorCode::CORRUPT_MESSAGE,
-          fmt::format("Record batch for partition {} at offset {} is invalid, cause: {}", partition.to_string(), at, cause)};
+  return {ErrorCode::CORRUPT_MESSAGE, fmt::format("Record batch for partition {} at offset {} is invalid, cause: {}",
+                                                  partition.to_string(), at, cause)};
 }
 
 }  // namespace
@@ -51,7 +53,8 @@ void Consumer::assign(const std::vector<TopicPartition>& partitions) {
   std::set<std::string> topics;
   for (const TopicPartition& partition : partitions) topics.insert(partition.topic);
   topics_.assign(topics.begin(), topics.end());
-  std::erase_if(states_, [&](const auto& entry) { return std::ranges::find(partitions, entry.first) == partitions.end(); });
+  std::erase_if(states_,
+                [&](const auto& entry) { return std::ranges::find(partitions, entry.first) == partitions.end(); });
   for (const TopicPartition& partition : partitions) {
     auto [state, fresh] = states_.try_emplace(partition);
     if (fresh) state->second.committed_unknown = member_.has_value();
@@ -109,7 +112,8 @@ std::optional<Offset> Consumer::position(const TopicPartition& partition) const 
 std::vector<std::string> Consumer::without_position() const {
   std::vector<TopicPartition> partitions;
   for (const auto& [partition, state] : states_) {
-    if (!state.position && !state.committed_unknown && state.reset.value_or(options_.reset) == OffsetReset::none) partitions.push_back(partition);
+    if (!state.position && !state.committed_unknown && state.reset.value_or(options_.reset) == OffsetReset::none)
+      partitions.push_back(partition);
   }
   order_as_java(partitions, hash_of);
   std::vector<std::string> names;
@@ -202,7 +206,8 @@ Outcome<Nothing> Consumer::update_group(MonotonicNs deadline) {
   auto lay_out = [&](const std::vector<std::string>& topics) { return layout_to_share(topics); };
   for (;;) {
     switch (ATTEMPT(member_->step(deadline, lay_out))) {
-      case GroupMember::Step::nothing: return Nothing{};
+      case GroupMember::Step::nothing:
+        return Nothing{};
       case GroupMember::Step::must_revoke:
         if (options_.auto_commit) commit(left_ms(deadline - clock_.monotonic()));
         if (!member_->cooperative()) {
@@ -211,7 +216,9 @@ Outcome<Nothing> Consumer::update_group(MonotonicNs deadline) {
           order_.clear();
         }
         break;
-      case GroupMember::Step::assigned: ATTEMPT(take_assignment(member_->partitions())); break;
+      case GroupMember::Step::assigned:
+        ATTEMPT(take_assignment(member_->partitions()));
+        break;
     }
   }
 }
@@ -273,7 +280,8 @@ Outcome<Nothing> Consumer::update_positions(MonotonicNs deadline) {
     if (state.position || state.committed_unknown || state.not_before > now) continue;
     if (state.reset.value_or(options_.reset) == OffsetReset::none) {
       return Failure{ErrorCode::OFFSET_OUT_OF_RANGE,
-                     fmt::format("Undefined offset with no reset policy for partitions: [{}]", fmt::join(without_position(), ", "))};
+                     fmt::format("Undefined offset with no reset policy for partitions: [{}]",
+                                 fmt::join(without_position(), ", "))};
     }
     const Node* leader = known_.leader_of(partition);
     if (leader == nullptr) {
@@ -301,10 +309,12 @@ Outcome<Nothing> Consumer::reset_positions(std::int32_t node, const std::vector<
   request.replica_id = -1;
   request.isolation_level = static_cast<std::int8_t>(options_.isolation);
   for (const TopicPartition& partition : partitions) {
-    if (request.topics.empty() || request.topics.back().name != partition.topic) request.topics.emplace_back().name = partition.topic;
+    if (request.topics.empty() || request.topics.back().name != partition.topic)
+      request.topics.emplace_back().name = partition.topic;
     auto& entry = request.topics.back().partitions.emplace_back();
     entry.partition_index = partition.partition.value;
-    entry.timestamp = states_.at(partition).reset.value_or(options_.reset) == OffsetReset::earliest ? kEarliest : kLatest;
+    entry.timestamp =
+        states_.at(partition).reset.value_or(options_.reset) == OffsetReset::earliest ? kEarliest : kLatest;
   }
   auto answer = (*link)->ask<protocol::ListOffsetsResponse>(request);
   if (!answer) {
@@ -322,7 +332,8 @@ Outcome<Nothing> Consumer::reset_positions(std::int32_t node, const std::vector<
         listener_.position_reset(partition, {got.offset});
         continue;
       }
-      if (got.error_code != ErrorCode::NONE && !protocol::is_retriable(got.error_code)) return failure_of(got.error_code);
+      if (got.error_code != ErrorCode::NONE && !protocol::is_retriable(got.error_code))
+        return failure_of(got.error_code);
       state->second.not_before = clock_.monotonic() + to_ns(options_.retry_backoff);
       metadata_wanted_ = true;
     }
@@ -346,7 +357,8 @@ void Consumer::send_fetches() {
     }
     if (requests_.contains(leader->id)) continue;
     auto& request = requests[leader->id];
-    if (request.topics.empty() || request.topics.back().topic != partition.topic) request.topics.emplace_back().topic = partition.topic;
+    if (request.topics.empty() || request.topics.back().topic != partition.topic)
+      request.topics.emplace_back().topic = partition.topic;
     auto& entry = request.topics.back().partitions.emplace_back();
     entry.partition = partition.partition.value;
     entry.fetch_offset = state.fetch_position.value;
@@ -360,7 +372,9 @@ void Consumer::send_fetches() {
     request.isolation_level = static_cast<std::int8_t>(options_.isolation);
     auto link = links_.to(known_.nodes.at(node));
     std::optional<std::int16_t> version;
-    if (link) version = (*link)->common_version(protocol::FetchRequest::kApiKey, protocol::FetchRequest::kMinVersion, kNewestFetch);
+    if (link)
+      version =
+          (*link)->common_version(protocol::FetchRequest::kApiKey, protocol::FetchRequest::kMinVersion, kNewestFetch);
     if (!version || !(*link)->connection().send(request, *version)) {
       for (const auto& [partition, seek_count] : under_way[node].partitions) {
         states_.at(partition).not_before = now + to_ns(options_.retry_backoff);
@@ -413,7 +427,8 @@ Outcome<Nothing> Consumer::receive(std::int32_t node) {
       TopicPartition partition{topic.topic, {got.partition_index}};
       auto asked = request.partitions.find(partition);
       auto state = states_.find(partition);
-      if (asked == request.partitions.end() || state == states_.end() || state->second.seek_count != asked->second) continue;
+      if (asked == request.partitions.end() || state == states_.end() || state->second.seek_count != asked->second)
+        continue;
       ATTEMPT(take(partition, got, frame));
     }
   }
@@ -424,11 +439,12 @@ Outcome<Nothing> Consumer::take(const TopicPartition& partition, const protocol:
                                 const std::shared_ptr<const ByteVector>& frame) {
   State& state = states_.at(partition);
   switch (answer.error_code) {
-    case ErrorCode::NONE: break;
+    case ErrorCode::NONE:
+      break;
     case ErrorCode::OFFSET_OUT_OF_RANGE:
       if (options_.reset == OffsetReset::none) {
-        return Failure{answer.error_code, fmt::format("Fetch position {} is out of range for partition {}", state.fetch_position,
-                                                      partition.to_string())};
+        return Failure{answer.error_code, fmt::format("Fetch position {} is out of range for partition {}",
+                                                      state.fetch_position, partition.to_string())};
       }
       if (state.fetched.empty()) {
         place(state, {0});
@@ -447,7 +463,10 @@ Outcome<Nothing> Consumer::take(const TopicPartition& partition, const protocol:
       return Nothing{};
   }
   if (!answer.records || answer.records->bytes.empty()) return Nothing{};
-  Fetched fetched{frame, answer.records->bytes, answer.aborted_transactions.value_or(std::vector<protocol::FetchResponse::AbortedTransaction>()), {}};
+  Fetched fetched{frame,
+                  answer.records->bytes,
+                  answer.aborted_transactions.value_or(std::vector<protocol::FetchResponse::AbortedTransaction>()),
+                  {}};
   std::ranges::sort(fetched.aborted, {}, &protocol::FetchResponse::AbortedTransaction::first_offset);
   // The last batch may be cut off: it is asked for again.
   std::size_t whole = 0;
@@ -462,8 +481,11 @@ Outcome<Nothing> Consumer::take(const TopicPartition& partition, const protocol:
     state.fetch_position = std::max(state.fetch_position, header->next_offset());
   }
   if (whole == 0) {
-    std::int8_t magic = fetched.batches.size() > record::kMagic ? static_cast<std::int8_t>(fetched.batches[record::kMagic]) : std::int8_t{2};
-    return damaged(partition, state.fetch_position, magic == 2 ? "it is cut off" : fmt::format("magic {} is not read here", magic));
+    std::int8_t magic = fetched.batches.size() > record::kMagic
+                            ? static_cast<std::int8_t>(fetched.batches[record::kMagic])
+                            : std::int8_t{2};
+    return damaged(partition, state.fetch_position,
+                   magic == 2 ? "it is cut off" : fmt::format("magic {} is not read here", magic));
   }
   fetched.batches = fetched.batches.first(whole);
   state.fetched.push_back(std::move(fetched));
@@ -471,8 +493,8 @@ Outcome<Nothing> Consumer::take(const TopicPartition& partition, const protocol:
 }
 
 // Whether the visitor wants more.
-Outcome<bool> Consumer::hand_out_batches(const TopicPartition& partition, State& state, Fetched& fetched, const Visitor& visit,
-                                         std::int64_t& count) {
+Outcome<bool> Consumer::hand_out_batches(const TopicPartition& partition, State& state, Fetched& fetched,
+                                         const Visitor& visit, std::int64_t& count) {
   while (!fetched.batches.empty()) {
     auto parsed = record::BatchView::parse(fetched.batches);
     if (!parsed) return damaged(partition, *state.position, parsed.error().message());
@@ -480,7 +502,8 @@ Outcome<bool> Consumer::hand_out_batches(const TopicPartition& partition, State&
     const record::BatchHeader header = batch.header();
     if (options_.check_crcs && !batch.crc_is_valid()) {
       return damaged(partition, header.base_offset,
-                     fmt::format("Record is corrupt (stored crc = {}, computed crc = {})", batch.stored_crc(), batch.computed_crc()));
+                     fmt::format("Record is corrupt (stored crc = {}, computed crc = {})", batch.stored_crc(),
+                                 batch.computed_crc()));
     }
     bool skip = header.is_control();
     if (options_.isolation == Isolation::read_committed && header.has_producer_id()) {
@@ -504,8 +527,8 @@ Outcome<bool> Consumer::hand_out_batches(const TopicPartition& partition, State&
         state.position = next(record.offset);
         state.leader_epoch = header.partition_leader_epoch;
         ++count;
-        stopped = visit({partition.topic, partition.partition, header.timestamp_type(), header.partition_leader_epoch, record}) ==
-                  record::Walk::stop;
+        stopped = visit({partition.topic, partition.partition, header.timestamp_type(), header.partition_leader_epoch,
+                         record}) == record::Walk::stop;
         return stopped ? record::Walk::stop : record::Walk::go_on;
       });
       if (!walked) return damaged(partition, *state.position, walked.error().message());
@@ -540,7 +563,8 @@ DurationMs Consumer::until_due(MonotonicNs deadline) const {
   if (subscribed_) due = std::min(due, member_->due());
   if (options_.auto_commit && subscribed_) due = std::min(due, next_commit_);
   for (const auto& [partition, state] : states_) {
-    if (!state.under_way && state.not_before.value > 0) due = std::min(due, std::max(state.not_before, clock_.monotonic() + to_ns({1})));
+    if (!state.under_way && state.not_before.value > 0)
+      due = std::min(due, std::max(state.not_before, clock_.monotonic() + to_ns({1})));
   }
   constexpr DurationMs kLongest{1'000};  // time-outs of requests are looked at in between
   return std::min(kLongest, DurationMs{left_ms(due - clock_.monotonic()).value + 1});

@@ -1,10 +1,10 @@
 // client/consumer.h — reads records of partitions: given by hand, or by a group that shares them out.
 //
-// Behaves as Kafka's consumer with the classic group protocol (seen on Kafka 4.4.0) but has no thread of its own: poll() takes part
-// in the group, fetches, and hands out records. While the caller keeps away from poll(), nobody sends heartbeats: a member that is
-// slower than its session loses its partitions, unless it calls stay_in_group().
-// Records are handed out in the order of offsets within a partition; control records and, with read_committed, records of aborted
-// transactions are left out.
+// Behaves as Kafka's consumer with the classic group protocol (seen on Kafka 4.4.0) but has no thread of its own:
+// poll() takes part in the group, fetches, and hands out records. While the caller keeps away from poll(), nobody sends
+// heartbeats: a member that is slower than its session loses its partitions, unless it calls stay_in_group(). Records
+// are handed out in the order of offsets within a partition; control records and, with read_committed, records of
+// aborted transactions are left out.
 #pragma once
 
 #include <cstdint>
@@ -90,8 +90,8 @@ class Consumer {
   // Failures: what cannot get better by waiting.
   Outcome<std::int64_t> poll(DurationMs patience, const Visitor& visit);
 
-  // For a caller that has been held up for `held_up`, between polls or in its visitor: sends a heartbeat when one is due,
-  // and leaves the group once max.poll.interval.ms is over. Touches neither positions nor records.
+  // For a caller that has been held up for `held_up`, between polls or in its visitor: sends a heartbeat when one is
+  // due, and leaves the group once max.poll.interval.ms is over. Touches neither positions nor records.
   void stay_in_group(DurationMs held_up);
 
   // Commits the positions reached and waits for the answer, at most `patience`.
@@ -120,7 +120,7 @@ class Consumer {
     std::optional<OffsetReset> reset;
     bool committed_unknown = false;  // the group's committed offset must be asked for first
     bool under_way = false;
-    std::uint64_t seek_count = 0;    // answers to fetches from before are dropped
+    std::uint64_t seek_count = 0;  // answers to fetches from before are dropped
     std::deque<Fetched> fetched;
     MonotonicNs not_before{0};
   };
@@ -169,8 +169,8 @@ class Consumer {
   int metadata_attempts_ = 0;
   MonotonicNs next_commit_{0};
   std::vector<std::string> group_topics_;  // of all members, when this one led
-  TopicLayout shared_out_;  // by this member, when it led
-  std::vector<TopicPartition> order_;  // of states_, as Java's consumer walks them
+  TopicLayout shared_out_;                 // by this member, when it led
+  std::vector<TopicPartition> order_;      // of states_, as Java's consumer walks them
   std::map<TopicPartition, State> states_;
   std::map<std::int32_t, Request> requests_;
 };

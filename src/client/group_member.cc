@@ -38,10 +38,14 @@ constexpr AssignorName kAssignors[] = {
 Assignment assign(std::string_view protocol, const TopicLayout& layout, const Subscriptions& members) {
   auto assignor = assignor_from_name(protocol);
   switch (assignor.value_or(Assignor::range)) {
-    case Assignor::range: return assign_ranges(layout.counts, members, layout.racks);
-    case Assignor::round_robin: return assign_round_robin(layout.counts, members, layout.racks);
-    case Assignor::sticky: return assign_sticky(layout.counts, members, layout.racks);
-    case Assignor::cooperative_sticky: return assign_cooperatively(layout.counts, members, layout.racks);
+    case Assignor::range:
+      return assign_ranges(layout.counts, members, layout.racks);
+    case Assignor::round_robin:
+      return assign_round_robin(layout.counts, members, layout.racks);
+    case Assignor::sticky:
+      return assign_sticky(layout.counts, members, layout.racks);
+    case Assignor::cooperative_sticky:
+      return assign_cooperatively(layout.counts, members, layout.racks);
   }
   return {};
 }
@@ -55,8 +59,10 @@ bool is_fatal(ErrorCode code) {
     case ErrorCode::INVALID_GROUP_ID:
     case ErrorCode::GROUP_MAX_SIZE_REACHED:
     case ErrorCode::UNSUPPORTED_VERSION:
-    case ErrorCode::UNRELEASED_INSTANCE_ID: return true;
-    default: return false;
+    case ErrorCode::UNRELEASED_INSTANCE_ID:
+      return true;
+    default:
+      return false;
   }
 }
 
@@ -94,14 +100,19 @@ void GroupMember::lost_coordinator() {
   link_ = nullptr;
 }
 
-int GroupMember::descriptor() const { return link_ == nullptr ? -1 : link_->connection().fd(); }
+int GroupMember::descriptor() const {
+  return link_ == nullptr ? -1 : link_->connection().fd();
+}
 
 MonotonicNs GroupMember::due() const {
   switch (state_) {
-    case State::outside: return not_before_;
+    case State::outside:
+      return not_before_;
     case State::joining:
-    case State::syncing: return joining_since_.value_or(not_before_) + to_ns(options_.rebalance_timeout) + to_ns(kRebalanceGrace);
-    case State::stable: return next_heartbeat_;
+    case State::syncing:
+      return joining_since_.value_or(not_before_) + to_ns(options_.rebalance_timeout) + to_ns(kRebalanceGrace);
+    case State::stable:
+      return next_heartbeat_;
   }
   return not_before_;
 }
@@ -115,9 +126,12 @@ Outcome<GroupMember::Step> GroupMember::step(MonotonicNs deadline, const LayOutT
         return Step::must_revoke;
       }
       return join(deadline);
-    case State::joining: return take_join(lay_out);
-    case State::syncing: return take_sync();
-    case State::stable: return clock_.monotonic() < next_heartbeat_ ? Step::nothing : heartbeat(deadline);
+    case State::joining:
+      return take_join(lay_out);
+    case State::syncing:
+      return take_sync();
+    case State::stable:
+      return clock_.monotonic() < next_heartbeat_ ? Step::nothing : heartbeat(deadline);
   }
   return Step::nothing;
 }
@@ -174,14 +188,17 @@ Outcome<GroupMember::Step> GroupMember::failed(ErrorCode code, MonotonicNs) {
   state_ = State::outside;
   switch (code) {
     case ErrorCode::MEMBER_ID_REQUIRED:
-    case ErrorCode::REBALANCE_IN_PROGRESS: return Step::nothing;
+    case ErrorCode::REBALANCE_IN_PROGRESS:
+      return Step::nothing;
     case ErrorCode::UNKNOWN_MEMBER_ID:
     case ErrorCode::ILLEGAL_GENERATION:
       if (code == ErrorCode::UNKNOWN_MEMBER_ID) member_id_.clear();
       generation_ = -1;
       return Step::nothing;
     case ErrorCode::NOT_COORDINATOR:
-    case ErrorCode::COORDINATOR_NOT_AVAILABLE: lost_coordinator(); break;
+    case ErrorCode::COORDINATOR_NOT_AVAILABLE:
+      lost_coordinator();
+      break;
     default:
       if (is_fatal(code)) return failure_of(code);
   }
@@ -263,8 +280,8 @@ Outcome<GroupMember::Step> GroupMember::take_sync() {
   auto partitions = decode_assignment((*answer)->assignment);
   if (!partitions) return Failure{ErrorCode::UNKNOWN_SERVER_ERROR, partitions.error().message()};
   const bool lets_go = cooperative() && std::ranges::any_of(partitions_, [&](const TopicPartition& owned) {
-    return std::ranges::find(*partitions, owned) == partitions->end();
-  });
+                         return std::ranges::find(*partitions, owned) == partitions->end();
+                       });
   partitions_ = *std::move(partitions);
   revoked_ = false;
   state_ = State::stable;
@@ -330,7 +347,8 @@ Outcome<std::map<TopicPartition, Position>> GroupMember::committed(const std::ve
         for (const auto& partition : topic.partitions) {
           if (partition.error_code != ErrorCode::NONE) code = partition.error_code;
           if (partition.committed_offset < 0) continue;
-          positions[{topic.name, {partition.partition_index}}] = {{partition.committed_offset}, partition.committed_leader_epoch};
+          positions[{topic.name, {partition.partition_index}}] = {{partition.committed_offset},
+                                                                  partition.committed_leader_epoch};
         }
       }
     }
@@ -350,7 +368,8 @@ Outcome<Nothing> GroupMember::commit(const std::map<TopicPartition, Position>& p
   request.group_instance_id = options_.instance_id;
   if (generation_ < 0) request.member_id.clear();
   for (const auto& [partition, position] : positions) {
-    if (request.topics.empty() || request.topics.back().name != partition.topic) request.topics.emplace_back().name = partition.topic;
+    if (request.topics.empty() || request.topics.back().name != partition.topic)
+      request.topics.emplace_back().name = partition.topic;
     auto& entry = request.topics.back().partitions.emplace_back();
     entry.partition_index = partition.partition.value;
     entry.committed_offset = position.offset.value;

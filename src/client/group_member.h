@@ -1,7 +1,8 @@
-// client/group_member.h — one member of a group by the classic protocol: joins, shares out when it leads, sends heartbeats, commits.
+// client/group_member.h — one member of a group by the classic protocol: joins, shares out when it leads, sends
+// heartbeats, commits.
 //
-// Rules as Kafka's consumer coordinator (seen on Kafka 4.4.0). One thread; the answers to JoinGroup and SyncGroup, which may take
-// long, are waited for beside other things; all other requests are short and waited for.
+// Rules as Kafka's consumer coordinator (seen on Kafka 4.4.0). One thread; the answers to JoinGroup and SyncGroup,
+// which may take long, are waited for beside other things; all other requests are short and waited for.
 #pragma once
 
 #include <cstdint>
@@ -62,10 +63,11 @@ class GroupMember {
   using LayOutTopics = std::function<TopicLayout(const std::vector<std::string>&)>;
 
   enum class Step { nothing, must_revoke, assigned };
-  // Does what is due and takes answers that are there. must_revoke: the partitions are to be given up (commit them now) before
-  // the next step joins again. assigned: partitions() are new.
+  // Does what is due and takes answers that are there. must_revoke: the partitions are to be given up (commit them now)
+  // before the next step joins again. assigned: partitions() are new.
   Outcome<Step> step(MonotonicNs deadline, const LayOutTopics& lay_out);
-  // Sends a heartbeat when one is due, also in a rebalance that it has not joined yet. The next step acts on the answer.
+  // Sends a heartbeat when one is due, also in a rebalance that it has not joined yet. The next step acts on the
+  // answer.
   void keep_alive(MonotonicNs deadline);
   const std::vector<TopicPartition>& partitions() const { return partitions_; }
   // Where an answer is waited for; -1: nowhere.
@@ -74,7 +76,8 @@ class GroupMember {
   MonotonicNs due() const;
 
   // The committed offsets; those without one are left out.
-  Outcome<std::map<TopicPartition, Position>> committed(const std::vector<TopicPartition>& partitions, MonotonicNs deadline);
+  Outcome<std::map<TopicPartition, Position>> committed(const std::vector<TopicPartition>& partitions,
+                                                        MonotonicNs deadline);
   // Offsets for a group in which nobody is a member may be committed as well.
   Outcome<Nothing> commit(const std::map<TopicPartition, Position>& positions, MonotonicNs deadline);
   void leave(MonotonicNs deadline);

@@ -55,7 +55,9 @@ Link* NodeLinks::find(std::int32_t id) {
   return found == links_.end() ? nullptr : found->second.get();
 }
 
-void NodeLinks::drop(std::int32_t id) { links_.erase(id); }
+void NodeLinks::drop(std::int32_t id) {
+  links_.erase(id);
+}
 
 std::vector<std::int32_t> NodeLinks::ids() const {
   std::vector<std::int32_t> ids;
@@ -67,7 +69,8 @@ std::vector<bool> wait_readable(const std::vector<int>& descriptors, DurationMs 
   constexpr std::int64_t kLongest = 60'000;
   std::vector<pollfd> polled;
   for (int descriptor : descriptors) polled.push_back({descriptor, POLLIN, 0});
-  int ready = ::poll(polled.data(), polled.size(), static_cast<int>(std::clamp<std::int64_t>(timeout.value, 0, kLongest)));
+  int ready =
+      ::poll(polled.data(), polled.size(), static_cast<int>(std::clamp<std::int64_t>(timeout.value, 0, kLongest)));
   std::vector<bool> readable(descriptors.size());
   for (std::size_t i = 0; ready > 0 && i < polled.size(); ++i) readable[i] = polled[i].revents != 0;
   return readable;

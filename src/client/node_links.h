@@ -1,7 +1,8 @@
-// client/node_links.h — the connections on which records travel: one to each broker, with several requests under way on it.
+// client/node_links.h — the connections on which records travel: one to each broker, with several requests under way on
+// it.
 //
-// Beside the Cluster's own links, whose calls are answered one after another: a fetch may take its time, and answers come in the
-// order of the requests. Does not retry: whoever uses it learns the failure and asks for newer metadata.
+// Beside the Cluster's own links, whose calls are answered one after another: a fetch may take its time, and answers
+// come in the order of the requests. Does not retry: whoever uses it learns the failure and asks for newer metadata.
 // One thread.
 #pragma once
 
@@ -20,7 +21,9 @@
 namespace cordwood::client {
 
 // Whole milliseconds of what is left; 0 when the time is over.
-constexpr DurationMs left_ms(DurationNs left) { return {left.value <= 0 ? 0 : left.value / 1'000'000}; }
+constexpr DurationMs left_ms(DurationNs left) {
+  return {left.value <= 0 ? 0 : left.value / 1'000'000};
+}
 
 // send.buffer.bytes and receive.buffer.bytes. -1 leaves the size to the kernel, which then grows it as needed.
 struct SocketBuffers {
@@ -34,7 +37,8 @@ class NodeLinks {
   NodeLinks(ClusterOptions options, SocketBuffers buffers, const Clock& clock, ClusterListener& listener)
       : options_(std::move(options)), buffers_(buffers), clock_(clock), listener_(listener) {}
 
-  // The link to a broker, made when there is none. Failure: NETWORK_EXCEPTION when it cannot be reached, or could not a moment ago.
+  // The link to a broker, made when there is none. Failure: NETWORK_EXCEPTION when it cannot be reached, or could not a
+  // moment ago.
   Outcome<Link*> to(const Node& node);
   // The link, when there is one.
   Link* find(std::int32_t id);
@@ -55,8 +59,8 @@ class NodeLinks {
   std::map<std::int32_t, Refused> refused_;
 };
 
-// Waits until one of the descriptors has something to read, at most `timeout`; a negative descriptor is left out. Answers which
-// have, by index; empty as well when a signal came.
+// Waits until one of the descriptors has something to read, at most `timeout`; a negative descriptor is left out.
+// Answers which have, by index; empty as well when a signal came.
 std::vector<bool> wait_readable(const std::vector<int>& descriptors, DurationMs timeout);
 
 }  // namespace cordwood::client

@@ -32,12 +32,16 @@ bool asks_for_metadata(ErrorCode code) {
     case ErrorCode::UNKNOWN_TOPIC_OR_PARTITION:
     case ErrorCode::KAFKA_STORAGE_ERROR:
     case ErrorCode::NETWORK_EXCEPTION:
-    case ErrorCode::REQUEST_TIMED_OUT: return true;
-    default: return false;
+    case ErrorCode::REQUEST_TIMED_OUT:
+      return true;
+    default:
+      return false;
   }
 }
 
-Failure timed_out(std::string text) { return {ErrorCode::REQUEST_TIMED_OUT, std::move(text)}; }
+Failure timed_out(std::string text) {
+  return {ErrorCode::REQUEST_TIMED_OUT, std::move(text)};
+}
 
 }  // namespace
 
@@ -51,7 +55,8 @@ Producer::Producer(ClusterOptions cluster, ProducerOptions options, const Clock&
       listener_(listener) {}
 
 // The topic with its partitions, waited for when it is new. Null when that was in vain: `refused` says why.
-Producer::TopicState* Producer::topic_state(const std::string& topic, std::optional<PartitionId> partition, Delivery& refused) {
+Producer::TopicState* Producer::topic_state(const std::string& topic, std::optional<PartitionId> partition,
+                                            Delivery& refused) {
   auto suffices = [&](const TopicState& state) {
     return !state.known.partitions.empty() &&
            (!partition || static_cast<std::size_t>(partition->value) < state.known.partitions.size());
@@ -90,10 +95,12 @@ Producer::TopicState* Producer::topic_state(const std::string& topic, std::optio
     DurationMs wait = std::min(left, backoff_after(attempt, options_.retry_backoff, options_.retry_backoff_max));
     if (left.value > 0 && cluster_.options().pause(wait) && clock_.monotonic() < deadline) continue;
     if (state.known.partitions.empty() || !partition) {
-      refused.failure = timed_out(fmt::format("Topic {} not present in metadata after {} ms.", topic, options_.max_block));
+      refused.failure =
+          timed_out(fmt::format("Topic {} not present in metadata after {} ms.", topic, options_.max_block));
     } else {
-      refused.failure = timed_out(fmt::format("Partition {} of topic {} with partition count {} is not present in metadata after {} ms.",
-                                              partition->value, topic, state.known.partitions.size(), options_.max_block));
+      refused.failure = timed_out(
+          fmt::format("Partition {} of topic {} with partition count {} is not present in metadata after {} ms.",
+                      partition->value, topic, state.known.partitions.size(), options_.max_block));
     }
     refused.cause = last;
     return nullptr;
@@ -106,10 +113,12 @@ bool Producer::make_room(std::int64_t bytes, Delivery& refused) {
   while (buffered_bytes_ + bytes > options_.buffer_memory) {
     MonotonicNs now = clock_.monotonic();
     if (now >= deadline || !cluster_.options().pause({0})) {
-      refused.failure = timed_out(fmt::format(
-          "Failed to allocate {} bytes within the configured max blocking time {} ms. Total memory: {} bytes. Available memory: {} "
-          "bytes. Poolable size: {} bytes",
-          bytes, options_.max_block, options_.buffer_memory, options_.buffer_memory - buffered_bytes_, options_.batching.batch_size));
+      refused.failure =
+          timed_out(fmt::format("Failed to allocate {} bytes within the configured max blocking time {} ms. Total "
+                                "memory: {} bytes. Available memory: {} "
+                                "bytes. Poolable size: {} bytes",
+                                bytes, options_.max_block, options_.buffer_memory,
+                                options_.buffer_memory - buffered_bytes_, options_.batching.batch_size));
       return false;
     }
     send_now_ = true;
@@ -122,7 +131,8 @@ bool Producer::make_room(std::int64_t bytes, Delivery& refused) {
 Outcome<Nothing> Producer::begin_transactions() {
   CHECK(!options_.transactional_id.empty() && options_.idempotence, "transactions need an id and idempotence");
   transactions_.emplace(cluster_, options_.transactional_id);
-  identity_ = ATTEMPT(transactions_->initialize(options_.transaction_timeout, clock_.monotonic() + to_ns(options_.max_block)));
+  identity_ =
+      ATTEMPT(transactions_->initialize(options_.transaction_timeout, clock_.monotonic() + to_ns(options_.max_block)));
   return Nothing{};
 }
 
@@ -163,23 +173,26 @@ void Producer::send(const std::string& topic, std::optional<PartitionId> partiti
   if (state == nullptr) return refuse();
   const std::int64_t size = largest_size_of(record);
   if (size > options_.max_request_size) {
-    refused.failure = Failure{ErrorCode::MESSAGE_TOO_LARGE,
-                              fmt::format("The message is {} bytes when serialized which is larger than {}, which is the value of the "
-                                          "max.request.size configuration.",
-                                          size, options_.max_request_size)};
+    refused.failure = Failure{
+        ErrorCode::MESSAGE_TOO_LARGE,
+        fmt::format("The message is {} bytes when serialized which is larger than {}, which is the value of the "
+                    "max.request.size configuration.",
+                    size, options_.max_request_size)};
     return refuse();
   }
   if (size > options_.buffer_memory) {
-    refused.failure = Failure{ErrorCode::MESSAGE_TOO_LARGE,
-                              fmt::format("The message is {} bytes when serialized which is larger than the total memory buffer you have "
-                                          "configured with the buffer.memory configuration.",
-                                          size)};
+    refused.failure = Failure{
+        ErrorCode::MESSAGE_TOO_LARGE,
+        fmt::format("The message is {} bytes when serialized which is larger than the total memory buffer you have "
+                    "configured with the buffer.memory configuration.",
+                    size)};
     return refuse();
   }
   const auto count = static_cast<std::int32_t>(state->known.partitions.size());
   bool sticky = !partition && (!record.key || options_.ignore_keys);
   if (!partition) {
-    partition = PartitionId{sticky ? state->sticky.partition(count, state->known.available) : partition_of_key(*record.key, count)};
+    partition = PartitionId{sticky ? state->sticky.partition(count, state->known.available)
+                                   : partition_of_key(*record.key, count)};
   }
   if (transactions_ && !join_transaction({topic, *partition}, refused)) return refuse();
   CompressionRatio& ratio = ratios_[options_.batching.compression.codec];
@@ -320,13 +333,15 @@ void Producer::send_request(std::int32_t node, std::vector<UnderWay> batches) {
     if (request.topic_data.empty() || request.topic_data.back().name != each.partition.topic) {
       request.topic_data.emplace_back().name = each.partition.topic;
     }
-    request.topic_data.back().partition_data.push_back({each.partition.partition.value, protocol::Records{each.batch->bytes(), {}}});
+    request.topic_data.back().partition_data.push_back(
+        {each.partition.partition.value, protocol::Records{each.batch->bytes(), {}}});
   }
   auto& queue = requests_[node];
   auto link = links_.to(nodes_.at(node));
   std::optional<std::int16_t> version;
   if (link) {
-    version = (*link)->common_version(protocol::ProduceRequest::kApiKey, protocol::ProduceRequest::kMinVersion, transactions_ ? kNewestTransactionalProduce : kNewestProduceVersion);
+    version = (*link)->common_version(protocol::ProduceRequest::kApiKey, protocol::ProduceRequest::kMinVersion,
+                                      transactions_ ? kNewestTransactionalProduce : kNewestProduceVersion);
   }
   under_way.version = version.value_or(0);
   Failure failure = link ? failure_of(ErrorCode::UNSUPPORTED_VERSION) : link.failure();
@@ -428,7 +443,8 @@ void Producer::settle(UnderWay under_way, const protocol::ProduceResponse::Parti
     auto own = std::ranges::find(answer.record_errors, index, &protocol::ProduceResponse::RecordError::batch_index);
     Delivery told = delivery;
     if (own == answer.record_errors.end()) {
-      told.failure->message = "Failed to append record because it was part of a batch which had one more more invalid records";
+      told.failure->message =
+          "Failed to append record because it was part of a batch which had one more more invalid records";
       told.java_class = "org.apache.kafka.common.KafkaException";
     } else {
       if (own->batch_index_error_message) told.failure->message = *own->batch_index_error_message;
@@ -470,7 +486,8 @@ void Producer::retry(UnderWay under_way, const Failure& failure) {
   listener_.will_retry(under_way.partition, failure, options_.retries - under_way.batch->attempts);
   PartitionState& state = state_of(under_way.partition);
   under_way.batch->not_before =
-      clock_.monotonic() + to_ns(backoff_after(under_way.batch->attempts, options_.retry_backoff, options_.retry_backoff_max));
+      clock_.monotonic() +
+      to_ns(backoff_after(under_way.batch->attempts, options_.retry_backoff, options_.retry_backoff_max));
   --state.in_flight;
   --in_flight_batches_;
   ++waiting_batches_;
@@ -500,7 +517,8 @@ void Producer::close_gap(const TopicPartition& partition, const GatheredBatch& m
   auto move_up = [&](GatheredBatch& batch) {
     if (batch.base_sequence() < 0 || batch.identity() != missing.identity()) return;
     if (record::subtract_sequence(batch.base_sequence(), missing.base_sequence()) >= INT32_MAX / 2) return;
-    batch.set_identity(batch.identity(), record::subtract_sequence(batch.base_sequence(), count), transactions_.has_value());
+    batch.set_identity(batch.identity(), record::subtract_sequence(batch.base_sequence(), count),
+                       transactions_.has_value());
   };
   for (auto& waiting : state.queue.batches()) move_up(*waiting);
   for (auto& [node, queue] : requests_) {
@@ -553,10 +571,11 @@ void Producer::give_up_overdue() {
         TopicPartition partition{name, {index}};
         if (batch->base_sequence() >= 0) wish_new_epoch(partition);
         metrics_.records_failed += batch->record_count();
-        batch->complete({.failure = timed_out(fmt::format(
-                             "Expiring {} record(s) for {}:{} ms has passed since batch creation. The request has not been sent, or no "
-                             "server response has been received yet.",
-                             batch->record_count(), partition.to_string(), left_ms(now - batch->created()))),
+        batch->complete({.failure = timed_out(fmt::format("Expiring {} record(s) for {}:{} ms has passed since batch "
+                                                          "creation. The request has not been sent, or no "
+                                                          "server response has been received yet.",
+                                                          batch->record_count(), partition.to_string(),
+                                                          left_ms(now - batch->created()))),
                          .partition = partition.partition});
       }
     }
@@ -576,9 +595,11 @@ DurationMs Producer::until_due() const {
   for (const auto& [name, topic] : topics_) {
     for (const auto& [index, state] : topic->partitions) {
       if (state.queue.empty() || ratio == ratios_.end()) continue;
-      MonotonicNs due = send_now_ && state.queue.front().attempts == 0 ? now : state.queue.due(ratio->second, options_.linger);
+      MonotonicNs due =
+          send_now_ && state.queue.front().attempts == 0 ? now : state.queue.due(ratio->second, options_.linger);
       // One more, as the rest of a millisecond is cut off. What waits for an answer has its wake-up from there.
-      DurationMs left = due <= now ? DurationMs{in_flight_batches_ > 0 ? 10 : 1} : DurationMs{left_ms(due - now).value + 1};
+      DurationMs left =
+          due <= now ? DurationMs{in_flight_batches_ > 0 ? 10 : 1} : DurationMs{left_ms(due - now).value + 1};
       wait = std::min(wait, left);
     }
   }

@@ -1,9 +1,10 @@
-// client/producer.h — sends records to partitions: batches, compression, several requests under way, retries, idempotence, transactions.
+// client/producer.h — sends records to partitions: batches, compression, several requests under way, retries,
+// idempotence, transactions.
 //
-// Behaves as Kafka's producer (seen on Kafka 4.4.0) but has no thread of its own: send() only gathers, poll() sends what is due
-// and takes answers. Handlers are called from send(), poll(), flush() and close().
-// A record's handler is called exactly once. With idempotence, records of a partition keep their order through retries, and none is
-// appended twice.
+// Behaves as Kafka's producer (seen on Kafka 4.4.0) but has no thread of its own: send() only gathers, poll() sends
+// what is due and takes answers. Handlers are called from send(), poll(), flush() and close(). A record's handler is
+// called exactly once. With idempotence, records of a partition keep their order through retries, and none is appended
+// twice.
 #pragma once
 
 #include <cstdint>
@@ -61,11 +62,13 @@ class ProducerListener : public ClusterListener {
 class Producer {
  public:
   // `clock`, `random` and `listener` must outlive it. Does no I/O.
-  Producer(ClusterOptions cluster, ProducerOptions options, const Clock& clock, Random& random, ProducerListener& listener);
+  Producer(ClusterOptions cluster, ProducerOptions options, const Clock& clock, Random& random,
+           ProducerListener& listener);
 
-  // Takes the record. Waits up to max_block for the topic's metadata and for room among the buffered records. What goes wrong
-  // comes to the handler, which may be empty.
-  void send(const std::string& topic, std::optional<PartitionId> partition, const RecordToSend& record, DeliveryHandler handler);
+  // Takes the record. Waits up to max_block for the topic's metadata and for room among the buffered records. What goes
+  // wrong comes to the handler, which may be empty.
+  void send(const std::string& topic, std::optional<PartitionId> partition, const RecordToSend& record,
+            DeliveryHandler handler);
 
   // Sends what is due and takes answers; waits at most `patience` for something to do.
   void poll(DurationMs patience);

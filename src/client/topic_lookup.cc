@@ -71,7 +71,8 @@ Outcome<Lookup> look_up(Cluster& cluster, const std::optional<std::vector<std::s
 
 std::string to_text(const std::vector<TopicMistake>& mistakes) {
   std::vector<std::string> parts;
-  for (const TopicMistake& mistake : mistakes) parts.push_back(fmt::format("{}={}", mistake.topic, protocol::name_of(mistake.code)));
+  for (const TopicMistake& mistake : mistakes)
+    parts.push_back(fmt::format("{}={}", mistake.topic, protocol::name_of(mistake.code)));
   return fmt::format("{{{}}}", fmt::join(parts, ", "));
 }
 

@@ -1,4 +1,5 @@
-// client/topic_lookup.h — what producers and consumers know of topics: partitions and their leaders, asked for again when they get old.
+// client/topic_lookup.h — what producers and consumers know of topics: partitions and their leaders, asked for again
+// when they get old.
 //
 // One thread.
 #pragma once
@@ -44,8 +45,8 @@ struct Lookup {
   const Node* leader_of(const TopicPartition& partition) const;
 };
 
-// Asks once, on any broker that can be reached before `deadline`; nothing for `topics` asks for all. `create`: a broker that creates
-// topics on demand may do so. Failures: of the connection, or what the broker says of the whole request.
+// Asks once, on any broker that can be reached before `deadline`; nothing for `topics` asks for all. `create`: a broker
+// that creates topics on demand may do so. Failures: of the connection, or what the broker says of the whole request.
 Outcome<Lookup> look_up(Cluster& cluster, const std::optional<std::vector<std::string>>& topics, bool create,
                         MonotonicNs deadline);
 

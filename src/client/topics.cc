@@ -18,14 +18,20 @@ std::optional<std::int32_t> leader_of(std::int32_t id) {
   return id;
 }
 
-void sort_partitions(TopicDescription& topic) { std::ranges::sort(topic.partitions, {}, &PartitionDescription::partition); }
+void sort_partitions(TopicDescription& topic) {
+  std::ranges::sort(topic.partitions, {}, &PartitionDescription::partition);
+}
 
 template <class Topic>
 TopicDescription from_metadata(const Topic& topic) {
   TopicDescription description{topic.name.value_or(""), topic.topic_id, topic.is_internal, {}};
   for (const auto& partition : topic.partitions) {
-    description.partitions.push_back(
-        {partition.partition_index, leader_of(partition.leader_id), partition.replica_nodes, partition.isr_nodes, {}, {}});
+    description.partitions.push_back({partition.partition_index,
+                                      leader_of(partition.leader_id),
+                                      partition.replica_nodes,
+                                      partition.isr_nodes,
+                                      {},
+                                      {}});
   }
   sort_partitions(description);
   return description;
@@ -50,7 +56,8 @@ Outcome<std::vector<TopicDescription>> by_metadata(Cluster& cluster, const std::
 Outcome<std::vector<TopicListing>> list_topics(Cluster& cluster) {
   auto metadata = ATTEMPT(cluster.metadata({}, "listTopics", cluster.deadline()));
   std::vector<TopicListing> topics;
-  for (const auto& topic : metadata.topics) topics.push_back({topic.name.value_or(""), topic.topic_id, topic.is_internal});
+  for (const auto& topic : metadata.topics)
+    topics.push_back({topic.name.value_or(""), topic.topic_id, topic.is_internal});
   return topics;
 }
 
@@ -72,8 +79,8 @@ Outcome<std::vector<TopicDescription>> describe_topics(Cluster& cluster, const s
       description.id = topic.topic_id;
       description.is_internal = topic.is_internal;
       for (const auto& partition : topic.partitions) {
-        description.partitions.push_back({partition.partition_index, leader_of(partition.leader_id), partition.replica_nodes,
-                                          partition.isr_nodes,
+        description.partitions.push_back({partition.partition_index, leader_of(partition.leader_id),
+                                          partition.replica_nodes, partition.isr_nodes,
                                           partition.eligible_leader_replicas.value_or(std::vector<std::int32_t>()),
                                           partition.last_known_elr.value_or(std::vector<std::int32_t>())});
       }
@@ -107,7 +114,8 @@ Outcome<std::vector<TopicDescription>> describe_topics(Cluster& cluster, const s
   return found;
 }
 
-Outcome<std::vector<TopicDescription>> describe_wanted_topics(Cluster& cluster, const std::function<bool(const TopicListing&)>& wanted) {
+Outcome<std::vector<TopicDescription>> describe_wanted_topics(Cluster& cluster,
+                                                              const std::function<bool(const TopicListing&)>& wanted) {
   std::vector<std::string> names;
   for (const TopicListing& topic : ATTEMPT(list_topics(cluster))) {
     if (wanted(topic)) names.push_back(topic.name);
@@ -125,7 +133,8 @@ Outcome<Nothing> create_topic(Cluster& cluster, const NewTopic& topic) {
   auto& asked = request.topics.emplace_back();
   asked.name = topic.name;
   asked.num_partitions = topic.assignment.empty() ? topic.partitions.value_or(-1) : -1;
-  asked.replication_factor = topic.assignment.empty() ? topic.replication_factor.value_or(std::int16_t{-1}) : std::int16_t{-1};
+  asked.replication_factor =
+      topic.assignment.empty() ? topic.replication_factor.value_or(std::int16_t{-1}) : std::int16_t{-1};
   for (const auto& [partition, replicas] : topic.assignment) asked.assignments.push_back({partition, replicas});
   for (const auto& [name, value] : topic.configs) asked.configs.push_back({name, value});
   auto answer = ATTEMPT(ask_controller<protocol::CreateTopicsResponse>(cluster, "createTopics", request));

@@ -13,8 +13,8 @@ namespace cordwood::client {
 // What it costs that a member has a partition; nothing when it may not have it.
 using CostOfHaving = std::function<std::optional<std::int64_t>(const std::string& member, const TopicPartition&)>;
 
-// `shares` must be as even as can be, and give nobody what it may not have. Members pass partitions on in rings until no
-// ring lowers the sum of the costs: then no sharing that is as even is cheaper.
+// `shares` must be as even as can be, and give nobody what it may not have. Members pass partitions on in rings until
+// no ring lowers the sum of the costs: then no sharing that is as even is cheaper.
 void trade_until_cheapest(Assignment& shares, const CostOfHaving& cost);
 
 }  // namespace cordwood::client

@@ -12,10 +12,13 @@ using protocol::ErrorCode;
 // The last versions before KIP-890.
 constexpr std::int16_t kNewestAddPartitions = 3;
 constexpr std::int16_t kNewestEndTransaction = 4;
-// The markers of the transaction before are written within milliseconds: the usual back-off would waste most of its time.
+// The markers of the transaction before are written within milliseconds: the usual back-off would waste most of its
+// time.
 constexpr DurationMs kWaitForMarkers{10};
 
-ErrorCode coordinators_verdict(const auto& response) { return response.error_code; }
+ErrorCode coordinators_verdict(const auto& response) {
+  return response.error_code;
+}
 
 ErrorCode coordinators_verdict(const protocol::AddPartitionsToTxnResponse& response) {
   const auto& topics = response.results_by_topic_v3_and_below;
@@ -49,7 +52,8 @@ Outcome<ProducerIdentity> Transactions::initialize(DurationMs timeout, Monotonic
   protocol::InitProducerIdRequest request;
   request.transactional_id = id_;
   request.transaction_timeout_ms = static_cast<std::int32_t>(timeout.value);
-  const auto answer = ATTEMPT(ask<protocol::InitProducerIdResponse>(request, protocol::InitProducerIdRequest::kMaxVersion, deadline));
+  const auto answer =
+      ATTEMPT(ask<protocol::InitProducerIdResponse>(request, protocol::InitProducerIdRequest::kMaxVersion, deadline));
   identity_ = {answer.producer_id, answer.producer_epoch};
   return identity_;
 }
@@ -68,7 +72,10 @@ Outcome<Nothing> Transactions::add(const TopicPartition& partition, MonotonicNs 
 
 Outcome<Nothing> Transactions::end(TransactionEnd how, MonotonicNs deadline) {
   if (partitions_.empty()) return Nothing{};
-  const protocol::EndTxnRequest request{.transactional_id = id_, .producer_id = identity_.id, .producer_epoch = identity_.epoch, .committed = how == TransactionEnd::commit};
+  const protocol::EndTxnRequest request{.transactional_id = id_,
+                                        .producer_id = identity_.id,
+                                        .producer_epoch = identity_.epoch,
+                                        .committed = how == TransactionEnd::commit};
   ATTEMPT(ask<protocol::EndTxnResponse>(request, kNewestEndTransaction, deadline));
   partitions_.clear();
   return Nothing{};

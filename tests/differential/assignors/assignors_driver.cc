@@ -20,11 +20,13 @@ std::vector<std::string> split(const std::string& text) {
   return words;
 }
 
-void answer(const std::string& id, const client::PartitionCounts& counts, const client::Subscriptions& members, const client::PartitionRacks& racks) {
+void answer(const std::string& id, const client::PartitionCounts& counts, const client::Subscriptions& members,
+            const client::PartitionRacks& racks) {
   const struct {
     const char* name;
     client::StickyProtocol told;
-    client::Assignment (*assign)(const client::PartitionCounts&, const client::Subscriptions&, const client::PartitionRacks&);
+    client::Assignment (*assign)(const client::PartitionCounts&, const client::Subscriptions&,
+                                 const client::PartitionRacks&);
   } kAssignors[] = {{"range", client::StickyProtocol::none, client::assign_ranges},
                     {"roundrobin", client::StickyProtocol::none, client::assign_round_robin},
                     {"sticky", client::StickyProtocol::eager, client::assign_sticky},
