@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "cli/java.h"
 #include "record/batch.h"
 
 namespace cordwood::cli {
@@ -80,6 +81,15 @@ class PropertyReader {
  private:
   const Properties& properties_;
 };
+
+// Of "by_duration:PT1H"; nothing for any other text.
+std::optional<DurationMs> duration_of_reset(std::string_view reset) {
+  constexpr std::string_view kByDuration = "by_duration:";
+  if (!reset.starts_with(kByDuration)) return {};
+  const auto ms = parse_java_duration(reset.substr(kByDuration.size()));
+  if (!ms || *ms < 0) return {};
+  return DurationMs{*ms};
+}
 
 Result<void> read_socket_buffers(const PropertyReader& reader, client::SocketBuffers& buffers) {
   TRY(reader.number("send.buffer.bytes", buffers.send_bytes, -1));
@@ -238,6 +248,9 @@ Result<client::ConsumerOptions> consumer_options(const Properties& properties) {
     options.reset = client::OffsetReset::earliest;
   } else if (reset == "none") {
     options.reset = client::OffsetReset::none;
+  } else if (const auto duration = duration_of_reset(reset)) {
+    options.reset = client::OffsetReset::by_duration;
+    options.reset_duration = *duration;
   } else if (reset != "latest") {
     return Error{
         Errc::invalid,

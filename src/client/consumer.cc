@@ -295,6 +295,12 @@ Outcome<Nothing> Consumer::update_positions(MonotonicNs deadline) {
   return Nothing{};
 }
 
+// As ListOffsets takes it.
+std::int64_t Consumer::timestamp_of(OffsetReset reset) const {
+  if (reset != OffsetReset::by_duration) return reset == OffsetReset::earliest ? kEarliest : kLatest;
+  return std::max<std::int64_t>(0, clock_.now().value - options_.reset_duration.value);
+}
+
 Outcome<Nothing> Consumer::reset_positions(std::int32_t node, const std::vector<TopicPartition>& partitions) {
   auto put_off = [&] {
     for (const TopicPartition& partition : partitions) {
@@ -313,8 +319,7 @@ Outcome<Nothing> Consumer::reset_positions(std::int32_t node, const std::vector<
       request.topics.emplace_back().name = partition.topic;
     auto& entry = request.topics.back().partitions.emplace_back();
     entry.partition_index = partition.partition.value;
-    entry.timestamp =
-        states_.at(partition).reset.value_or(options_.reset) == OffsetReset::earliest ? kEarliest : kLatest;
+    entry.timestamp = timestamp_of(states_.at(partition).reset.value_or(options_.reset));
   }
   auto answer = (*link)->ask<protocol::ListOffsetsResponse>(request);
   if (!answer) {

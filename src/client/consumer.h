@@ -30,13 +30,14 @@
 
 namespace cordwood::client {
 
-enum class OffsetReset { earliest, latest, none };
+enum class OffsetReset { earliest, latest, by_duration, none };
 enum class Isolation : std::int8_t { read_uncommitted = 0, read_committed = 1 };
 
 struct ConsumerOptions {
   GroupOptions group;  // without a group id: no commits
   SocketBuffers socket_buffers;
   OffsetReset reset = OffsetReset::latest;
+  DurationMs reset_duration{0};  // by_duration begins with the first record that is at most so old
   Isolation isolation = Isolation::read_uncommitted;
   std::int32_t fetch_min_bytes = 1;
   DurationMs fetch_max_wait{500};
@@ -136,6 +137,7 @@ class Consumer {
   Outcome<Nothing> update_positions(MonotonicNs deadline);
   std::vector<std::string> without_position() const;
   Outcome<Nothing> reset_positions(std::int32_t node, const std::vector<TopicPartition>& partitions);
+  std::int64_t timestamp_of(OffsetReset reset) const;
   void send_fetches();
   Outcome<Nothing> receive(std::int32_t node);
   Outcome<Nothing> take(const TopicPartition& partition, const protocol::FetchResponse::Partition& answer,
