@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "cli/java.h"
 #include "record/batch.h"
 
 namespace cordwood::cli {
@@ -35,11 +36,12 @@ class PropertyReader {
     Number value = 0;
     auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
     if (error != std::errc() || end != digits.data() + digits.size()) {
-      return Error{Errc::invalid, fmt::format("Invalid value {} for configuration {}: Not a number of type {}", given, key,
-                                              sizeof(Number) == 4 ? "INT" : "LONG")};
+      return Error{Errc::invalid, fmt::format("Invalid value {} for configuration {}: Not a number of type {}", given,
+                                              key, sizeof(Number) == 4 ? "INT" : "LONG")};
     }
     if (value < least) {
-      return Error{Errc::invalid, fmt::format("Invalid value {} for configuration {}: Value must be at least {}", value, key, least)};
+      return Error{Errc::invalid,
+                   fmt::format("Invalid value {} for configuration {}: Value must be at least {}", value, key, least)};
     }
     into = value;
     return {};
@@ -55,20 +57,23 @@ class PropertyReader {
     if (!has(key)) return {};
     std::string given = text(key);
     std::string lower = given;
-    std::ranges::transform(lower, lower.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+    std::ranges::transform(lower, lower.begin(),
+                           [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
     if (lower != "true" && lower != "false") {
-      return Error{Errc::invalid,
-                   fmt::format("Invalid value {} for configuration {}: Expected value to be either true or false", given, key)};
+      return Error{
+          Errc::invalid,
+          fmt::format("Invalid value {} for configuration {}: Expected value to be either true or false", given, key)};
     }
     into = lower == "true";
     return {};
   }
-  Result<std::string> one_of(std::string_view key, std::string_view otherwise, std::initializer_list<std::string_view> allowed) const {
+  Result<std::string> one_of(std::string_view key, std::string_view otherwise,
+                             std::initializer_list<std::string_view> allowed) const {
     if (!has(key)) return std::string(otherwise);
     std::string given = text(key);
     if (std::ranges::find(allowed, std::string_view(given)) == allowed.end()) {
-      return Error{Errc::invalid, fmt::format("Invalid value {} for configuration {}: String must be one of: {}", given, key,
-                                              fmt::join(allowed, ", "))};
+      return Error{Errc::invalid, fmt::format("Invalid value {} for configuration {}: String must be one of: {}", given,
+                                              key, fmt::join(allowed, ", "))};
     }
     return given;
   }
@@ -76,6 +81,32 @@ class PropertyReader {
  private:
   const Properties& properties_;
 };
+
+// Of "by_duration:PT1H"; nothing for any other text.
+std::optional<DurationMs> duration_of_reset(std::string_view reset) {
+  constexpr std::string_view kByDuration = "by_duration:";
+  if (!reset.starts_with(kByDuration)) return {};
+  const auto ms = parse_java_duration(reset.substr(kByDuration.size()));
+  if (!ms || *ms < 0) return {};
+  return DurationMs{*ms};
+}
+
+Result<void> read_socket_buffers(const PropertyReader& reader, client::SocketBuffers& buffers) {
+  TRY(reader.number("send.buffer.bytes", buffers.send_bytes, -1));
+  return reader.number("receive.buffer.bytes", buffers.receive_bytes, -1);
+}
+
+Result<void> read_transaction_options(const PropertyReader& reader, client::ProducerOptions& options) {
+  TRY(reader.duration<std::int32_t>("transaction.timeout.ms", options.transaction_timeout, INT32_MIN));
+  if (!reader.has("transactional.id")) return {};
+  options.transactional_id = reader.text("transactional.id");
+  if (options.transactional_id.empty()) {
+    return Error{Errc::invalid, "Invalid value  for configuration transactional.id: String must be non-empty"};
+  }
+  if (!options.idempotence)
+    return Error{Errc::invalid, "Cannot set a transactional.id without also enabling idempotence."};
+  return {};
+}
 
 }  // namespace
 
@@ -92,7 +123,8 @@ Result<Properties> pairs_of(const std::vector<std::string>& words) {
   Properties pairs;
   for (const std::string& word : words) {
     auto equals = word.find('=');
-    if (equals == 0 || word.empty()) return Error{Errc::invalid, fmt::format("Invalid command line properties: {}", word)};
+    if (equals == 0 || word.empty())
+      return Error{Errc::invalid, fmt::format("Invalid command line properties: {}", word)};
     set_property(pairs, word.substr(0, equals), equals == std::string::npos ? "" : word.substr(equals + 1));
   }
   return pairs;
@@ -122,12 +154,16 @@ Result<client::ProducerOptions> producer_options(const Properties& properties) {
     std::int32_t level = 0;
     TRY(reader.number(key, level, INT32_MIN));
     auto in_range = [&](int low, int high) { return level >= low && level <= high; };
-    bool allowed = codec == "gzip" ? level == -1 || in_range(1, 9) : codec == "lz4" ? in_range(1, 17) : in_range(-131072, 22);
+    bool allowed = codec == "gzip"  ? level == -1 || in_range(1, 9)
+                   : codec == "lz4" ? in_range(1, 17)
+                                    : in_range(-131072, 22);
     if (reader.has(key) && !allowed) {
-      return Error{Errc::invalid, fmt::format("Invalid value {} for configuration {}: no level of {}", level, key, codec)};
+      return Error{Errc::invalid,
+                   fmt::format("Invalid value {} for configuration {}: no level of {}", level, key, codec)};
     }
     if (reader.has(key)) options.batching.compression.level = level;
   }
+  TRY(read_socket_buffers(reader, options.socket_buffers));
   TRY(reader.number("batch.size", options.batching.batch_size, 0));
   TRY(reader.duration<std::int64_t>("linger.ms", options.linger, 0));
   TRY(reader.number("buffer.memory", options.buffer_memory, 0));
@@ -145,41 +181,45 @@ Result<client::ProducerOptions> producer_options(const Properties& properties) {
   TRY(reader.duration<std::int64_t>("metadata.max.age.ms", options.metadata_max_age, 0));
   if (options.delivery_timeout < options.linger + options.request_timeout) {
     if (reader.has("delivery.timeout.ms")) {
-      return Error{Errc::invalid, "delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms"};
+      return Error{Errc::invalid,
+                   "delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms"};
     }
     options.delivery_timeout = options.linger + options.request_timeout;
   }
   TRY(reader.boolean("enable.idempotence", options.idempotence));
   const bool asked_for = reader.has("enable.idempotence") && options.idempotence;
   if (options.acks != -1 || options.retries == 0) {
-    if (asked_for && options.retries == 0) return Error{Errc::invalid, "Must set retries to non-zero when using the idempotent producer."};
+    if (asked_for && options.retries == 0)
+      return Error{Errc::invalid, "Must set retries to non-zero when using the idempotent producer."};
     if (asked_for) {
-      return Error{Errc::invalid,
-                   "Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee idempotence."};
+      return Error{
+          Errc::invalid,
+          "Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee idempotence."};
     }
     options.idempotence = false;
   }
   constexpr std::int32_t kMostWithIdempotence = 5;
   if (options.idempotence && options.max_in_flight > kMostWithIdempotence) {
     if (asked_for) {
-      return Error{Errc::invalid, "Must set max.in.flight.requests.per.connection to at most 5 to use the idempotent producer."};
+      return Error{Errc::invalid,
+                   "Must set max.in.flight.requests.per.connection to at most 5 to use the idempotent producer."};
     }
     options.idempotence = false;
   }
-  if (!reader.text("transactional.id").empty()) {
-    return Error{Errc::unsupported, "transactional.id: transactions are not spoken by this producer"};
-  }
+  TRY(read_transaction_options(reader, options));
   return options;
 }
 
 Result<client::ConsumerOptions> consumer_options(const Properties& properties) {
   PropertyReader reader(properties);
   client::ConsumerOptions options;
-  std::string protocol = TRY(reader.one_of("group.protocol", "classic", {"consumer", "classic", "CONSUMER", "CLASSIC"}));
+  std::string protocol =
+      TRY(reader.one_of("group.protocol", "classic", {"consumer", "classic", "CONSUMER", "CLASSIC"}));
   if (protocol == "consumer" || protocol == "CONSUMER") {
     return Error{Errc::unsupported, "group.protocol=consumer: only the classic protocol is spoken by this consumer"};
   }
   options.group.group_id = reader.text("group.id");
+  options.group.rack = reader.text("client.rack");
   if (std::string instance = reader.text("group.instance.id"); !instance.empty()) options.group.instance_id = instance;
   TRY(reader.duration<std::int32_t>("session.timeout.ms", options.group.session_timeout, 0));
   TRY(reader.duration<std::int32_t>("max.poll.interval.ms", options.group.rebalance_timeout, 1));
@@ -198,7 +238,8 @@ Result<client::ConsumerOptions> consumer_options(const Properties& properties) {
       std::string name = trimmed(rest.substr(0, comma));
       rest.remove_prefix(std::min(comma + 1, rest.size()));
       auto assignor = client::assignor_from_name(name);
-      if (!assignor) return Error{Errc::unsupported, fmt::format("partition.assignment.strategy: {} is not there", name)};
+      if (!assignor)
+        return Error{Errc::unsupported, fmt::format("partition.assignment.strategy: {} is not there", name)};
       options.group.assignors.push_back(*assignor);
     }
   }
@@ -207,15 +248,21 @@ Result<client::ConsumerOptions> consumer_options(const Properties& properties) {
     options.reset = client::OffsetReset::earliest;
   } else if (reset == "none") {
     options.reset = client::OffsetReset::none;
+  } else if (const auto duration = duration_of_reset(reset)) {
+    options.reset = client::OffsetReset::by_duration;
+    options.reset_duration = *duration;
   } else if (reset != "latest") {
-    return Error{Errc::invalid,
-                 fmt::format("Invalid value {} for configuration auto.offset.reset: Invalid value `{}` for configuration "
-                             "auto.offset.reset. The value must be either 'earliest', 'latest', 'none' or of the format "
-                             "'by_duration:<PnDTnHnMn.nS.>'.",
-                             reset, reset)};
+    return Error{
+        Errc::invalid,
+        fmt::format("Invalid value {} for configuration auto.offset.reset: Invalid value `{}` for configuration "
+                    "auto.offset.reset. The value must be either 'earliest', 'latest', 'none' or of the format "
+                    "'by_duration:<PnDTnHnMn.nS.>'.",
+                    reset, reset)};
   }
-  std::string isolation = TRY(reader.one_of("isolation.level", "read_uncommitted", {"read_committed", "read_uncommitted"}));
+  std::string isolation =
+      TRY(reader.one_of("isolation.level", "read_uncommitted", {"read_committed", "read_uncommitted"}));
   if (isolation == "read_committed") options.isolation = client::Isolation::read_committed;
+  TRY(read_socket_buffers(reader, options.socket_buffers));
   TRY(reader.number("fetch.min.bytes", options.fetch_min_bytes, 0));
   TRY(reader.duration<std::int32_t>("fetch.max.wait.ms", options.fetch_max_wait, 0));
   TRY(reader.number("fetch.max.bytes", options.fetch_max_bytes, 0));

@@ -1,8 +1,8 @@
 #include "cli/json_rows.h"
 
 #include <algorithm>
-
 #include <boost/json.hpp>
+#include <cmath>
 
 #include "base/check.h"
 #include "cli/java_text.h"
@@ -90,7 +90,8 @@ boost::json::value json_of_cell(const std::string& cell, JsonCell kind) {
 
 }  // namespace
 
-std::string rows_as_json_lines(const std::vector<std::string>& titles, const std::vector<std::vector<std::string>>& rows) {
+std::string rows_as_json_lines(const std::vector<std::string>& titles,
+                               const std::vector<std::vector<std::string>>& rows) {
   std::string text;
   for (const auto& row : rows) {
     boost::json::object object;
@@ -101,6 +102,14 @@ std::string rows_as_json_lines(const std::vector<std::string>& titles, const std
     text += boost::json::serialize(object) + "\n";
   }
   return text;
+}
+
+std::string figures_as_json_line(std::string_view event, const std::vector<Figure>& figures) {
+  std::string line = fmt::format(R"({{"event":"{}")", event);
+  for (const auto& [name, value] : figures) {
+    line += std::isfinite(value) ? fmt::format(R"(,"{}":{})", name, value) : fmt::format(R"(,"{}":null)", name);
+  }
+  return line + "}\n";
 }
 
 }  // namespace cordwood::cli

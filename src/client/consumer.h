@@ -1,10 +1,10 @@
 // client/consumer.h — reads records of partitions: given by hand, or by a group that shares them out.
 //
-// Behaves as Kafka's consumer with the classic group protocol (seen on Kafka 4.4.0) but has no thread of its own: poll() takes part
-// in the group, fetches, and hands out records. While the caller keeps away from poll(), nobody sends heartbeats: a member that is
-// slower than its session loses its partitions.
-// Records are handed out in the order of offsets within a partition; control records and, with read_committed, records of aborted
-// transactions are left out.
+// Behaves as Kafka's consumer with the classic group protocol (seen on Kafka 4.4.0) but has no thread of its own:
+// poll() takes part in the group, fetches, and hands out records. While the caller keeps away from poll(), nobody sends
+// heartbeats: a member that is slower than its session loses its partitions, unless it calls stay_in_group(). Records
+// are handed out in the order of offsets within a partition; control records and, with read_committed, records of
+// aborted transactions are left out.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +22,7 @@
 #include "base/clock.h"
 #include "client/cluster.h"
 #include "client/group_member.h"
+#include "client/metrics.h"
 #include "client/node_links.h"
 #include "client/topic_lookup.h"
 #include "protocol/messages/fetch.h"
@@ -29,12 +30,14 @@
 
 namespace cordwood::client {
 
-enum class OffsetReset { earliest, latest, none };
+enum class OffsetReset { earliest, latest, by_duration, none };
 enum class Isolation : std::int8_t { read_uncommitted = 0, read_committed = 1 };
 
 struct ConsumerOptions {
   GroupOptions group;  // without a group id: no commits
+  SocketBuffers socket_buffers;
   OffsetReset reset = OffsetReset::latest;
+  DurationMs reset_duration{0};  // by_duration begins with the first record that is at most so old
   Isolation isolation = Isolation::read_uncommitted;
   std::int32_t fetch_min_bytes = 1;
   DurationMs fetch_max_wait{500};
@@ -88,13 +91,18 @@ class Consumer {
   // Failures: what cannot get better by waiting.
   Outcome<std::int64_t> poll(DurationMs patience, const Visitor& visit);
 
+  // For a caller that has been held up for `held_up`, between polls or in its visitor: sends a heartbeat when one is
+  // due, and leaves the group once max.poll.interval.ms is over. Touches neither positions nor records.
+  void stay_in_group(DurationMs held_up);
+
   // Commits the positions reached and waits for the answer, at most `patience`.
   void commit(DurationMs patience);
   // Commits when it commits by itself, and leaves the group.
   void close(DurationMs patience);
 
   std::optional<Offset> position(const TopicPartition& partition) const;
-  // How many milliseconds were spent joining groups, and how often that was.
+  const ConsumerMetrics& metrics() const { return metrics_; }
+  // How long it has spent joining its group.
   DurationMs joining_time() const { return member_ ? member_->joining_time() : DurationMs{0}; }
   bool has_assignment() const { return !states_.empty(); }
 
@@ -113,7 +121,7 @@ class Consumer {
     std::optional<OffsetReset> reset;
     bool committed_unknown = false;  // the group's committed offset must be asked for first
     bool under_way = false;
-    std::uint64_t seek_count = 0;    // answers to fetches from before are dropped
+    std::uint64_t seek_count = 0;  // answers to fetches from before are dropped
     std::deque<Fetched> fetched;
     MonotonicNs not_before{0};
   };
@@ -129,6 +137,7 @@ class Consumer {
   Outcome<Nothing> update_positions(MonotonicNs deadline);
   std::vector<std::string> without_position() const;
   Outcome<Nothing> reset_positions(std::int32_t node, const std::vector<TopicPartition>& partitions);
+  std::int64_t timestamp_of(OffsetReset reset) const;
   void send_fetches();
   Outcome<Nothing> receive(std::int32_t node);
   Outcome<Nothing> take(const TopicPartition& partition, const protocol::FetchResponse::Partition& answer,
@@ -138,7 +147,9 @@ class Consumer {
                                  std::int64_t& count);
   void place(State& state, Offset at, std::int32_t leader_epoch = -1);
   void link_lost(std::int32_t node);
-  PartitionCounts count_partitions(const std::vector<std::string>& topics) const;
+  TopicLayout layout_of(const std::vector<std::string>& topics) const;
+  TopicLayout layout_to_share(const std::vector<std::string>& topics);
+  std::vector<std::string> topics_to_watch() const;
   DurationMs until_due(MonotonicNs deadline) const;
   void look_at_topics();
   std::map<TopicPartition, Position> positions() const;
@@ -152,14 +163,16 @@ class Consumer {
   std::vector<std::string> topics_;
   std::function<bool(std::string_view)> wanted_;
   bool subscribed_ = false;
+  ConsumerMetrics metrics_;
   Lookup known_;
   MonotonicNs learnt_{0};
   bool metadata_wanted_ = true;
   MonotonicNs next_metadata_{0};
   int metadata_attempts_ = 0;
   MonotonicNs next_commit_{0};
-  PartitionCounts shared_out_;  // by this member, when it led
-  std::vector<TopicPartition> order_;  // of states_, as Java's consumer walks them
+  std::vector<std::string> group_topics_;  // of all members, when this one led
+  TopicLayout shared_out_;                 // by this member, when it led
+  std::vector<TopicPartition> order_;      // of states_, as Java's consumer walks them
   std::map<TopicPartition, State> states_;
   std::map<std::int32_t, Request> requests_;
 };

@@ -32,26 +32,31 @@ bool asks_for_metadata(ErrorCode code) {
     case ErrorCode::UNKNOWN_TOPIC_OR_PARTITION:
     case ErrorCode::KAFKA_STORAGE_ERROR:
     case ErrorCode::NETWORK_EXCEPTION:
-    case ErrorCode::REQUEST_TIMED_OUT: return true;
-    default: return false;
+    case ErrorCode::REQUEST_TIMED_OUT:
+      return true;
+    default:
+      return false;
   }
 }
 
-Failure timed_out(std::string text) { return {ErrorCode::REQUEST_TIMED_OUT, std::move(text)}; }
+Failure timed_out(std::string text) {
+  return {ErrorCode::REQUEST_TIMED_OUT, std::move(text)};
+}
 
 }  // namespace
 
 Producer::Producer(ClusterOptions cluster, ProducerOptions options, const Clock& clock, Random& random,
                    ProducerListener& listener)
     : cluster_(cluster, clock, listener),
-      links_(std::move(cluster), clock, listener),
+      links_(std::move(cluster), options.socket_buffers, clock, listener),
       options_(std::move(options)),
       clock_(clock),
       random_(random),
       listener_(listener) {}
 
 // The topic with its partitions, waited for when it is new. Null when that was in vain: `refused` says why.
-Producer::TopicState* Producer::topic_state(const std::string& topic, std::optional<PartitionId> partition, Delivery& refused) {
+Producer::TopicState* Producer::topic_state(const std::string& topic, std::optional<PartitionId> partition,
+                                            Delivery& refused) {
   auto suffices = [&](const TopicState& state) {
     return !state.known.partitions.empty() &&
            (!partition || static_cast<std::size_t>(partition->value) < state.known.partitions.size());
@@ -90,10 +95,12 @@ Producer::TopicState* Producer::topic_state(const std::string& topic, std::optio
     DurationMs wait = std::min(left, backoff_after(attempt, options_.retry_backoff, options_.retry_backoff_max));
     if (left.value > 0 && cluster_.options().pause(wait) && clock_.monotonic() < deadline) continue;
     if (state.known.partitions.empty() || !partition) {
-      refused.failure = timed_out(fmt::format("Topic {} not present in metadata after {} ms.", topic, options_.max_block));
+      refused.failure =
+          timed_out(fmt::format("Topic {} not present in metadata after {} ms.", topic, options_.max_block));
     } else {
-      refused.failure = timed_out(fmt::format("Partition {} of topic {} with partition count {} is not present in metadata after {} ms.",
-                                              partition->value, topic, state.known.partitions.size(), options_.max_block));
+      refused.failure = timed_out(
+          fmt::format("Partition {} of topic {} with partition count {} is not present in metadata after {} ms.",
+                      partition->value, topic, state.known.partitions.size(), options_.max_block));
     }
     refused.cause = last;
     return nullptr;
@@ -106,10 +113,12 @@ bool Producer::make_room(std::int64_t bytes, Delivery& refused) {
   while (buffered_bytes_ + bytes > options_.buffer_memory) {
     MonotonicNs now = clock_.monotonic();
     if (now >= deadline || !cluster_.options().pause({0})) {
-      refused.failure = timed_out(fmt::format(
-          "Failed to allocate {} bytes within the configured max blocking time {} ms. Total memory: {} bytes. Available memory: {} "
-          "bytes. Poolable size: {} bytes",
-          bytes, options_.max_block, options_.buffer_memory, options_.buffer_memory - buffered_bytes_, options_.batching.batch_size));
+      refused.failure =
+          timed_out(fmt::format("Failed to allocate {} bytes within the configured max blocking time {} ms. Total "
+                                "memory: {} bytes. Available memory: {} "
+                                "bytes. Poolable size: {} bytes",
+                                bytes, options_.max_block, options_.buffer_memory,
+                                options_.buffer_memory - buffered_bytes_, options_.batching.batch_size));
       return false;
     }
     send_now_ = true;
@@ -119,34 +128,73 @@ bool Producer::make_room(std::int64_t bytes, Delivery& refused) {
   return true;
 }
 
+Outcome<Nothing> Producer::begin_transactions() {
+  CHECK(!options_.transactional_id.empty() && options_.idempotence, "transactions need an id and idempotence");
+  transactions_.emplace(cluster_, options_.transactional_id);
+  identity_ =
+      ATTEMPT(transactions_->initialize(options_.transaction_timeout, clock_.monotonic() + to_ns(options_.max_block)));
+  return Nothing{};
+}
+
+Outcome<Nothing> Producer::commit_transaction() {
+  CHECK(transactions_.has_value(), "transactions have not begun");
+  flush();
+  const MonotonicNs deadline = clock_.monotonic() + to_ns(options_.max_block);
+  if (idle() && !transaction_failure_) return transactions_->end(TransactionEnd::commit, deadline);
+  // Where this fails too, the coordinator aborts at the transaction's time-out.
+  (void)transactions_->end(TransactionEnd::abort, deadline);
+  return transaction_failure_.value_or(timed_out("Ended before all records of the transaction were answered."));
+}
+
+DeliveryHandler Producer::noting_failure(DeliveryHandler handler) {
+  return [this, inner = std::move(handler)](const Delivery& delivery) {
+    if (!transaction_failure_) transaction_failure_ = delivery.failure;
+    if (inner) inner(delivery);
+  };
+}
+
+bool Producer::join_transaction(const TopicPartition& partition, Delivery& refused) {
+  refused.failure = transaction_failure_;
+  if (refused.failure) return false;
+  auto added = transactions_->add(partition, clock_.monotonic() + to_ns(options_.max_block));
+  if (!added) refused.failure = added.failure();
+  return added.has_value();
+}
+
 void Producer::send(const std::string& topic, std::optional<PartitionId> partition, const RecordToSend& record,
                     DeliveryHandler handler) {
+  if (transactions_) handler = noting_failure(std::move(handler));
   Delivery refused;
   auto refuse = [&] {
+    ++metrics_.records_failed;
     if (handler) handler(refused);
   };
   TopicState* state = topic_state(topic, partition, refused);
   if (state == nullptr) return refuse();
   const std::int64_t size = largest_size_of(record);
   if (size > options_.max_request_size) {
-    refused.failure = Failure{ErrorCode::MESSAGE_TOO_LARGE,
-                              fmt::format("The message is {} bytes when serialized which is larger than {}, which is the value of the "
-                                          "max.request.size configuration.",
-                                          size, options_.max_request_size)};
+    refused.failure = Failure{
+        ErrorCode::MESSAGE_TOO_LARGE,
+        fmt::format("The message is {} bytes when serialized which is larger than {}, which is the value of the "
+                    "max.request.size configuration.",
+                    size, options_.max_request_size)};
     return refuse();
   }
   if (size > options_.buffer_memory) {
-    refused.failure = Failure{ErrorCode::MESSAGE_TOO_LARGE,
-                              fmt::format("The message is {} bytes when serialized which is larger than the total memory buffer you have "
-                                          "configured with the buffer.memory configuration.",
-                                          size)};
+    refused.failure = Failure{
+        ErrorCode::MESSAGE_TOO_LARGE,
+        fmt::format("The message is {} bytes when serialized which is larger than the total memory buffer you have "
+                    "configured with the buffer.memory configuration.",
+                    size)};
     return refuse();
   }
   const auto count = static_cast<std::int32_t>(state->known.partitions.size());
   bool sticky = !partition && (!record.key || options_.ignore_keys);
   if (!partition) {
-    partition = PartitionId{sticky ? state->sticky.partition(count, state->known.available) : partition_of_key(*record.key, count)};
+    partition = PartitionId{sticky ? state->sticky.partition(count, state->known.available)
+                                   : partition_of_key(*record.key, count)};
   }
+  if (transactions_ && !join_transaction({topic, *partition}, refused)) return refuse();
   CompressionRatio& ratio = ratios_[options_.batching.compression.codec];
   PartitionState& of_partition = state->partitions[partition->value];
   bool needs_batch = of_partition.queue.empty() || !of_partition.queue.batches().back()->has_room_for(record, ratio);
@@ -185,7 +233,8 @@ void Producer::refresh_metadata() {
 
 // Whether batches may be given sequences: asks for a producer id, or raises the epoch, where that is due.
 bool Producer::has_identity() {
-  if (!options_.idempotence) return true;
+  // With transactions only the coordinator raises the epoch.
+  if (!options_.idempotence || transactions_) return true;
   if (bump_wanted_ && identity_.id >= 0) {
     if (identity_.epoch < std::numeric_limits<std::int16_t>::max()) {
       ++identity_.epoch;
@@ -231,7 +280,7 @@ void Producer::give_sequence(PartitionState& state, GatheredBatch& batch) {
     state.begin_anew = false;
   }
   if (!fresh && batch.identity() == state.identity) return;
-  batch.set_identity(state.identity, state.next_sequence, false);
+  batch.set_identity(state.identity, state.next_sequence, transactions_.has_value());
   state.next_sequence = record::add_sequence(state.next_sequence, batch.record_count());
 }
 
@@ -276,6 +325,7 @@ bool Producer::send_due() {
 void Producer::send_request(std::int32_t node, std::vector<UnderWay> batches) {
   Request under_way{0, clock_.monotonic(), std::move(batches)};
   protocol::ProduceRequest request;
+  if (transactions_) request.transactional_id = options_.transactional_id;
   request.acks = options_.acks;
   request.timeout_ms = static_cast<std::int32_t>(options_.request_timeout.value);
   for (UnderWay& each : under_way.batches) {
@@ -283,18 +333,21 @@ void Producer::send_request(std::int32_t node, std::vector<UnderWay> batches) {
     if (request.topic_data.empty() || request.topic_data.back().name != each.partition.topic) {
       request.topic_data.emplace_back().name = each.partition.topic;
     }
-    request.topic_data.back().partition_data.push_back({each.partition.partition.value, protocol::Records{each.batch->bytes(), {}}});
+    request.topic_data.back().partition_data.push_back(
+        {each.partition.partition.value, protocol::Records{each.batch->bytes(), {}}});
   }
   auto& queue = requests_[node];
   auto link = links_.to(nodes_.at(node));
   std::optional<std::int16_t> version;
   if (link) {
-    version = (*link)->common_version(protocol::ProduceRequest::kApiKey, protocol::ProduceRequest::kMinVersion, kNewestProduceVersion);
+    version = (*link)->common_version(protocol::ProduceRequest::kApiKey, protocol::ProduceRequest::kMinVersion,
+                                      transactions_ ? kNewestTransactionalProduce : kNewestProduceVersion);
   }
   under_way.version = version.value_or(0);
   Failure failure = link ? failure_of(ErrorCode::UNSUPPORTED_VERSION) : link.failure();
   if (version) {
     auto sent = (*link)->connection().send(request, *version);
+    if (sent) count_sent(under_way);
     if (sent && options_.acks != 0) {
       queue.push_back(std::move(under_way));
       return;
@@ -313,6 +366,16 @@ void Producer::send_request(std::int32_t node, std::vector<UnderWay> batches) {
   link_lost(node, failure);
 }
 
+void Producer::count_sent(const Request& request) {
+  std::int64_t records = 0;
+  for (const UnderWay& each : request.batches) {
+    metrics_.batch_bytes.add(std::ssize(each.batch->bytes()));
+    metrics_.queue_time_ms.add(left_ms(request.sent - each.batch->created()).value);
+    records += each.batch->record_count();
+  }
+  metrics_.records_per_request.add(records);
+}
+
 // A batch leaves the buffer for good.
 void Producer::release(const GatheredBatch& batch) {
   buffered_bytes_ -= batch.memory();
@@ -327,6 +390,8 @@ void Producer::receive(std::int32_t node) {
   if (!answer) return link_lost(node, {ErrorCode::NETWORK_EXCEPTION, answer.error().message()});
   Request request = std::move(queue.front());
   queue.pop_front();
+  metrics_.request_latency_ms.add(left_ms(clock_.monotonic() - request.sent).value);
+  metrics_.throttle_time_ms.add((*answer)->throttle_time_ms);
   std::map<TopicPartition, const protocol::ProduceResponse::Partition*> answers;
   for (const auto& topic : (*answer)->responses) {
     for (const auto& partition : topic.partition_responses) answers[{topic.name, {partition.index}}] = &partition;
@@ -354,8 +419,9 @@ void Producer::settle(UnderWay under_way, const protocol::ProduceResponse::Parti
   if (code == ErrorCode::MESSAGE_TOO_LARGE && batch.record_count() > 1) return split(std::move(under_way));
   if (may_retry(under_way)) {
     if (options_.idempotence && is_about_sequences(code)) {
-      if (refused_for_its_sequence(under_way, code)) wish_new_epoch(under_way.partition);
-      return retry(std::move(under_way), failure);
+      const bool needs_new_epoch = refused_for_its_sequence(under_way, code);
+      if (needs_new_epoch) wish_new_epoch(under_way.partition);
+      if (!needs_new_epoch || !transactions_) return retry(std::move(under_way), failure);
     }
     if (protocol::is_retriable(code)) return retry(std::move(under_way), failure);
   }
@@ -370,13 +436,15 @@ void Producer::settle(UnderWay under_way, const protocol::ProduceResponse::Parti
       wish_new_epoch(under_way.partition);
     }
   }
+  metrics_.records_failed += batch.record_count();
   Delivery delivery{.failure = failure, .partition = under_way.partition.partition};
   if (answer.record_errors.empty()) return batch.complete(delivery);
   batch.complete([&](std::int32_t index) {
     auto own = std::ranges::find(answer.record_errors, index, &protocol::ProduceResponse::RecordError::batch_index);
     Delivery told = delivery;
     if (own == answer.record_errors.end()) {
-      told.failure->message = "Failed to append record because it was part of a batch which had one more more invalid records";
+      told.failure->message =
+          "Failed to append record because it was part of a batch which had one more more invalid records";
       told.java_class = "org.apache.kafka.common.KafkaException";
     } else {
       if (own->batch_index_error_message) told.failure->message = *own->batch_index_error_message;
@@ -414,10 +482,12 @@ bool Producer::may_retry(const UnderWay& under_way) const {
 }
 
 void Producer::retry(UnderWay under_way, const Failure& failure) {
+  metrics_.records_retried += under_way.batch->record_count();
   listener_.will_retry(under_way.partition, failure, options_.retries - under_way.batch->attempts);
   PartitionState& state = state_of(under_way.partition);
   under_way.batch->not_before =
-      clock_.monotonic() + to_ns(backoff_after(under_way.batch->attempts, options_.retry_backoff, options_.retry_backoff_max));
+      clock_.monotonic() +
+      to_ns(backoff_after(under_way.batch->attempts, options_.retry_backoff, options_.retry_backoff_max));
   --state.in_flight;
   --in_flight_batches_;
   ++waiting_batches_;
@@ -429,6 +499,7 @@ void Producer::split(UnderWay under_way) {
   PartitionState& state = state_of(under_way.partition);
   release(*under_way.batch);
   --state.in_flight;
+  ++metrics_.batches_split;
   auto halves = under_way.batch->split(options_.batching);
   for (auto half = halves.rbegin(); half != halves.rend(); ++half) {
     buffered_bytes_ += (*half)->memory();
@@ -446,7 +517,8 @@ void Producer::close_gap(const TopicPartition& partition, const GatheredBatch& m
   auto move_up = [&](GatheredBatch& batch) {
     if (batch.base_sequence() < 0 || batch.identity() != missing.identity()) return;
     if (record::subtract_sequence(batch.base_sequence(), missing.base_sequence()) >= INT32_MAX / 2) return;
-    batch.set_identity(batch.identity(), record::subtract_sequence(batch.base_sequence(), count), false);
+    batch.set_identity(batch.identity(), record::subtract_sequence(batch.base_sequence(), count),
+                       transactions_.has_value());
   };
   for (auto& waiting : state.queue.batches()) move_up(*waiting);
   for (auto& [node, queue] : requests_) {
@@ -481,6 +553,7 @@ void Producer::link_lost(std::int32_t node, const Failure& failure) {
       --state_of(each.partition).in_flight;
       release(*each.batch);
       if (each.batch->base_sequence() >= 0) wish_new_epoch(each.partition);
+      metrics_.records_failed += each.batch->record_count();
       each.batch->complete({.failure = failure_of(failure.code), .partition = each.partition.partition});
     }
   }
@@ -497,10 +570,12 @@ void Producer::give_up_overdue() {
         buffered_bytes_ -= batch->memory();
         TopicPartition partition{name, {index}};
         if (batch->base_sequence() >= 0) wish_new_epoch(partition);
-        batch->complete({.failure = timed_out(fmt::format(
-                             "Expiring {} record(s) for {}:{} ms has passed since batch creation. The request has not been sent, or no "
-                             "server response has been received yet.",
-                             batch->record_count(), partition.to_string(), left_ms(now - batch->created()))),
+        metrics_.records_failed += batch->record_count();
+        batch->complete({.failure = timed_out(fmt::format("Expiring {} record(s) for {}:{} ms has passed since batch "
+                                                          "creation. The request has not been sent, or no "
+                                                          "server response has been received yet.",
+                                                          batch->record_count(), partition.to_string(),
+                                                          left_ms(now - batch->created()))),
                          .partition = partition.partition});
       }
     }
@@ -520,9 +595,11 @@ DurationMs Producer::until_due() const {
   for (const auto& [name, topic] : topics_) {
     for (const auto& [index, state] : topic->partitions) {
       if (state.queue.empty() || ratio == ratios_.end()) continue;
-      MonotonicNs due = send_now_ && state.queue.front().attempts == 0 ? now : state.queue.due(ratio->second, options_.linger);
+      MonotonicNs due =
+          send_now_ && state.queue.front().attempts == 0 ? now : state.queue.due(ratio->second, options_.linger);
       // One more, as the rest of a millisecond is cut off. What waits for an answer has its wake-up from there.
-      DurationMs left = due <= now ? DurationMs{in_flight_batches_ > 0 ? 10 : 1} : DurationMs{left_ms(due - now).value + 1};
+      DurationMs left =
+          due <= now ? DurationMs{in_flight_batches_ > 0 ? 10 : 1} : DurationMs{left_ms(due - now).value + 1};
       wait = std::min(wait, left);
     }
   }

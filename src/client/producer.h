@@ -1,9 +1,10 @@
-// client/producer.h — sends records to partitions: batches, compression, several requests under way, retries, idempotence.
+// client/producer.h — sends records to partitions: batches, compression, several requests under way, retries,
+// idempotence, transactions.
 //
-// Behaves as Kafka's producer (seen on Kafka 4.4.0) but has no thread of its own: send() only gathers, poll() sends what is due
-// and takes answers. Handlers are called from send(), poll(), flush() and close().
-// A record's handler is called exactly once. With idempotence, records of a partition keep their order through retries, and none is
-// appended twice.
+// Behaves as Kafka's producer (seen on Kafka 4.4.0) but has no thread of its own: send() only gathers, poll() sends
+// what is due and takes answers. Handlers are called from send(), poll(), flush() and close(). A record's handler is
+// called exactly once. With idempotence, records of a partition keep their order through retries, and none is appended
+// twice.
 #pragma once
 
 #include <cstdint>
@@ -21,15 +22,18 @@
 #include "base/random.h"
 #include "client/batching.h"
 #include "client/cluster.h"
+#include "client/metrics.h"
 #include "client/node_links.h"
 #include "client/partitioner.h"
 #include "client/topic_lookup.h"
+#include "client/transactions.h"
 #include "protocol/messages/produce.h"
 
 namespace cordwood::client {
 
 struct ProducerOptions {
   BatchingOptions batching;
+  SocketBuffers socket_buffers;
   DurationMs linger{5};
   std::int64_t buffer_memory = 32 * MiB;
   std::int64_t max_request_size = 1 * MiB;
@@ -44,6 +48,8 @@ struct ProducerOptions {
   DurationMs request_timeout{30'000};
   DurationMs max_block{60'000};
   DurationMs metadata_max_age{300'000};
+  std::string transactional_id;  // empty: none; needs idempotence
+  DurationMs transaction_timeout{60'000};
 };
 
 class ProducerListener : public ClusterListener {
@@ -56,11 +62,13 @@ class ProducerListener : public ClusterListener {
 class Producer {
  public:
   // `clock`, `random` and `listener` must outlive it. Does no I/O.
-  Producer(ClusterOptions cluster, ProducerOptions options, const Clock& clock, Random& random, ProducerListener& listener);
+  Producer(ClusterOptions cluster, ProducerOptions options, const Clock& clock, Random& random,
+           ProducerListener& listener);
 
-  // Takes the record. Waits up to max_block for the topic's metadata and for room among the buffered records. What goes wrong
-  // comes to the handler, which may be empty.
-  void send(const std::string& topic, std::optional<PartitionId> partition, const RecordToSend& record, DeliveryHandler handler);
+  // Takes the record. Waits up to max_block for the topic's metadata and for room among the buffered records. What goes
+  // wrong comes to the handler, which may be empty.
+  void send(const std::string& topic, std::optional<PartitionId> partition, const RecordToSend& record,
+            DeliveryHandler handler);
 
   // Sends what is due and takes answers; waits at most `patience` for something to do.
   void poll(DurationMs patience);
@@ -73,6 +81,16 @@ class Producer {
   void flush();
   // Records not sent yet, or not answered.
   bool idle() const { return waiting_batches_ == 0 && in_flight_batches_ == 0; }
+  const ProducerMetrics& metrics() const { return metrics_; }
+
+  // Once, before the first record, and only with a transactional id: from now on each record belongs to a transaction.
+  // Waits up to max_block. Failures: those of Transactions.
+  Outcome<Nothing> begin_transactions();
+  // Flushes, and commits what was sent since the last commit. When a record has failed or the user wants to end, it
+  // aborts instead and fails; the producer is of no use after that.
+  Outcome<Nothing> commit_transaction();
+  // Of the first record that failed in a transaction.
+  const std::optional<Failure>& transaction_failure() const { return transaction_failure_; }
 
  private:
   struct PartitionState {
@@ -102,12 +120,14 @@ class Producer {
 
   TopicState* topic_state(const std::string& topic, std::optional<PartitionId> partition, Delivery& refused);
   bool make_room(std::int64_t bytes, Delivery& refused);
-  bool pause(DurationMs wait);
+  DeliveryHandler noting_failure(DeliveryHandler handler);
+  bool join_transaction(const TopicPartition& partition, Delivery& refused);
   void refresh_metadata();
   bool has_identity();
   bool may_leave(const PartitionState& state, MonotonicNs now) const;
   bool send_due();
   void send_request(std::int32_t node, std::vector<UnderWay> batches);
+  void count_sent(const Request& request);
   void give_sequence(PartitionState& state, GatheredBatch& batch);
   void receive(std::int32_t node);
   void settle(UnderWay under_way, const protocol::ProduceResponse::Partition& answer);
@@ -132,7 +152,10 @@ class Producer {
   std::map<std::int32_t, Node> nodes_;
   std::map<std::int32_t, std::deque<Request>> requests_;
   std::map<record::Codec, CompressionRatio> ratios_;
+  ProducerMetrics metrics_;
   ProducerIdentity identity_;
+  std::optional<Transactions> transactions_;
+  std::optional<Failure> transaction_failure_;
   bool bump_wanted_ = false;
   bool send_now_ = false;  // whatever waits, it lingers no longer
   bool metadata_wanted_ = false;
