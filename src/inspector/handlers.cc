@@ -185,7 +185,11 @@ Result<api::Life> SourceHandlers::life(const api::LifeQuery& query) {
 
 Result<api::GroupPage> SourceHandlers::groups(const api::GroupsQuery& query) {
   const Page page = TRY(page_of(query.from, query.limit));
-  const std::vector<GroupFacts> all = TRY(source_.groups());
+  std::vector<GroupFacts> all = TRY(source_.groups());
+  if (query.topic) {
+    for (GroupFacts& group : all) std::erase_if(group.commits, [&](const GroupCommit& commit) { return commit.partition.topic != *query.topic; });
+    std::erase_if(all, [](const GroupFacts& group) { return group.commits.empty(); });
+  }
   const std::vector<std::size_t> found = matching(all, query.search);
   const TimestampMs now = clock_.now();
   api::GroupPage answer;

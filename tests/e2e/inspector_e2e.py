@@ -91,6 +91,9 @@ def looks_at_a_broker(broker, port):
         "--group", "readers", "--timeout-ms", "20000")
     rows = {row["name"]: row for row in get(port, "/api/v1/groups")["rows"]}
     check_equal(rows["readers"]["lag"], "0", "the lag of a group that has read everything")
+    check_equal([(row["name"], row["partitions"]) for row in get(port, "/api/v1/groups?topic=orders")["rows"]], [("readers", 3)],
+                "the groups of a topic")
+    check_equal(get(port, "/api/v1/groups?topic=__consumer_offsets")["total"], 0, "the groups of a topic that nobody reads")
     group = get(port, "/api/v1/groups/readers")
     check_equal({o["standing"] for o in group["offsets"]}, {"at_end"}, "its standing")
     check_equal(get(port, "/api/v1/topics?search=ORD")["matching"], 1, "a search")

@@ -12,40 +12,10 @@
 
   const { topic }: { topic: string } = $props();
 
-  // Each group is a question of its own: of more than these the Groups view has the rest.
-  const kMost = 20;
-  interface Row {
-    name: string;
-    state: string;
-    partitions: number;
-    lag: bigint;
-    warned: number;
-  }
-  const loaded = loader(async (signal) => {
-    const page = await api.groups({ limit: kMost }, signal);
-    const all = await Promise.all(
-      page.rows.map((row) =>
-        api.group({ group: row.name }, signal).catch((error: unknown) => {
-          // It may have gone since the list was made.
-          if (signal.aborted) throw error;
-          return null;
-        }),
-      ),
-    );
-    const rows: Row[] = [];
-    for (const group of all) {
-      const mine = group?.offsets.filter((one) => one.topic === topic) ?? [];
-      if (group === null || mine.length === 0) continue;
-      rows.push({
-        name: group.name,
-        state: group.state,
-        partitions: mine.length,
-        lag: mine.reduce((sum, one) => sum + BigInt(one.lag ?? '0'), 0n),
-        warned: mine.filter((one) => one.warned).length,
-      });
-    }
-    return { rows, total: page.total };
-  });
+  // The most that one answer holds.
+  const kMost = 500;
+  type Row = api.GroupRow;
+  const loaded = loader((signal) => api.groups({ topic, limit: kMost }, signal));
   every(5000, () => loaded.reload());
   const rows = $derived(loaded.value?.rows ?? []);
   const more = $derived(Math.max(0, (loaded.value?.total ?? 0) - kMost));
@@ -82,7 +52,7 @@
 <section class="section" aria-labelledby="groups">
   <div class="section-head">
     <h2 id="groups">Groups</h2>
-    <Sentence text="Who reads this topic, and how many records each has still before it." />
+    <Sentence text="Who reads this topic, and how many records each has still to read." />
   </div>
   {#if loaded.error !== null}
     <Problem
@@ -107,16 +77,16 @@
         {:else if id === 'state'}{row.state}
         {:else if id === 'partitions'}{count(row.partitions)}
         {:else if id === 'lag'}{offset(row.lag)}
-        {:else if id === 'warned' && row.warned > 0}<Badge
+        {:else if id === 'warned' && row.warnings > 0}<Badge
             kind="going"
-            text={plural(row.warned, 'partition')}
+            text={plural(row.warnings, 'partition')}
             from=""
           />
         {/if}
       {/snippet}
     </Table>
     {#if more > 0}<p class="quiet">
-        Of the first {count(kMost)} groups; <a href="/groups">{plural(more, 'other group')}</a> may read it too.
+        These are the first {count(kMost)} groups; <a href="/groups">{count(more)} more</a> read it too.
       </p>{/if}
   {/if}
 </section>

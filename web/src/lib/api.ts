@@ -1040,6 +1040,8 @@ export interface GroupsQuery {
   from?: number;
   /** 1 to 500, 100 when absent */
   limit?: number;
+  /** only groups that have committed an offset for it; partitions, lag and warnings are of it alone */
+  topic?: string;
 }
 
 /** Consumer groups. */
