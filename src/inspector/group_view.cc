@@ -83,8 +83,16 @@ api::GroupOffset view_offset(const GroupCommit& commit, const PartitionBounds& b
         const std::int64_t soon = std::max<std::int64_t>(verdict->limits.retention_ms.value, 0) / 10;
         if (verdict->goes_at->value - now.value <= soon) {
           view.warned = true;
-          view.warning = fmt::format("retention deletes what it wants next at {}, in less than a tenth of retention.ms",
-                                     storage::describe_time(*verdict->goes_at));
+          view.warning = "less than a tenth of retention.ms is left before retention deletes what it wants next";
+        }
+      }
+      if (!verdict->goes && verdict->goes_after) {
+        view.says += fmt::format(" By size, what it wants next goes once {} bytes more are written.", *verdict->goes_after);
+        if (!view.warned && verdict->goes_after->value <= verdict->limits.retention_bytes.value / 10) {
+          view.warned = true;
+          // That is sooner than the time rule says, and nobody knows when.
+          view.overtaken_at_ms.reset();
+          view.warning = "retention deletes what it wants next once the log has grown by less than a tenth of retention.bytes";
         }
       }
     }

@@ -67,5 +67,15 @@ TEST(GroupView, TellsWhenRetentionOvertakes) {
   EXPECT_TRUE(view_offset(at(3), bounds(6, 16), verdicts, kNow).warned);
 }
 
+TEST(GroupView, WarnsBeforeRetentionBySizeOvertakes) {
+  storage::RetentionVerdict verdict = segment(6, 16, false, {});
+  verdict.limits.retention_bytes = ByteCount{1000};
+  verdict.goes_after = ByteCount{101};
+  EXPECT_FALSE(view_offset(at(8), bounds(6, 16), {verdict}, kNow).warned);
+  verdict.goes_after = ByteCount{100};
+  EXPECT_TRUE(view_offset(at(8), bounds(6, 16), {verdict}, kNow).warned);
+  EXPECT_FALSE(view_offset(at(16), bounds(6, 16), {verdict}, kNow).warned);
+}
+
 }  // namespace
 }  // namespace cordwood::inspector

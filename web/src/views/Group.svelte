@@ -49,7 +49,8 @@
   function standing(row: Row): { kind: Kind | null; text: string } {
     switch (row.standing) {
       case 'within': {
-        if (row.overtaken_at_ms === null) return { kind: null, text: 'within' };
+        if (row.overtaken_at_ms === null)
+          return row.warned ? { kind: 'going', text: 'soon, by size' } : { kind: null, text: 'within' };
         const left = Math.max(0, row.overtaken_at_ms - clock.now);
         return { kind: row.warned ? 'going' : null, text: `${duration(left)} left` };
       }
@@ -246,7 +247,7 @@
             >
             <button type="button" class="plain close" onclick={() => setQuery({ at: null })}>Close</button>
           </h3>
-          <p>{selected.says}{selected.warning === null ? '' : ` ${selected.warning}`}</p>
+          <p>{selected.says}{selected.warning === null ? '' : ` Warning: ${selected.warning}.`}</p>
           <dl class="resets">
             <dt><code>earliest</code></dt>
             <dd>{selected.earliest}</dd>
