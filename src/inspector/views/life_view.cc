@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <zlib.h>
 
 #include <algorithm>
 
@@ -55,18 +56,23 @@ void add_choice(const PartitionAt& at, const FoundLogRecord& found, Steps& steps
   const auto bits = static_cast<std::uint32_t>(hash);
   const std::int32_t count = std::max(at.topic_partitions, 1);
   const std::int32_t chosen = client::partition_of_key(*found.key, count);
-  const bool fits = chosen == partition;
-  api::LifeStep& step = steps.add(
-      api::LifeStage::partition_choice, true,
-      fits ? fmt::format("The producer hashed the key with murmur2, took the sign bit away, and what is left modulo {} partitions is {}: this partition.",
-                         count, chosen)
-           : fmt::format("By the hash of its key the record would belong to partition {} of {}: the producer chose the partition itself, uses another "
-                         "partitioner, or the topic had another number of partitions then.",
-                         chosen, count));
+  const uLong crc = ::crc32_z(0, static_cast<const Bytef*>(static_cast<const void*>(found.key->data())), found.key->size());
+  const bool is_by_crc = chosen != partition && crc % static_cast<uLong>(count) == static_cast<uLong>(partition);
+  // No log tells how a producer chose, only which rule fits.
+  std::string says = fmt::format("Kafka's partitioner hashes the key with murmur2 and drops the sign bit; what is left modulo {} is {}", count, chosen);
+  if (chosen == partition) {
+    says += ": this partition.";
+  } else if (is_by_crc) {
+    says += fmt::format(". Clients built on librdkafka take the key's CRC-32 instead, which gives {}, where the record is.", partition);
+  } else {
+    says += ". So the producer named the partition itself or uses another partitioner, or the topic had fewer partitions then.";
+  }
+  api::LifeStep& step = steps.add(api::LifeStage::partition_choice, true, std::move(says));
   fact(step, "murmur2(key)", fmt::format("0x{:08x}, as a signed number {}", bits, hash), "record key");
   fact(step, "without its sign", fmt::format("{}", bits & 0x7fffffffU), "murmur2 & 0x7fffffff, as Kafka's toPositive");
   fact(step, "partitions", fmt::format("{}", count), "topic");
   fact(step, "partition by key", fmt::format("{}", chosen), "(murmur2 & 0x7fffffff) mod partitions");
+  if (is_by_crc) fact(step, "CRC-32(key)", fmt::format("{}", crc), "record key, as librdkafka's partitioner consistent_random hashes it");
 }
 
 void add_batch(const FoundLogRecord& found, Steps& steps) {

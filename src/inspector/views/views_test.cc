@@ -711,6 +711,18 @@ TEST(LifeView, FromTheProducersChoiceToTheEnd) {
   EXPECT_THAT(gone.error().what, HasSubstr("the log starts at 2"));
 }
 
+TEST(LifeView, SaysWhichPartitionerFits) {
+  KeyedWorld w;
+  w.at.topic_partitions = 1000;
+  const auto choice_in = [&](std::int32_t partition) {
+    w.at.partition.partition = PartitionId{partition};
+    return view_life(w.at, {"t", partition, 0}, kNow).value().steps[0].says;
+  };
+  // The CRC-32 of the key "a" is 3,904,355,907.
+  EXPECT_THAT(choice_in(907), HasSubstr("librdkafka"));
+  EXPECT_THAT(choice_in(908), HasSubstr("named the partition itself"));
+}
+
 // --- golden directories ---
 
 std::vector<PartitionAt> golden_partitions(io::FileSystem& fs, const std::string& name) {
