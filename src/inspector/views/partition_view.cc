@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
 
 #include "inspector/views/partition_checks.h"
 #include "inspector/views/partition_files.h"
+#include "inspector/views/records_view.h"
 #include "inspector/views/retention_walk.h"
 #include "inspector/views/segment_maps.h"
 #include "inspector/views/views.h"
@@ -251,6 +253,44 @@ void add_aborted(const PartitionAt& at, const std::vector<NamedFile>& files, api
   }
 }
 
+bool is_commit_marker(const PartitionAt& at, const EntryAt& entry) {
+  bool commits = false;
+  const auto walked = each_record(entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
+    commits = shown_record(at, record, {entry.open.at.base, entry.info.position, true, false}).kind == api::RecordKind::commit;
+    return record::Walk::stop;
+  });
+  return walked.has_value() && commits;
+}
+
+// No index lists committed transactions: they are read from the newest batches. A live log is asked for again and again, so it is read
+// only where a marker is known to have been written.
+void add_committed(const PartitionAt& at, const ExtentAt& extent, api::Partition& answer) {
+  constexpr std::int64_t kNewestOffsets = 1000;
+  constexpr ByteCount kMostRead{4 * MiB};
+  const auto has_marker = [](const storage::ProducerEntry& producer) { return producer.coordinator_epoch >= 0; };
+  if (at.is_live && extent.has_log && std::ranges::none_of(at.log->active_producers(), has_marker)) return;
+  const Offset from = std::max(extent.log_start, Offset{std::max(extent.log_end.value, kNewestOffsets) - kNewestOffsets});
+  std::map<std::int64_t, Offset> begun;
+  // Until a producer's first marker, its transaction may have begun before `from`.
+  std::set<std::int64_t> marked;
+  const auto walk = walk_log(at, extent, from, extent.log_end, kMostRead, [&](const EntryAt& entry) {
+    if (answer.transactions.size() >= kMostTransactions) return record::Walk::stop;
+    if (!entry.header || !entry.header->is_transactional()) return record::Walk::go_on;
+    const std::int64_t producer = entry.header->producer_id;
+    if (!entry.header->is_control()) {
+      if (from == extent.log_start || marked.contains(producer)) begun.try_emplace(producer, entry.info.base_offset);
+      return record::Walk::go_on;
+    }
+    marked.insert(producer);
+    if (const auto first = begun.extract(producer); first && is_commit_marker(at, entry)) {
+      answer.transactions.push_back({producer, first.mapped().value, entry.info.last_offset.value, false, entry.open.name});
+    }
+    return record::Walk::go_on;
+  });
+  // What cannot be read is told as damage.
+  static_cast<void>(walk.has_value());
+}
+
 void add_checkpoints(const PartitionAt& at, api::Partition& answer) {
   struct Known {
     const char* file;
@@ -388,7 +428,7 @@ void add_groups(const PartitionAt& at, const ExtentAt& extent, api::Partition& a
     } else if (group.offset >= extent.high_watermark) {
       row.says = "It has read everything.";
     } else {
-      row.says = fmt::format("It has {} before it.", records_words(row.lag));
+      row.says = fmt::format("It has {} still to read.", records_words(row.lag));
     }
     answer.groups.push_back(std::move(row));
   }
@@ -396,7 +436,7 @@ void add_groups(const PartitionAt& at, const ExtentAt& extent, api::Partition& a
 
 std::string sentence(const PartitionAt& at, const ExtentAt& extent, const api::Partition& answer) {
   const std::int64_t records = record::subtract_wrapping(extent.log_end.value, extent.log_start.value);
-  std::string text = fmt::format("{} offset{}, from {} to {}, in {} of {} segment{}", records, records == 1 ? "" : "s", extent.log_start,
+  std::string text = fmt::format("{} offset{}, from {} to {}: {} in {} segment{}", records, records == 1 ? "" : "s", extent.log_start,
                                  extent.log_end.value - 1, offline::human_size({answer.size_bytes}), answer.segments_total,
                                  answer.segments_total == 1 ? "" : "s");
   if (records == 0) {
@@ -470,6 +510,7 @@ Result<api::Partition> view_partition(const PartitionAt& at, const api::Partitio
   }
   add_all_producers(at, extent, files, answer);
   add_aborted(at, files, answer);
+  add_committed(at, extent, answer);
   add_checkpoints(at, answer);
   add_groups(at, extent, answer);
   add_damage(at, extent, entries, look, answer);

@@ -144,6 +144,22 @@ TEST(PartitionView, FollowsFilesThatAreRenamedMeanwhile) {
   EXPECT_TRUE(open_offset_index(w.at, open->at).value().has_value());
 }
 
+TEST(PartitionView, ReadsCommittedTransactionsFromTheBatches) {
+  LogWorld w(storage::OpenOptions{}, 1);
+  BatchSpec spec;
+  spec.producer_id = 7;
+  spec.transactional = true;
+  append(*w.log, spec);
+  append_marker(*w.log, 7, false);
+  for (const PartitionAt& at : {w.at, files_only(*w.world.fs)}) {
+    const api::Partition view = partition_of(at, {}).value();
+    ASSERT_EQ(view.transactions.size(), 1U);
+    EXPECT_EQ(view.transactions[0].first, 3);
+    EXPECT_EQ(view.transactions[0].last, 4);
+    EXPECT_FALSE(view.transactions[0].aborted);
+  }
+}
+
 TEST(PartitionView, TellsOfTransactionsAndProducers) {
   LogWorld w(storage::OpenOptions{}, 1);
   BatchSpec spec;

@@ -29,7 +29,7 @@
   let pixels = $state(0);
   const kLine = 18;
   const narrow = $derived(pixels < 560);
-  const left = $derived(narrow ? 0 : 96);
+  const left = $derived(narrow ? 0 : 110);
   const wide = $derived(Math.max(0, pixels - left - 8));
 
   const axis = $derived(
@@ -107,7 +107,7 @@
           </g>
         {/if}
       {/each}
-      {#each rows as row, i (row.name)}
+      {#each rows as row, i (i)}
         <text x="0" y={narrow ? rowTop(i) : rowTop(i) + 12} class="row">{row.name}</text>
         {#each row.spans as span, j (j)}
           {@const from = x(span.first)}

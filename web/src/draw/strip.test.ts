@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { layoutBars, layoutLabels } from './strip';
+import { lanesOf, layoutBars, layoutLabels } from './strip';
 
 const right = (bars: { x: number; width: number }[]): number => {
   const last = bars.at(-1);
@@ -50,5 +50,12 @@ describe('labels', () => {
   });
   it('keep to one row where there is room', () => {
     expect(layoutLabels([{ x: 10, width: 20 }, { x: 300, width: 20 }], 400, 4).map((one) => one.row)).toEqual([0, 0]); // prettier-ignore
+  });
+});
+
+describe('lanes', () => {
+  it('are one for each name, and one for the rest', () => {
+    const lanes = lanesOf(['a1', 'b1', 'c1', 'a2', 'd1'], (one) => one.charAt(0), 'rest', 2);
+    expect(Object.fromEntries(lanes)).toEqual({ a: ['a1', 'a2'], b: ['b1'], rest: ['c1', 'd1'] });
   });
 });

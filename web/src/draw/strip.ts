@@ -71,3 +71,20 @@ export function layoutLabels(labels: readonly Label[], pixels: number, gap: numb
 
 /** How wide a text is about, in a face whose digits are `each` wide: for layouts that need no more. */
 export const textWidth = (text: string, each = 7): number => text.length * each;
+
+/** A row for each name, so that what overlaps in offsets is seen. Beyond `most` names, the rest share the row `others`. */
+export function lanesOf<T>(
+  items: readonly T[],
+  nameOf: (item: T) => string,
+  others: string,
+  most = 6,
+): Map<string, T[]> {
+  const lanes = new Map<string, T[]>();
+  for (const item of items) {
+    const name = lanes.has(nameOf(item)) || lanes.size < most ? nameOf(item) : others;
+    const lane = lanes.get(name);
+    if (lane === undefined) lanes.set(name, [item]);
+    else lane.push(item);
+  }
+  return lanes;
+}

@@ -262,7 +262,7 @@ export interface Partition {
   epochs: Epoch[];
   /** at most 500 */
   producers: ProducerRow[];
-  /** at most 500 */
+  /** at most 500: open, aborted, and committed ones within the newest 1000 offsets */
   transactions: TransactionSpan[];
   checkpoints: Checkpoint[];
   groups: GroupPosition[];

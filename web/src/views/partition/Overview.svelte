@@ -8,6 +8,7 @@
   import Legend from '../../draw/Legend.svelte';
   import OffsetRows, { type Point, type RowSpan } from '../../draw/OffsetRows.svelte';
   import SegmentStrip from '../../draw/SegmentStrip.svelte';
+  import { lanesOf } from '../../draw/strip';
   import type * as api from '../../lib/api';
   import {
     ago,
@@ -81,10 +82,10 @@
           from: `leader-epoch-checkpoint: epoch ${one.epoch} begins at ${offset(one.start)}`,
         })),
       });
-    if (shown.transactions.length > 0)
+    for (const [name, transactions] of lanesOf(shown.transactions, (one) => `producer ${one.producer_id}`, 'others'))
       list.push({
-        name: 'transactions',
-        spans: shown.transactions.map((one) => ({
+        name,
+        spans: transactions.map((one) => ({
           first: one.first,
           end: one.last === null ? null : plus(one.last),
           look: one.aborted ? 'aborted' : one.last === null ? 'active' : 'control',
@@ -92,14 +93,14 @@
           from: `${one.file}: producer ${one.producer_id}, from ${offset(one.first)}${one.last === null ? ', not ended' : ` to its marker at ${offset(one.last)}`}`,
         })),
       });
-    if (shown.groups.length > 0)
+    for (const [, groups] of lanesOf(shown.groups.slice(0, 40), (one) => one.group, ''))
       list.push({
-        name: 'groups',
-        spans: shown.groups.slice(0, 40).map((one) => ({
+        name: groups.length === 1 ? 'group' : 'other groups',
+        spans: groups.map((one) => ({
           first: one.committed,
           end: one.committed,
           look: 'group',
-          text: one.group,
+          text: groups.length === 1 ? one.group : '',
           from: `${one.group} committed ${offset(one.committed)}: ${one.says}`,
         })),
       });
@@ -198,6 +199,13 @@
     {rows}
     label="Log start, high watermark, last stable offset, log end and what lies between, by offset"
   />
+  <Sentence>
+    Consumers may read from the log start up to the high watermark; what lies below the recovery point is surely on the
+    disk.
+    {#if shown.groups.length > 0}A diamond is the offset that a group reads next.{/if}
+    {#if shown.transactions.length > 0}A producer’s transaction reaches from its first record to its marker; committed
+      ones are drawn only near the log end.{/if}
+  </Sentence>
 </section>
 
 <section class="section" aria-labelledby="files">
