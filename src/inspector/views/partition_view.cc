@@ -454,6 +454,22 @@ std::string sentence(const PartitionAt& at, const ExtentAt& extent, const api::P
   return text;
 }
 
+// The place of the first segment that is asked for, and the one behind the last.
+std::pair<std::size_t, std::size_t> window_of_segments(const ExtentAt& extent, const api::PartitionQuery& query) {
+  const std::size_t total = extent.segments.size();
+  const auto limit = static_cast<std::size_t>(query.segments_limit.value_or(1000));
+  if (query.segments_from) {
+    const std::size_t from = std::min(static_cast<std::size_t>(*query.segments_from), total);
+    return {from, std::min(total, from + limit)};
+  }
+  std::size_t end = total;
+  if (const SegmentAt* wanted = query.segments_at ? extent.floor(Offset{*query.segments_at}) : nullptr) {
+    const auto newer = static_cast<std::size_t>(&extent.segments.back() - wanted);
+    end -= newer / limit * limit;
+  }
+  return {end - std::min(end, limit), end};
+}
+
 }  // namespace
 
 Result<api::Partition> view_partition(const PartitionAt& at, const api::PartitionQuery& query, const PartitionLook& look, TimestampMs now) {
@@ -487,11 +503,8 @@ Result<api::Partition> view_partition(const PartitionAt& at, const api::Partitio
   answer.now_ms = now.value;
   answer.segments_total = static_cast<std::int64_t>(extent.segments.size());
 
-  const std::size_t total = extent.segments.size();
-  const auto limit = static_cast<std::size_t>(query.segments_limit.value_or(1000));
-  const std::size_t from = query.segments_from ? std::min(static_cast<std::size_t>(*query.segments_from), total)
-                                               : total - std::min(total, limit);
-  const std::size_t end = std::min(total, from + limit);
+  const auto [from, end] = window_of_segments(extent, query);
+  answer.segments_before = static_cast<std::int64_t>(from);
   const JudgedSegments judged = judge_segments(at, extent, sizes, storage::RetentionLimits::of(at.config), now, from, end);
   for (std::size_t i = from; i < end && i - from < judged.verdicts.size(); ++i) {
     answer.segments.push_back(segment_row(at, extent.segments[i], judged, judged.verdicts[i - from], now));

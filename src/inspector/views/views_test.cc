@@ -115,6 +115,22 @@ TEST(PartitionView, ShowsAWindowOfTheSegments) {
   EXPECT_EQ(partition_of(w.at, query).error().code, Errc::invalid);
 }
 
+TEST(PartitionView, FindsTheWindowOfAnOffset) {
+  LogWorld w;
+  const api::Partition all = partition_of(w.at, {}).value();
+  api::PartitionQuery query;
+  query.segments_limit = 2;
+  for (std::int64_t offset = 0; offset < all.log_end; ++offset) {
+    query.segments_at = offset;
+    const api::Partition view = partition_of(w.at, query).value();
+    EXPECT_LE(view.segments.front().base, offset);
+    EXPECT_GT(view.segments.back().next, offset);
+    EXPECT_EQ(all.segments.at(static_cast<std::size_t>(view.segments_before)).base, view.segments.front().base);
+  }
+  query.segments_at = -1;
+  EXPECT_EQ(partition_of(w.at, query).value().segments.back().base, all.segments.back().base);
+}
+
 TEST(PartitionView, WorksFromTheFilesAlone) {
   LogWorld w;
   const PartitionAt at = files_only(*w.world.fs);

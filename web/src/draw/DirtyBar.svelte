@@ -2,7 +2,7 @@
   // The log as the cleaner sees it: clean, dirty, too young, active; to scale by bytes.
   import type * as api from '../lib/api';
   import { bytes, exactBytes, offset } from '../lib/format';
-  import { layoutBars } from './strip';
+  import { layoutBars, runsOf } from './strip';
 
   interface Props {
     segments: readonly api.CleanedSegment[];
@@ -10,8 +10,15 @@
     firstUncleanable: string;
     address: (base: string) => string;
   }
-  const { segments, firstDirty, firstUncleanable, address }: Props = $props();
+  const { segments: all, firstDirty, firstUncleanable, address }: Props = $props();
   const id = $props.id();
+  const segments = $derived(
+    runsOf(all, (one) => one.standing).map((run) => ({
+      ...run[0],
+      size_bytes: run.reduce((sum, one) => sum + one.size_bytes, 0),
+      more: run.length - 1,
+    })),
+  );
   let pixels = $state(0);
   const bars = $derived(
     layoutBars(
@@ -59,7 +66,9 @@
         <a
           href={address(one.base)}
           aria-label="Segment {one.base}: {one.standing}, {bytes(one.size_bytes)}"
-          data-from="{one.base}.log is {one.standing}: {exactBytes(one.size_bytes)}"
+          data-from="{one.base}.log {one.more > 0 ? `and ${one.more} more are` : 'is'} {one.standing}: {exactBytes(
+            one.size_bytes,
+          )}"
         >
           <rect x={bar.x} y="2" width={bar.width} height="28" fill={fill(one.standing)} />
           {#if one.standing === 'dirty'}<rect

@@ -3,7 +3,7 @@
   import { bytes, exactBytes, offset, offsets } from '../lib/format';
   import { grammar, type Kind } from '../lib/grammar';
   import Patterns from './Patterns.svelte';
-  import { layoutBars } from './strip';
+  import { layoutBars, runsOf } from './strip';
 
   interface One {
     base: string;
@@ -12,6 +12,8 @@
     state: 'active' | 'closed' | 'going' | 'deleted';
     says: string;
     problem?: string | null;
+    /** How many segments behind it share its bar. */
+    more?: number;
   }
   interface Props {
     segments: readonly One[];
@@ -23,8 +25,17 @@
     height?: number;
     label: string;
   }
-  const { segments, address, chosen = null, marks = [], height = 46, label }: Props = $props();
+  const { segments: all, address, chosen = null, marks = [], height = 46, label }: Props = $props();
   const id = $props.id();
+
+  const segments = $derived(
+    runsOf(all, (one) => one.state).map((run): One => ({
+      ...run[0],
+      next: (run.at(-1) ?? run[0]).next,
+      size_bytes: run.reduce((sum, one) => sum + one.size_bytes, 0),
+      more: run.length - 1,
+    })),
+  );
 
   let pixels = $state(0);
   const kMarkRow = 16;
@@ -50,7 +61,7 @@
   );
   const kindOf = (one: One): Kind => one.state;
   const tip = (one: One): string =>
-    `${one.base}.log, ${grammar[kindOf(one)].label}: ${exactBytes(one.size_bytes)}, ${offsets(one.base, one.next)}.\n${one.says}` +
+    `${one.base}.log${one.more ? ` and ${one.more} more` : ''}, ${grammar[kindOf(one)].label}: ${exactBytes(one.size_bytes)}, ${offsets(one.base, one.next)}.\n${one.says}` +
     (one.problem ? `\n${one.problem}` : '');
 </script>
 
@@ -157,7 +168,7 @@
     {/each}
     {#if segments.length > 0}
       <text x={pixels} y={top + height + 30} text-anchor="end" class="under"
-        >log end {offset(segments.at(-1)?.next)}</text
+        >next offset {offset(segments.at(-1)?.next)}</text
       >
       <text x="0" y={top + height + 30} class="under">first offset {offset(segments[0]?.base)}</text>
     {/if}

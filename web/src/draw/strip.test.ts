@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { lanesOf, layoutBars, layoutLabels } from './strip';
+import { lanesOf, layoutBars, layoutLabels, runsOf } from './strip';
 
 const right = (bars: { x: number; width: number }[]): number => {
   const last = bars.at(-1);
@@ -58,4 +58,11 @@ describe('lanes', () => {
     const lanes = lanesOf(['a1', 'b1', 'c1', 'a2', 'd1'], (one) => one.charAt(0), 'rest', 2);
     expect(Object.fromEntries(lanes)).toEqual({ a: ['a1', 'a2'], b: ['b1'], rest: ['c1', 'd1'] });
   });
+});
+
+describe('runs', () => {
+  const runs = (text: string, most: number): string[] =>
+    runsOf(text.split(''), (one) => one, most).map((run) => run.join(''));
+  it('leave few alone', () => expect(runs('aab', 3)).toEqual(['a', 'a', 'b']));
+  it('join many, but never two kinds', () => expect(runs('aaaabb', 2)).toEqual(['aaa', 'a', 'bb']));
 });

@@ -88,3 +88,15 @@ export function lanesOf<T>(
   }
   return lanes;
 }
+
+/** Neighbours of one kind in runs, each to be drawn as one bar, so that there are about `most` bars at most. */
+export function runsOf<T>(items: readonly T[], kindOf: (item: T) => string, most = 150): [T, ...T[]][] {
+  const longest = Math.ceil(items.length / most);
+  const runs: [T, ...T[]][] = [];
+  for (const item of items) {
+    const run = runs.at(-1);
+    if (run !== undefined && run.length < longest && kindOf(run[0]) === kindOf(item)) run.push(item);
+    else runs.push([item]);
+  }
+  return runs;
+}

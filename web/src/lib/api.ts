@@ -254,6 +254,8 @@ export interface Partition {
   size_bytes: number;
   now_ms: number;
   segments_total: number;
+  /** how many are older than the window */
+  segments_before: number;
   /** of the window that was asked for, ascending */
   segments: Segment[];
   /** at most 2000, the newest segments' first */
@@ -912,6 +914,8 @@ export interface PartitionQuery {
   segments_from?: number;
   /** 1 to 2000, 1000 when absent */
   segments_limit?: number;
+  /** without segments_from: of the windows counted from the newest, the one that holds this offset */
+  segments_at?: Long;
 }
 
 /** A partition's directory as it is. */

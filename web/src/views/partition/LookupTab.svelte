@@ -10,7 +10,7 @@
   import { loader } from '../../lib/loader.svelte';
   import { setQuery } from '../../lib/navigation.svelte';
   import { href, type Query } from '../../lib/router';
-  import { offsetOf } from './choose';
+  import { kWindowSegments, offsetOf } from './choose';
 
   const { shown, query }: { shown: api.Partition; query: Query } = $props();
 
@@ -25,7 +25,17 @@
   });
   const found = $derived(wantedTime === null && wantedOffset === null ? null : answer.value);
   const to = (parameters: Record<string, string | number>): string => href(['topics', topic, partition], parameters);
-  const segment = $derived(shown.segments.find((one) => one.base === found?.segment) ?? null);
+  // In a long log the answer may lie in other segments than those at hand.
+  const elsewhere = $derived(
+    shown.segments.some((one) => one.base === found?.segment) ? null : (found?.segment ?? null),
+  );
+  const others = loader((signal) =>
+    elsewhere === null
+      ? null
+      : api.partition({ topic, partition, segments_limit: kWindowSegments, segments_at: elsewhere }, signal),
+  );
+  const segments = $derived(elsewhere === null ? shown.segments : (others.value?.segments ?? []));
+  const segment = $derived(segments.find((one) => one.base === found?.segment) ?? null);
 
   let by = $state<'offset' | 'time'>(untrack(() => (wantedTime === null ? 'offset' : 'time')));
   let typed = $state(untrack(() => wantedOffset ?? ''));
@@ -91,7 +101,7 @@
     Such as
     {#each examples as [name, value] (name)}<a href={to({ tab: 'lookup', offset: value })}>{name} ({offset(value)})</a>
     {/each}
-    {#if shown.segments[0]?.largest_timestamp_ms}<a
+    {#if shown.segments_before === 0 && shown.segments[0]?.largest_timestamp_ms}<a
         href={to({ tab: 'lookup', time: shown.segments[0].largest_timestamp_ms })}
         >the end of the oldest segment by its time</a
       >{/if}
@@ -147,7 +157,7 @@
     </dl>
     <LookupDrawing
       lookup={found}
-      segments={shown.segments}
+      {segments}
       entries={{ offset: segment?.offset_index_entries ?? null, time: segment?.time_index_entries ?? null }}
       address={(base) => to({ tab: 'map', segment: base })}
     />

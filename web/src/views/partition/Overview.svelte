@@ -24,6 +24,7 @@
   } from '../../lib/format';
   import type { Kind } from '../../lib/grammar';
   import { href } from '../../lib/router';
+  import SegmentWindow from './SegmentWindow.svelte';
 
   const { shown }: { shown: api.Partition } = $props();
 
@@ -138,13 +139,14 @@
 
   // The oldest decides over the others, and the active one is where records arrive.
   const verdicts = $derived.by(() => {
-    const oldest = shown.segments[0];
-    const active = shown.segments.at(-1);
-    if (oldest === undefined || active === undefined) return [];
-    const named = (name: string, one: api.Segment): string => one.says.replace(/^This segment/, name);
-    return oldest === active
-      ? [named('The active segment', active)]
-      : [named('The oldest segment', oldest), named('The active segment', active)];
+    const named = (name: string, one?: api.Segment): string[] =>
+      one === undefined ? [] : [one.says.replace(/^This segment/, name)];
+    const hasOldest = shown.segments_before === 0 && shown.segments_total > 1;
+    const hasActive = shown.segments_before + shown.segments.length === shown.segments_total;
+    return [
+      ...(hasOldest ? named('The oldest segment', shown.segments[0]) : []),
+      ...(hasActive ? named('The active segment', shown.segments.at(-1)) : []),
+    ];
   });
 
   const present = $derived([...new Set(shown.segments.map((one) => one.state))]);
@@ -175,13 +177,11 @@
   <div class="section-head">
     <h2 id="segments">Segments by bytes</h2>
     <span class="quiet">
-      {plural(shown.segments_total, 'segment')}, {bytes(
-        shown.size_bytes,
-      )}{#if shown.segments.length < shown.segments_total}; the newest
-        {count(shown.segments.length)} are drawn{/if}
+      {plural(shown.segments_total, 'segment')}, {bytes(shown.size_bytes)}
     </span>
     <a class="right" href={to({ tab: 'map' })}>Look inside</a>
   </div>
+  <SegmentWindow {shown} tab="" />
   <SegmentStrip
     segments={shown.segments}
     label="Segments, oldest left, as wide as their bytes"

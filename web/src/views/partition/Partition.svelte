@@ -13,7 +13,7 @@
   import { loader } from '../../lib/loader.svelte';
   import { href, type Query } from '../../lib/router';
   import BatchTab from './BatchTab.svelte';
-  import { staleIn } from './choose';
+  import { kWindowSegments, offsetOf, staleIn } from './choose';
   import CompactionTab from './CompactionTab.svelte';
   import IndexTab from './IndexTab.svelte';
   import LifeTab from './LifeTab.svelte';
@@ -31,8 +31,20 @@
   }
   const { topic, partition, tab, query }: Props = $props();
 
-  const answer = loader((signal) => api.partition({ topic, partition }, signal));
-  const shown = $derived(answer.value);
+  // Of a long log the address says which segments are shown: those around the chosen one, or around an offset.
+  let isLong = $state(false);
+  const around = $derived(isLong ? (offsetOf(query, 'segment') ?? offsetOf(query, 'around')) : null);
+  const answer = loader(async (signal) => {
+    const at = around;
+    const log = await api.partition(
+      { topic, partition, segments_limit: kWindowSegments, ...(at === null ? {} : { segments_at: at }) },
+      signal,
+    );
+    isLong = log.segments_total > kWindowSegments;
+    return { at, log };
+  });
+  const shown = $derived(answer.value?.log ?? null);
+  const arrived = $derived(answer.value?.at === around || shown?.segments.some((one) => one.base === around) === true);
 
   // A new look at the directory when the log has changed, every two seconds at most; the numbers between come with the ticks.
   const kAgainMs = 2000;
@@ -78,7 +90,7 @@
   const now = $derived(titles.some(([id]) => id === tab) ? tab : '');
   const passedOver = $derived([
     ...(now === tab ? [] : [`There is no look “${tab}”: this is the overview.`]),
-    ...(shown === null ? [] : staleIn(shown, now, query)),
+    ...(shown === null || !arrived ? [] : staleIn(shown, now, query)),
   ]);
   const kept = $derived({ segment: query['segment'], position: query['position'], offset: query['offset'] });
   const tabs = $derived(
@@ -120,7 +132,7 @@
   {#if answer.error !== null}<Problem error={answer.error} stale={shown !== null} retry={() => answer.reload()} />{/if}
   <Tabs label="Looks at this partition" {tabs} {now} />
   {#each passedOver as one (one)}<Note kind="closed">{one}</Note>{/each}
-  {#if shown === null}
+  {#if shown === null || !arrived}
     {#if answer.error === null}<p class="quiet">Reading…</p>{/if}
   {:else if now === ''}
     <Overview {shown} />

@@ -5,6 +5,7 @@
   import { bytes, offsets } from '../../lib/format';
   import { go } from '../../lib/navigation.svelte';
   import { href } from '../../lib/router';
+  import SegmentWindow from './SegmentWindow.svelte';
 
   const {
     shown,
@@ -29,6 +30,7 @@
     </select>
   </label>
 </div>
+<SegmentWindow {shown} {tab} />
 <SegmentStrip
   segments={shown.segments}
   {chosen}

@@ -3,6 +3,9 @@ import type { Partition, Segment } from '../../lib/api';
 import { count, parseOffset } from '../../lib/format';
 import type { Query } from '../../lib/router';
 
+/** Of a longer log so many segments are shown at a time: each is still wide enough to be clicked. */
+export const kWindowSegments = 150;
+
 /** The segment with that base, or the newest one with bytes in it. Null: there is none. */
 export function segmentOf(shown: Partition, query: Query): Segment | null {
   const wanted = query['segment'];
@@ -26,9 +29,11 @@ export function staleIn(shown: Partition, tab: string, query: Query): string[] {
   const wanted = query['segment'];
   const looksIntoOne = tab === 'map' || tab === 'batch' || tab === 'index';
   if (looksIntoOne && wanted !== undefined && segmentOf(shown, query)?.base !== wanted) {
+    const instead =
+      shown.segments_before + shown.segments.length < shown.segments_total ? 'one near it' : 'the newest one';
     found.push(
       /^\d+$/.test(wanted)
-        ? `The address names the segment ${count(wanted)}, which is not here (any more): this is the newest one.`
+        ? `The address names the segment ${count(wanted)}, which is not here (any more): this is ${instead}.`
         : `“${wanted}” names no segment: this is the newest one.`,
     );
   }
