@@ -16,7 +16,7 @@
   const kMost = 500;
   type Row = api.GroupRow;
   const loaded = loader((signal) => api.groups({ topic, limit: kMost }, signal));
-  every(5000, () => loaded.reload());
+  every(5000, () => loaded.refresh());
   const rows = $derived(loaded.value?.rows ?? []);
   const more = $derived(Math.max(0, (loaded.value?.total ?? 0) - kMost));
 

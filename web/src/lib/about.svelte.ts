@@ -24,6 +24,10 @@ class Subject {
   get actions(): boolean {
     return this.value?.actions ?? false;
   }
+  /** A directory that some broker writes to while it is read. */
+  get isGrowing(): boolean {
+    return this.value?.mode === 'directory' && this.value.log_dirs.some((dir) => dir.in_use);
+  }
   get isBroker(): boolean {
     return this.value?.mode === 'broker';
   }

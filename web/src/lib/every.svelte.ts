@@ -2,12 +2,12 @@
 import { subject } from './about.svelte';
 import { live } from './live.svelte';
 
-/** Calls `again` each `ms` while a broker is behind the page, the tab is seen and the page is not paused. For a component's start. */
+/** Calls `again` each `ms` while a broker writes the data, the tab is seen and the page is not paused. For a component's start. */
 export function every(ms: number, again: () => void): void {
   $effect(() => {
-    if (!subject.isBroker) return;
+    if (!subject.isBroker && !subject.isGrowing) return;
     const timer = setInterval(() => {
-      if (!document.hidden && live.state === 'live') again();
+      if (!document.hidden && (subject.isGrowing || live.state === 'live')) again();
     }, ms);
     return () => {
       clearInterval(timer);

@@ -11,6 +11,8 @@ export interface Loader<T> {
   readonly first: boolean;
   /** Asks again, with the same parameters. */
   reload(): void;
+  /** The same, unless an answer is on its way: a timer that gave up each slow answer would never get one. */
+  refresh(): void;
 }
 
 /**
@@ -22,22 +24,26 @@ export function loader<T>(ask: (signal: AbortSignal) => Promise<T> | null): Load
   let error = $state.raw<ApiError | null>(null);
   let answered = $state(false);
   let again = $state(0);
+  let waits = false;
 
   $effect(() => {
     void again;
     void session.round;
     const control = new AbortController();
     const question = ask(control.signal);
+    waits = question !== null;
     if (question === null) return;
     question.then(
       (answer) => {
         if (control.signal.aborted) return;
+        waits = false;
         value = answer;
         error = null;
         answered = true;
       },
       (reason: unknown) => {
         if (control.signal.aborted || wasAborted(reason)) return;
+        waits = false;
         error = reason instanceof ApiError ? reason : new ApiError(0, String(reason));
         answered = true;
       },
@@ -56,6 +62,9 @@ export function loader<T>(ask: (signal: AbortSignal) => Promise<T> | null): Load
     },
     get first() {
       return !answered;
+    },
+    refresh() {
+      if (!waits) this.reload();
     },
     reload() {
       untrack(() => {

@@ -19,7 +19,7 @@
 
   const loaded = loader((signal) => api.group({ group }, signal));
   const value = $derived(loaded.value);
-  every(2000, () => loaded.reload());
+  every(2000, () => loaded.refresh());
   let resetting = $state(false);
 
   type Row = api.GroupOffset;

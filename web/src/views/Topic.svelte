@@ -38,7 +38,7 @@
 
   const loaded = loader((signal) => api.topic({ topic }, signal));
   const value = $derived(loaded.value);
-  every(2000, () => loaded.reload());
+  every(2000, () => loaded.refresh());
   onMount(() => live.chart(topic));
 
   const sumOf = (pick: (row: api.PartitionRow) => number | null): number =>

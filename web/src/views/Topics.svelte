@@ -2,6 +2,7 @@
   import { onMount, untrack } from 'svelte';
   import * as api from '../lib/api';
   import { subject } from '../lib/about.svelte';
+  import { every } from '../lib/every.svelte';
   import { bytes, bytesPerSecond, count, exactBytes, perSecond, plural } from '../lib/format';
   import { live } from '../lib/live.svelte';
   import { setQuery } from '../lib/navigation.svelte';
@@ -60,6 +61,9 @@
     if (total === undefined || total === known) return;
     if (known !== null) untrack(() => list.refresh());
     known = total;
+  });
+  every(3000, () => {
+    if (subject.isGrowing) list.refresh();
   });
   onMount(() => () => {
     list.stop();

@@ -9,18 +9,30 @@
   import DirtyBar from '../../draw/DirtyBar.svelte';
   import KeyRow from '../../draw/KeyRow.svelte';
   import { axisOf } from '../../draw/offsets';
+  import { subject } from '../../lib/about.svelte';
   import * as api from '../../lib/api';
+  import { every } from '../../lib/every.svelte';
   import { ago, bytes, count, duration, exactBytes, offset, percent, plural, time } from '../../lib/format';
   import { loader } from '../../lib/loader.svelte';
   import { href } from '../../lib/router';
+  import { nextRunOf } from './cleaner';
 
   const { shown }: { shown: api.Partition } = $props();
 
   const topic = $derived(shown.topic);
   const partition = $derived(shown.partition);
   const card = loader((signal) => api.compaction({ topic, partition }, signal));
-  const keys = loader((signal) => api.compactionKeys({ topic, partition, limit: 50 }, signal));
   const cleaner = $derived(card.value);
+  every(2000, () => card.refresh());
+  // The keys cost a walk through the log: they are read again only after the cleaner has run.
+  const keys = loader((signal) => api.compactionKeys({ topic, partition, limit: 50 }, signal));
+  let knownRun: string | null = null;
+  $effect(() => {
+    if (cleaner === null) return;
+    const run = `${cleaner.checkpoint} ${cleaner.last_run?.ended_ms}`;
+    if (knownRun !== null && run !== knownRun) keys.reload();
+    knownRun = run;
+  });
   const preview = $derived(keys.value);
   // One axis for all keys, so that their records can be compared.
   const axis = $derived(axisOf((preview?.rows ?? []).flatMap((one) => one.offsets)));
@@ -89,6 +101,15 @@
           <dd>
             <From of="The active segment, an open transaction, or min.compaction.lag.ms begins there."
               >{offset(cleaner.first_uncleanable)}</From
+            >
+          </dd>
+        </div>
+        <div>
+          <dt>next run</dt>
+          <dd>
+            <From
+              of="By min.cleanable.dirty.ratio, over closed segments; max.compaction.lag.ms can bring it sooner. An idle cleaner looks every log.cleaner.backoff.ms."
+              >{nextRunOf(cleaner, subject.isBroker || subject.isGrowing, shown.now_ms)}</From
             >
           </dd>
         </div>
@@ -197,6 +218,7 @@
       row={(i) => preview.rows[i]}
       key={(one) => one.key.hex}
       cell={keyCell}
+      open={(one) => to({ tab: 'life', offset: one.offsets.at(-1) ?? shown.log_start })}
       cellFrom={(one, id) =>
         id === 'after' && one.tombstone
           ? `Its last record is a tombstone${one.tombstone_until_ms === null ? '' : `, which may go at ${time(one.tombstone_until_ms)}`}.`

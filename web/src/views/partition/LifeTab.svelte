@@ -22,7 +22,22 @@
     return (end > start ? end : start).toString();
   });
   const wanted = $derived(offsetOf(query) ?? untrack(() => last));
-  const answer = loader((signal) => api.life({ topic, partition, offset: wanted }, signal));
+  // A life may cost a walk through the log, so it is asked for again only when something has passed the record.
+  const passed = $derived(
+    [
+      shown.log_start,
+      shown.recovery_point,
+      shown.high_watermark,
+      shown.last_stable,
+      ...shown.groups.map((one) => one.committed),
+    ]
+      .map((mark) => mark !== null && BigInt(mark) > BigInt(wanted))
+      .join(),
+  );
+  const answer = loader((signal) => {
+    void passed;
+    return api.life({ topic, partition, offset: wanted }, signal);
+  });
   const life = $derived(answer.value);
   const to = (parameters: Record<string, string | number | undefined>): string =>
     href(['topics', topic, partition], parameters);

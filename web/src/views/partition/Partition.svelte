@@ -8,6 +8,7 @@
   import Tabs from '../../components/common/Tabs.svelte';
   import { subject } from '../../lib/about.svelte';
   import * as api from '../../lib/api';
+  import { every } from '../../lib/every.svelte';
   import { exactBytes } from '../../lib/format';
   import { live } from '../../lib/live.svelte';
   import { loader } from '../../lib/loader.svelte';
@@ -64,16 +65,23 @@
       tick.log_end !== shown.log_end ||
       tick.log_start !== shown.log_start ||
       tick.high_watermark !== shown.high_watermark ||
+      tick.size_bytes !== shown.size_bytes ||
       tick.segments !== shown.segments_total;
     if (!changed || waiting !== undefined) return;
     waiting = setTimeout(
       () => {
         waiting = undefined;
         askedMs = performance.now();
-        answer.reload();
+        answer.refresh();
       },
       Math.max(0, askedMs + kAgainMs - performance.now()),
     );
+  });
+  // No tick tells of commits, settings and ages, nor of a directory that another broker writes.
+  every(kAgainMs, () => {
+    if (performance.now() - askedMs < kAgainMs) return;
+    askedMs = performance.now();
+    answer.refresh();
   });
 
   const titles = [

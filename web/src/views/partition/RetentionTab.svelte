@@ -41,10 +41,9 @@
   const whatLater = $derived(longOf('later_ms'));
   const whatPolicy = $derived(query['policy']);
   const startMs = untrack(() => shown.now_ms);
-  // The verdicts are of other segments once one was rolled or removed.
-  const segments = $derived(`${shown.log_start} ${shown.segments_total}`);
+  // Asked again with each look at the directory: sizes, settings and the time all change verdicts.
   const answer = loader((signal) => {
-    void segments;
+    void shown.now_ms;
     return api.retention(
       {
         topic,
@@ -57,7 +56,11 @@
       signal,
     );
   });
-  const kept = loader((signal) => api.retention({ topic, partition }, signal));
+  const settings = $derived(shown.settings.map((one) => one.value).join());
+  const kept = loader((signal) => {
+    void settings;
+    return api.retention({ topic, partition }, signal);
+  });
   const shownNow = $derived(answer.value);
   const asks = $derived(
     whatMs !== undefined || whatBytes !== undefined || whatLater !== undefined || whatPolicy !== undefined,
@@ -66,7 +69,8 @@
   const kLeastMs = 1000;
   const kMostMs = 366 * 86_400_000;
   const kLeastBytes = 1024;
-  const mostBytes = $derived(Math.max(1024 * 1024, shown.size_bytes * 4));
+  // Of the first look, or the slider would creep as the log grows.
+  const mostBytes = untrack(() => Math.max(1024 * 1024, shown.size_bytes * 4));
   // The last place of each slider is "no limit".
   const kSteps = 1000;
   /** An answer has no more. */
