@@ -62,6 +62,8 @@
   let bodies = new Map<number, api.Batch>();
   let asked = new Map<number, AbortController>();
   let drawn: Drawn[] = [];
+  /** What was drawn before the segment grew: it stays until the new cells are here, or the map would blink. */
+  let outgrown: Drawn[] = [];
   let frame = 0;
   let settle: ReturnType<typeof setTimeout> | undefined;
   let flight: { a: Span; b: Span; began: number; lasts: number } | null = null;
@@ -91,6 +93,8 @@
     const size = fileBytes;
     untrack(() => {
       const grew = cache !== null && cacheBase === base;
+      if (grew && size === grownFrom) return;
+      outgrown = grew ? drawn : [];
       cache?.close();
       cacheBase = base;
       cache = new TileCache(size, (window, signal) => api.segmentMap({ ...query, ...window }, signal), changed);
@@ -171,7 +175,8 @@
       const style = getComputedStyle(host);
       fonts = { sans: `12px ${style.getPropertyValue('--sans')}`, mono: `12px ${style.getPropertyValue('--mono')}` };
     }
-    drawn = cache?.visible(view, pixels) ?? [];
+    if (!busy) outgrown = [];
+    drawn = outgrown.length > 0 ? outgrown : (cache?.visible(view, pixels) ?? []);
     paintMap(context, scene(), palette);
     paintStrip(ratio);
     round += 1;

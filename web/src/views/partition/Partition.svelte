@@ -1,6 +1,6 @@
 <!-- Inside a partition: its head, and one of nine looks at it. Each look has an address. -->
 <script lang="ts">
-  import { onMount } from 'svelte';
+  import { onMount, untrack } from 'svelte';
   import Badge from '../../components/common/Badge.svelte';
   import From from '../../components/common/From.svelte';
   import Note from '../../components/common/Note.svelte';
@@ -12,9 +12,10 @@
   import { exactBytes } from '../../lib/format';
   import { live } from '../../lib/live.svelte';
   import { loader } from '../../lib/loader.svelte';
+  import { setQuery } from '../../lib/navigation.svelte';
   import { href, type Query } from '../../lib/router';
   import BatchTab from './BatchTab.svelte';
-  import { kWindowSegments, offsetOf, staleIn } from './choose';
+  import { kWindowSegments, offsetOf, segmentOf, staleIn } from './choose';
   import CompactionTab from './CompactionTab.svelte';
   import IndexTab from './IndexTab.svelte';
   import LifeTab from './LifeTab.svelte';
@@ -100,6 +101,12 @@
     ...(now === tab ? [] : [`There is no look “${tab}”: this is the overview.`]),
     ...(shown === null || !arrived ? [] : staleIn(shown, now, query)),
   ]);
+  // "The newest segment" is another one after each roll: the address names the one that is being looked at.
+  $effect(() => {
+    if (shown === null || !arrived || query['segment'] !== undefined || (now !== 'batch' && now !== 'index')) return;
+    const base = segmentOf(shown, query)?.base;
+    if (base !== undefined) untrack(() => setQuery({ segment: base }));
+  });
   const kept = $derived({ segment: query['segment'], position: query['position'], offset: query['offset'] });
   const tabs = $derived(
     titles.map(([id, title]) => ({ id, title, href: href(['topics', topic, partition], { tab: id, ...kept }) })),

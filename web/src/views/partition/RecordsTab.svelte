@@ -17,7 +17,7 @@
   const topic = $derived(shown.topic);
   const partition = $derived(shown.partition);
   const wanted = $derived(offsetOf(query));
-  const start = $derived(wanted ?? shown.log_start);
+  const start = $derived(wanted ?? untrack(() => shown.log_start));
   const form = $derived(query['as'] === 'hex' || query['as'] === 'json' ? query['as'] : 'text');
   const answer = loader((signal) => api.records({ topic, partition, offset: start, limit: kPage }, signal));
   const page = $derived(answer.value);
