@@ -85,6 +85,10 @@
   );
   const policy = $derived(value?.settings.find((setting) => setting.name === 'cleanup.policy'));
 
+  const deletes = $derived(
+    policy?.value.includes('delete') === true &&
+      value?.settings.some((one) => /^retention\.(ms|bytes)$/.test(one.name) && Number(one.value) >= 0) === true,
+  );
   const compacted = $derived(policy?.value.includes('compact') === true);
 
   function stateKind(state: api.PartitionState): Kind | null {
@@ -107,11 +111,13 @@
     if (value === null) return '';
     const what = `${plural(rows.length, 'partition')} ${rows.length === 1 ? 'holds' : 'hold'} ${compacted ? 'at most ' : ''}${plural(records, 'record')} in ${bytes(size)}`;
     const how =
-      policy?.value === 'compact'
+      compacted && !deletes
         ? 'compaction keeps the newest record of each key'
-        : policy?.value.includes('compact') === true
+        : compacted
           ? 'compaction keeps the newest record of each key, and old segments are deleted too'
-          : 'old segments are deleted';
+          : deletes
+            ? 'old segments are deleted'
+            : 'retention deletes nothing';
     return `${what}; ${how}.`;
   });
 
@@ -277,7 +283,7 @@
           >
         </Sentence>
       </div>
-      {#each bad.slice(0, 5) as row (row.partition)}
+      {#each bad.slice(0, 5) as row, at (at)}
         <Note kind={stateKind(row.state) ?? 'damaged'}>
           <a href={href(['topics', topic, row.partition])}>{topic}-{row.partition}</a>: {row.problem ??
             `it is ${row.state}.`}

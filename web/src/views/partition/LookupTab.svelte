@@ -43,6 +43,7 @@
   let bad = $state<string | null>(null);
 
   const examples = $derived.by(() => {
+    if (shown.log_start === shown.log_end) return [['the end', shown.log_end]] as const;
     const middle = ((BigInt(shown.log_start) + BigInt(shown.log_end)) / 2n).toString();
     return [
       ['the first', shown.log_start],
@@ -112,7 +113,12 @@
 {#if found !== null}
   <section class="section" aria-labelledby="answer">
     <h2 id="answer">{found.found ? `Found: offset ${offset(found.found_offset)}` : 'Not found'}</h2>
-    <Sentence text={found.says} />
+    <Sentence
+      >{found.says}
+      {#if found.found && found.found_offset !== null}<a href={to({ tab: 'life', offset: found.found_offset })}
+          >See the record</a
+        >{/if}</Sentence
+    >
     <dl class="facts">
       <div>
         <dt>bytes read</dt>

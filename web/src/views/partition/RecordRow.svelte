@@ -36,7 +36,7 @@
     <span class="quiet">no {what}</span>
   {:else if bytes.size_bytes === 0}
     <span class="quiet">empty</span>
-  {:else if form === 'hex' || bytes.text === null}
+  {:else if form === 'hex' || (bytes.text === null && (form === 'text' || bytes.decoded === null))}
     <pre role="group" use:reachable aria-label="{what} in hex">{hexLines(bytes.hex)}</pre>
   {:else if form === 'json' && (bytes.json ?? bytes.decoded) !== null}
     <pre role="group" use:reachable aria-label="{what} as JSON">{prettyJson(bytes.json ?? bytes.decoded ?? '')}</pre>
@@ -53,8 +53,8 @@
 
 <li class="record" class:aborted={record.aborted}>
   <div class="head">
-    <span class="offset" data-from="The batch's base offset plus the record's offset delta."
-      >{offset(record.offset)}</span
+    <a class="offset" href={life} tabindex="-1" data-from="The batch's base offset plus the record's offset delta."
+      >{offset(record.offset)}</a
     >
     {#if kind !== null}<Badge {kind} text={record.kind} />{/if}
     {#if record.aborted}<Badge kind="aborted" />{/if}
