@@ -90,7 +90,7 @@ api::GroupOffset view_offset(const GroupCommit& commit, const PartitionBounds& b
         view.says += fmt::format(" By size, what it wants next goes once {} bytes more are written.", *verdict->goes_after);
         if (!view.warned && verdict->goes_after->value <= verdict->limits.retention_bytes.value / 10) {
           view.warned = true;
-          // That is sooner than the time rule says, and nobody knows when.
+          // That may be long before what the time rule says, and nobody knows when.
           view.overtaken_at_ms.reset();
           view.warning = "retention deletes what it wants next once the log has grown by less than a tenth of retention.bytes";
         }

@@ -13,7 +13,7 @@
 namespace cordwood::inspector {
 
 // One position. `verdicts`: of the partition's segments, oldest first; empty where they are not known. It is warned of when what it
-// wants next is gone, or goes within a tenth of retention.ms.
+// wants next is gone, or goes within a tenth of retention.ms or of retention.bytes.
 api::GroupOffset view_offset(const GroupCommit& commit, const PartitionBounds& bounds,
                              const std::vector<storage::RetentionVerdict>& verdicts, TimestampMs now);
 

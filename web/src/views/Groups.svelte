@@ -68,7 +68,7 @@
       label: 'Warnings',
       width: '92px',
       wide: true,
-      from: 'partitions where retention has overtaken the group, or will within a tenth of its time',
+      from: 'partitions where retention has overtaken the group, or will within a tenth of retention.ms or retention.bytes',
     },
   ];
 </script>
