@@ -61,7 +61,8 @@
       8,
     ),
   );
-  const labelRows = $derived(Math.max(0, ...labels.map((one) => one.row + 1)));
+  // Room for two at least: labels of a live log meet and part, and what is below must not move with them.
+  const labelRows = $derived(Math.max(2, ...labels.map((one) => one.row + 1)));
   const axisTop = $derived(labelRows * kLine + 8);
   const ticks = $derived(offsetTicks(axis, Math.max(2, Math.floor(wide / 110))));
   const rowTop = (i: number): number => axisTop + 30 + i * (narrow ? 38 : 24);

@@ -167,7 +167,7 @@
         <dt>protocol</dt>
         <dd>
           <From of="JoinGroup: protocol_type, and the assignor that all members offer"
-            >{value.protocol}{value.assignor === null ? '' : `, ${value.assignor}`}</From
+            >{value.protocol || 'none'}{value.assignor === null ? '' : `, ${value.assignor}`}</From
           >
         </dd>
       </div>

@@ -9,18 +9,9 @@
     tabs: readonly { id: string; title: string; href: string; count?: string | undefined }[];
     now: string;
   } = $props();
-
-  // On a narrow window the chosen one may lie beyond the edge.
-  let bar = $state<HTMLElement>();
-  $effect(() => {
-    void now;
-    const chosen = bar?.querySelector<HTMLElement>('[aria-current]');
-    if (bar !== undefined && chosen !== null && chosen !== undefined)
-      bar.scrollLeft = chosen.offsetLeft - bar.offsetLeft - (bar.clientWidth - chosen.offsetWidth) / 2;
-  });
 </script>
 
-<nav aria-label={label} bind:this={bar}>
+<nav aria-label={label}>
   <ul>
     {#each tabs as tab (tab.id)}
       <li>
@@ -35,11 +26,10 @@
 <style>
   nav {
     border-bottom: 1px solid var(--line);
-    overflow-x: auto;
-    scrollbar-width: none;
   }
   ul {
     display: flex;
+    flex-wrap: wrap;
     gap: 2px;
   }
   a {

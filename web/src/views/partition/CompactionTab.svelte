@@ -212,7 +212,11 @@
           number: true,
           from: 'The offset of the record that compaction leaves.',
         },
-        { id: 'drawn', label: `its last 20 records, from ${offset(axis.from)} to ${offset(axis.to)}`, wide: true },
+        {
+          id: 'drawn',
+          label: `its last 20 records, from ${offset(axis.from)} to ${offset(axis.to)}: hollow ones go, the filled one stays`,
+          wide: true,
+        },
       ]}
       total={preview.rows.length}
       row={(i) => preview.rows[i]}

@@ -215,7 +215,7 @@
       {count(shown.files_total)} in
       <span class="mono">{shown.directory}</span>{#if shown.files.length < shown.files_total}; {count(
           shown.files.length,
-        )} are shown{/if}
+        )} are shown{/if}{#if shown.files.some(sparse)}; ° marks a file with holes, which takes less of the disk{/if}
     </span>
   </div>
   <Table

@@ -26,7 +26,7 @@ export function lossesOf(groups: readonly GroupPosition[], verdicts: readonly Se
       lost > 0n
         ? `It reads on at ${count(committed)}, and the log would start at ${count(start)}: ${plural(lost, 'offset')} ${lost === 1n ? 'goes' : 'go'} before it has read ${lost === 1n ? 'it' : 'them'}.`
         : itsSegment === undefined
-          ? `It reads on at ${count(committed)}: nothing that is there is still before it.`
+          ? `It reads on at ${count(committed)}: it has read everything.`
           : `It reads on at ${count(committed)}, in the segment ${count(itsSegment.base)}, which stays.`;
     return { group: one.group, committed: one.committed, lost, goesAtMs, says };
   });
