@@ -2,6 +2,7 @@
   import { onMount, tick } from 'svelte';
   import { clock, subject } from './lib/about.svelte';
   import { capital } from './lib/format';
+  import { gradually } from './lib/gradually.svelte';
   import { follow, here } from './lib/navigation.svelte';
   import { session } from './lib/session.svelte';
   import type { Route } from './lib/router';
@@ -22,6 +23,7 @@
   import Partition from './views/partition/Partition.svelte';
 
   let main = $state<HTMLElement>();
+  const view = gradually(() => 1, 1);
   let said = $state('');
 
   onMount(() => {
@@ -99,7 +101,9 @@
       {#if subject.value.warnings.length > 3}<a href="/about">All {subject.value.warnings.length} warnings</a>{/if}
     </div>
   {/if}
-  {#if route.view === 'topics'}
+  {#if view.made === 0}
+    <!-- The frame comes first. -->
+  {:else if route.view === 'topics'}
     <Topics query={route.query} />
   {:else if route.view === 'topic'}
     {#key route.topic}

@@ -4,4 +4,5 @@ import './styles/tokens.css';
 import './styles/base.css';
 
 const target = document.getElementById('page');
-if (target !== null) mount(App, { target });
+// Not in the task that has just read all the modules.
+if (target !== null) setTimeout(() => mount(App, { target }));

@@ -1,7 +1,7 @@
 <!-- Records and bytes a second over the last minutes. Its numbers are beside it as text; the picture is an aid. -->
 <script lang="ts">
-  import { onMount } from 'svelte';
-  import UPlot from 'uplot';
+  import { onMount, untrack } from 'svelte';
+  import type UPlot from 'uplot';
   import 'uplot/dist/uPlot.min.css';
   import type { Rates } from '../lib/live.svelte';
   import { bytes, bytesPerSecond, count, perSecond } from '../lib/format';
@@ -30,6 +30,9 @@
   type Which = (typeof charts)[number]['id'];
 
   const boxes = $state<Record<Which, HTMLElement | null>>({ records: null, bytes: null });
+  // Loaded apart: reading it is a long task's worth, and most views have no chart.
+  let library = $state.raw<typeof UPlot | null>(null);
+  void import('uplot').then((module) => (library = module.default));
   let plots: Partial<Record<Which, UPlot>> = {};
 
   const now = $derived({
@@ -45,10 +48,10 @@
   const show = (which: Which, value: number | null): string =>
     which === 'bytes' ? bytesPerSecond(value) : perSecond(value);
 
-  function make(which: Which, box: HTMLElement): UPlot {
+  function make(Plot: typeof UPlot, which: Which, box: HTMLElement): UPlot {
     const colour = colours(['ink-2', 'line', 'active', 'active-soft']);
     const font = '11px ' + getComputedStyle(document.body).fontFamily;
-    return new UPlot(
+    return new Plot(
       {
         width: Math.max(120, box.clientWidth),
         height: kHeight,
@@ -134,11 +137,12 @@
   $effect(() => {
     // A canvas does not follow the theme by itself.
     void themeRound.value;
+    const Plot = library;
     for (const { id } of charts) {
       const box = boxes[id];
-      if (box === null) continue;
+      if (box === null || Plot === null) continue;
       plots[id]?.destroy();
-      plots[id] = make(id, box);
+      plots[id] = untrack(() => make(Plot, id, box));
     }
     return () => {
       for (const { id } of charts) plots[id]?.destroy();
@@ -147,6 +151,7 @@
   });
 
   $effect(() => {
+    void rates;
     for (const { id } of charts) plots[id]?.setData(data(id));
   });
 </script>

@@ -2,6 +2,7 @@
   // The log as the cleaner sees it: clean, dirty, too young, active; to scale by bytes.
   import type * as api from '../lib/api';
   import { bytes, exactBytes, offset } from '../lib/format';
+  import { gradually } from '../lib/gradually.svelte';
   import { layoutBars, runsOf } from './strip';
 
   interface Props {
@@ -19,6 +20,7 @@
       more: run.length - 1,
     })),
   );
+  const drawn = gradually(() => segments.length, 50, 8);
   let pixels = $state(0);
   const bars = $derived(
     layoutBars(
@@ -60,7 +62,7 @@
         ><path d="M3 0V6" stroke="var(--ground)" stroke-width="1.6" /></pattern
       >
     </defs>
-    {#each segments as one, i (one.base)}
+    {#each segments.slice(0, drawn.made) as one, i (one.base)}
       {@const bar = bars[i]}
       {#if bar !== undefined}
         <a

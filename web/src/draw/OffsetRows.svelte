@@ -1,6 +1,7 @@
 <script lang="ts">
   // One axis of offsets and, on it, named numbers and rows of spans: epochs, transactions, groups, damage.
   import { offset } from '../lib/format';
+  import { gradually } from '../lib/gradually.svelte';
   import { axisOf, offsetTicks, shareOf } from './offsets';
   import Patterns from './Patterns.svelte';
   import { layoutLabels, textWidth } from './strip';
@@ -26,6 +27,7 @@
   const { points, rows, label }: Props = $props();
   const id = $props.id();
 
+  const drawn = gradually(() => Math.max(0, ...rows.map((row) => row.spans.length)), 30);
   let pixels = $state(0);
   const kLine = 18;
   const narrow = $derived(pixels < 560);
@@ -110,7 +112,7 @@
       {/each}
       {#each rows as row, i (i)}
         <text x="0" y={narrow ? rowTop(i) : rowTop(i) + 12} class="row">{row.name}</text>
-        {#each row.spans as span, j (j)}
+        {#each row.spans.slice(0, drawn.made) as span, j (j)}
           {@const from = x(span.first)}
           {@const to = span.end === null ? left + wide : x(span.end)}
           {@const y = rowTop(i) + (narrow ? 6 : 1)}

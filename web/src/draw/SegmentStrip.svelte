@@ -1,6 +1,7 @@
 <script lang="ts">
   // Segments side by side, to scale by bytes; oldest left. What each is, is told on hover and focus.
   import { bytes, exactBytes, offset, offsets } from '../lib/format';
+  import { gradually } from '../lib/gradually.svelte';
   import { grammar, type Kind } from '../lib/grammar';
   import Patterns from './Patterns.svelte';
   import { layoutBars, runsOf } from './strip';
@@ -37,6 +38,7 @@
     })),
   );
 
+  const drawn = gradually(() => segments.length, 30, 8);
   let pixels = $state(0);
   const kMarkRow = 16;
   const bars = $derived(
@@ -68,7 +70,7 @@
 <div class="strip" bind:clientWidth={pixels}>
   <svg width={pixels} height={height + top + 34} role="group" aria-label={label}>
     <Patterns {id} />
-    {#each segments as one, i (one.base)}
+    {#each segments.slice(0, drawn.made) as one, i (one.base)}
       {@const bar = bars[i]}
       {#if bar !== undefined}
         <!-- svelte-ignore a11y_no_noninteractive_tabindex -->

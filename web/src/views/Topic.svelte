@@ -15,6 +15,7 @@
     perSecond,
     plural,
   } from '../lib/format';
+  import { gradually } from '../lib/gradually.svelte';
   import type { Kind } from '../lib/grammar';
   import { live } from '../lib/live.svelte';
   import { loader } from '../lib/loader.svelte';
@@ -38,6 +39,7 @@
 
   const loaded = loader((signal) => api.topic({ topic }, signal));
   const value = $derived(loaded.value);
+  const sections = gradually(() => (value === null ? 0 : 2), 1);
   every(2000, () => loaded.refresh());
   onMount(() => live.chart(topic));
 
@@ -273,88 +275,92 @@
         />
       </section>{/if}
 
-    <section class="section" aria-labelledby="partitions">
-      <div class="section-head">
-        <h2 id="partitions">Partitions</h2>
-        <Sentence>
-          {says}
-          <span class="of-bars"
-            >Offsets count from the left: what was deleted is outlined, the log end is the coloured edge.</span
-          >
-        </Sentence>
-      </div>
-      {#each bad.slice(0, 5) as row, at (at)}
-        <Note kind={stateKind(row.state) ?? 'damaged'}>
-          <a href={href(['topics', topic, row.partition])}>{topic}-{row.partition}</a>: {row.problem ??
-            `it is ${row.state}.`}
-        </Note>
-      {/each}
-      {#if bad.length > 5}<p class="quiet">{count(bad.length - 5)} more have problems: sort by state.</p>{/if}
-      <Table
-        label="Partitions of {topic}"
-        {columns}
-        total={rows.length}
-        row={(index) => rows[index]}
-        key={(row: Row) => row.partition}
-        open={(row: Row) => href(['topics', topic, row.partition])}
-        sort={{ id: order, descending: order !== 'partition' }}
-        onsort={(id) => setQuery({ order: id === 'partition' ? null : id })}
-        cellFrom={(row: Row, id: string) => {
-          if (id === 'partition') return row.directory;
-          if (id === 'size') return `${exactBytes(row.size_bytes)}: the sizes of its .log files`;
-          if (id === 'state' && row.problem !== null) return row.problem;
-          if (id === 'leader')
-            return `leader ${row.leader ?? 'none'}, epoch ${row.leader_epoch ?? kUnknown}\nreplicas ${row.replicas.join(', ')}\nin sync ${row.isr.join(', ')}`;
-          return undefined;
-        }}
-        empty="It has no partitions."
-      >
-        {#snippet cell(row, id)}
-          {#if id === 'partition'}<a href={href(['topics', topic, row.partition])} tabindex="-1">{row.partition}</a>
-          {:else if id === 'state'}
-            {@const kind = stateKind(row.state)}
-            {#if kind === null && row.problem === null}<span class="quiet">{row.state}</span>{:else}<Badge
-                kind={kind ?? 'damaged'}
-                text={kind === null ? 'damaged' : row.state}
-                from=""
-              />{/if}
-          {:else if id === 'leader'}{row.leader ?? kUnknown} / {row.leader_epoch ?? kUnknown}
-          {:else if id === 'start'}{offset(row.log_start)}
-          {:else if id === 'line'}
-            {#if row.log_end !== null}
-              <OffsetLine
-                start={row.log_start}
-                end={row.log_end}
-                {least}
-                {most}
-                label="offsets {offset(row.log_start)} to {offset(row.log_end)}"
-              />
-            {/if}
-          {:else if id === 'hw'}{offset(row.high_watermark)}
-          {:else if id === 'end'}{offset(row.log_end)}
-          {:else if id === 'records'}{row.log_end === null
-              ? kUnknown
-              : `${compacted ? '≤ ' : ''}${count(recordsOf(row))}`}
-          {:else if id === 'size'}{bytes(row.size_bytes)}
-          {:else if id === 'segments'}{count(row.segments)}
-          {:else if id === 'rate'}<span
-              class:quiet={row.bytes_per_second === 0}
-              data-from={perSecond(row.records_per_second) + ' records'}>{bytesPerSecond(row.bytes_per_second)}</span
+    {#if sections.made >= 1}
+      <section class="section" aria-labelledby="partitions">
+        <div class="section-head">
+          <h2 id="partitions">Partitions</h2>
+          <Sentence>
+            {says}
+            <span class="of-bars"
+              >Offsets count from the left: what was deleted is outlined, the log end is the coloured edge.</span
             >
-          {/if}
-        {/snippet}
-      </Table>
-    </section>
+          </Sentence>
+        </div>
+        {#each bad.slice(0, 5) as row, at (at)}
+          <Note kind={stateKind(row.state) ?? 'damaged'}>
+            <a href={href(['topics', topic, row.partition])}>{topic}-{row.partition}</a>: {row.problem ??
+              `it is ${row.state}.`}
+          </Note>
+        {/each}
+        {#if bad.length > 5}<p class="quiet">{count(bad.length - 5)} more have problems: sort by state.</p>{/if}
+        <Table
+          label="Partitions of {topic}"
+          {columns}
+          total={rows.length}
+          row={(index) => rows[index]}
+          key={(row: Row) => row.partition}
+          open={(row: Row) => href(['topics', topic, row.partition])}
+          sort={{ id: order, descending: order !== 'partition' }}
+          onsort={(id) => setQuery({ order: id === 'partition' ? null : id })}
+          cellFrom={(row: Row, id: string) => {
+            if (id === 'partition') return row.directory;
+            if (id === 'size') return `${exactBytes(row.size_bytes)}: the sizes of its .log files`;
+            if (id === 'state' && row.problem !== null) return row.problem;
+            if (id === 'leader')
+              return `leader ${row.leader ?? 'none'}, epoch ${row.leader_epoch ?? kUnknown}\nreplicas ${row.replicas.join(', ')}\nin sync ${row.isr.join(', ')}`;
+            return undefined;
+          }}
+          empty="It has no partitions."
+        >
+          {#snippet cell(row, id)}
+            {#if id === 'partition'}<a href={href(['topics', topic, row.partition])} tabindex="-1">{row.partition}</a>
+            {:else if id === 'state'}
+              {@const kind = stateKind(row.state)}
+              {#if kind === null && row.problem === null}<span class="quiet">{row.state}</span>{:else}<Badge
+                  kind={kind ?? 'damaged'}
+                  text={kind === null ? 'damaged' : row.state}
+                  from=""
+                />{/if}
+            {:else if id === 'leader'}{row.leader ?? kUnknown} / {row.leader_epoch ?? kUnknown}
+            {:else if id === 'start'}{offset(row.log_start)}
+            {:else if id === 'line'}
+              {#if row.log_end !== null}
+                <OffsetLine
+                  start={row.log_start}
+                  end={row.log_end}
+                  {least}
+                  {most}
+                  label="offsets {offset(row.log_start)} to {offset(row.log_end)}"
+                />
+              {/if}
+            {:else if id === 'hw'}{offset(row.high_watermark)}
+            {:else if id === 'end'}{offset(row.log_end)}
+            {:else if id === 'records'}{row.log_end === null
+                ? kUnknown
+                : `${compacted ? '≤ ' : ''}${count(recordsOf(row))}`}
+            {:else if id === 'size'}{bytes(row.size_bytes)}
+            {:else if id === 'segments'}{count(row.segments)}
+            {:else if id === 'rate'}<span
+                class:quiet={row.bytes_per_second === 0}
+                data-from={perSecond(row.records_per_second) + ' records'}>{bytesPerSecond(row.bytes_per_second)}</span
+              >
+            {/if}
+          {/snippet}
+        </Table>
+      </section>
+    {/if}
 
-    <TopicGroups {topic} />
+    {#if sections.made >= 2}
+      <TopicGroups {topic} />
 
-    <section class="section" aria-labelledby="settings">
-      <div class="section-head">
-        <h2 id="settings">Settings</h2>
-        <Sentence text="What holds for this topic’s logs, and where each value is from." />
-      </div>
-      <Settings settings={value.settings} />
-    </section>
+      <section class="section" aria-labelledby="settings">
+        <div class="section-head">
+          <h2 id="settings">Settings</h2>
+          <Sentence text="What holds for this topic’s logs, and where each value is from." />
+        </div>
+        <Settings settings={value.settings} />
+      </section>
+    {/if}
   {/if}
 </div>
 

@@ -3,6 +3,7 @@
      opens a row. Rows may arrive later: `row(index)` gives undefined for those, `onneed` says which are in sight. -->
 <script lang="ts" generics="T">
   import { onMount, tick, untrack, type Snippet } from 'svelte';
+  import { gradually } from '../../lib/gradually.svelte';
   import { go } from '../../lib/navigation.svelte';
   import { moved, visible } from './virtual';
 
@@ -63,13 +64,20 @@
   let at = $state({ row: 0, column: 0 });
 
   const shown = $derived(columns.filter((column) => !narrow || column.wide !== true));
-  const span = $derived(visible(total, rowHeight, above, windowHeight));
+  const inSight = $derived(visible(total, rowHeight, above, windowHeight));
   const cursor = $derived({
     row: Math.max(0, Math.min(at.row, total - 1)),
     column: Math.min(at.column, shown.length - 1),
   });
   // Tab finds a way in, even where the cursor's row was scrolled out of the page.
-  const tabRow = $derived(Math.max(span.from, Math.min(cursor.row, span.to - 1)));
+  const tabRow = $derived(Math.max(inSight.from, Math.min(cursor.row, inSight.to - 1)));
+  // Rows are made from that one outwards: at first, and again after a jump that leaves none of them in sight.
+  const kFirstRows = 4;
+  const rows = gradually(() => inSight.to - inSight.from, 8, kFirstRows);
+  const span = $derived({
+    from: Math.max(inSight.from, tabRow - rows.made),
+    to: Math.min(inSight.to, tabRow + rows.made),
+  });
   const indexes = $derived.by(() => {
     const list: number[] = [];
     for (let index = span.from; index < span.to; index += 1) list.push(index);
@@ -83,8 +91,10 @@
     if (height > 0) rowHeight = height;
     narrow = matchMedia('(max-width: 640px)').matches;
     const top = body.getBoundingClientRect().top;
+    const before = inSight;
     above = -top;
     windowHeight = innerHeight;
+    if (inSight.from >= before.to || inSight.to <= before.from) rows.made = kFirstRows;
   }
 
   onMount(() => {
@@ -110,7 +120,7 @@
   });
 
   $effect(() => {
-    const { from, to } = span;
+    const { from, to } = inSight;
     if (onneed !== undefined && to > from) untrack(() => onneed(from, to));
   });
 

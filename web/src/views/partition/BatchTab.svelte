@@ -8,6 +8,7 @@
   import { headerBytes } from '../../draw/records';
   import * as api from '../../lib/api';
   import { bytes, count, exactBytes, offset, percent, plural } from '../../lib/format';
+  import { gradually } from '../../lib/gradually.svelte';
   import { loader } from '../../lib/loader.svelte';
   import { go, setQuery } from '../../lib/navigation.svelte';
   import { href, type Query } from '../../lib/router';
@@ -30,6 +31,7 @@
     base === null || empty ? null : api.batch({ topic, partition, base, position, from, limit: 50 }, signal),
   );
   const batch = $derived(answer.value);
+  const listed = gradually(() => batch?.records.length ?? 0, 8, 1);
   const to = (parameters: Record<string, string | number | undefined>): string =>
     href(['topics', topic, partition], { as: query['as'], ...parameters });
   const at = (place: number): string => to({ tab: 'batch', segment: base ?? '', position: place });
@@ -41,6 +43,7 @@
   const kFirst = 256;
   const seen = $derived(allBytes ? pairs.length : Math.min(pairs.length, kFirst));
   const lines = $derived(Array.from({ length: Math.ceil(seen / 16) }, (_, i) => i * 16));
+  const dumped = gradually(() => lines.length, 8);
   /** Which field each byte belongs to; -1: the records. */
   const owner = $derived.by(() => {
     const list = new Int16Array(pairs.length).fill(-1);
@@ -147,7 +150,7 @@
           tabindex="0"
           aria-label="The first {count(seen)} bytes of the batch in hex; the header's fields are those of the table"
         >
-          {#each lines as line (line)}
+          {#each lines.slice(0, dumped.made) as line (line)}
             <div class="line">
               <span class="quiet">{line.toString(16).padStart(4, '0')}</span>
               <span class="pairs"
@@ -212,7 +215,7 @@
       >
     </div>
     <ul>
-      {#each batch.records as record (record.offset)}
+      {#each batch.records.slice(0, listed.made) as record (record.offset)}
         <RecordRow
           {record}
           {form}

@@ -11,9 +11,10 @@
   import { lanesOf } from '../../draw/strip';
   import type * as api from '../../lib/api';
   import {
-    ago,
     bytes,
+    compareLongs,
     count,
+    duration,
     exactBytes,
     offset,
     offsets,
@@ -22,12 +23,14 @@
     settingMeans,
     time,
   } from '../../lib/format';
+  import { gradually } from '../../lib/gradually.svelte';
   import type { Kind } from '../../lib/grammar';
   import { href } from '../../lib/router';
   import SegmentWindow from './SegmentWindow.svelte';
 
   const { shown }: { shown: api.Partition } = $props();
 
+  const sections = gradually(() => 4, 1);
   const to = (parameters: Record<string, string | number>): string =>
     href(['topics', shown.topic, shown.partition], parameters);
   const plus = (value: string): string => (BigInt(value) + 1n).toString();
@@ -83,7 +86,11 @@
           from: `leader-epoch-checkpoint: epoch ${one.epoch} begins at ${offset(one.start)}`,
         })),
       });
-    for (const [name, transactions] of lanesOf(shown.transactions, (one) => `producer ${one.producer_id}`, 'others'))
+    for (const [name, transactions] of lanesOf(
+      [...shown.transactions].sort((a, b) => compareLongs(a.producer_id, b.producer_id)),
+      (one) => `producer ${one.producer_id}`,
+      'others',
+    ))
       list.push({
         name,
         spans: transactions.map((one) => ({
@@ -192,67 +199,71 @@
   {#if shown.damage.length === 0}<Sentence text="No damage is known. {shown.damage_checked}" />{/if}
 </section>
 
-<section class="section" aria-labelledby="numbers">
-  <h2 id="numbers">The same on one axis of offsets</h2>
-  <OffsetRows
-    {points}
-    {rows}
-    label="Log start, high watermark, last stable offset, log end and what lies between, by offset"
-  />
-  <Sentence>
-    Consumers may read from the log start up to the high watermark; what lies below the recovery point is surely on the
-    disk.
-    {#if shown.groups.length > 0}A diamond is the offset that a group reads next.{/if}
-    {#if shown.transactions.length > 0}A producer’s transaction reaches from its first record to its marker; committed
-      ones are drawn only near the log end.{/if}
-  </Sentence>
-</section>
+{#if sections.made >= 1}
+  <section class="section" aria-labelledby="numbers">
+    <h2 id="numbers">The same on one axis of offsets</h2>
+    <OffsetRows
+      {points}
+      {rows}
+      label="Log start, high watermark, last stable offset, log end and what lies between, by offset"
+    />
+    <Sentence>
+      Consumers may read from the log start up to the high watermark; what lies below the recovery point is surely on
+      the disk.
+      {#if shown.groups.length > 0}A diamond is the offset that a group reads next.{/if}
+      {#if shown.transactions.length > 0}A producer’s transaction reaches from its first record to its marker; committed
+        ones are drawn only near the log end.{/if}
+    </Sentence>
+  </section>
+{/if}
 
-<section class="section" aria-labelledby="files">
-  <div class="section-head">
-    <h2 id="files">Files</h2>
-    <span class="quiet">
-      {count(shown.files_total)} in
-      <span class="mono">{shown.directory}</span>{#if shown.files.length < shown.files_total}; {count(
-          shown.files.length,
-        )} are shown{/if}{#if shown.files.some(sparse)}; ° marks a file with holes, which takes less of the disk{/if}
-    </span>
-  </div>
-  <Table
-    label="Files of the partition's directory"
-    columns={[
-      { id: 'name', label: 'name', width: '250px', narrow: '43%' },
-      {
-        id: 'size',
-        label: 'bytes',
-        width: '110px',
-        narrow: '30%',
-        number: true,
-        from: 'Its length, as the file system has it.',
-      },
-      {
-        id: 'age',
-        label: 'changed',
-        width: '120px',
-        narrow: '27%',
-        number: true,
-        from: 'The time of its last change, as the file system has it.',
-      },
-      { id: 'what', label: 'what it is', wide: true },
-    ]}
-    total={shown.files.length}
-    row={(i) => shown.files[i]}
-    key={(one) => one.name}
-    cell={fileCell}
-    cellFrom={(one, id) =>
-      id === 'size'
-        ? `${exactBytes(one.size_bytes)}${one.allocated_bytes === null ? '' : `, ${exactBytes(one.allocated_bytes)} of them on the disk${sparse(one) ? ': it has holes' : ''}`}`
-        : id === 'age'
-          ? time(one.modified_ms)
-          : `${one.name}: ${one.says}`}
-    empty="The directory is empty."
-  />
-</section>
+{#if sections.made >= 2}
+  <section class="section" aria-labelledby="files">
+    <div class="section-head">
+      <h2 id="files">Files</h2>
+      <span class="quiet">
+        {count(shown.files_total)} in
+        <span class="mono">{shown.directory}</span>{#if shown.files.length < shown.files_total}; {count(
+            shown.files.length,
+          )} are shown{/if}{#if shown.files.some(sparse)}; ° marks a file with holes, which takes less of the disk{/if}
+      </span>
+    </div>
+    <Table
+      label="Files of the partition's directory"
+      columns={[
+        { id: 'name', label: 'name', width: '250px', narrow: '43%' },
+        {
+          id: 'size',
+          label: 'bytes',
+          width: '110px',
+          narrow: '30%',
+          number: true,
+          from: 'Its length, as the file system has it.',
+        },
+        {
+          id: 'age',
+          label: 'age',
+          width: '120px',
+          narrow: '27%',
+          number: true,
+          from: 'The time since its last change, as the file system has it.',
+        },
+        { id: 'what', label: 'what it is', wide: true },
+      ]}
+      total={shown.files.length}
+      row={(i) => shown.files[i]}
+      key={(one) => one.name}
+      cell={fileCell}
+      cellFrom={(one, id) =>
+        id === 'size'
+          ? `${exactBytes(one.size_bytes)}${one.allocated_bytes === null ? '' : `, ${exactBytes(one.allocated_bytes)} of them on the disk${sparse(one) ? ': it has holes' : ''}`}`
+          : id === 'age'
+            ? time(one.modified_ms)
+            : `${one.name}: ${one.says}`}
+      empty="The directory is empty."
+    />
+  </section>
+{/if}
 {#snippet fileCell(one: api.FileRow, id: string)}
   {#if id === 'name'}
     <span class="mono name"
@@ -261,7 +272,7 @@
   {:else if id === 'size'}
     {count(one.size_bytes)}{sparse(one) ? '°' : ''}
   {:else if id === 'age'}
-    {ago(one.modified_ms, shown.now_ms)}
+    {duration(Math.max(0, shown.now_ms - one.modified_ms))}
   {:else}
     {#if one.problem !== null}<Badge kind="damaged" text={one.problem} />{/if}
     {#if kindOf[one.kind] !== null}<Badge kind={kindOf[one.kind]} />{/if}
@@ -269,71 +280,75 @@
   {/if}
 {/snippet}
 
-<div class="columns">
-  <section class="section" aria-labelledby="checkpoints">
-    <h2 id="checkpoints">Checkpoints</h2>
-    <dl class="list">
-      {#each shown.checkpoints as one (one.file)}
-        <div>
-          <dt class="mono">{one.file}</dt>
-          <dd>
-            <From of={one.file}>{one.value === null ? 'no entry' : offset(one.value)}</From>
-            <span class="quiet">{one.says}</span>
-          </dd>
-        </div>
-      {:else}<p class="quiet">None names this partition.</p>{/each}
-    </dl>
-  </section>
-  <section class="section" aria-labelledby="settings">
-    <h2 id="settings">Settings that hold here</h2>
-    <dl class="list">
-      {#each shown.settings as one (one.name)}
-        <div>
-          <dt class="mono">{one.name}</dt>
-          <dd>
-            <From of="{one.name}, from: {settingFrom(one)}. {one.says}">{one.value}</From>
-            {#if settingMeans(one.name, one.value) !== null}<span>({settingMeans(one.name, one.value)})</span>{/if}
-            <span class="quiet">{settingFrom(one)}</span>
-          </dd>
-        </div>
-      {/each}
-    </dl>
-  </section>
-</div>
+{#if sections.made >= 3}
+  <div class="columns">
+    <section class="section" aria-labelledby="checkpoints">
+      <h2 id="checkpoints">Checkpoints</h2>
+      <dl class="list">
+        {#each shown.checkpoints as one (one.file)}
+          <div>
+            <dt class="mono">{one.file}</dt>
+            <dd>
+              <From of={one.file}>{one.value === null ? 'no entry' : offset(one.value)}</From>
+              <span class="quiet">{one.says}</span>
+            </dd>
+          </div>
+        {:else}<p class="quiet">None names this partition.</p>{/each}
+      </dl>
+    </section>
+    <section class="section" aria-labelledby="settings">
+      <h2 id="settings">Settings that hold here</h2>
+      <dl class="list">
+        {#each shown.settings as one (one.name)}
+          <div>
+            <dt class="mono">{one.name}</dt>
+            <dd>
+              <From of="{one.name}, from: {settingFrom(one)}. {one.says}">{one.value}</From>
+              {#if settingMeans(one.name, one.value) !== null}<span>({settingMeans(one.name, one.value)})</span>{/if}
+              <span class="quiet">{settingFrom(one)}</span>
+            </dd>
+          </div>
+        {/each}
+      </dl>
+    </section>
+  </div>
+{/if}
 
-<section class="section" aria-labelledby="producers">
-  <h2 id="producers">Producers</h2>
-  <Table
-    label="Producers that wrote here"
-    columns={[
-      { id: 'id', label: 'producer', width: '120px', number: true },
-      { id: 'epoch', label: 'epoch', width: '80px', number: true },
-      {
-        id: 'sequence',
-        label: 'last sequence',
-        width: '120px',
-        number: true,
-        from: 'Its last batch ended with this sequence number.',
-        wide: true,
-      },
-      { id: 'offset', label: 'last offset', width: '120px', number: true },
-      {
-        id: 'open',
-        label: 'open since',
-        width: '120px',
-        number: true,
-        from: 'The first offset of a transaction that is not ended.',
-      },
-      { id: 'source', label: 'known from', wide: true },
-    ]}
-    total={shown.producers.length}
-    row={(i) => shown.producers[i]}
-    key={(one) => one.producer_id}
-    cell={producerCell}
-    cellFrom={(one) => `${one.source}; its last record is of ${time(one.last_timestamp_ms)}`}
-    empty="No idempotent or transactional producer has written here."
-  />
-</section>
+{#if sections.made >= 4}
+  <section class="section" aria-labelledby="producers">
+    <h2 id="producers">Producers</h2>
+    <Table
+      label="Producers that wrote here"
+      columns={[
+        { id: 'id', label: 'producer', width: '120px', number: true },
+        { id: 'epoch', label: 'epoch', width: '80px', number: true },
+        {
+          id: 'sequence',
+          label: 'last sequence',
+          width: '120px',
+          number: true,
+          from: 'Its last batch ended with this sequence number.',
+          wide: true,
+        },
+        { id: 'offset', label: 'last offset', width: '120px', number: true },
+        {
+          id: 'open',
+          label: 'open since',
+          width: '120px',
+          number: true,
+          from: 'The first offset of a transaction that is not ended.',
+        },
+        { id: 'source', label: 'known from', wide: true },
+      ]}
+      total={shown.producers.length}
+      row={(i) => shown.producers[i]}
+      key={(one) => one.producer_id}
+      cell={producerCell}
+      cellFrom={(one) => `${one.source}; its last record is of ${time(one.last_timestamp_ms)}`}
+      empty="No idempotent or transactional producer has written here."
+    />
+  </section>
+{/if}
 {#snippet producerCell(one: api.ProducerRow, id: string)}
   {#if id === 'id'}{one.producer_id}{:else if id === 'epoch'}{one.epoch}{:else if id === 'sequence'}{count(
       one.last_sequence,

@@ -10,6 +10,7 @@
   import * as api from '../../lib/api';
   import { every } from '../../lib/every.svelte';
   import { exactBytes } from '../../lib/format';
+  import { gradually } from '../../lib/gradually.svelte';
   import { live } from '../../lib/live.svelte';
   import { loader } from '../../lib/loader.svelte';
   import { setQuery } from '../../lib/navigation.svelte';
@@ -46,6 +47,7 @@
     return { at, log };
   });
   const shown = $derived(answer.value?.log ?? null);
+  const body = gradually(() => (shown === null ? 0 : 1), 1);
   const arrived = $derived(answer.value?.at === around || shown?.segments.some((one) => one.base === around) === true);
 
   // A new look at the directory when the log has changed, every two seconds at most; the numbers between come with the ticks.
@@ -147,7 +149,7 @@
   {#if answer.error !== null}<Problem error={answer.error} stale={shown !== null} retry={() => answer.reload()} />{/if}
   <Tabs label="Looks at this partition" {tabs} {now} />
   {#each passedOver as one (one)}<Note kind="closed">{one}</Note>{/each}
-  {#if shown === null || !arrived}
+  {#if shown === null || !arrived || body.made === 0}
     {#if answer.error === null}<p class="quiet">Reading…</p>{/if}
   {:else if now === ''}
     <Overview {shown} />

@@ -5,6 +5,7 @@
   import Sentence from '../../components/common/Sentence.svelte';
   import * as api from '../../lib/api';
   import { exactBytes, offset, parseOffset, plural } from '../../lib/format';
+  import { gradually } from '../../lib/gradually.svelte';
   import { loader } from '../../lib/loader.svelte';
   import { setQuery } from '../../lib/navigation.svelte';
   import { href, type Query } from '../../lib/router';
@@ -21,6 +22,7 @@
   const form = $derived(query['as'] === 'hex' || query['as'] === 'json' ? query['as'] : 'text');
   const answer = loader((signal) => api.records({ topic, partition, offset: start, limit: kPage }, signal));
   const page = $derived(answer.value);
+  const listed = gradually(() => page?.rows.length ?? 0, 8, 4);
   const to = (parameters: Record<string, string | number | undefined>): string =>
     href(['topics', topic, partition], { as: query['as'], ...parameters });
 
@@ -80,7 +82,7 @@
   {#if page !== null}
     {#if page.says !== null}<Sentence text={page.says} />{/if}
     <ul>
-      {#each page.rows as record (record.offset)}
+      {#each page.rows.slice(0, listed.made) as record (record.offset)}
         <RecordRow
           {record}
           {form}

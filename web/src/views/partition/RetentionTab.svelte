@@ -24,6 +24,7 @@
     settingMeans,
     time,
   } from '../../lib/format';
+  import { gradually } from '../../lib/gradually.svelte';
   import { loader } from '../../lib/loader.svelte';
   import { setQuery } from '../../lib/navigation.svelte';
   import { href, type Query } from '../../lib/router';
@@ -62,6 +63,7 @@
     return api.retention({ topic, partition }, signal);
   });
   const shownNow = $derived(answer.value);
+  const sections = gradually(() => (shownNow === null ? 0 : 2), 1);
   const asks = $derived(
     whatMs !== undefined || whatBytes !== undefined || whatLater !== undefined || whatPolicy !== undefined,
   );
@@ -190,78 +192,80 @@
     </dl>
   </section>
 
-  <section class="section" aria-labelledby="what-if">
-    <div class="section-head">
-      <h2 id="what-if">What if</h2>
-      <span class="quiet">Nothing is changed by asking.</span>
-      <button
-        type="button"
-        class="right"
-        disabled={!asks}
-        onclick={() => setQuery({ retention_ms: null, retention_bytes: null, later_ms: null, policy: null })}
-        >As it is set</button
-      >
-    </div>
-    <div class="sliders">
-      <label for="what-ms">retention.ms</label>
-      <input
-        id="what-ms"
-        type="range"
-        min="0"
-        max={kSteps}
-        value={place(msShown, kLeastMs, kMostMs)}
-        aria-valuetext={Number(msShown) < 0 ? 'no limit' : duration(Number(msShown))}
-        oninput={(event) => {
-          msTyped = valueOf(Number(event.currentTarget.value), kLeastMs, kMostMs);
-          later({ retention_ms: msTyped });
-        }}
-      />
-      <output for="what-ms">{Number(msShown) < 0 ? 'no limit' : duration(Number(msShown))}</output>
-      <label for="what-bytes">retention.bytes</label>
-      <input
-        id="what-bytes"
-        type="range"
-        min="0"
-        max={kSteps}
-        value={place(bytesShown, kLeastBytes, mostBytes)}
-        aria-valuetext={Number(bytesShown) < 0 ? 'no limit' : bytes(Number(bytesShown))}
-        oninput={(event) => {
-          bytesTyped = valueOf(Number(event.currentTarget.value), kLeastBytes, mostBytes);
-          later({ retention_bytes: bytesTyped });
-        }}
-      />
-      <output for="what-bytes">{Number(bytesShown) < 0 ? 'no limit' : bytes(Number(bytesShown))}</output>
-      <label for="what-later">at a later time</label>
-      <input
-        id="what-later"
-        type="range"
-        min="0"
-        max={kSteps}
-        value={Number(laterShown) <= 0 ? 0 : Math.round(placeOf(Number(laterShown), 60_000, kMostMs) * kSteps)}
-        aria-valuetext={Number(laterShown) <= 0 ? 'now' : `in ${duration(Number(laterShown))}`}
-        oninput={(event) => {
-          const step = Number(event.currentTarget.value);
-          laterTyped = step === 0 ? '0' : String(valueAt(step / kSteps, 60_000, kMostMs));
-          later({ later_ms: step === 0 ? null : laterTyped });
-        }}
-      />
-      <output for="what-later">{Number(laterShown) <= 0 ? 'now' : `in ${duration(Number(laterShown))}`}</output>
-      <label for="what-policy">cleanup.policy</label>
-      <select
-        id="what-policy"
-        value={whatPolicy ?? shownNow.cleanup_policy.value}
-        onchange={(event) =>
-          setQuery({
-            policy: event.currentTarget.value === kept.value?.cleanup_policy.value ? null : event.currentTarget.value,
-          })}
-      >
-        {#each new Set(['delete', 'compact', 'compact,delete', shownNow.cleanup_policy.value]) as one (one)}<option
-            value={one}>{one}</option
-          >{/each}
-      </select>
-      <span></span>
-    </div>
-  </section>
+  {#if sections.made >= 1}
+    <section class="section" aria-labelledby="what-if">
+      <div class="section-head">
+        <h2 id="what-if">What if</h2>
+        <span class="quiet">Nothing is changed by asking.</span>
+        <button
+          type="button"
+          class="right"
+          disabled={!asks}
+          onclick={() => setQuery({ retention_ms: null, retention_bytes: null, later_ms: null, policy: null })}
+          >As it is set</button
+        >
+      </div>
+      <div class="sliders">
+        <label for="what-ms">retention.ms</label>
+        <input
+          id="what-ms"
+          type="range"
+          min="0"
+          max={kSteps}
+          value={place(msShown, kLeastMs, kMostMs)}
+          aria-valuetext={Number(msShown) < 0 ? 'no limit' : duration(Number(msShown))}
+          oninput={(event) => {
+            msTyped = valueOf(Number(event.currentTarget.value), kLeastMs, kMostMs);
+            later({ retention_ms: msTyped });
+          }}
+        />
+        <output for="what-ms">{Number(msShown) < 0 ? 'no limit' : duration(Number(msShown))}</output>
+        <label for="what-bytes">retention.bytes</label>
+        <input
+          id="what-bytes"
+          type="range"
+          min="0"
+          max={kSteps}
+          value={place(bytesShown, kLeastBytes, mostBytes)}
+          aria-valuetext={Number(bytesShown) < 0 ? 'no limit' : bytes(Number(bytesShown))}
+          oninput={(event) => {
+            bytesTyped = valueOf(Number(event.currentTarget.value), kLeastBytes, mostBytes);
+            later({ retention_bytes: bytesTyped });
+          }}
+        />
+        <output for="what-bytes">{Number(bytesShown) < 0 ? 'no limit' : bytes(Number(bytesShown))}</output>
+        <label for="what-later">at a later time</label>
+        <input
+          id="what-later"
+          type="range"
+          min="0"
+          max={kSteps}
+          value={Number(laterShown) <= 0 ? 0 : Math.round(placeOf(Number(laterShown), 60_000, kMostMs) * kSteps)}
+          aria-valuetext={Number(laterShown) <= 0 ? 'now' : `in ${duration(Number(laterShown))}`}
+          oninput={(event) => {
+            const step = Number(event.currentTarget.value);
+            laterTyped = step === 0 ? '0' : String(valueAt(step / kSteps, 60_000, kMostMs));
+            later({ later_ms: step === 0 ? null : laterTyped });
+          }}
+        />
+        <output for="what-later">{Number(laterShown) <= 0 ? 'now' : `in ${duration(Number(laterShown))}`}</output>
+        <label for="what-policy">cleanup.policy</label>
+        <select
+          id="what-policy"
+          value={whatPolicy ?? shownNow.cleanup_policy.value}
+          onchange={(event) =>
+            setQuery({
+              policy: event.currentTarget.value === kept.value?.cleanup_policy.value ? null : event.currentTarget.value,
+            })}
+        >
+          {#each new Set(['delete', 'compact', 'compact,delete', shownNow.cleanup_policy.value]) as one (one)}<option
+              value={one}>{one}</option
+            >{/each}
+        </select>
+        <span></span>
+      </div>
+    </section>
+  {/if}
 
   {#if groups.length > 0}
     <section class="section" aria-labelledby="readers">
@@ -297,41 +301,43 @@
     </section>
   {/if}
 
-  <section class="section" aria-labelledby="verdicts">
-    <h2 id="verdicts">Segment by segment</h2>
-    <Table
-      label="Verdicts of retention"
-      columns={[
-        { id: 'base', label: 'base offset', width: '120px', number: true },
-        { id: 'size', label: 'size', width: '90px', number: true, from: 'The length of the .log file.', wide: true },
-        { id: 'verdict', label: 'verdict', width: '150px' },
-        {
-          id: 'when',
-          label: 'goes',
-          width: '130px',
-          number: true,
-          from: 'Its largest timestamp plus retention.ms; or once so much more was appended.',
-        },
-        { id: 'says', label: 'why', wide: true },
-      ]}
-      total={shownNow.verdicts.length}
-      row={(i) => shownNow.verdicts[i]}
-      key={(one) => one.base}
-      cell={verdictCell}
-      open={(one) => to({ tab: 'map', segment: one.base })}
-      cellFrom={(one, id) =>
-        id === 'when' && one.goes_at_ms !== null
-          ? `${time(one.goes_at_ms)}. ${one.says}`
-          : id === 'size'
-            ? exactBytes(one.size_bytes)
-            : one.says}
-      empty="There is no segment."
-    />
-    {#if shownNow.verdicts.length >= kMostVerdicts && shownNow.verdicts.length < shown.segments_total}<Note
-        kind="closed"
-        >Only the oldest {count(shownNow.verdicts.length)} of {count(shown.segments_total)} segments are listed.</Note
-      >{/if}
-  </section>
+  {#if sections.made >= 2}
+    <section class="section" aria-labelledby="verdicts">
+      <h2 id="verdicts">Segment by segment</h2>
+      <Table
+        label="Verdicts of retention"
+        columns={[
+          { id: 'base', label: 'base offset', width: '120px', number: true },
+          { id: 'size', label: 'size', width: '90px', number: true, from: 'The length of the .log file.', wide: true },
+          { id: 'verdict', label: 'verdict', width: '150px' },
+          {
+            id: 'when',
+            label: 'goes',
+            width: '130px',
+            number: true,
+            from: 'Its largest timestamp plus retention.ms; or once so much more was appended.',
+          },
+          { id: 'says', label: 'why', wide: true },
+        ]}
+        total={shownNow.verdicts.length}
+        row={(i) => shownNow.verdicts[i]}
+        key={(one) => one.base}
+        cell={verdictCell}
+        open={(one) => to({ tab: 'map', segment: one.base })}
+        cellFrom={(one, id) =>
+          id === 'when' && one.goes_at_ms !== null
+            ? `${time(one.goes_at_ms)}. ${one.says}`
+            : id === 'size'
+              ? exactBytes(one.size_bytes)
+              : one.says}
+        empty="There is no segment."
+      />
+      {#if shownNow.verdicts.length >= kMostVerdicts && shownNow.verdicts.length < shown.segments_total}<Note
+          kind="closed"
+          >Only the oldest {count(shownNow.verdicts.length)} of {count(shown.segments_total)} segments are listed.</Note
+        >{/if}
+    </section>
+  {/if}
 {:else if answer.error === null}
   <p class="quiet">Reading…</p>
 {/if}

@@ -1,0 +1,24 @@
+// A view is made in several short tasks instead of one long one, so that the page answers keys and the pointer meanwhile.
+
+let unfinished = 0;
+
+/** Screen readers, and tests, wait until all parts are made. */
+function note(change: number): void {
+  unfinished += change;
+  document.body.setAttribute('aria-busy', String(unfinished > 0));
+}
+
+/** `made` counts from `first` up to `total()` or beyond, by `step` in each task. For a component's start. */
+export function gradually(total: () => number, step: number, first = 0): { made: number } {
+  const parts = $state({ made: first });
+  $effect(() => {
+    if (parts.made >= total()) return;
+    note(1);
+    const timer = setTimeout(() => (parts.made += step));
+    return () => {
+      clearTimeout(timer);
+      note(-1);
+    };
+  });
+  return parts;
+}
