@@ -16,6 +16,7 @@ a stream of events for the partition, and at most every 2 s the partition and th
 Build first: `cmake --preset bench && ninja -C build/bench cordwood`, or set CORDWOOD_BINARY.
 """
 import argparse
+import functools
 import gzip
 import http.client
 import json
@@ -47,6 +48,7 @@ def show(what, value, unit, note=""):
 
 # --- directories ---
 
+@functools.cache
 def zeros_batch(size, timestamp):
     """A batch of one record that is `size` bytes long, whose value is zeros."""
     value = b"\0" * (size - 80)

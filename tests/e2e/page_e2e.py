@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""The inspector's page in a real Chromium, by the scripts of web/e2e: every view, on a broker under load, on a directory that Apache Kafka
-wrote, and on a damaged one; every action of the page; every demo; records meant to break it; a segment of 100,000 batches. The scripts fail
-on errors of the page, on what axe finds, on wrong numbers and on long tasks (of processor time, so that a busy machine is no failure).
+"""The inspector's page in a real Chromium, by the scripts of web/e2e: every view, on a broker that the flights are written to, on a directory
+that Apache Kafka wrote, and on a damaged one; every action of the page; every demo; records meant to break it; a segment of 100,000 batches;
+directories that grow, hold 50 GiB, or 10,000 partitions. The scripts fail on errors of the page, on what axe finds, on wrong numbers and on
+long tasks (of processor time, so that a busy machine is no failure). Run it through tests/with_clients.sh.
 
   page_e2e.py                 all of them
   page_e2e.py SCRIPT...       these only: `page_e2e.py partition zoom`
@@ -20,14 +21,19 @@ import harness
 import wire
 from harness import check, check_equal
 
+sys.path.insert(0, os.path.join(harness.ROOT, "bench"))
+import inspector as bench  # noqa: E402
+
 WEB = os.path.join(harness.ROOT, "web")
 GOLDEN = os.path.join(harness.ROOT, "tests/golden/kafka-4.4.0")
 # What each script looks at. The demos are the same everywhere.
-ON_BROKER = ["shell", "partition", "actions", "hostile", "demos"]
+ON_BROKER = ["shell", "partition", "live", "actions", "hostile", "demos"]
+ON_GROWING = ["live"]
 ON_GOLDEN = ["partition", "shell"]
 ON_DAMAGED = ["partition", "shell"]
 ON_BIG = ["zoom"]
 BIG_BATCHES = 100_000
+FLIGHTS_A_SECOND = 500
 
 
 def own(*words, stdin=None):
@@ -96,35 +102,22 @@ def look(scripts, address, what, chosen):
             print(f"{what}: {node(script, address)}", flush=True)
 
 
-class Load:
-    """Produces for as long as the page is looked at."""
+class Flights(harness.Process):
+    """Writes a day of flights, and goes on for as long as the page is looked at."""
 
-    def __init__(self, address):
-        self.process = subprocess.Popen([harness.binary(), "producer-perf-test", "--topic", "orders", "--num-records", "100000000",
-                                         "--record-size", "200", "--throughput", "500", "--producer-props",
-                                         f"bootstrap.servers={address}"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    def __init__(self, folder):
+        super().__init__(os.path.join(folder, "flights.log"))
 
-    def end(self):
-        self.process.kill()
-        self.process.wait()
+    def start(self, address):
+        self.launch([sys.executable, os.path.join(harness.ROOT, "docs/tour_flights.py"), address, str(FLIGHTS_A_SECOND)], "more flights follow", 300)
 
 
-def fill(address):
+def fill_playground(address):
     server = ["--bootstrap-server", address]
-    own("topics", *server, "--create", "--topic", "orders", "--partitions", "3", "--config", "segment.bytes=1048576", "--config",
-        "retention.ms=86400000")
-    own("topics", *server, "--create", "--topic", "customers", "--partitions", "1", "--config", "cleanup.policy=compact")
-    own("console-producer", *server, "--topic", "orders", "--reader-property", "parse.key=true",
-        stdin="".join(f'order-{i}\t{{"order":{i},"lines":[{{"article":"A-{i % 97}","count":{i % 5 + 1}}}],"note":"<b>no markup</b>"}}\n'
-                      for i in range(20000)))
-    own("console-producer", *server, "--topic", "customers", "--reader-property", "parse.key=true", "--reader-property", "null.marker=NULL",
-        stdin="".join(f"customer-{i % 40}\t{'NULL' if i % 29 == 0 else f'address {i}'}\n" for i in range(2000)))
     own("topics", *server, "--create", "--topic", "playground", "--partitions", "2")
     own("console-producer", *server, "--topic", "playground", "--reader-property", "parse.key=true",
         stdin="".join(f"key-{i}\tvalue {i}\n" for i in range(60)))
     own("console-consumer", *server, "--topic", "playground", "--group", "resting", "--from-beginning", "--max-messages", "60")
-    own("console-consumer", *server, "--topic", "orders", "--group", "billing", "--from-beginning", "--max-messages", "5000")
-    own("console-consumer", *server, "--topic", "customers", "--group", "mailing", "--from-beginning", "--max-messages", "2000")
 
 
 HOSTILE = [
@@ -216,35 +209,82 @@ def big_copy(folder):
     return target
 
 
-def on_broker(folder, chosen):
-    with harness.Cordwood(folder, overrides={"cordwood.inspector.listener": f"127.0.0.1:{harness.free_port()}",
-                                             "cordwood.inspector.actions": "true"}) as broker:
+def huge_directory(folder):
+    """`large-0`, of 50 GiB that are nearly all holes, and `long-0`, of more segments than one answer holds."""
+    target = os.path.join(folder, "huge")
+    for name, segments, size, batch_size in [("large-0", 50, bench.GIB, 1 << 20), ("long-0", 2100, 200, 100)]:
+        os.makedirs(os.path.join(target, name))
+        offset = 0
+        for _ in range(segments):
+            offset = bench.write_segment(os.path.join(target, name), offset, size, batch_size, bench.BASE_TIME)
+        bench.write_snapshot(os.path.join(target, name), offset)
+        bench.set_checkpoint(os.path.join(target, "recovery-point-offset-checkpoint"), name, offset)
+    return target
+
+
+def many_directory(folder):
+    """10,000 partitions: half of them in one topic, the others a topic each."""
+    target = os.path.join(folder, "many")
+    batch = wire.batch([(b"key", b"a value")], leader_epoch=0)
+    for number in range(5000):
+        for name in (f"wide-{number}", f"topic{number:04d}-0"):
+            os.makedirs(os.path.join(target, name))
+            with open(os.path.join(target, name, f"{0:020d}.log"), "wb") as f:
+                f.write(batch)
+    return target
+
+
+@contextlib.contextmanager
+def broker_under_load(folder):
+    """As docs/tour.md sets it up: the flights, the group `billing` far behind, and `departures`, whose member stays and keeps up."""
+    settings = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.actions": "true", "group.initial.rebalance.delay.ms": "0"}
+    with harness.Cordwood(folder, ["cordwood-data"], settings) as broker, Flights(folder) as flights:
         broker.start()
-        fill(broker.address())
-        fill_hostile(broker.address())
-        load = Load(broker.address())
-        # A member that stays, so that a reset of its group is refused.
-        member = subprocess.Popen([harness.binary(), "console-consumer", "--bootstrap-server", broker.address(), "--topic", "playground",
-                                   "--group", "reading", "--from-beginning"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        flights.start(broker.address())
+        own("consumer-groups", "--bootstrap-server", broker.address(), "--group", "billing", "--topic", "flights", "--reset-offsets",
+            "--to-offset", "2000", "--execute")
+        member = subprocess.Popen([harness.binary(), "console-consumer", "--bootstrap-server", broker.address(), "--topic", "flights",
+                                   "--group", "departures"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:
-            if chosen[:1] == ["shots"]:
-                print(node("shots", inspector_address(broker), os.path.abspath(chosen[1])))
-            else:
-                look(ON_BROKER, inspector_address(broker), "broker", chosen)
+            yield broker
+            check(flights.process.poll() is None, f"the load ended early: {flights.output()[-2000:]}")
         finally:
             member.kill()
             member.wait()
-            load.end()
+        flights.kill()
         check_equal(broker.stop(), 0, "exit code of the broker")
+
+
+def on_broker(folder, chosen):
+    with broker_under_load(folder) as broker:
+        fill_playground(broker.address())
+        fill_hostile(broker.address())
+        look(ON_BROKER, inspector_address(broker), "broker", chosen)
+        with Inspect(folder, "cordwood-data") as inspect:
+            look(ON_GROWING, inspect.start(), "growing", chosen)
 
 
 def on_directories(folder, chosen):
     for make, what, scripts in [(lambda at: golden_copy(at, "golden"), "golden", ON_GOLDEN), (damaged_copy, "damaged", ON_DAMAGED),
-                                (big_copy, "big", ON_BIG)]:
+                                (big_copy, "big", ON_BIG), (huge_directory, "huge", ["huge"]), (many_directory, "many", ["many"])]:
         if chosen and not set(chosen) & set(scripts):
             continue
         with Inspect(folder, make(folder)) as inspect:
             look(scripts, inspect.start(), what, chosen)
+
+
+def shots(folder, chosen):
+    out = os.path.abspath(chosen[1])
+    with broker_under_load(folder) as broker:
+        print(node("shots", inspector_address(broker), out))
+    os.rename(os.path.join(folder, "cordwood-data"), os.path.join(folder, "broken"))
+    with open(os.path.join(folder, "broken", "flights-0", f"{0:020d}.log"), "r+b") as f:
+        f.seek(300_000)
+        f.write(b"XXXX")
+    with Inspect(folder, "broken") as inspect:
+        print(node("shots", inspect.start(), out, "damage", "/topics/flights/0?tab=map&segment=0"))
+    with Inspect(folder, os.path.basename(golden_copy(folder, "kafka-data"))) as inspect:
+        print(node("shots", inspect.start(), out, "transactions", "/topics/g-txn/0"))
 
 
 def need_packages():
@@ -271,7 +311,7 @@ def main():
             failures.append(failure)
 
     with harness.workspace("page") as folder:
-        parts = [on_broker] if chosen[:1] == ["shots"] else [on_broker, on_directories]
+        parts = [shots] if chosen[:1] == ["shots"] else [on_broker, on_directories]
         if chosen and chosen[0] != "shots" and not set(chosen) & set(ON_BROKER):
             parts = [on_directories]
         threads = [threading.Thread(target=part, args=(body, folder)) for body in parts]

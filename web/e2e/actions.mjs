@@ -1,6 +1,6 @@
 // Does what the page lets one try, in its dialogs, and what is refused: node e2e/actions.mjs BASE
-// A broker that allows actions, with the topics `playground` (records with keys) and `customers` (compacted), and the groups `resting`
-// (of playground, without members) and `reading` (with a member).
+// A broker that allows actions, with the topics `playground` (records with keys) and `aircraft` (compacted), and the groups `resting`
+// (of playground, without members) and `departures` (with a member).
 import { kPhone, script, settle } from './browser.mjs';
 
 const { base, ask, run, look, expect, soon, end } = await script('actions');
@@ -70,7 +70,7 @@ for (const { shape, options } of [
       await done(page, 'Do it', words);
     }
     await look(page, `what is not compacted is not, ${shape}`);
-    await opened(page, '/topics/customers', 'Roll, retain, compact…');
+    await opened(page, '/topics/aircraft', 'Roll, retain, compact…');
     await dialog(page)
       .getByRole('radio', { name: /^Compact/ })
       .check();
@@ -93,7 +93,7 @@ for (const { shape, options } of [
       await dialog(page).getByRole('button', { name: 'Reset', exact: true }).isDisabled(),
     );
     await look(page, `reset to an offset, ${shape}`);
-    await opened(page, '/groups/reading', 'Reset offsets…');
+    await opened(page, '/groups/departures', 'Reset offsets…');
     expect('it warns of members', (await dialog(page).innerText()).includes('has members'));
     await done(page, 'Reset', /member|active|not empty|refuse/i);
     await look(page, `refused, ${shape}`);

@@ -8,10 +8,25 @@ const axeSource = readFileSync(createRequire(import.meta.url).resolve('axe-core/
 export const kDesktop = { width: 1280, height: 860 };
 export const kPhone = { width: 390, height: 844 };
 
+// Chromium heeds only the last such list, so this repeats what Playwright needs of its own.
+const kDisabledFeatures = [
+  // Two hidden pages for the address bar of each window: they cost more than the page under test.
+  'WebUIOmniboxPopup,WebUIOmniboxAimPopup',
+  'AvoidUnnecessaryBeforeUnloadCheckSync,BoundaryEventDispatchTracksNodeRemoval,DestroyProfileOnBrowserClose',
+  'DialMediaRouteProvider,GlobalMediaControls,HttpsUpgrades,LensOverlay,MediaRouter,OptimizationHints',
+  'PaintHolding,RenderDocument,ThirdPartyStoragePartitioning,Translate',
+];
+
 export async function open() {
   const browser = await chromium.launch({
     executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
-    args: ['--no-sandbox', '--force-color-profile=srgb', '--hide-scrollbars'],
+    args: [
+      '--no-sandbox',
+      '--disable-gpu',
+      '--force-color-profile=srgb',
+      '--hide-scrollbars',
+      `--disable-features=${kDisabledFeatures.join()}`,
+    ],
   });
   return browser;
 }
@@ -42,7 +57,7 @@ export async function newPage(browser, { size = kDesktop, theme = 'light', allow
   page.on('request', (request) => {
     if (!request.url().startsWith('http://127.0.0.1') && !request.url().startsWith('http://localhost'))
       problems.push(`asks another host: ${request.url()}`);
-    if (request.url().includes('/api/') && !request.url().includes('/api/v1/events')) open.add(request);
+    if (/\/(api|assets)\//.test(request.url()) && !request.url().includes('/api/v1/events')) open.add(request);
   });
   page.on('requestfinished', (request) => open.delete(request));
   page.on('requestfailed', (request) => open.delete(request));
@@ -51,7 +66,7 @@ export async function newPage(browser, { size = kDesktop, theme = 'light', allow
 
 /** What axe finds on the page as it is: one line each. The page's own policy allows no scripts from elsewhere, so it goes in as text. */
 export async function axe(page) {
-  if (tracing !== null) await stopTrace();
+  const from = microseconds();
   if (!(await page.evaluate(() => globalThis.axe !== undefined))) await page.evaluate(axeSource);
   const found = await page.evaluate(
     (all) =>
@@ -61,7 +76,7 @@ export async function axe(page) {
       }),
     fully.get(page),
   );
-  if (tracing !== null) await startTrace();
+  timings.get(page)?.ofAxe.push({ from, to: microseconds() });
   return found.violations.flatMap((each) =>
     each.nodes.map((node) => {
       const why = (node.failureSummary ?? '').split('\n').slice(1, 2).join('').trim();
@@ -70,44 +85,49 @@ export async function axe(page) {
   );
 }
 
-let tracing = null; // { page, tasks } while longTasks() is at work
+// One trace for each page, read when the page is done with: starting and stopping one takes longer than most of what is timed.
+const timings = new WeakMap(); // page -> { timed, ofAxe }, both lists of { from, to }
+// The monotonic clock, which is the trace's too.
+const microseconds = () => Number(process.hrtime.bigint() / 1000n);
 
-async function startTrace() {
-  await tracing.page
-    .context()
-    .browser()
-    .startTracing(tracing.page, { categories: ['disabled-by-default-devtools.timeline'] });
-}
-
-async function stopTrace() {
-  const trace = JSON.parse((await tracing.page.context().browser().stopTracing()).toString('utf8'));
-  const main = new Set(
-    trace.traceEvents
-      .filter((each) => each.name === 'thread_name' && each.args.name === 'CrRendererMain')
-      .map((each) => `${each.pid} ${each.tid}`),
-  );
-  const tasks = trace.traceEvents.filter(
-    (each) => each.name === 'RunTask' && each.tdur !== undefined && main.has(`${each.pid} ${each.tid}`),
-  );
-  if (tasks.length === 0) throw new Error('the trace has no tasks: this Chromium names them otherwise');
-  tracing.tasks.push(...tasks.map((each) => Math.round(each.tdur / 1000)));
+/** Does `body`, and notes it for longTasks(). */
+async function timed(page, what, body) {
+  if (!timings.has(page)) {
+    // Without '-*' all of Chromium's usual categories are traced too, which costs more than the tests.
+    await page
+      .context()
+      .browser()
+      .startTracing(page, { categories: ['-*', 'disabled-by-default-devtools.timeline'] });
+    timings.set(page, { timed: [], ofAxe: [] });
+  }
+  const from = microseconds();
+  await body();
+  timings.get(page).timed.push({ what, from, to: microseconds() });
 }
 
 /**
- * Does `body` and gives the tasks of the page's main thread that took more than `limit` ms of processor time meanwhile, longest first.
+ * For each thing that was timed, the tasks of the page's main thread that took more than 100 ms of processor time meanwhile.
  * Processor time, not the clock's: other work on the machine must not fail a test. What axe does is left out.
  */
-export async function longTasks(page, body, limit = 100) {
-  tracing = { page, tasks: [] };
-  const { tasks } = tracing;
-  await startTrace();
-  try {
-    await body();
-  } finally {
-    await stopTrace();
-    tracing = null;
-  }
-  return tasks.filter((ms) => ms > limit).sort((a, b) => b - a);
+async function longTasks(page) {
+  if (!timings.has(page)) return [];
+  const { traceEvents } = JSON.parse((await page.context().browser().stopTracing()).toString('utf8'));
+  const main = new Set(
+    traceEvents
+      .filter((each) => each.name === 'thread_name' && each.args.name === 'CrRendererMain')
+      .map((each) => `${each.pid} ${each.tid}`),
+  );
+  const tasks = traceEvents.filter(
+    (each) => each.name === 'RunTask' && each.tdur !== undefined && main.has(`${each.pid} ${each.tid}`),
+  );
+  const within = (task, { from, to }) => task.ts >= from && task.ts <= to;
+  return timings.get(page).timed.map((span) => {
+    const own = tasks.filter((task) => within(task, span));
+    if (own.length === 0)
+      throw new Error(`the trace has no tasks of "${span.what}": this Chromium names or times them otherwise`);
+    const ofPage = own.filter((task) => !timings.get(page).ofAxe.some((one) => within(task, one)));
+    return { what: span.what, long: ofPage.map((task) => Math.round(task.tdur / 1000)).filter((ms) => ms > 100) };
+  });
 }
 
 /** Until what was asked for has arrived and is drawn: twice in a row nothing is on its way. Not networkidle: the live stream never ends. */
@@ -115,9 +135,22 @@ export async function settle(page) {
   await page.waitForLoadState('load');
   const deadline = Date.now() + 20_000;
   for (let still = 0; still < 2 && Date.now() < deadline;) {
-    await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
-    still = asked.get(page).size === 0 ? still + 1 : 0;
+    const made = await page.evaluate(async () => {
+      await new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
+      return document.body.ariaBusy === 'false';
+    });
+    still = made && asked.get(page).size === 0 ? still + 1 : 0;
   }
+}
+
+/** Goes to another view as the back button does, without loading the page (and axe) again. The first visit loads it. */
+export async function visit(page, address) {
+  if (page.url() === 'about:blank') await page.goto(address);
+  else
+    await page.evaluate((to) => {
+      history.pushState(null, '', to);
+      dispatchEvent(new PopStateEvent('popstate'));
+    }, address);
 }
 
 /** Until `holds` gives something true; false after ten seconds. For what comes a moment later than what causes it. */
@@ -138,6 +171,7 @@ export async function script(name) {
   const failures = [];
   let checks = 0;
   const began = Date.now();
+  let slowest = { ms: 0, path: '' };
 
   const fail = (what) => {
     failures.push(what);
@@ -168,6 +202,8 @@ export async function script(name) {
       } catch (error) {
         fail(`${what}: ${error.message.split('\n').slice(0, 3).join(' ')}`);
       }
+      for (const { what: part, long } of await longTasks(page))
+        expect(`${part} has no task over 100 ms`, long.length === 0, `${long.join(', ')} ms`);
       for (const problem of problems) fail(`${what}: ${problem}`);
       await context.close();
       if (process.env.TIMES) console.log(`${what}: ${((Date.now() - start) / 1000).toFixed(1)} s`);
@@ -183,13 +219,25 @@ export async function script(name) {
     async quick(page, what, body) {
       // What a task takes is the same in both themes.
       if (!fully.get(page)) return body();
-      const long = await longTasks(page, body);
-      expect(`${what} has no task over 100 ms`, long.length === 0, `${long.join(', ')} ms`);
+      await timed(page, what, body);
+    },
+    /** Opens an address and waits for `selector`, without a long task. How long that took is told at the end, and not judged. */
+    async opens(page, path, selector) {
+      await timed(page, path, async () => {
+        const start = Date.now();
+        await page.goto(base + path);
+        await page.locator(selector).first().waitFor();
+        if (Date.now() - start > slowest.ms) slowest = { ms: Date.now() - start, path };
+        if (process.env.TIMES) console.log(`${path}: ${Date.now() - start} ms`);
+        await settle(page);
+      });
+      expect(`${path} tells of no failure`, (await page.getByRole('alert').count()) === 0);
     },
     async end() {
       await browser.close();
       const seconds = Math.round((Date.now() - began) / 1000);
-      console.log(`${name}: ${checks} checks, ${failures.length} failures, ${seconds} s`);
+      const opened = slowest.ms === 0 ? '' : `; slowest to open: ${slowest.path}, ${slowest.ms} ms`;
+      console.log(`${name}: ${checks} checks, ${failures.length} failures, ${seconds} s${opened}`);
       process.exit(failures.length === 0 ? 0 : 1);
     },
   };

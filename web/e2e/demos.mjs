@@ -1,6 +1,6 @@
 // Plays every guided demo to its end and checks what its last step shows: node e2e/demos.mjs BASE
 // The demos are the same on a broker and on `cordwood inspect` of any directory: the engine runs them in memory.
-import { kPhone, script, settle } from './browser.mjs';
+import { kPhone, script, settle, visit } from './browser.mjs';
 
 const { base, ask, run, look, quick, expect, end } = await script('demos');
 
@@ -87,7 +87,7 @@ for (const [number, row] of demos.entries()) {
     // Outside of what is timed: axe itself takes long.
     const strange = demo.steps.findIndex((step) => step.lookup !== null || step.logs.some((log) => !log.open));
     if (strange > 0) {
-      await page.goto(`${base}/demos/${row.name}?step=${strange + 1}`);
+      await visit(page, `${base}/demos/${row.name}?step=${strange + 1}`);
       await page.locator('#step').waitFor();
       await settle(page);
       await look(page, problem(strange));
@@ -133,7 +133,7 @@ await run('phone', { size: kPhone }, async (page) => {
   await page.locator('main li').first().waitFor();
   await look(page, 'phone, the list');
   for (const row of demos) {
-    await page.goto(`${base}/demos/${row.name}?step=${row.steps}`);
+    await visit(page, `${base}/demos/${row.name}?step=${row.steps}`);
     await page.locator('#step').waitFor();
     await settle(page);
     await look(page, `phone, ${row.name}`);

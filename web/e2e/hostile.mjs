@@ -1,6 +1,6 @@
 // Records and names meant to break a page: node e2e/hostile.mjs BASE. A broker has a topic `hostile` with them (tests/e2e/page_e2e.py).
 // Each look at them shows text: no element of theirs, no script, no window of theirs, and the words around stay in their order.
-import { kPhone, script, settle } from './browser.mjs';
+import { kPhone, script, settle, visit } from './browser.mjs';
 
 const { base, ask, run, look, expect, soon, quick, end } = await script('hostile');
 
@@ -48,7 +48,8 @@ for (const size of [undefined, kPhone]) {
       await look(page, name);
     }
     for (const row of rows) {
-      await page.goto(`${base}/topics/hostile/0?tab=life&offset=${row.offset}`);
+      await visit(page, `${base}/topics/hostile/0?tab=life&offset=${row.offset}`);
+      await page.getByLabel(`Record ${row.offset}: its life`).waitFor();
       await page.locator('.story > li').first().waitFor();
       await clean(page, `life of ${row.offset}, ${where}`);
     }
@@ -58,6 +59,7 @@ for (const size of [undefined, kPhone]) {
 await run('batch and map', {}, async (page) => {
   await page.goto(`${base}/topics/hostile/0?tab=records&offset=0`);
   await page.locator('li.record').first().waitFor();
+  await settle(page);
   const text = (await page.locator('main').innerText()).replace(/\s+/g, ' ');
   expect('markup is shown as it is', text.includes('<img src=x onerror="broken=1">'));
   expect('a template is text', text.includes('{@html "<b>bold</b>"}'));
@@ -67,8 +69,8 @@ await run('batch and map', {}, async (page) => {
     .evaluateAll((all) => all.every((one) => /isolate|plaintext/.test(getComputedStyle(one).unicodeBidi)));
   expect('directions are kept apart', isolated);
   for (const row of rows) {
-    await page.goto(`${base}/topics/hostile/0?tab=batch&segment=${row.segment}&position=${row.position}`);
-    await page.locator('#batch').waitFor();
+    await visit(page, `${base}/topics/hostile/0?tab=batch&segment=${row.segment}&position=${row.position}`);
+    await page.getByText(`Batch with offset ${row.offset}`, { exact: true }).waitFor();
     await clean(page, `batch of ${row.offset}`);
   }
   await quick(page, 'a map of them', async () => {

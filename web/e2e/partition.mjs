@@ -1,6 +1,6 @@
 // Clicks through every look at a partition, the one with most bytes: node e2e/partition.mjs BASE
 // Works with a broker and with `cordwood inspect` of any directory; what a look needs and is not there is left out.
-import { kPhone, script, settle } from './browser.mjs';
+import { kPhone, script, settle, visit } from './browser.mjs';
 
 const { base, ask, run, look, quick, expect, soon, end } = await script('partition');
 
@@ -102,6 +102,12 @@ await run('overview', {}, async (page) => {
     });
   }
   const text = await page.locator('main').innerText();
+  if (topic === 'g-txn' && shown.damage.length === 0)
+    for (const how of ['committed', 'aborted', 'open'])
+      expect(
+        `${how} transactions are drawn`,
+        (await page.getByLabel(new RegExp(`^producer \\d+: ${how}`)).count()) > 0,
+      );
   for (const one of shown.damage.slice(0, 5)) expect(`the damage of ${one.file} is told`, text.includes(one.says));
   expect('what was checked for damage is told', text.includes(shown.damage_checked), shown.damage_checked);
   if (shown.damage.length === 0)
@@ -316,9 +322,11 @@ await run('stale addresses', { allowed: [404, 400] }, async (page) => {
 
 await run('phone', { size: kPhone }, async (page) => {
   for (const [id, title] of tabs) {
-    await page.goto(base + filled(id));
+    await visit(page, base + filled(id));
     await arrived(page);
     await look(page, `phone ${title}`);
+    const last = await page.getByRole('link', { name: 'Life of a record', exact: true }).boundingBox();
+    expect(`phone ${title}: every tab is in sight`, last.x + last.width <= kPhone.width);
   }
 });
 

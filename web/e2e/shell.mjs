@@ -1,6 +1,6 @@
 // Clicks through the frame of the page and the views of topics and groups: node e2e/shell.mjs BASE
 // Works with the fixtures of `vite dev`, with a broker and with `cordwood inspect`; what a view needs and is not there is left out.
-import { kPhone, script, settle } from './browser.mjs';
+import { kPhone, script, settle, visit } from './browser.mjs';
 
 const { base, ask, run, look, quick, expect, soon, end } = await script('shell');
 
@@ -8,7 +8,7 @@ const about = await ask('/api/v1/about');
 if (about === null) throw new Error(`no inspector answers at ${base}`);
 const topics = (await ask('/api/v1/topics?limit=500'))?.rows ?? [];
 const groups = (await ask('/api/v1/groups?limit=500'))?.rows ?? [];
-const topic = topics.find((row) => !row.internal) ?? topics[0];
+const topic = topics.find((row) => row.name === 'flights') ?? topics.find((row) => !row.internal) ?? topics[0];
 
 const grid = (page, label) => page.getByRole('grid', { name: label });
 
@@ -164,7 +164,7 @@ await run('phone', { size: kPhone }, async (page) => {
   if (topic !== undefined) paths.push(`/topics/${encodeURIComponent(topic.name)}`);
   if (groups[0] !== undefined) paths.push(`/groups/${encodeURIComponent(groups[0].name)}`);
   for (const path of paths) {
-    await page.goto(base + path);
+    await visit(page, base + path);
     await settle(page);
     await look(page, `phone ${path}`);
   }
@@ -257,13 +257,11 @@ await run('the inspector is gone', { allowed: [503, 500] }, async (page) => {
   await settle(page);
   expect('it says why', (await page.getByText('Too many questions at once.').count()) > 0);
   await page.unroute('**/api/**');
-  await page.getByRole('button', { name: 'Ask again' }).first().click();
-  await page
-    .getByRole('button', { name: 'Ask again' })
-    .last()
-    .click()
-    .catch(() => undefined);
-  await settle(page);
+  const again = page.getByRole('button', { name: 'Ask again' });
+  for (let tries = 0; tries < 2 && (await again.count()) > 0; tries += 1) {
+    await again.first().click();
+    await settle(page);
+  }
   expect('and goes on once it answers', (await grid(page, 'Topics').count()) === 1);
 });
 

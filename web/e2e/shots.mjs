@@ -1,11 +1,11 @@
 // Pictures of every view: node e2e/shots.mjs BASE OUT, with a broker or `cordwood inspect` behind BASE (or the fixtures of `vite dev`).
-// OUT gets NAME-light.png, NAME-dark.png and NAME-phone.png (the whole page). What is not there (no groups in a directory) is left out.
+// OUT gets NAME-light.png, NAME-dark.png and NAME-phone.png. What is not there (no groups in a directory) is left out.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { kDesktop, kPhone, newPage, open } from './browser.mjs';
+import { kDesktop, kPhone, newPage, open, settle } from './browser.mjs';
 
 if (process.argv[3] === undefined) {
-  console.error('node e2e/shots.mjs BASE OUT [NAME of the only view]');
+  console.error('node e2e/shots.mjs BASE OUT [NAME of the only view [its ADDRESS]]');
   process.exit(1);
 }
 const base = process.argv[2].replace(/\/$/, '');
@@ -28,6 +28,7 @@ if (about === null) {
 
 /** The name and the address of each view that this inspector has something for. */
 async function views() {
+  if (process.argv[5] !== undefined) return [[only, process.argv[5]]];
   const all = [['topics', '/topics']];
   const topics = (await ask('/api/v1/topics?limit=500'))?.rows ?? [];
   const largest = (rows) =>
@@ -36,14 +37,16 @@ async function views() {
   if (topic !== undefined) {
     all.push(['topic', `/topics/${named(topic.name)}`]);
     const rows = (await ask(`/api/v1/topics/${named(topic.name)}`))?.partitions ?? [];
-    const partition = largest(rows)?.partition ?? 0;
+    const partition = rows.find((row) => row.size_bytes > 0)?.partition ?? 0;
     const at = `/topics/${named(topic.name)}/${partition}`;
     const log = await ask(`/api/v1/topics/${named(topic.name)}/partitions/${partition}`);
     const middle = log === null ? 0n : (BigInt(log.log_start) + BigInt(log.log_end)) / 2n;
+    const segment = log?.segments.findLast((one) => BigInt(one.base) <= middle)?.base ?? '0';
     all.push(['partition-overview', at]);
-    for (const tab of ['map', 'batch', 'index', 'records', 'retention', 'compaction'])
-      all.push([`partition-${tab === 'map' ? 'segments' : tab}`, `${at}?tab=${tab}`]);
+    for (const tab of ['map', 'batch', 'index', 'records', 'compaction'])
+      all.push([`partition-${tab === 'map' ? 'segments' : tab}`, `${at}?tab=${tab}&segment=${segment}`]);
     all.push(
+      ['partition-retention', `${at}?tab=retention&retention_ms=${12 * 3_600_000}`],
       ['partition-look-up', `${at}?tab=lookup&offset=${middle}`],
       ['partition-life', `${at}?tab=life&offset=${middle}`],
     );
@@ -54,7 +57,11 @@ async function views() {
   const groups = (await ask('/api/v1/groups?limit=500'))?.rows ?? [];
   if (groups.length > 0) {
     const group = groups.reduce((a, b) => (b.partitions > a.partitions ? b : a));
-    all.push(['groups', '/groups'], ['group', `/groups/${named(group.name)}`]);
+    const first = (await ask(`/api/v1/groups/${named(group.name)}`))?.offsets[0];
+    all.push(
+      ['groups', '/groups'],
+      ['group', `/groups/${named(group.name)}?at=${named(`${first?.topic}-${first?.partition}`)}`],
+    );
   }
   const demos = (await ask('/api/v1/demos'))?.rows ?? [];
   if (demos.length > 0) all.push(['demos', '/demos']);
@@ -63,56 +70,62 @@ async function views() {
   return all.filter(([name]) => only === undefined || name === only);
 }
 
-/** The picture once two in a row are the same; where numbers go on changing, the last of some seconds. */
-async function still(page, fullPage) {
-  await page.waitForLoadState('load');
-  await page.locator('main h1').first().waitFor({ timeout: 15_000 });
-  if (about.mode === 'broker') await page.getByRole('button', { name: 'Live' }).waitFor({ timeout: 15_000 });
-  await page.mouse.move(0, 0);
-  await page.evaluate(() => document.fonts.ready);
-  let last = null;
-  for (let again = 0; again < 12; again += 1) {
-    await page.waitForTimeout(350);
-    const busy = (await page.locator('main [aria-busy="true"]').count()) > 0;
-    // All of it is in sight then: tables make only the rows that are.
-    if (fullPage) {
-      const height = await page.evaluate(() => document.documentElement.scrollHeight);
-      await page.setViewportSize({ width: kPhone.width, height: Math.min(Math.max(kPhone.height, height), 8000) });
-    }
-    const picture = await page.screenshot({ animations: 'disabled', caret: 'hide' });
-    if (!busy && last !== null && picture.equals(last)) return picture;
-    last = picture;
-  }
-  return last;
+/** As tall as what the view shows, up to `tallest`. */
+async function picture(page, { theme, size, tallest }) {
+  await page.emulateMedia({ colorScheme: theme });
+  await page.setViewportSize({ width: size.width, height: tallest });
+  await settle(page);
+  const bottom = await page.locator('main > :last-child').evaluate((view) => view.getBoundingClientRect().bottom);
+  const clip = { x: 0, y: 0, width: size.width, height: Math.min(Math.ceil(bottom), tallest) };
+  return page.screenshot({ animations: 'disabled', caret: 'hide', clip });
 }
 
-const shapes = [
-  { shape: 'light', theme: 'light', size: kDesktop },
-  { shape: 'dark', theme: 'dark', size: kDesktop },
-  { shape: 'phone', theme: 'light', size: kPhone },
-];
+const shapes = {
+  light: { theme: 'light', size: kDesktop, tallest: 1100 },
+  dark: { theme: 'dark', size: kDesktop, tallest: 1100 },
+  phone: { theme: 'light', size: kPhone, tallest: 2400 },
+};
+// Their charts show the last minute, and begin when the view is opened: they are opened first and taken last.
+const isCharted = ([name]) => about.mode === 'broker' && (name === 'topics' || name === 'topic');
 
 mkdirSync(out, { recursive: true });
 const browser = await open();
 const all = await views();
 if (all.length === 0) failures.push(`no view is named ${only}`);
-for (const { shape, theme, size } of shapes) {
-  const { page, context, problems } = await newPage(browser, { theme, size });
-  for (const [name, path] of all) {
-    checks += 1;
-    try {
-      await page.setViewportSize(size);
-      await page.goto(base + path);
-      const picture = await still(page, size === kPhone);
-      writeFileSync(join(out, `${name}-${shape}.png`), picture);
-      if ((await page.getByRole('alert').count()) > 0)
-        failures.push(`${name} ${shape}: ${(await page.getByRole('alert').first().textContent()).trim()}`);
-    } catch (error) {
-      failures.push(`${name} ${shape}: ${error.message.split('\n')[0]}`);
+
+async function take({ page, problems }, name) {
+  try {
+    await page.locator('main h1').first().waitFor();
+    if (about.mode === 'broker') await page.getByRole('button', { name: 'Live' }).waitFor();
+    if (name === 'partition-batch') await page.locator('.fields tbody tr', { hasText: 'crc' }).focus();
+    for (const [shape, how] of Object.entries(shapes)) {
+      checks += 1;
+      writeFileSync(join(out, `${name}-${shape}.png`), await picture(page, how));
     }
-    for (const problem of problems.splice(0)) failures.push(`${name} ${shape}: ${problem}`);
+    for (const alert of await page.getByRole('alert').allTextContents()) failures.push(`${name}: ${alert.trim()}`);
+  } catch (error) {
+    failures.push(`${name}: ${error.message.split('\n')[0]}`);
   }
-  await context.close();
+  for (const problem of problems.splice(0)) failures.push(`${name}: ${problem}`);
+}
+
+const charted = [];
+for (const [name, path] of all.filter(isCharted)) {
+  // Until then the window is too low to show them, which saves the painting.
+  const tab = await newPage(browser, { size: { ...kDesktop, height: 40 } });
+  await tab.page.goto(base + path);
+  charted.push([tab, name]);
+}
+const chartsFull = new Promise((done) => setTimeout(done, 60_000));
+const tab = await newPage(browser);
+for (const [name, path] of all.filter((view) => !isCharted(view))) {
+  await tab.page.setViewportSize(kDesktop);
+  await tab.page.goto(base + path);
+  await take(tab, name);
+}
+for (const [own, name] of charted) {
+  await chartsFull;
+  await take(own, name);
 }
 await browser.close();
 for (const failure of failures) console.log(failure);
