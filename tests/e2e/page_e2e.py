@@ -210,7 +210,7 @@ def big_copy(folder):
 
 
 def huge_directory(folder):
-    """`large-0`, of 50 GiB that are nearly all holes, and `long-0`, of more segments than one answer holds."""
+    """`large-0`, of 50 GiB that are nearly all holes, its first batch damaged; and `long-0`, of more segments than one answer holds."""
     target = os.path.join(folder, "huge")
     for name, segments, size, batch_size in [("large-0", 50, bench.GIB, 1 << 20), ("long-0", 2100, 200, 100)]:
         os.makedirs(os.path.join(target, name))
@@ -219,6 +219,9 @@ def huge_directory(folder):
             offset = bench.write_segment(os.path.join(target, name), offset, size, batch_size, bench.BASE_TIME)
         bench.write_snapshot(os.path.join(target, name), offset)
         bench.set_checkpoint(os.path.join(target, "recovery-point-offset-checkpoint"), name, offset)
+    with open(os.path.join(target, "large-0", f"{0:020d}.log"), "r+b") as f:
+        f.seek(5000)
+        f.write(b"XXXX")
     return target
 
 

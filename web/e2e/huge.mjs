@@ -11,7 +11,8 @@ await run('50 GiB, and 2,100 segments', {}, async (page) => {
     ['tab=index', 'tr[data-key]'],
     ['tab=lookup&offset=25000', '#answer'],
     ['tab=retention', '#verdict'],
-    ['tab=map', '.checked:not(:empty)'],
+    // Only the map meets the damage there, and it is told in words too.
+    ['tab=map&segment=0', 'button:text("Show it in the drawing")'],
   ])
     await opens(page, `/topics/large/0?${query}`, selector);
   await quick(page, 'zooming from a gibibyte to one batch', async () => {

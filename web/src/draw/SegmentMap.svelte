@@ -24,6 +24,8 @@
     marks?: readonly Mark[];
     onopen: (position: number) => void;
     onmoved?: (view: Span) => void;
+    /** With the damage that an answer has met, often none. */
+    onread?: (damage: readonly api.Damage[]) => void;
   }
   const {
     topic,
@@ -37,6 +39,7 @@
     marks = [],
     onopen,
     onmoved,
+    onread,
   }: Props = $props();
   const id = $props.id();
 
@@ -97,7 +100,15 @@
       outgrown = grew ? drawn : [];
       cache?.close();
       cacheBase = base;
-      cache = new TileCache(size, (window, signal) => api.segmentMap({ ...query, ...window }, signal), changed);
+      cache = new TileCache(
+        size,
+        async (window, signal) => {
+          const map = await api.segmentMap({ ...query, ...window }, signal);
+          onread?.(map.damage);
+          return map;
+        },
+        changed,
+      );
       if (!grew) {
         bodies = new Map();
         view = from !== null && to !== null && to > from ? clamp({ from, to }, whole, kLeastBytes) : whole;
@@ -477,7 +488,7 @@
     if (maps.length === 0) return '';
     const to = verifiedFrom(maps, from);
     return to >= Math.min(view.to, fileBytes)
-      ? 'All checksums in sight were verified.'
+      ? 'Every batch in sight was checked for damage.'
       : to <= from
         ? 'The checksums in sight were not verified: zoom in.'
         : `Checksums were verified up to byte ${count(to)}: zoom in for the others.`;

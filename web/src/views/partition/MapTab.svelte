@@ -14,7 +14,7 @@
   import { numberOf, segmentOf, staleIn } from './choose';
   import SegmentChooser from './SegmentChooser.svelte';
 
-  const { shown, query }: { shown: api.Partition; query: Query } = $props();
+  const { shown, query, reload }: { shown: api.Partition; query: Query; reload: () => void } = $props();
 
   const segment = $derived(segmentOf(shown, query));
   const position = $derived(numberOf(query, 'position'));
@@ -72,6 +72,10 @@
           to={numberOf(query, 'to')}
           chosen={position}
           onopen={(at) => go(to({ tab: 'batch', segment: segment.base, position: at }))}
+          onread={(met) => {
+            // A large log is not checked as a whole: the map may be the first to know.
+            if (met.some((one) => !damage.some((known) => known.position === one.position))) reload();
+          }}
           onmoved={(view) => {
             const whole = width(view) >= segment.size_bytes;
             // What is stale stays in the address until somebody moves, and with it the note that says so.

@@ -154,7 +154,7 @@
   {:else if now === ''}
     <Overview {shown} />
   {:else if now === 'map'}
-    <MapTab {shown} {query} />
+    <MapTab {shown} {query} reload={() => answer.reload()} />
   {:else if now === 'batch'}
     <BatchTab {shown} {query} />
   {:else if now === 'index'}
