@@ -72,7 +72,7 @@
   // Tab finds a way in, even where the cursor's row was scrolled out of the page.
   const tabRow = $derived(Math.max(inSight.from, Math.min(cursor.row, inSight.to - 1)));
   // Rows are made from that one outwards: at first, and again after a jump that leaves none of them in sight.
-  const kFirstRows = 4;
+  const kFirstRows = 5;
   const rows = gradually(() => inSight.to - inSight.from, 8, kFirstRows);
   const span = $derived({
     from: Math.max(inSight.from, tabRow - rows.made),
