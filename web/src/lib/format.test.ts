@@ -120,3 +120,7 @@ describe('format', () => {
     expect(format.minus('9007199254740993', '9007199254740992')).toBe(1n);
   });
 });
+
+it('a record without a timestamp is not of 1969', () => {
+  expect(format.time(-1)).toBe('no timestamp');
+});

@@ -100,6 +100,8 @@ const two = (value: number): string => String(value).padStart(2, '0');
 /** "2026-11-30 22:43:17.123" in the zone of whoever reads. */
 export function time(ms: number | null | undefined): string {
   if (ms === null || ms === undefined) return kUnknown;
+  // What Kafka writes for none, and what records of the oldest format have.
+  if (ms === -1) return 'no timestamp';
   const date = new Date(ms);
   if (Number.isNaN(date.getTime())) return `${ms} ms`;
   return (

@@ -8,7 +8,7 @@
   import Table from '../../components/common/Table.svelte';
   import IndexLinks from '../../draw/IndexLinks.svelte';
   import * as api from '../../lib/api';
-  import { count, exactBytes, offset, time } from '../../lib/format';
+  import { count, exactBytes, offset, plural, time } from '../../lib/format';
   import { loader } from '../../lib/loader.svelte';
   import { setQuery } from '../../lib/navigation.svelte';
   import { href, type Query } from '../../lib/router';
@@ -95,7 +95,7 @@
             of="The size of the file divided by {kind === 'time'
               ? 12
               : 8}; the active segment's is preallocated, and only what is written counts."
-            >{count(page.entries_total)} entries</From
+            >{plural(page.entries_total, 'entry', 'entries')}</From
           ></span
         >
         <span class="quiet"><From of="The length of the file.">{exactBytes(page.file_bytes)}</From></span>
