@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
 
 #include "inspector/views/partition_checks.h"
 #include "inspector/views/partition_files.h"
+#include "inspector/views/records_view.h"
 #include "inspector/views/retention_walk.h"
 #include "inspector/views/segment_maps.h"
 #include "inspector/views/views.h"
@@ -251,6 +253,44 @@ void add_aborted(const PartitionAt& at, const std::vector<NamedFile>& files, api
   }
 }
 
+bool is_commit_marker(const PartitionAt& at, const EntryAt& entry) {
+  bool commits = false;
+  const auto walked = each_record(entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
+    commits = shown_record(at, record, {entry.open.at.base, entry.info.position, true, false}).kind == api::RecordKind::commit;
+    return record::Walk::stop;
+  });
+  return walked.has_value() && commits;
+}
+
+// No index lists committed transactions: they are read from the newest batches. A live log is asked for again and again, so it is read
+// only where a marker is known to have been written.
+void add_committed(const PartitionAt& at, const ExtentAt& extent, api::Partition& answer) {
+  constexpr std::int64_t kNewestOffsets = 1000;
+  constexpr ByteCount kMostRead{4 * MiB};
+  const auto has_marker = [](const storage::ProducerEntry& producer) { return producer.coordinator_epoch >= 0; };
+  if (at.is_live && extent.has_log && std::ranges::none_of(at.log->active_producers(), has_marker)) return;
+  const Offset from = std::max(extent.log_start, Offset{std::max(extent.log_end.value, kNewestOffsets) - kNewestOffsets});
+  std::map<std::int64_t, Offset> begun;
+  // Until a producer's first marker, its transaction may have begun before `from`.
+  std::set<std::int64_t> marked;
+  const auto walk = walk_log(at, extent, from, extent.log_end, kMostRead, [&](const EntryAt& entry) {
+    if (answer.transactions.size() >= kMostTransactions) return record::Walk::stop;
+    if (!entry.header || !entry.header->is_transactional()) return record::Walk::go_on;
+    const std::int64_t producer = entry.header->producer_id;
+    if (!entry.header->is_control()) {
+      if (from == extent.log_start || marked.contains(producer)) begun.try_emplace(producer, entry.info.base_offset);
+      return record::Walk::go_on;
+    }
+    marked.insert(producer);
+    if (const auto first = begun.extract(producer); first && is_commit_marker(at, entry)) {
+      answer.transactions.push_back({producer, first.mapped().value, entry.info.last_offset.value, false, entry.open.name});
+    }
+    return record::Walk::go_on;
+  });
+  // What cannot be read is told as damage.
+  static_cast<void>(walk.has_value());
+}
+
 void add_checkpoints(const PartitionAt& at, api::Partition& answer) {
   struct Known {
     const char* file;
@@ -388,7 +428,7 @@ void add_groups(const PartitionAt& at, const ExtentAt& extent, api::Partition& a
     } else if (group.offset >= extent.high_watermark) {
       row.says = "It has read everything.";
     } else {
-      row.says = fmt::format("It has {} before it.", records_words(row.lag));
+      row.says = fmt::format("It has {} still to read.", records_words(row.lag));
     }
     answer.groups.push_back(std::move(row));
   }
@@ -396,7 +436,7 @@ void add_groups(const PartitionAt& at, const ExtentAt& extent, api::Partition& a
 
 std::string sentence(const PartitionAt& at, const ExtentAt& extent, const api::Partition& answer) {
   const std::int64_t records = record::subtract_wrapping(extent.log_end.value, extent.log_start.value);
-  std::string text = fmt::format("{} offset{}, from {} to {}, in {} of {} segment{}", records, records == 1 ? "" : "s", extent.log_start,
+  std::string text = fmt::format("{} offset{}, from {} to {}: {} in {} segment{}", records, records == 1 ? "" : "s", extent.log_start,
                                  extent.log_end.value - 1, offline::human_size({answer.size_bytes}), answer.segments_total,
                                  answer.segments_total == 1 ? "" : "s");
   if (records == 0) {
@@ -412,6 +452,22 @@ std::string sentence(const PartitionAt& at, const ExtentAt& extent, const api::P
     text += at.why_no_log.empty() ? " It is shown from its files alone." : fmt::format(" It is shown from its files alone: {}.", at.why_no_log);
   }
   return text;
+}
+
+// The place of the first segment that is asked for, and the one behind the last.
+std::pair<std::size_t, std::size_t> window_of_segments(const ExtentAt& extent, const api::PartitionQuery& query) {
+  const std::size_t total = extent.segments.size();
+  const auto limit = static_cast<std::size_t>(query.segments_limit.value_or(1000));
+  if (query.segments_from) {
+    const std::size_t from = std::min(static_cast<std::size_t>(*query.segments_from), total);
+    return {from, std::min(total, from + limit)};
+  }
+  std::size_t end = total;
+  if (const SegmentAt* wanted = query.segments_at ? extent.floor(Offset{*query.segments_at}) : nullptr) {
+    const auto newer = static_cast<std::size_t>(&extent.segments.back() - wanted);
+    end -= newer / limit * limit;
+  }
+  return {end - std::min(end, limit), end};
 }
 
 }  // namespace
@@ -447,11 +503,8 @@ Result<api::Partition> view_partition(const PartitionAt& at, const api::Partitio
   answer.now_ms = now.value;
   answer.segments_total = static_cast<std::int64_t>(extent.segments.size());
 
-  const std::size_t total = extent.segments.size();
-  const auto limit = static_cast<std::size_t>(query.segments_limit.value_or(1000));
-  const std::size_t from = query.segments_from ? std::min(static_cast<std::size_t>(*query.segments_from), total)
-                                               : total - std::min(total, limit);
-  const std::size_t end = std::min(total, from + limit);
+  const auto [from, end] = window_of_segments(extent, query);
+  answer.segments_before = static_cast<std::int64_t>(from);
   const JudgedSegments judged = judge_segments(at, extent, sizes, storage::RetentionLimits::of(at.config), now, from, end);
   for (std::size_t i = from; i < end && i - from < judged.verdicts.size(); ++i) {
     answer.segments.push_back(segment_row(at, extent.segments[i], judged, judged.verdicts[i - from], now));
@@ -470,6 +523,7 @@ Result<api::Partition> view_partition(const PartitionAt& at, const api::Partitio
   }
   add_all_producers(at, extent, files, answer);
   add_aborted(at, files, answer);
+  add_committed(at, extent, answer);
   add_checkpoints(at, answer);
   add_groups(at, extent, answer);
   add_damage(at, extent, entries, look, answer);

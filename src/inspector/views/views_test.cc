@@ -115,6 +115,22 @@ TEST(PartitionView, ShowsAWindowOfTheSegments) {
   EXPECT_EQ(partition_of(w.at, query).error().code, Errc::invalid);
 }
 
+TEST(PartitionView, FindsTheWindowOfAnOffset) {
+  LogWorld w;
+  const api::Partition all = partition_of(w.at, {}).value();
+  api::PartitionQuery query;
+  query.segments_limit = 2;
+  for (std::int64_t offset = 0; offset < all.log_end; ++offset) {
+    query.segments_at = offset;
+    const api::Partition view = partition_of(w.at, query).value();
+    EXPECT_LE(view.segments.front().base, offset);
+    EXPECT_GT(view.segments.back().next, offset);
+    EXPECT_EQ(all.segments.at(static_cast<std::size_t>(view.segments_before)).base, view.segments.front().base);
+  }
+  query.segments_at = -1;
+  EXPECT_EQ(partition_of(w.at, query).value().segments.back().base, all.segments.back().base);
+}
+
 TEST(PartitionView, WorksFromTheFilesAlone) {
   LogWorld w;
   const PartitionAt at = files_only(*w.world.fs);
@@ -142,6 +158,22 @@ TEST(PartitionView, FollowsFilesThatAreRenamedMeanwhile) {
   ASSERT_TRUE(open) << open.error().message();
   EXPECT_TRUE(batch_holding(w.at, *open, FilePosition{0}));
   EXPECT_TRUE(open_offset_index(w.at, open->at).value().has_value());
+}
+
+TEST(PartitionView, ReadsCommittedTransactionsFromTheBatches) {
+  LogWorld w(storage::OpenOptions{}, 1);
+  BatchSpec spec;
+  spec.producer_id = 7;
+  spec.transactional = true;
+  append(*w.log, spec);
+  append_marker(*w.log, 7, false);
+  for (const PartitionAt& at : {w.at, files_only(*w.world.fs)}) {
+    const api::Partition view = partition_of(at, {}).value();
+    ASSERT_EQ(view.transactions.size(), 1U);
+    EXPECT_EQ(view.transactions[0].first, 3);
+    EXPECT_EQ(view.transactions[0].last, 4);
+    EXPECT_FALSE(view.transactions[0].aborted);
+  }
 }
 
 TEST(PartitionView, TellsOfTransactionsAndProducers) {
@@ -709,6 +741,18 @@ TEST(LifeView, FromTheProducersChoiceToTheEnd) {
   const auto gone = view_life(w.at, {"t", 0, 0}, kNow);
   EXPECT_EQ(gone.error().code, Errc::not_found);
   EXPECT_THAT(gone.error().what, HasSubstr("the log starts at 2"));
+}
+
+TEST(LifeView, SaysWhichPartitionerFits) {
+  KeyedWorld w;
+  w.at.topic_partitions = 1000;
+  const auto choice_in = [&](std::int32_t partition) {
+    w.at.partition.partition = PartitionId{partition};
+    return view_life(w.at, {"t", partition, 0}, kNow).value().steps[0].says;
+  };
+  // The CRC-32 of the key "a" is 3,904,355,907.
+  EXPECT_THAT(choice_in(907), HasSubstr("librdkafka"));
+  EXPECT_THAT(choice_in(908), HasSubstr("named the partition itself"));
 }
 
 // --- golden directories ---

@@ -1,6 +1,7 @@
 <script lang="ts">
   // One axis of offsets and, on it, named numbers and rows of spans: epochs, transactions, groups, damage.
   import { offset } from '../lib/format';
+  import { gradually } from '../lib/gradually.svelte';
   import { axisOf, offsetTicks, shareOf } from './offsets';
   import Patterns from './Patterns.svelte';
   import { layoutLabels, textWidth } from './strip';
@@ -26,10 +27,11 @@
   const { points, rows, label }: Props = $props();
   const id = $props.id();
 
+  const drawn = gradually(() => Math.max(0, ...rows.map((row) => row.spans.length)), 30);
   let pixels = $state(0);
   const kLine = 18;
   const narrow = $derived(pixels < 560);
-  const left = $derived(narrow ? 0 : 96);
+  const left = $derived(narrow ? 0 : 110);
   const wide = $derived(Math.max(0, pixels - left - 8));
 
   const axis = $derived(
@@ -61,7 +63,8 @@
       8,
     ),
   );
-  const labelRows = $derived(Math.max(0, ...labels.map((one) => one.row + 1)));
+  // Room for two at least: labels of a live log meet and part, and what is below must not move with them.
+  const labelRows = $derived(Math.max(2, ...labels.map((one) => one.row + 1)));
   const axisTop = $derived(labelRows * kLine + 8);
   const ticks = $derived(offsetTicks(axis, Math.max(2, Math.floor(wide / 110))));
   const rowTop = (i: number): number => axisTop + 30 + i * (narrow ? 38 : 24);
@@ -107,9 +110,9 @@
           </g>
         {/if}
       {/each}
-      {#each rows as row, i (row.name)}
+      {#each rows as row, i (i)}
         <text x="0" y={narrow ? rowTop(i) : rowTop(i) + 12} class="row">{row.name}</text>
-        {#each row.spans as span, j (j)}
+        {#each row.spans.slice(0, drawn.made) as span, j (j)}
           {@const from = x(span.first)}
           {@const to = span.end === null ? left + wide : x(span.end)}
           {@const y = rowTop(i) + (narrow ? 6 : 1)}

@@ -24,6 +24,8 @@
     marks?: readonly Mark[];
     onopen: (position: number) => void;
     onmoved?: (view: Span) => void;
+    /** With the damage that an answer has met, often none. */
+    onread?: (damage: readonly api.Damage[]) => void;
   }
   const {
     topic,
@@ -37,6 +39,7 @@
     marks = [],
     onopen,
     onmoved,
+    onread,
   }: Props = $props();
   const id = $props.id();
 
@@ -62,6 +65,8 @@
   let bodies = new Map<number, api.Batch>();
   let asked = new Map<number, AbortController>();
   let drawn: Drawn[] = [];
+  /** What was drawn before the segment grew: it stays until the new cells are here, or the map would blink. */
+  let outgrown: Drawn[] = [];
   let frame = 0;
   let settle: ReturnType<typeof setTimeout> | undefined;
   let flight: { a: Span; b: Span; began: number; lasts: number } | null = null;
@@ -91,9 +96,19 @@
     const size = fileBytes;
     untrack(() => {
       const grew = cache !== null && cacheBase === base;
+      if (grew && size === grownFrom) return;
+      outgrown = grew ? drawn : [];
       cache?.close();
       cacheBase = base;
-      cache = new TileCache(size, (window, signal) => api.segmentMap({ ...query, ...window }, signal), changed);
+      cache = new TileCache(
+        size,
+        async (window, signal) => {
+          const map = await api.segmentMap({ ...query, ...window }, signal);
+          onread?.(map.damage);
+          return map;
+        },
+        changed,
+      );
       if (!grew) {
         bodies = new Map();
         view = from !== null && to !== null && to > from ? clamp({ from, to }, whole, kLeastBytes) : whole;
@@ -171,7 +186,8 @@
       const style = getComputedStyle(host);
       fonts = { sans: `12px ${style.getPropertyValue('--sans')}`, mono: `12px ${style.getPropertyValue('--mono')}` };
     }
-    drawn = cache?.visible(view, pixels) ?? [];
+    if (!busy) outgrown = [];
+    drawn = outgrown.length > 0 ? outgrown : (cache?.visible(view, pixels) ?? []);
     paintMap(context, scene(), palette);
     paintStrip(ratio);
     round += 1;
@@ -472,7 +488,7 @@
     if (maps.length === 0) return '';
     const to = verifiedFrom(maps, from);
     return to >= Math.min(view.to, fileBytes)
-      ? 'All checksums in sight were verified.'
+      ? 'Every batch in sight was checked for damage.'
       : to <= from
         ? 'The checksums in sight were not verified: zoom in.'
         : `Checksums were verified up to byte ${count(to)}: zoom in for the others.`;

@@ -71,3 +71,32 @@ export function layoutLabels(labels: readonly Label[], pixels: number, gap: numb
 
 /** How wide a text is about, in a face whose digits are `each` wide: for layouts that need no more. */
 export const textWidth = (text: string, each = 7): number => text.length * each;
+
+/** A row for each name, so that what overlaps in offsets is seen. Beyond `most` names, the rest share the row `others`. */
+export function lanesOf<T>(
+  items: readonly T[],
+  nameOf: (item: T) => string,
+  others: string,
+  most = 6,
+): Map<string, T[]> {
+  const lanes = new Map<string, T[]>();
+  for (const item of items) {
+    const name = lanes.has(nameOf(item)) || lanes.size < most ? nameOf(item) : others;
+    const lane = lanes.get(name);
+    if (lane === undefined) lanes.set(name, [item]);
+    else lane.push(item);
+  }
+  return lanes;
+}
+
+/** Neighbours of one kind in runs, each to be drawn as one bar, so that there are about `most` bars at most. */
+export function runsOf<T>(items: readonly T[], kindOf: (item: T) => string, most = 150): [T, ...T[]][] {
+  const longest = Math.ceil(items.length / most);
+  const runs: [T, ...T[]][] = [];
+  for (const item of items) {
+    const run = runs.at(-1);
+    if (run !== undefined && run.length < longest && kindOf(run[0]) === kindOf(item)) run.push(item);
+    else runs.push([item]);
+  }
+  return runs;
+}

@@ -254,6 +254,8 @@ export interface Partition {
   size_bytes: number;
   now_ms: number;
   segments_total: number;
+  /** how many are older than the window */
+  segments_before: number;
   /** of the window that was asked for, ascending */
   segments: Segment[];
   /** at most 2000, the newest segments' first */
@@ -262,7 +264,7 @@ export interface Partition {
   epochs: Epoch[];
   /** at most 500 */
   producers: ProducerRow[];
-  /** at most 500 */
+  /** at most 500: open, aborted, and committed ones within the newest 1000 offsets */
   transactions: TransactionSpan[];
   checkpoints: Checkpoint[];
   groups: GroupPosition[];
@@ -912,6 +914,8 @@ export interface PartitionQuery {
   segments_from?: number;
   /** 1 to 2000, 1000 when absent */
   segments_limit?: number;
+  /** without segments_from: of the windows counted from the newest, the one that holds this offset */
+  segments_at?: Long;
 }
 
 /** A partition's directory as it is. */
@@ -1040,6 +1044,8 @@ export interface GroupsQuery {
   from?: number;
   /** 1 to 500, 100 when absent */
   limit?: number;
+  /** only groups that have committed an offset for it; partitions, lag and warnings are of it alone */
+  topic?: string;
 }
 
 /** Consumer groups. */

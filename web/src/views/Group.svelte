@@ -19,7 +19,7 @@
 
   const loaded = loader((signal) => api.group({ group }, signal));
   const value = $derived(loaded.value);
-  every(2000, () => loaded.reload());
+  every(2000, () => loaded.refresh());
   let resetting = $state(false);
 
   type Row = api.GroupOffset;
@@ -49,7 +49,8 @@
   function standing(row: Row): { kind: Kind | null; text: string } {
     switch (row.standing) {
       case 'within': {
-        if (row.overtaken_at_ms === null) return { kind: null, text: 'within' };
+        if (row.overtaken_at_ms === null)
+          return row.warned ? { kind: 'going', text: 'soon, by size' } : { kind: null, text: 'within' };
         const left = Math.max(0, row.overtaken_at_ms - clock.now);
         return { kind: row.warned ? 'going' : null, text: `${duration(left)} left` };
       }
@@ -166,7 +167,7 @@
         <dt>protocol</dt>
         <dd>
           <From of="JoinGroup: protocol_type, and the assignor that all members offer"
-            >{value.protocol}{value.assignor === null ? '' : `, ${value.assignor}`}</From
+            >{value.protocol || 'none'}{value.assignor === null ? '' : `, ${value.assignor}`}</From
           >
         </dd>
       </div>
@@ -246,7 +247,7 @@
             >
             <button type="button" class="plain close" onclick={() => setQuery({ at: null })}>Close</button>
           </h3>
-          <p>{selected.says}{selected.warning === null ? '' : ` ${selected.warning}`}</p>
+          <p>{selected.says}{selected.warning === null ? '' : ` Warning: ${selected.warning}.`}</p>
           <dl class="resets">
             <dt><code>earliest</code></dt>
             <dd>{selected.earliest}</dd>

@@ -1,6 +1,6 @@
 <!-- Inside a partition: its head, and one of nine looks at it. Each look has an address. -->
 <script lang="ts">
-  import { onMount } from 'svelte';
+  import { onMount, untrack } from 'svelte';
   import Badge from '../../components/common/Badge.svelte';
   import From from '../../components/common/From.svelte';
   import Note from '../../components/common/Note.svelte';
@@ -8,12 +8,15 @@
   import Tabs from '../../components/common/Tabs.svelte';
   import { subject } from '../../lib/about.svelte';
   import * as api from '../../lib/api';
+  import { every } from '../../lib/every.svelte';
   import { exactBytes } from '../../lib/format';
+  import { gradually } from '../../lib/gradually.svelte';
   import { live } from '../../lib/live.svelte';
   import { loader } from '../../lib/loader.svelte';
+  import { setQuery } from '../../lib/navigation.svelte';
   import { href, type Query } from '../../lib/router';
   import BatchTab from './BatchTab.svelte';
-  import { staleIn } from './choose';
+  import { kWindowSegments, offsetOf, segmentOf, staleIn } from './choose';
   import CompactionTab from './CompactionTab.svelte';
   import IndexTab from './IndexTab.svelte';
   import LifeTab from './LifeTab.svelte';
@@ -31,8 +34,21 @@
   }
   const { topic, partition, tab, query }: Props = $props();
 
-  const answer = loader((signal) => api.partition({ topic, partition }, signal));
-  const shown = $derived(answer.value);
+  // Of a long log the address says which segments are shown: those around the chosen one, or around an offset.
+  let isLong = $state(false);
+  const around = $derived(isLong ? (offsetOf(query, 'segment') ?? offsetOf(query, 'around')) : null);
+  const answer = loader(async (signal) => {
+    const at = around;
+    const log = await api.partition(
+      { topic, partition, segments_limit: kWindowSegments, ...(at === null ? {} : { segments_at: at }) },
+      signal,
+    );
+    isLong = log.segments_total > kWindowSegments;
+    return { at, log };
+  });
+  const shown = $derived(answer.value?.log ?? null);
+  const body = gradually(() => (shown === null ? 0 : 1), 1);
+  const arrived = $derived(answer.value?.at === around || shown?.segments.some((one) => one.base === around) === true);
 
   // A new look at the directory when the log has changed, every two seconds at most; the numbers between come with the ticks.
   const kAgainMs = 2000;
@@ -52,16 +68,23 @@
       tick.log_end !== shown.log_end ||
       tick.log_start !== shown.log_start ||
       tick.high_watermark !== shown.high_watermark ||
+      tick.size_bytes !== shown.size_bytes ||
       tick.segments !== shown.segments_total;
     if (!changed || waiting !== undefined) return;
     waiting = setTimeout(
       () => {
         waiting = undefined;
         askedMs = performance.now();
-        answer.reload();
+        answer.refresh();
       },
       Math.max(0, askedMs + kAgainMs - performance.now()),
     );
+  });
+  // No tick tells of commits, settings and ages, nor of a directory that another broker writes.
+  every(kAgainMs, () => {
+    if (performance.now() - askedMs < kAgainMs) return;
+    askedMs = performance.now();
+    answer.refresh();
   });
 
   const titles = [
@@ -78,8 +101,14 @@
   const now = $derived(titles.some(([id]) => id === tab) ? tab : '');
   const passedOver = $derived([
     ...(now === tab ? [] : [`There is no look “${tab}”: this is the overview.`]),
-    ...(shown === null ? [] : staleIn(shown, now, query)),
+    ...(shown === null || !arrived ? [] : staleIn(shown, now, query)),
   ]);
+  // "The newest segment" is another one after each roll: the address names the one that is being looked at.
+  $effect(() => {
+    if (shown === null || !arrived || query['segment'] !== undefined || (now !== 'batch' && now !== 'index')) return;
+    const base = segmentOf(shown, query)?.base;
+    if (base !== undefined) untrack(() => setQuery({ segment: base }));
+  });
   const kept = $derived({ segment: query['segment'], position: query['position'], offset: query['offset'] });
   const tabs = $derived(
     titles.map(([id, title]) => ({ id, title, href: href(['topics', topic, partition], { tab: id, ...kept }) })),
@@ -120,12 +149,12 @@
   {#if answer.error !== null}<Problem error={answer.error} stale={shown !== null} retry={() => answer.reload()} />{/if}
   <Tabs label="Looks at this partition" {tabs} {now} />
   {#each passedOver as one (one)}<Note kind="closed">{one}</Note>{/each}
-  {#if shown === null}
+  {#if shown === null || !arrived || body.made === 0}
     {#if answer.error === null}<p class="quiet">Reading…</p>{/if}
   {:else if now === ''}
     <Overview {shown} />
   {:else if now === 'map'}
-    <MapTab {shown} {query} />
+    <MapTab {shown} {query} reload={() => answer.reload()} />
   {:else if now === 'batch'}
     <BatchTab {shown} {query} />
   {:else if now === 'index'}
