@@ -2,11 +2,14 @@
 
 Compared with what Kafka left and said: the first offset (expect/offsets.json), the end of every log that was stopped cleanly,
 and that a reader gets from one to the other. The directories have no metadata log (but for the whole ones), so this is also the test of taking over.
+`cordwood verify` finds damage in those that have some, and none in the others, before Cordwood has run on them and after.
 """
+import glob
 import json
 import os
 import re
 import shutil
+import subprocess
 import sys
 
 import harness
@@ -14,6 +17,32 @@ import wire
 from harness import check, check_equal
 
 GOLDEN = os.path.join(harness.ROOT, "tests/golden/kafka-4.4.0")
+# By their READMEs; in those that end in -after Kafka has left the damage as it was, or an empty time index.
+DAMAGED = ("bad-index-before", "clean-no-index-", "clean-torn-", "flip-active-before", "flip-below-rp-", "flip-closed-before",
+           "flip-first-before", "missing-index-before", "stray-files-before", "torn-tail-before")
+
+
+def verify(case, data, code):
+    done = subprocess.run([harness.binary(), "verify", data], capture_output=True, text=True, timeout=120, check=False)
+    check_equal(done.returncode, code, f"{case}: verify: {done.stdout}{done.stderr}")
+    return done.stdout
+
+
+def add_open_indexes(data):
+    """Kafka left the index files of open segments at their full 10 MiB, which the repository does without."""
+    for log in glob.glob(os.path.join(data, "*", "*.log")):
+        for suffix, size in ((".index", 10485760), (".timeindex", 10485756)):
+            if not os.path.exists(log[:-4] + suffix):
+                with open(log[:-4] + suffix, "wb") as f:
+                    f.truncate(size)
+
+
+def hole_in_the_metadata_log(data):
+    with open(os.path.join(data, "__cluster_metadata-0", f"{0:020d}.log"), "r+b") as f:
+        f.seek(70)
+        f.write(b"XXXX")
+    told = verify("a hole in the metadata log", data, 1)
+    check("next start: refused" in told, f"verify foretells that the start is refused: {told}")
 
 
 def offsets_of(data, start):
@@ -54,6 +83,9 @@ def serve(case, folder):
             expect = json.load(f)
     stopped_at = clean_ends(data)
     partitions = [d for d in os.listdir(data) if re.fullmatch(r".+-\d+", d) and not d.startswith("__cluster_metadata")]
+    if case == "fresh-kraft":
+        add_open_indexes(data)
+    verify(case, data, int(case.startswith(DAMAGED)))
     with harness.Cordwood(folder, [data], name=case) as broker:
         broker.start()
         with wire.Connection(broker.port) as c:
@@ -81,6 +113,10 @@ def serve(case, folder):
                     if not case.startswith("flip-below-rp"):
                         check_equal(at, end, f"{case}: where reading {directory} ended")
         check_equal(broker.stop(), 0, f"{case}: exit code")
+    if not case.startswith(DAMAGED):
+        verify(case, data, 0)
+    if case == "fresh-kraft":
+        hole_in_the_metadata_log(data)
     return len(partitions)
 
 

@@ -271,7 +271,12 @@ CheckFinding left_over(const std::string& file) {
 class PartitionChecker {
  public:
   PartitionChecker(io::FileSystem& fs, const io::Path& directory, const CheckContext& context)
-      : fs_(fs), directory_(directory), context_(context), transactions_(context.log_start) {}
+      : fs_(fs), directory_(directory), context_(context), transactions_(context.log_start) {
+    if (!is_metadata_log()) return;
+    // No stop closes it as other logs are closed, and every start of either broker recovers all of it.
+    context_.last_stop = StopKind::unclean;
+    context_.recovery_point = Offset{0};
+  }
 
   Result<PartitionCheck> run() {
     TRY(take_inventory());
@@ -342,6 +347,7 @@ class PartitionChecker {
     return {};
   }
 
+  bool is_metadata_log() const { return io::file_name(directory_) == "__cluster_metadata-0"; }
   bool is_recovered(Offset base) const { return context_.last_stop == StopKind::unclean && base >= first_unflushed_; }
   bool is_active(Offset base) const { return base == segments_.rbegin()->first; }
 
@@ -521,6 +527,7 @@ class PartitionChecker {
       if (cut_) return readable;
       cut_ = true;
       finding.at_next_start = something_follows ? RecoveryAction::kept : TRY(action_of_cut(log, base, position, end));
+      if (something_follows && is_metadata_log()) finding.at_next_start = RecoveryAction::refused;
       if (something_follows) finding.kafka = "cuts the log here and deletes what lies behind";
     } else if (!has_offset_index_) {
       // Both brokers recover a segment without one.
@@ -640,7 +647,7 @@ class PartitionChecker {
 
   io::FileSystem& fs_;
   const io::Path& directory_;
-  const CheckContext& context_;
+  CheckContext context_;
   PartitionCheck check_;
   std::map<Offset, SegmentFiles> segments_;
   std::vector<Offset> snapshots_;
