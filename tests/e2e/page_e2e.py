@@ -109,7 +109,7 @@ class Flights(harness.Process):
         super().__init__(os.path.join(folder, "flights.log"))
 
     def start(self, address):
-        self.launch([sys.executable, os.path.join(harness.ROOT, "docs/tour_flights.py"), address, str(FLIGHTS_A_SECOND)], "more flights follow", 300)
+        self.launch([sys.executable, os.path.join(harness.ROOT, "examples/flights/tour.py"), address, str(FLIGHTS_A_SECOND)], "more flights follow", 300)
 
 
 def fill_playground(address):

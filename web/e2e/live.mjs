@@ -1,5 +1,5 @@
 // What must follow a growing log, and what must stand still: node e2e/live.mjs BASE
-// BASE is a broker that docs/tour_flights.py writes to, or `cordwood inspect` of that broker's directory.
+// BASE is a broker that examples/flights/tour.py writes to, or `cordwood inspect` of that broker's directory.
 import { script, settle } from './browser.mjs';
 
 const { base, ask, run, look, expect, soon, end } = await script('live');

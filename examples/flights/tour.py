@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Plays the flights of examples/flights into a broker as if they took off now: for tour.md, its pictures and the page's tests.
+"""Plays the flights into a broker as if they took off now: for docs/tour.md, its pictures and the page's tests.
 
-    tour_flights.py 127.0.0.1:9092 [FLIGHTS_A_SECOND]
+    tour.py 127.0.0.1:9092 [FLIGHTS_A_SECOND]
 
 flights   every flight, keyed by its aircraft; kept for a day. The first 45,000 are sent at once, with times that cover the last 23 hours,
           so that retention has something to count down to. The others follow, 100 a second, until Ctrl-C.
@@ -12,15 +12,13 @@ Needs confluent-kafka.
 import contextlib
 import itertools
 import json
-import os
 import sys
 import time
 
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "examples", "flights"))
-import flights  # noqa: E402
+import flights
 
 HOUR_MS = 3_600_000
 PAST_FLIGHTS = 45_000
