@@ -10,7 +10,7 @@
 #include "record/builder.h"
 #include "record/record.h"
 
-namespace cordwood::broker::00_produce_test {
+namespace cordwood::broker::produce_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -565,4 +565,4 @@ TEST_F(ProduceTest, AcknowledgedRecordsOutliveARestart) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::00_produce_test
+}  // namespace cordwood::broker::produce_test

@@ -9,7 +9,7 @@
 #include "protocol/messages/fetch.h"
 #include "record/batch.h"
 
-namespace cordwood::broker::01_fetch_test {
+namespace cordwood::broker::fetch_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -547,4 +547,4 @@ TEST_F(FetchSessionsTest, PartitionsTakeTurns) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::01_fetch_test
+}  // namespace cordwood::broker::fetch_test

@@ -11,7 +11,7 @@
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
 
-namespace cordwood::broker::02_list_offsets_test {
+namespace cordwood::broker::list_offsets_test {
 namespace {
 
 using protocol::DeleteRecordsRequest;
@@ -246,4 +246,4 @@ TEST_F(LookUpTest, DeletedRecordsStayDeletedAfterARestart) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::02_list_offsets_test
+}  // namespace cordwood::broker::list_offsets_test

@@ -5,7 +5,7 @@
 #include "broker/handlers/api_table.h"
 #include "protocol/messages/api_versions.h"
 
-namespace cordwood::broker::18_api_versions_test {
+namespace cordwood::broker::api_versions_test {
 namespace {
 
 using protocol::ApiVersionsRequest;
@@ -182,4 +182,4 @@ TEST_F(NegotiationTest, OddHeadersThatAreFine) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::18_api_versions_test
+}  // namespace cordwood::broker::api_versions_test

@@ -4,7 +4,7 @@
 #include "protocol/messages/find_coordinator.h"
 #include "protocol/messages/init_producer_id.h"
 
-namespace cordwood::broker::22_init_producer_id_test {
+namespace cordwood::broker::init_producer_id_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -77,4 +77,4 @@ TEST_F(InitProducerIdTest, MoreThanABlock) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::22_init_producer_id_test
+}  // namespace cordwood::broker::init_producer_id_test

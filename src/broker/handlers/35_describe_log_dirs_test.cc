@@ -3,7 +3,7 @@
 #include "broker/broker_testing.h"
 #include "protocol/messages/describe_log_dirs.h"
 
-namespace cordwood::broker::35_describe_log_dirs_test {
+namespace cordwood::broker::describe_log_dirs_test {
 namespace {
 
 using protocol::DescribeLogDirsRequest;
@@ -61,4 +61,4 @@ TEST_F(DescribeLogDirsTest, OnlyWhatIsAskedForAndHere) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::35_describe_log_dirs_test
+}  // namespace cordwood::broker::describe_log_dirs_test

@@ -4,7 +4,7 @@
 #include "broker/broker_testing.h"
 #include "protocol/messages/elect_leaders.h"
 
-namespace cordwood::broker::43_elect_leaders_test {
+namespace cordwood::broker::elect_leaders_test {
 namespace {
 
 using protocol::ElectLeadersRequest;
@@ -36,4 +36,4 @@ TEST(ElectLeadersTest, IsNotNeeded) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::43_elect_leaders_test
+}  // namespace cordwood::broker::elect_leaders_test

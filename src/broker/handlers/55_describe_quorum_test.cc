@@ -3,7 +3,7 @@
 #include "broker/broker_testing.h"
 #include "protocol/messages/describe_quorum.h"
 
-namespace cordwood::broker::55_describe_quorum_test {
+namespace cordwood::broker::describe_quorum_test {
 namespace {
 
 using protocol::DescribeQuorumRequest;
@@ -33,4 +33,4 @@ TEST(DescribeQuorumTest, WeAreItsOnlyVoter) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::55_describe_quorum_test
+}  // namespace cordwood::broker::describe_quorum_test

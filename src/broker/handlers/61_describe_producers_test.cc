@@ -5,7 +5,7 @@
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
 
-namespace cordwood::broker::61_describe_producers_test {
+namespace cordwood::broker::describe_producers_test {
 namespace {
 
 using protocol::DescribeProducersRequest;
@@ -46,4 +46,4 @@ TEST(DescribeProducersTest, TellsWhatTheLogKnows) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::61_describe_producers_test
+}  // namespace cordwood::broker::describe_producers_test

@@ -3,7 +3,7 @@
 #include "broker/broker_testing.h"
 #include "protocol/messages/consumer_group_heartbeat.h"
 
-namespace cordwood::broker::68_consumer_group_heartbeat_test {
+namespace cordwood::broker::consumer_group_heartbeat_test {
 namespace {
 
 TEST(ConsumerGroupHeartbeatTest, SaysThatThereAreNoSuchGroups) {
@@ -18,4 +18,4 @@ TEST(ConsumerGroupHeartbeatTest, SaysThatThereAreNoSuchGroups) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::68_consumer_group_heartbeat_test
+}  // namespace cordwood::broker::consumer_group_heartbeat_test
