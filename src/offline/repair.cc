@@ -424,7 +424,9 @@ class Repair {
   Result<std::optional<io::Path>> quarantine(const Place& place, const std::string& below) {
     if (makes_copy_) return std::optional<io::Path>();
     if (!quarantine_root_) {
-      const io::Path all = quarantine_ ? io::Path(*quarantine_) : place.log_dir + ".quarantine";
+      io::Path log_dir = place.log_dir;
+      if (io::file_name(log_dir) == "." || io::file_name(log_dir) == "..") log_dir = TRY(fs_.canonical(log_dir));
+      const io::Path all = quarantine_ ? io::Path(*quarantine_) : log_dir + ".quarantine";
       for (int number = 1; !quarantine_root_; ++number) {
         io::Path candidate = io::join(all, fmt::format("{:06}", number));
         if (!TRY(fs_.exists(candidate))) quarantine_root_ = std::move(candidate);

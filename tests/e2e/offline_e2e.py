@@ -1,0 +1,50 @@
+#!/usr/bin/env python3
+"""The offline tools on a real file system: relative paths, links, and the slips of somebody in a hurry."""
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+
+import harness
+from harness import check, check_equal
+
+GOLDEN = pathlib.Path(__file__).resolve().parents[1] / "golden/kafka-4.4.0"
+BINARY = os.path.abspath(harness.binary())
+CASES = []
+
+
+def case(function):
+    """Each runs in an empty directory of its own."""
+    CASES.append(function)
+    return function
+
+
+def lay(golden, to="data"):
+    shutil.copytree(GOLDEN / golden / "data", to)
+
+
+def run(line, code=0, cwd=None):
+    done = subprocess.run([BINARY, *line.split()], capture_output=True, text=True, timeout=60, cwd=cwd, check=False)
+    check_equal(done.returncode, code, f"cordwood {line}: {done.stdout} {done.stderr}")
+    return done.stdout + done.stderr
+
+
+@case
+def quarantine_lies_beside_the_directory():
+    for name, word in (("a", "."), ("b", "g-flip-closed-0")):
+        lay("flip-closed-before", name)
+        run(f"repair {word}", 1, cwd=name)
+        check(os.path.isdir(f"{name}.quarantine/000001"), f"the quarantine of {word}")
+
+
+def main():
+    for function in CASES:
+        with tempfile.TemporaryDirectory() as folder:
+            os.chdir(folder)
+            function()
+            os.chdir("/")
+
+
+if __name__ == "__main__":
+    harness.run(main)
