@@ -55,6 +55,16 @@ Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path) {
   return Error{Errc::exists, fmt::format("{} is not empty", path)};
 }
 
+// A copy in what is copied would be copied too, without end. `to` need not be there yet.
+Result<void> expect_backup_outside(io::FileSystem& fs, const io::Path& to, const io::Path& from) {
+  io::Path there = to;
+  while (!TRY(fs.exists(there)) && there != io::parent_of(there)) there = io::Path(io::parent_of(there));
+  const Result<io::Path> inner = fs.canonical(there);
+  const io::Path outer = TRY(fs.canonical(from));
+  if (!inner || !(*inner + "/").starts_with(outer + "/")) return {};
+  return Error{Errc::invalid, fmt::format("{} lies in {}, which is copied: name a place outside of it", to, from)};
+}
+
 // Takes away what did not become whole, so that it neither fills the disk nor is started on. It was absent or empty before. Answers `why`,
 // and that it is gone.
 Error undo(io::FileSystem& fs, const std::vector<io::Path>& made, const Error& why) {
@@ -300,6 +310,7 @@ Result<int> backup_directory(const Options& options, Session& session) {
   const DataDirectory data = TRY(open_data_directory(session.files, words.front()));
   for (const LogDirOnDisk& log_dir : data.log_dirs) {
     if (!log_dir.is_whole) return Error{Errc::invalid, fmt::format("a whole log directory is needed: {}", log_dir.path)};
+    TRY(expect_backup_outside(session.files, words[1], log_dir.path));
   }
   for (const std::string& warning : data.warnings) session.err.print("cordwood backup: {}\n", warning);
   if (data.in_use()) session.err.print("cordwood backup: a broker is using the directory: the backup is as a crash of it would be\n");

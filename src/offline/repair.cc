@@ -80,6 +80,16 @@ storage::OffsetsByPartition readable_lines(std::string_view text) {
   return found;
 }
 
+// A copy in what is copied would be copied too, without end. `to` need not be there yet.
+Result<void> expect_output_outside(io::FileSystem& fs, const io::Path& to, const io::Path& from) {
+  io::Path there = to;
+  while (!TRY(fs.exists(there)) && there != io::parent_of(there)) there = io::Path(io::parent_of(there));
+  const Result<io::Path> inner = fs.canonical(there);
+  const io::Path outer = TRY(fs.canonical(from));
+  if (!inner || !(*inner + "/").starts_with(outer + "/")) return {};
+  return Error{Errc::invalid, fmt::format("{} lies in {}, which is copied: name a place outside of it", to, from)};
+}
+
 class Repair {
  public:
   Repair(const Options& options, Session& session) : options_(options), session_(session), fs_(session.files) {}
@@ -145,6 +155,7 @@ class Repair {
     ByteCount total;
     const std::vector<io::Path> roots = place.is_whole ? std::vector{place.log_dir} : place.partitions;
     const Inside inside = place.is_whole ? Inside::log_dir : Inside::partition;
+    for (const io::Path& root : roots) TRY(expect_output_outside(fs_, to, root));
     for (const io::Path& root : roots) total += TRY(size_below(root, inside));
     Progress progress(session_, "copy", total);
     for (const io::Path& root : roots) TRY(copy_tree(root, place.is_whole ? to : io::join(to, io::file_name(root)), inside, progress));

@@ -38,6 +38,15 @@ def quarantine_lies_beside_the_directory():
         check(os.path.isdir(f"{name}.quarantine/000001"), f"the quarantine of {word}")
 
 
+@case
+def no_copy_into_itself():
+    lay("plain")
+    check("outside" in run("backup data data/new/b", 1), "backup")
+    check("outside" in run("repair . --output new", 2, cwd="data"), "repair")
+    check(not os.path.exists("data/new"), "nothing is made")
+    run("backup data data2")
+
+
 def main():
     for function in CASES:
         with tempfile.TemporaryDirectory() as folder:
