@@ -271,7 +271,8 @@ class Repair {
     if (!state.mistake.empty()) {
       std::erase_if(state.offsets, [&](const auto& entry) {
         const auto end = log_ends_.find(entry.first);
-        return end == log_ends_.end() || entry.second > end->second;
+        // Of partitions that were not named nothing is known that speaks against their lines.
+        return end == log_ends_.end() ? place.is_whole : entry.second > end->second;
       });
       const std::string why = state.mistake;
       tell(place.log_dir, fmt::format("{}: {}: written anew with {} of it that can be read", name, why, counted(static_cast<std::int64_t>(state.offsets.size()), "entry", "entries")),

@@ -47,6 +47,16 @@ def no_copy_into_itself():
     run("backup data data2")
 
 
+@case
+def repair_keeps_lines_of_other_partitions():
+    lay("plain")
+    shutil.copytree(GOLDEN / "rolled-size/data/g-size-0", "data/g-size-0")
+    starts = pathlib.Path("data/log-start-offset-checkpoint")
+    starts.write_text("0\n2\ng-size 0 5\nrubbish\n")
+    run("repair data/g-plain-0")
+    check_equal(starts.read_text(), "0\n1\ng-size 0 5\n", "log starts")
+
+
 def main():
     for function in CASES:
         with tempfile.TemporaryDirectory() as folder:
