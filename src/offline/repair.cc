@@ -141,6 +141,9 @@ class Repair {
       const bool is_directory = entry.kind == io::DirectoryEntry::Kind::directory || entry.kind == io::DirectoryEntry::Kind::symlink_to_directory;
       if (is_directory && name && name->kind == storage::PartitionDirectoryName::Kind::current) place.partitions.push_back(io::join(path, entry.name));
     }
+    if (place.partitions.empty() && !TRY(fs_.exists(io::join(path, storage::kMetaProperties)))) {
+      return Error{Errc::not_found, fmt::format("{} is no log directory: it has neither meta.properties nor a partition", path)};
+    }
     places_.push_back(std::move(place));
     return {};
   }

@@ -57,6 +57,13 @@ def repair_keeps_lines_of_other_partitions():
     check_equal(starts.read_text(), "0\n1\ng-size 0 5\n", "log starts")
 
 
+@case
+def repair_refuses_a_foreign_directory():
+    lay("flip-closed-before", "kafka/data")
+    run("repair kafka", 2)
+    check_equal(os.listdir("kafka"), ["data"], "what lies there")
+
+
 def main():
     for function in CASES:
         with tempfile.TemporaryDirectory() as folder:
