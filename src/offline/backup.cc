@@ -390,7 +390,11 @@ Result<int> restore_backup(const Options& options, Session& session) {
   if (restoring.to.size() != static_cast<std::size_t>(manifest.log_dirs)) {
     return Error{Errc::invalid, fmt::format("the backup is of {} log directories, and {} are named", manifest.log_dirs, restoring.to.size())};
   }
-  for (std::size_t i = 2; i < words.size(); ++i) restoring.topics.push_back(TRY(parse_choice(words[i])));
+  std::vector<TopicPartition> backed_up;
+  for (const BackupFile& file : manifest.files) {
+    if (const auto name = storage::parse_partition_directory(io::file_name(io::parent_of(file.name)))) backed_up.push_back(name->partition);
+  }
+  restoring.topics = TRY(parse_choices({words.begin() + 2, words.end()}, backed_up));
   for (const io::Path& path : restoring.to) TRY(expect_nothing_at(session.files, path));
 
   std::vector<std::pair<const BackupFile*, io::Path>> tasks;
@@ -403,7 +407,6 @@ Result<int> restore_backup(const Options& options, Session& session) {
     tasks.emplace_back(&file, *place);
     total += file.size;
   }
-  if (!restoring.topics.empty() && directories.size() == restoring.to.size()) return Error{Errc::not_found, "the backup has no such topic"};
   for (const io::Path& directory : directories) TRY(session.files.create_directories(directory));
   Progress progress(session, "restore", total);
   std::mutex mu;

@@ -64,6 +64,16 @@ def repair_refuses_a_foreign_directory():
     check_equal(os.listdir("kafka"), ["data"], "what lies there")
 
 
+@case
+def restore_refuses_a_misspelt_topic():
+    lay("plain")
+    run("backup data backup")
+    for words in ("back g-plain typo", "back/ typo"):
+        check("typo" in run(f"restore backup {words}", 1), words)
+    run("restore backup back/ g-plain")
+    run("diff data back")
+
+
 def main():
     for function in CASES:
         with tempfile.TemporaryDirectory() as folder:
