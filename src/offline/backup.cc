@@ -101,6 +101,20 @@ Result<void> on_all_cores(std::size_t count, Work work) {
   return {};
 }
 
+// What a start after a crash checks, and cuts in place where it finds damage: a link to it would be cut too.
+std::set<io::Path> segments_to_recover(const DataDirectory& data) {
+  std::set<io::Path> files;
+  for (const PartitionOnDisk& partition : data.partitions) {
+    const LogDirOnDisk& log_dir = data.log_dirs[partition.log_dir];
+    if (log_dir.clean || log_dir.in_use) continue;
+    for (auto segment = partition.segments.rbegin(); segment != partition.segments.rend(); ++segment) {
+      files.insert(partition.log_file(*segment));
+      if (segment->base_offset <= partition.recovery_point.value_or(Offset{0})) break;
+    }
+  }
+  return files;
+}
+
 class Backup {
   static constexpr int kMostRounds = 10;
 
@@ -235,7 +249,7 @@ class Backup {
   Result<void> do_task(Task& task) {
     const io::Path to = io::join(to_, task.name);
     Result<CopiedFile> done = Error{Errc::io, ""};
-    task.was_linked = task.is_closed && may_link_ && ::link(task.from.c_str(), to.c_str()) == 0;
+    task.was_linked = task.is_closed && may_link_ && !may_be_cut_.contains(task.from) && ::link(task.from.c_str(), to.c_str()) == 0;
     if (task.was_linked) {
       done = copy_file(session_.files, to, {}, task.size);
     } else {
@@ -253,6 +267,7 @@ class Backup {
   const DataDirectory& data_;
   const io::Path to_;
   const bool may_link_;
+  const std::set<io::Path> may_be_cut_ = segments_to_recover(data_);
   std::vector<Task> tasks_;
 };
 

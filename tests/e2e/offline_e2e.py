@@ -74,6 +74,14 @@ def restore_refuses_a_misspelt_topic():
     run("diff data back")
 
 
+@case
+def backup_outlives_a_recovery():
+    lay("flip-closed-before")
+    run("backup data backup")
+    run("roll data")
+    run("backup --verify backup")
+
+
 def main():
     for function in CASES:
         with tempfile.TemporaryDirectory() as folder:
