@@ -255,16 +255,20 @@ Result<int> diff_directories(const Options& options, Session& session) {
   std::map<TopicPartition, std::pair<const PartitionOnDisk*, const PartitionOnDisk*>> pairs;
   const DataDirectory a = TRY(open_data_directory(session.files, options.words()[0]));
   const DataDirectory b = TRY(open_data_directory(session.files, options.words()[1]));
-  const bool in_a_alone = !choose(b, choices).has_value();
-  const bool in_b_alone = !choose(a, choices).has_value();
-  if (in_a_alone && in_b_alone) return choose(a, choices).error();
-  if (!in_b_alone) {
-    const auto partitions = TRY(choose(a, choices));
-    for (const PartitionOnDisk* partition : partitions) pairs[partition->partition].first = partition;
-  }
-  if (!in_a_alone) {
-    const auto partitions = TRY(choose(b, choices));
-    for (const PartitionOnDisk* partition : partitions) pairs[partition->partition].second = partition;
+  // Each choice by itself: one that a side has not says nothing about the others.
+  std::vector<std::vector<std::string>> each;
+  for (const std::string& choice : choices) each.push_back({choice});
+  if (each.empty()) each.emplace_back();
+  for (const std::vector<std::string>& choice : each) {
+    const auto in_a = choose(a, choice);
+    const auto in_b = choose(b, choice);
+    if (!in_a && !in_b) return in_a.error();
+    if (in_a) {
+      for (const PartitionOnDisk* partition : *in_a) pairs[partition->partition].first = partition;
+    }
+    if (in_b) {
+      for (const PartitionOnDisk* partition : *in_b) pairs[partition->partition].second = partition;
+    }
   }
   // A partition that the other side has not at all is one line, and not one for each record.
   const std::size_t one_sided = std::erase_if(pairs, [&](const auto& entry) {

@@ -82,6 +82,14 @@ def backup_outlives_a_recovery():
     run("backup --verify backup")
 
 
+@case
+def diff_of_topics_of_which_one_is_missing():
+    lay("plain", "a")
+    lay("plain", "b")
+    shutil.copytree(GOLDEN / "rolled-size/data/g-size-0", "a/g-size-0")
+    check_equal(run("diff a b g-plain g-size", 1), "g-size-0: only in A\n", "differences")
+
+
 def main():
     for function in CASES:
         with tempfile.TemporaryDirectory() as folder:
