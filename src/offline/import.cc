@@ -14,6 +14,7 @@
 #include "offline/data_directory.h"
 #include "offline/opened_logs.h"
 #include "offline/rendering.h"
+#include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/segment_file_name.h"
 
@@ -159,6 +160,17 @@ Result<void> commit_import(const storage::LogEnvironment& environment, storage::
   return {};
 }
 
+// Records that were deleted stay deleted. Only the log directory that the partition lies in knows of them, if it still lies in one.
+Result<void> keep_log_start(io::FileSystem& fs, const Imported& source, storage::PartitionLog& log) {
+  // The line of a stray's name is about the partition that came after it.
+  if (io::file_name(source.from) != source.partition.to_string()) return {};
+  const auto starts = TRY(storage::read_offset_checkpoint(fs, io::join(io::parent_of(source.from), storage::kLogStartCheckpoint)));
+  const auto start = starts.find(source.partition);
+  if (start == starts.end()) return {};
+  log.set_high_watermark(log.log_end_offset());
+  return log.advance_log_start(start->second);
+}
+
 Result<int> import_directories(const Options& options, Session& session) {
   if (options.words().size() < 2) return Error{Errc::invalid, "no partition directory is named"};
   io::FileSystem& fs = session.files;
@@ -188,6 +200,9 @@ Result<int> import_directories(const Options& options, Session& session) {
   }
   for (const Imported& source : sources) {
     const auto log = TRY(logs->find(source.partition));
+    if (const Result<void> kept = keep_log_start(fs, source, *log); !kept) {
+      session.err.print("cordwood import: {}: deleted records may be back: {}\n", source.partition.to_string(), kept.error().message());
+    }
     if (options.has("json")) {
       std::string out;
       JsonLine line(out);

@@ -90,6 +90,15 @@ def diff_of_topics_of_which_one_is_missing():
     check_equal(run("diff a b g-plain g-size", 1), "g-size-0: only in A\n", "differences")
 
 
+@case
+def import_keeps_the_log_start():
+    lay("fresh-kraft")
+    lay("plain", "dead")
+    pathlib.Path("dead/log-start-offset-checkpoint").write_text("0\n1\ng-plain 0 7\n")
+    run("import data dead/g-plain-0")
+    check("log start 7," in run("explain retention data g-plain"), "the log start")
+
+
 def main():
     for function in CASES:
         with tempfile.TemporaryDirectory() as folder:
