@@ -136,7 +136,9 @@ class Verify {
     const DirectoryFacts facts = facts_of(place, Say::yes);
     for (const io::DirectoryEntry& entry : *entries) {
       if (entry.kind == io::DirectoryEntry::Kind::file || entry.kind == io::DirectoryEntry::Kind::other) continue;
-      if (storage::parse_partition_directory(entry.name)) add_partition(io::join(place, entry.name), facts, "");
+      const auto name = storage::parse_partition_directory(entry.name);
+      // What was deleted is not closed in order, and no start reads it.
+      if (name && !entry.name.ends_with("-delete")) add_partition(io::join(place, entry.name), facts, "");
     }
   }
 

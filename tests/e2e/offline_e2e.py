@@ -99,6 +99,15 @@ def import_keeps_the_log_start():
     check("log start 7," in run("explain retention data g-plain"), "the log start")
 
 
+@case
+def verify_passes_over_what_was_deleted():
+    lay("plain")
+    gone = f"data/gone-0.{'a' * 32}-delete"
+    shutil.copytree(GOLDEN / "flip-closed-before/data/g-flip-closed-0", gone)
+    run("verify data")
+    run(f"verify {gone}", 1)
+
+
 def main():
     for function in CASES:
         with tempfile.TemporaryDirectory() as folder:
