@@ -1,4 +1,5 @@
 // backup DIR TO, backup --verify TO, restore BACKUP DIR [TOPIC…]: log directories copied with a manifest, checked, and put back.
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -249,7 +250,8 @@ class Backup {
   Result<void> do_task(Task& task) {
     const io::Path to = io::join(to_, task.name);
     Result<CopiedFile> done = Error{Errc::io, ""};
-    task.was_linked = task.is_closed && may_link_ && !may_be_cut_.contains(task.from) && ::link(task.from.c_str(), to.c_str()) == 0;
+    task.was_linked = task.is_closed && may_link_ && !may_be_cut_.contains(task.from) &&
+                      ::linkat(AT_FDCWD, task.from.c_str(), AT_FDCWD, to.c_str(), AT_SYMLINK_FOLLOW) == 0;
     if (task.was_linked) {
       done = copy_file(session_.files, to, {}, task.size);
     } else {

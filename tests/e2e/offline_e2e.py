@@ -108,6 +108,17 @@ def verify_passes_over_what_was_deleted():
     run(f"verify {gone}", 1)
 
 
+@case
+def backup_follows_a_link_to_a_segment():
+    lay("rolled-size")
+    segment = f"data/g-size-0/{22:020}.log"
+    os.rename(segment, "moved")
+    os.symlink("../../moved", segment)
+    run("backup data backup")
+    run("restore backup back")
+    run("diff data back")
+
+
 def main():
     for function in CASES:
         with tempfile.TemporaryDirectory() as folder:
