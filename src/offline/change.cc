@@ -13,6 +13,7 @@
 #include "offline/change_running.h"
 #include "offline/data_directory.h"
 #include "offline/opened_logs.h"
+#include "storage/check/partition_check.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/cleaner/cleaner_checkpoints.h"
 #include "storage/cleaner/cleaning_pass.h"
@@ -128,6 +129,19 @@ Result<void> tell_reindexed(const Changing& c, storage::PartitionLog& log, const
   return {};
 }
 
+// A segment without indexes is recovered, and that cuts it at its first damage: records behind it that were served would leave the log.
+Result<void> expect_no_holes(Session& session, const std::vector<const PartitionOnDisk*>& partitions) {
+  for (const PartitionOnDisk* partition : partitions) {
+    const storage::PartitionCheck check = TRY(storage::check_partition(session.files, partition->directory, {.interrupted = &session.interrupted}));
+    for (const storage::CheckFinding& finding : check.findings) {
+      if (finding.finding != storage::RecoveryFinding::hole) continue;
+      return Error{Errc::corrupt, fmt::format("{} is damaged and would be cut: cordwood repair keeps what can be read, and makes its indexes",
+                                              io::join(partition->directory, finding.file))};
+    }
+  }
+  return {};
+}
+
 Result<void> remove_indexes(io::FileSystem& fs, const std::vector<const PartitionOnDisk*>& partitions) {
   for (const PartitionOnDisk* partition : partitions) {
     for (const SegmentOnDisk& segment : partition->segments) {
@@ -164,6 +178,7 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
   if (!data.has_metadata && (command == "retain" || command == "compact")) {
     return Error{Errc::invalid, "there is no metadata log in these directories: the settings of the topics are not known"};
   }
+  if (command == "reindex" && !data.in_use()) TRY(expect_no_holes(session, partitions));
   OpenedLogs::Wish wish;
   if (command == "reindex") wish.before_load = [&](storage::LogManager&, const storage::LogEnvironment&) { return remove_indexes(files, partitions); };
   auto opened = OpenedLogs::open(files, session, data, std::move(wish));

@@ -119,6 +119,15 @@ def backup_follows_a_link_to_a_segment():
     run("diff data back")
 
 
+@case
+def reindex_takes_no_records():
+    lay("flip-below-rp-before")
+    check("cordwood repair" in run("reindex data", 1), "the remedy")
+    run("repair data", 1)
+    run("reindex data")
+    check_equal(run("find data --count"), "52\n", "records")
+
+
 def main():
     for function in CASES:
         with tempfile.TemporaryDirectory() as folder:
