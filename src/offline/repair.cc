@@ -305,6 +305,11 @@ class Repair {
     ++looked_at_;
     log_ends_[partition] = plan.is_needed() ? plan.salvage.log_end : plan.check.log_end;
     if (!plan.is_needed()) return {};
+    // The last time index of the metadata log is unfinished after any kill, and is not ours to mend.
+    const auto is_harmless = [](const storage::CheckFinding& finding) {
+      return finding.weight != storage::CheckFinding::Weight::damage || finding.file.ends_with(storage::kTimeIndexSuffix);
+    };
+    if (partition.topic == kMetadataLog && std::ranges::all_of(plan.check.findings, is_harmless)) return {};
     progress.clear();
     tell_plan(plan);
     has_lost_ = has_lost_ || plan.loses_something();

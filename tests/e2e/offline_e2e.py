@@ -128,6 +128,14 @@ def reindex_takes_no_records():
     check_equal(run("find data --count"), "52\n", "records")
 
 
+@case
+def repair_of_a_healthy_broker():
+    lay("fresh-kraft")
+    for suffix in ("index", "timeindex"):
+        pathlib.Path(f"data/__cluster_metadata-0/{0:020}.{suffix}").touch()
+    check("nothing is damaged" in run("repair data"), "the verdict")
+
+
 def main():
     for function in CASES:
         with tempfile.TemporaryDirectory() as folder:
