@@ -1,4 +1,5 @@
 // backup DIR TO, backup --verify TO, restore BACKUP DIR [TOPIC…]: log directories copied with a manifest, checked, and put back.
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -55,6 +56,16 @@ Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path) {
   return Error{Errc::exists, fmt::format("{} is not empty", path)};
 }
 
+// A copy in what is copied would be copied too, without end. `to` need not be there yet.
+Result<void> expect_backup_outside(io::FileSystem& fs, const io::Path& to, const io::Path& from) {
+  io::Path there = to;
+  while (!TRY(fs.exists(there)) && there != io::parent_of(there)) there = io::Path(io::parent_of(there));
+  const Result<io::Path> inner = fs.canonical(there);
+  const io::Path outer = TRY(fs.canonical(from));
+  if (!inner || !(*inner + "/").starts_with(outer + "/")) return {};
+  return Error{Errc::invalid, fmt::format("{} lies in {}, which is copied: name a place outside of it", to, from)};
+}
+
 // Takes away what did not become whole, so that it neither fills the disk nor is started on. It was absent or empty before. Answers `why`,
 // and that it is gone.
 Error undo(io::FileSystem& fs, const std::vector<io::Path>& made, const Error& why) {
@@ -89,6 +100,20 @@ Result<void> on_all_cores(std::size_t count, Work work) {
   for (std::thread& thread : crew) thread.join();
   if (failure) return *failure;
   return {};
+}
+
+// What a start after a crash checks, and cuts in place where it finds damage: a link to it would be cut too.
+std::set<io::Path> segments_to_recover(const DataDirectory& data) {
+  std::set<io::Path> files;
+  for (const PartitionOnDisk& partition : data.partitions) {
+    const LogDirOnDisk& log_dir = data.log_dirs[partition.log_dir];
+    if (log_dir.clean || log_dir.in_use) continue;
+    for (auto segment = partition.segments.rbegin(); segment != partition.segments.rend(); ++segment) {
+      files.insert(partition.log_file(*segment));
+      if (segment->base_offset <= partition.recovery_point.value_or(Offset{0})) break;
+    }
+  }
+  return files;
 }
 
 class Backup {
@@ -225,7 +250,8 @@ class Backup {
   Result<void> do_task(Task& task) {
     const io::Path to = io::join(to_, task.name);
     Result<CopiedFile> done = Error{Errc::io, ""};
-    task.was_linked = task.is_closed && may_link_ && ::link(task.from.c_str(), to.c_str()) == 0;
+    task.was_linked = task.is_closed && may_link_ && !may_be_cut_.contains(task.from) &&
+                      ::linkat(AT_FDCWD, task.from.c_str(), AT_FDCWD, to.c_str(), AT_SYMLINK_FOLLOW) == 0;
     if (task.was_linked) {
       done = copy_file(session_.files, to, {}, task.size);
     } else {
@@ -243,6 +269,7 @@ class Backup {
   const DataDirectory& data_;
   const io::Path to_;
   const bool may_link_;
+  const std::set<io::Path> may_be_cut_ = segments_to_recover(data_);
   std::vector<Task> tasks_;
 };
 
@@ -300,6 +327,7 @@ Result<int> backup_directory(const Options& options, Session& session) {
   const DataDirectory data = TRY(open_data_directory(session.files, words.front()));
   for (const LogDirOnDisk& log_dir : data.log_dirs) {
     if (!log_dir.is_whole) return Error{Errc::invalid, fmt::format("a whole log directory is needed: {}", log_dir.path)};
+    TRY(expect_backup_outside(session.files, words[1], log_dir.path));
   }
   for (const std::string& warning : data.warnings) session.err.print("cordwood backup: {}\n", warning);
   if (data.in_use()) session.err.print("cordwood backup: a broker is using the directory: the backup is as a crash of it would be\n");
@@ -379,7 +407,11 @@ Result<int> restore_backup(const Options& options, Session& session) {
   if (restoring.to.size() != static_cast<std::size_t>(manifest.log_dirs)) {
     return Error{Errc::invalid, fmt::format("the backup is of {} log directories, and {} are named", manifest.log_dirs, restoring.to.size())};
   }
-  for (std::size_t i = 2; i < words.size(); ++i) restoring.topics.push_back(TRY(parse_choice(words[i])));
+  std::vector<TopicPartition> backed_up;
+  for (const BackupFile& file : manifest.files) {
+    if (const auto name = storage::parse_partition_directory(io::file_name(io::parent_of(file.name)))) backed_up.push_back(name->partition);
+  }
+  restoring.topics = TRY(parse_choices({words.begin() + 2, words.end()}, backed_up));
   for (const io::Path& path : restoring.to) TRY(expect_nothing_at(session.files, path));
 
   std::vector<std::pair<const BackupFile*, io::Path>> tasks;
@@ -392,7 +424,6 @@ Result<int> restore_backup(const Options& options, Session& session) {
     tasks.emplace_back(&file, *place);
     total += file.size;
   }
-  if (!restoring.topics.empty() && directories.size() == restoring.to.size()) return Error{Errc::not_found, "the backup has no such topic"};
   for (const io::Path& directory : directories) TRY(session.files.create_directories(directory));
   Progress progress(session, "restore", total);
   std::mutex mu;

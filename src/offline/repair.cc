@@ -80,6 +80,16 @@ storage::OffsetsByPartition readable_lines(std::string_view text) {
   return found;
 }
 
+// A copy in what is copied would be copied too, without end. `to` need not be there yet.
+Result<void> expect_output_outside(io::FileSystem& fs, const io::Path& to, const io::Path& from) {
+  io::Path there = to;
+  while (!TRY(fs.exists(there)) && there != io::parent_of(there)) there = io::Path(io::parent_of(there));
+  const Result<io::Path> inner = fs.canonical(there);
+  const io::Path outer = TRY(fs.canonical(from));
+  if (!inner || !(*inner + "/").starts_with(outer + "/")) return {};
+  return Error{Errc::invalid, fmt::format("{} lies in {}, which is copied: name a place outside of it", to, from)};
+}
+
 class Repair {
  public:
   Repair(const Options& options, Session& session) : options_(options), session_(session), fs_(session.files) {}
@@ -131,6 +141,9 @@ class Repair {
       const bool is_directory = entry.kind == io::DirectoryEntry::Kind::directory || entry.kind == io::DirectoryEntry::Kind::symlink_to_directory;
       if (is_directory && name && name->kind == storage::PartitionDirectoryName::Kind::current) place.partitions.push_back(io::join(path, entry.name));
     }
+    if (place.partitions.empty() && !TRY(fs_.exists(io::join(path, storage::kMetaProperties)))) {
+      return Error{Errc::not_found, fmt::format("{} is no log directory: it has neither meta.properties nor a partition", path)};
+    }
     places_.push_back(std::move(place));
     return {};
   }
@@ -145,6 +158,7 @@ class Repair {
     ByteCount total;
     const std::vector<io::Path> roots = place.is_whole ? std::vector{place.log_dir} : place.partitions;
     const Inside inside = place.is_whole ? Inside::log_dir : Inside::partition;
+    for (const io::Path& root : roots) TRY(expect_output_outside(fs_, to, root));
     for (const io::Path& root : roots) total += TRY(size_below(root, inside));
     Progress progress(session_, "copy", total);
     for (const io::Path& root : roots) TRY(copy_tree(root, place.is_whole ? to : io::join(to, io::file_name(root)), inside, progress));
@@ -260,7 +274,8 @@ class Repair {
     if (!state.mistake.empty()) {
       std::erase_if(state.offsets, [&](const auto& entry) {
         const auto end = log_ends_.find(entry.first);
-        return end == log_ends_.end() || entry.second > end->second;
+        // Of partitions that were not named nothing is known that speaks against their lines.
+        return end == log_ends_.end() ? place.is_whole : entry.second > end->second;
       });
       const std::string why = state.mistake;
       tell(place.log_dir, fmt::format("{}: {}: written anew with {} of it that can be read", name, why, counted(static_cast<std::int64_t>(state.offsets.size()), "entry", "entries")),
@@ -290,6 +305,11 @@ class Repair {
     ++looked_at_;
     log_ends_[partition] = plan.is_needed() ? plan.salvage.log_end : plan.check.log_end;
     if (!plan.is_needed()) return {};
+    // The last time index of the metadata log is unfinished after any kill, and is not ours to mend.
+    const auto is_harmless = [](const storage::CheckFinding& finding) {
+      return finding.weight != storage::CheckFinding::Weight::damage || finding.file.ends_with(storage::kTimeIndexSuffix);
+    };
+    if (partition.topic == kMetadataLog && std::ranges::all_of(plan.check.findings, is_harmless)) return {};
     progress.clear();
     tell_plan(plan);
     has_lost_ = has_lost_ || plan.loses_something();
@@ -424,7 +444,9 @@ class Repair {
   Result<std::optional<io::Path>> quarantine(const Place& place, const std::string& below) {
     if (makes_copy_) return std::optional<io::Path>();
     if (!quarantine_root_) {
-      const io::Path all = quarantine_ ? io::Path(*quarantine_) : place.log_dir + ".quarantine";
+      io::Path log_dir = place.log_dir;
+      if (io::file_name(log_dir) == "." || io::file_name(log_dir) == "..") log_dir = TRY(fs_.canonical(log_dir));
+      const io::Path all = quarantine_ ? io::Path(*quarantine_) : log_dir + ".quarantine";
       for (int number = 1; !quarantine_root_; ++number) {
         io::Path candidate = io::join(all, fmt::format("{:06}", number));
         if (!TRY(fs_.exists(candidate))) quarantine_root_ = std::move(candidate);

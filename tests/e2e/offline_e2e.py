@@ -1,0 +1,148 @@
+#!/usr/bin/env python3
+"""The offline tools on a real file system: relative paths, links, and the slips of somebody in a hurry."""
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+
+import harness
+from harness import check, check_equal
+
+GOLDEN = pathlib.Path(__file__).resolve().parents[1] / "golden/kafka-4.4.0"
+BINARY = os.path.abspath(harness.binary())
+CASES = []
+
+
+def case(function):
+    """Each runs in an empty directory of its own."""
+    CASES.append(function)
+    return function
+
+
+def lay(golden, to="data"):
+    shutil.copytree(GOLDEN / golden / "data", to)
+
+
+def run(line, code=0, cwd=None):
+    done = subprocess.run([BINARY, *line.split()], capture_output=True, text=True, timeout=60, cwd=cwd, check=False)
+    check_equal(done.returncode, code, f"cordwood {line}: {done.stdout} {done.stderr}")
+    return done.stdout + done.stderr
+
+
+@case
+def quarantine_lies_beside_the_directory():
+    for name, word in (("a", "."), ("b", "g-flip-closed-0")):
+        lay("flip-closed-before", name)
+        run(f"repair {word}", 1, cwd=name)
+        check(os.path.isdir(f"{name}.quarantine/000001"), f"the quarantine of {word}")
+
+
+@case
+def no_copy_into_itself():
+    lay("plain")
+    check("outside" in run("backup data data/new/b", 1), "backup")
+    check("outside" in run("repair . --output new", 2, cwd="data"), "repair")
+    check(not os.path.exists("data/new"), "nothing is made")
+    run("backup data data2")
+
+
+@case
+def repair_keeps_lines_of_other_partitions():
+    lay("plain")
+    shutil.copytree(GOLDEN / "rolled-size/data/g-size-0", "data/g-size-0")
+    starts = pathlib.Path("data/log-start-offset-checkpoint")
+    starts.write_text("0\n2\ng-size 0 5\nrubbish\n")
+    run("repair data/g-plain-0")
+    check_equal(starts.read_text(), "0\n1\ng-size 0 5\n", "log starts")
+
+
+@case
+def repair_refuses_a_foreign_directory():
+    lay("flip-closed-before", "kafka/data")
+    run("repair kafka", 2)
+    check_equal(os.listdir("kafka"), ["data"], "what lies there")
+
+
+@case
+def restore_refuses_a_misspelt_topic():
+    lay("plain")
+    run("backup data backup")
+    for words in ("back g-plain typo", "back/ typo"):
+        check("typo" in run(f"restore backup {words}", 1), words)
+    run("restore backup back/ g-plain")
+    run("diff data back")
+
+
+@case
+def backup_outlives_a_recovery():
+    lay("flip-closed-before")
+    run("backup data backup")
+    run("roll data")
+    run("backup --verify backup")
+
+
+@case
+def diff_of_topics_of_which_one_is_missing():
+    lay("plain", "a")
+    lay("plain", "b")
+    shutil.copytree(GOLDEN / "rolled-size/data/g-size-0", "a/g-size-0")
+    check_equal(run("diff a b g-plain g-size", 1), "g-size-0: only in A\n", "differences")
+
+
+@case
+def import_keeps_the_log_start():
+    lay("fresh-kraft")
+    lay("plain", "dead")
+    pathlib.Path("dead/log-start-offset-checkpoint").write_text("0\n1\ng-plain 0 7\n")
+    run("import data dead/g-plain-0")
+    check("log start 7," in run("explain retention data g-plain"), "the log start")
+
+
+@case
+def verify_passes_over_what_was_deleted():
+    lay("plain")
+    gone = f"data/gone-0.{'a' * 32}-delete"
+    shutil.copytree(GOLDEN / "flip-closed-before/data/g-flip-closed-0", gone)
+    run("verify data")
+    run(f"verify {gone}", 1)
+
+
+@case
+def backup_follows_a_link_to_a_segment():
+    lay("rolled-size")
+    segment = f"data/g-size-0/{22:020}.log"
+    os.rename(segment, "moved")
+    os.symlink("../../moved", segment)
+    run("backup data backup")
+    run("restore backup back")
+    run("diff data back")
+
+
+@case
+def reindex_takes_no_records():
+    lay("flip-below-rp-before")
+    check("cordwood repair" in run("reindex data", 1), "the remedy")
+    run("repair data", 1)
+    run("reindex data")
+    check_equal(run("find data --count"), "52\n", "records")
+
+
+@case
+def repair_of_a_healthy_broker():
+    lay("fresh-kraft")
+    for suffix in ("index", "timeindex"):
+        pathlib.Path(f"data/__cluster_metadata-0/{0:020}.{suffix}").touch()
+    check("nothing is damaged" in run("repair data"), "the verdict")
+
+
+def main():
+    for function in CASES:
+        with tempfile.TemporaryDirectory() as folder:
+            os.chdir(folder)
+            function()
+            os.chdir("/")
+
+
+if __name__ == "__main__":
+    harness.run(main)
