@@ -210,7 +210,8 @@ Result<std::unique_ptr<FileLock>> PosixFileSystem::lock(const Path& path) {
 }
 
 Result<bool> PosixFileSystem::is_locked(const Path& path) {
-  const UniqueFd fd = TRY(open_fd(path, O_RDONLY));
+  // The opening of a FIFO would wait for a writer.
+  const UniqueFd fd = TRY(open_fd(path, O_RDONLY | O_NONBLOCK));
   struct flock whole_file {};
   whole_file.l_type = F_WRLCK;
   whole_file.l_whence = SEEK_SET;

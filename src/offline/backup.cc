@@ -13,6 +13,7 @@
 #include "offline/backup_manifest.h"
 #include "offline/data_directory.h"
 #include "offline/file_copy.h"
+#include "offline/named_paths.h"
 #include "offline/record_walk.h"
 #include "offline/rendering.h"
 #include "storage/checkpoint_file.h"
@@ -54,16 +55,6 @@ Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path) {
   const auto entries = TRY(fs.list(path));
   if (entries.empty()) return {};
   return Error{Errc::exists, fmt::format("{} is not empty", path)};
-}
-
-// A copy in what is copied would be copied too, without end. `to` need not be there yet.
-Result<void> expect_backup_outside(io::FileSystem& fs, const io::Path& to, const io::Path& from) {
-  io::Path there = to;
-  while (!TRY(fs.exists(there)) && there != io::parent_of(there)) there = io::Path(io::parent_of(there));
-  const Result<io::Path> inner = fs.canonical(there);
-  const io::Path outer = TRY(fs.canonical(from));
-  if (!inner || !(*inner + "/").starts_with(outer + "/")) return {};
-  return Error{Errc::invalid, fmt::format("{} lies in {}, which is copied: name a place outside of it", to, from)};
 }
 
 // Takes away what did not become whole, so that it neither fills the disk nor is started on. It was absent or empty before. Answers `why`,
@@ -128,7 +119,8 @@ class Backup {
     std::vector<io::Path> made;
     for (std::size_t i = 0; i < data_.log_dirs.size(); ++i) {
       made.push_back(io::join(to_, fmt::format("{}", i)));
-      TRY(list(data_.log_dirs[i].path, fmt::format("{}", i), i, 0));
+      const Result<void> listed = list(data_.log_dirs[i].path, fmt::format("{}", i), i, 0);
+      if (!listed) return undo(session_.files, made, listed.error());
     }
     ByteCount total{0};
     for (const Task& task : tasks_) total += task.size;
@@ -165,6 +157,7 @@ class Backup {
       bytes += task.result.size;
       if (task.was_linked) ++linked;
     }
+    TRY(sync_names());
     TRY(io::write_file_atomically(session_.files, io::join(to_, kManifest), as_bytes(to_text(manifest))));
     const auto files = static_cast<std::int64_t>(manifest.files.size());
     if (json) {
@@ -211,6 +204,7 @@ class Backup {
         if (!leaves) TRY(list(path, to, log_dir, depth + 1));
         continue;
       }
+      TRY(expect_reachable(directory, entry));
       if (entry.kind != io::DirectoryEntry::Kind::file) continue;
       const storage::SegmentFileName parsed = storage::parse_segment_file_name(entry.name);
       if (parsed.state != storage::SegmentFileState::current || entry.name.ends_with(".tmp")) continue;
@@ -245,6 +239,14 @@ class Backup {
       TRY(list(io::Path(io::parent_of(task.from)), partition, task.log_dir, 1));
     }
     return first;
+  }
+
+  // Before the manifest says that the files are there.
+  Result<void> sync_names() {
+    std::set<io::Path> directories;
+    for (const Task& task : tasks_) directories.insert(io::join(to_, io::parent_of(task.name)));
+    for (const io::Path& directory : directories) TRY(session_.files.sync_directory(directory));
+    return {};
   }
 
   Result<void> do_task(Task& task) {
@@ -327,7 +329,7 @@ Result<int> backup_directory(const Options& options, Session& session) {
   const DataDirectory data = TRY(open_data_directory(session.files, words.front()));
   for (const LogDirOnDisk& log_dir : data.log_dirs) {
     if (!log_dir.is_whole) return Error{Errc::invalid, fmt::format("a whole log directory is needed: {}", log_dir.path)};
-    TRY(expect_backup_outside(session.files, words[1], log_dir.path));
+    TRY(expect_outside(session.files, words[1], log_dir.path));
   }
   for (const std::string& warning : data.warnings) session.err.print("cordwood backup: {}\n", warning);
   if (data.in_use()) session.err.print("cordwood backup: a broker is using the directory: the backup is as a crash of it would be\n");
@@ -398,12 +400,7 @@ Result<int> restore_backup(const Options& options, Session& session) {
   const BackupManifest manifest = TRY(read_manifest(session.files, backup));
   Restoring restoring;
   restoring.with_groups = options.has("with-groups");
-  std::string_view paths = words[1];
-  while (!paths.empty()) {
-    const std::size_t comma = std::min(paths.find(','), paths.size());
-    restoring.to.emplace_back(paths.substr(0, comma));
-    paths.remove_prefix(std::min(comma + 1, paths.size()));
-  }
+  restoring.to = named_paths(session.files, words[1]);
   if (restoring.to.size() != static_cast<std::size_t>(manifest.log_dirs)) {
     return Error{Errc::invalid, fmt::format("the backup is of {} log directories, and {} are named", manifest.log_dirs, restoring.to.size())};
   }

@@ -56,6 +56,7 @@ struct Changing : ChangeReport {
   const DataDirectory& data;
   OpenedLogs& logs;
   bool force = false;
+  bool has_broker_settings = false;
   std::int64_t& untouched;  // partitions of which nothing is told, since nothing is due
 };
 
@@ -69,7 +70,17 @@ Result<void> roll_log(const Changing& c, storage::PartitionLog& log, const Parti
   return {};
 }
 
+// The directory does not hold server.properties, which may keep records longer than the default does.
+Result<void> expect_known_retention(const storage::PartitionLog& log, TimestampMs now) {
+  if (log.config().retention_ms_source != storage::SettingSource::default_value) return {};
+  const auto is_too_old = [](const storage::RetentionVerdict& verdict) { return verdict.goes && verdict.rule == storage::RetentionRule::time; };
+  if (std::ranges::none_of(TRY(log.explain_retention(now)), is_too_old)) return {};
+  return Error{Errc::invalid, "segments would go by the default retention.ms, and the broker may have another: name its server.properties "
+                              "with --config (an empty file where it has none)"};
+}
+
 Result<void> retain_log(const Changing& c, storage::PartitionLog& log, const PartitionOnDisk&) {
+  if (!c.has_broker_settings) TRY(expect_known_retention(log, c.session.clock.now()));
   const auto gone = TRY(log.apply_retention(c.session.clock.now()));
   if (gone.empty()) ++c.untouched;
   TRY(log.remove_retired_files());
@@ -188,7 +199,7 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
   }
   const auto logs = TRY(std::move(opened));
   std::int64_t untouched = 0;
-  const Changing changing{{session, command, options.has("json")}, data, *logs, options.has("force"), untouched};
+  const Changing changing{{session, command, options.has("json")}, data, *logs, options.has("force"), options.has("config"), untouched};
   int code = 0;
   for (const PartitionOnDisk* partition : partitions) {
     if (session.interrupted) break;

@@ -9,6 +9,7 @@
 #include "base/properties.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/metadata_log.h"
+#include "offline/named_paths.h"
 #include "storage/checkpoint_file.h"
 #include "storage/java_properties.h"
 #include "storage/segment_file_name.h"
@@ -18,18 +19,6 @@ namespace cordwood::offline {
 namespace {
 
 constexpr std::string_view kMetadataTopic = "__cluster_metadata";
-
-std::vector<std::string> split_paths(std::string_view dirs) {
-  std::vector<std::string> paths;
-  while (!dirs.empty()) {
-    const std::size_t comma = std::min(dirs.find(','), dirs.size());
-    std::string path(dirs.substr(0, comma));
-    while (path.size() > 1 && path.back() == '/') path.pop_back();
-    if (!path.empty()) paths.push_back(std::move(path));
-    dirs.remove_prefix(std::min(comma + 1, dirs.size()));
-  }
-  return paths;
-}
 
 // Of a server.properties that may name listeners, security and a cluster that we do not serve, what logs are governed by.
 bool concerns_logs(std::string_view key) {
@@ -77,6 +66,7 @@ class DirectoryReading {
     const auto committed = checkpoint(path, storage::kReplicationCheckpoint);
     const auto cleaned = checkpoint(path, storage::kCleanerCheckpoint);
     for (const io::DirectoryEntry& entry : TRY(fs_.list(path))) {
+      if (const Result<void> reachable = expect_reachable(path, entry); !reachable) warn(reachable.error());
       if (entry.kind == io::DirectoryEntry::Kind::file || entry.kind == io::DirectoryEntry::Kind::other) continue;
       const auto name = storage::parse_partition_directory(entry.name);
       if (!name) continue;
@@ -227,7 +217,7 @@ Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view d
   if (config_file) data.config = TRY(read_config(fs, *config_file));
   DirectoryReading reading(fs, data);
   std::vector<io::Path> with_metadata;
-  for (const std::string& path : split_paths(dirs)) {
+  for (const std::string& path : named_paths(fs, dirs)) {
     const io::FileStatus status = TRY(fs.status(path));
     if (!status.is_directory) return Error{Errc::not_found, fmt::format("{} is no directory", path)};
     const auto name = storage::parse_partition_directory(io::file_name(path));

@@ -14,6 +14,7 @@
 #include "cli/help.h"
 #include "offline/data_directory.h"
 #include "offline/file_copy.h"
+#include "offline/named_paths.h"
 #include "offline/partition_repair.h"
 #include "offline/rendering.h"
 #include "offline/session_clock.h"
@@ -37,7 +38,7 @@ constexpr cli::OptionSpec kRepairOptions[] = {
     {.name = "output", .argument = "DIR", .help = "mend a copy, made here; absent or empty", .letter = 'o'},
     {.name = "quarantine", .argument = "DIR", .help = "where originals go; by default beside the log directory, under its name with .quarantine behind"},
 };
-constexpr cli::Positional kRepairPlaces[] = {{.name = "DIR|PARTITION", .help = "a log directory, or partition directories", .repeatable = true}};
+constexpr cli::Positional kRepairPlaces[] = {{.name = "DIR", .help = "a log directory, or partition directories", .repeatable = true}};
 constexpr cli::Grammar kRepairGrammar{.options = kRepairOptions, .positionals = kRepairPlaces};
 
 constexpr const char* kCheckpoints[] = {storage::kRecoveryPointCheckpoint, storage::kLogStartCheckpoint, storage::kReplicationCheckpoint,
@@ -80,22 +81,11 @@ storage::OffsetsByPartition readable_lines(std::string_view text) {
   return found;
 }
 
-// A copy in what is copied would be copied too, without end. `to` need not be there yet.
-Result<void> expect_output_outside(io::FileSystem& fs, const io::Path& to, const io::Path& from) {
-  io::Path there = to;
-  while (!TRY(fs.exists(there)) && there != io::parent_of(there)) there = io::Path(io::parent_of(there));
-  const Result<io::Path> inner = fs.canonical(there);
-  const io::Path outer = TRY(fs.canonical(from));
-  if (!inner || !(*inner + "/").starts_with(outer + "/")) return {};
-  return Error{Errc::invalid, fmt::format("{} lies in {}, which is copied: name a place outside of it", to, from)};
-}
-
 class Repair {
  public:
   Repair(const Options& options, Session& session) : options_(options), session_(session), fs_(session.files) {}
 
   Result<int> run() {
-    if (options_.words().empty()) return Error{Errc::invalid, "no directory is named"};
     const auto config = options_.value("config");
     const auto output_word = options_.value("output");
     const auto quarantine_word = options_.value("quarantine");
@@ -106,7 +96,10 @@ class Repair {
     quarantine_ = *quarantine_word;
     if (output && quarantine_) return Error{Errc::invalid, "a copy needs no quarantine: --output or --quarantine"};
     config_ = *config;
-    for (const std::string& word : options_.words()) TRY(add_place(word));
+    for (const std::string& word : options_.words()) {
+      for (const io::Path& path : named_paths(fs_, word)) TRY(add_place(path));
+    }
+    if (places_.empty()) return Error{Errc::invalid, "no directory is named"};
     if (output && !is_dry_) TRY(copy_to(*output));
     makes_copy_ = output.has_value();
     for (const Place& place : places_) TRY(mend(place));
@@ -116,9 +109,7 @@ class Repair {
   }
 
  private:
-  Result<void> add_place(const std::string& named) {
-    io::Path path = named;
-    while (path.size() > 1 && path.back() == '/') path.pop_back();
+  Result<void> add_place(const io::Path& path) {
     if (!TRY(fs_.status(path)).is_directory) return Error{Errc::invalid, fmt::format("{} is no directory", path)};
     const auto entries = TRY(fs_.list(path));
     const bool is_partition = std::ranges::any_of(entries, [](const io::DirectoryEntry& entry) {
@@ -158,7 +149,7 @@ class Repair {
     ByteCount total;
     const std::vector<io::Path> roots = place.is_whole ? std::vector{place.log_dir} : place.partitions;
     const Inside inside = place.is_whole ? Inside::log_dir : Inside::partition;
-    for (const io::Path& root : roots) TRY(expect_output_outside(fs_, to, root));
+    for (const io::Path& root : roots) TRY(expect_outside(fs_, to, root));
     for (const io::Path& root : roots) total += TRY(size_below(root, inside));
     Progress progress(session_, "copy", total);
     for (const io::Path& root : roots) TRY(copy_tree(root, place.is_whole ? to : io::join(to, io::file_name(root)), inside, progress));
@@ -210,8 +201,8 @@ class Repair {
       if (!taken && taken.error().code == Errc::locked) return Error{Errc::locked, fmt::format("a broker uses {}: stop it, or mend a copy with --output", place.log_dir)};
       lock = TRY(std::move(taken));
     } else if (has_lock_file && !makes_copy_) {
-      const auto taken = fs_.lock(io::join(place.log_dir, storage::kLockFile));
-      if (!taken && taken.error().code == Errc::locked) session_.err.print("cordwood repair: {} is in use: what is being written may look damaged\n", place.log_dir);
+      const Result<bool> locked = fs_.is_locked(io::join(place.log_dir, storage::kLockFile));
+      if (locked && *locked) session_.err.print("cordwood repair: {} is in use: what is being written may look damaged\n", place.log_dir);
     }
     quarantine_root_.reset();
     std::map<std::string, CheckpointState> checkpoints;
@@ -305,11 +296,6 @@ class Repair {
     ++looked_at_;
     log_ends_[partition] = plan.is_needed() ? plan.salvage.log_end : plan.check.log_end;
     if (!plan.is_needed()) return {};
-    // The last time index of the metadata log is unfinished after any kill, and is not ours to mend.
-    const auto is_harmless = [](const storage::CheckFinding& finding) {
-      return finding.weight != storage::CheckFinding::Weight::damage || finding.file.ends_with(storage::kTimeIndexSuffix);
-    };
-    if (partition.topic == kMetadataLog && std::ranges::all_of(plan.check.findings, is_harmless)) return {};
     progress.clear();
     tell_plan(plan);
     has_lost_ = has_lost_ || plan.loses_something();

@@ -14,6 +14,7 @@
 #include "cli/help.h"
 #include "offline/data_directory.h"
 #include "offline/dump/java_text.h"
+#include "offline/named_paths.h"
 #include "offline/rendering.h"
 #include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
@@ -85,11 +86,13 @@ class Verify {
   Verify(const cli::Options& options, cli::Session& session) : options_(options), session_(session), is_json_(options.has("json")) {}
 
   Result<int> run() {
-    if (options_.words().empty()) return Error{Errc::invalid, "no directory and no file is named"};
+    std::vector<io::Path> places;
+    for (const std::string& word : options_.words()) std::ranges::move(named_paths(session_.files, word), std::back_inserter(places));
+    if (places.empty()) return Error{Errc::invalid, "no directory and no file is named"};
     auto threads = options_.int_value("threads");
     if (!threads) return Error{Errc::invalid, threads.mistake().message};
     if (threads->has_value() && **threads < 1) return Error{Errc::invalid, "--threads must be 1 or more"};
-    for (const std::string& place : options_.words()) add_place(place);
+    for (const io::Path& place : places) add_place(place);
     const auto cores = static_cast<std::int32_t>(std::max(1u, std::thread::hardware_concurrency()));
     look(threads->value_or(cores));
     if (!is_json_) {
@@ -122,6 +125,9 @@ class Verify {
     }
     const auto entries = session_.files.list(place);
     if (!entries) return fail(place, entries.error());
+    for (const io::DirectoryEntry& entry : *entries) {
+      if (const Result<void> reachable = expect_reachable(place, entry); !reachable) fail(place, reachable.error());
+    }
     const bool is_partition = std::ranges::any_of(*entries, [](const io::DirectoryEntry& entry) {
       return entry.kind == io::DirectoryEntry::Kind::file && storage::parse_segment_file_name(entry.name).offset.has_value();
     });
@@ -168,11 +174,8 @@ class Verify {
 
   DirectoryFacts facts_of(const io::Path& directory, Say say) {
     DirectoryFacts facts;
-    const io::Path lock = io::join(directory, storage::kLockFile);
-    if (session_.files.exists(lock).has_value() && *session_.files.exists(lock)) {
-      const auto taken = session_.files.lock(lock);
-      facts.is_in_use = !taken && taken.error().code == Errc::locked;
-    }
+    const Result<bool> locked = session_.files.is_locked(io::join(directory, storage::kLockFile));
+    facts.is_in_use = locked && *locked;
     if (facts.is_in_use && say == Say::yes) {
       session_.err.print("cordwood verify: {} is in use: what is being written may look unfinished\n", directory);
     }

@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 
 import harness
+import wire
 from harness import check, check_equal
 
 GOLDEN = pathlib.Path(__file__).resolve().parents[1] / "golden/kafka-4.4.0"
@@ -134,6 +135,42 @@ def repair_of_a_healthy_broker():
     for suffix in ("index", "timeindex"):
         pathlib.Path(f"data/__cluster_metadata-0/{0:020}.{suffix}").touch()
     check("nothing is damaged" in run("repair data"), "the verdict")
+
+
+@case
+def retain_does_not_guess_the_brokers_settings():
+    lay("fresh-kraft")
+    log = next(path for path in pathlib.Path("data").glob("[!_]*/*.log") if path.stat().st_size)
+    log.write_bytes(wire.batch([(b"key", b"of 2023")], leader_epoch=0))
+    run("reindex data")
+    check("--config" in run("retain data", 1), "the remedy")
+    for settings, left in (("log.retention.hours=-1\n", "1\n"), ("", "0\n")):
+        pathlib.Path("server.properties").write_text(settings)
+        run("retain data --config server.properties")
+        check_equal(run("find data --count"), left, f"records left with {settings!r}")
+
+
+@case
+def paths_with_commas_and_dots():
+    lay("plain", "a")
+    lay("flip-closed-before", "b")
+    count = run("find a --count")
+    check_equal(run("find a,a/ --count"), count, "a directory named twice")
+    check_equal(run("find . --count", cwd="a/g-plain-0"), count, "from inside a partition")
+    check("2 partitions" in run("verify a,b", 1), "verify of two")
+    run("repair a,b", 1)
+    run("verify a,b")
+
+
+@case
+def what_is_no_file():
+    lay("plain")
+    os.mkfifo("data/.lock")
+    run("du data")
+    os.symlink("../unmounted", "data/far-0")
+    check("far-0" in run("verify data", 2), "verify")
+    check("far-0" in run("backup data backup", 1), "backup")
+    check_equal(os.listdir("backup"), [], "what is left of it")
 
 
 def main():
