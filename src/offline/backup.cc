@@ -16,6 +16,7 @@
 #include "offline/named_paths.h"
 #include "offline/record_walk.h"
 #include "offline/rendering.h"
+#include "storage/batch_scan.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/segment_file_name.h"
@@ -107,6 +108,32 @@ std::set<io::Path> segments_to_recover(const DataDirectory& data) {
   return files;
 }
 
+// Behind the last whole batch of a segment, or the last before damage.
+Result<Offset> end_offset_of(io::FileSystem& fs, const io::Path& path, Offset base_offset) {
+  const std::shared_ptr<io::File> log = TRY(fs.open(path, io::OpenMode::read));
+  storage::BatchScan scan(*log, FilePosition{0}, FilePosition{TRY(log->size()).value});
+  Offset end = base_offset;
+  while (true) {
+    const Result<std::optional<storage::BatchInfo>> batch = scan.next();
+    if (!batch && batch.error().code != Errc::corrupt) return batch.error();
+    if (!batch || !*batch) return end;
+    end = std::max(end, Offset{record::add_wrapping((*batch)->last_offset.value, 1)});
+  }
+}
+
+// `files` has the segments of each partition in their order.
+Result<void> note_offsets(io::FileSystem& fs, const io::Path& backup, std::vector<BackupFile>& files) {
+  std::map<std::string_view, Offset> following;  // by directory
+  for (auto file = files.rbegin(); file != files.rend(); ++file) {
+    const storage::SegmentFileName name = storage::parse_segment_file_name(io::file_name(file->name));
+    if (name.kind != storage::SegmentFileKind::log || !name.offset) continue;
+    const auto [end, is_last] = following.try_emplace(io::parent_of(file->name));
+    if (is_last) end->second = TRY(end_offset_of(fs, io::join(backup, file->name), *name.offset));
+    file->offsets = SegmentOffsets{*name.offset, std::exchange(end->second, *name.offset)};
+  }
+  return {};
+}
+
 class Backup {
   static constexpr int kMostRounds = 10;
 
@@ -157,6 +184,7 @@ class Backup {
       bytes += task.result.size;
       if (task.was_linked) ++linked;
     }
+    TRY(note_offsets(session_.files, to_, manifest.files));
     TRY(sync_names());
     TRY(io::write_file_atomically(session_.files, io::join(to_, kManifest), as_bytes(to_text(manifest))));
     const auto files = static_cast<std::int64_t>(manifest.files.size());

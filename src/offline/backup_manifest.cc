@@ -46,6 +46,7 @@ std::string to_text(const BackupManifest& manifest) {
   for (const BackupFile& file : manifest.files) {
     JsonLine line(out);
     line.text("file", file.name).number("size", file.size.value).number("crc32c", file.crc);
+    if (file.offsets) line.number("base_offset", file.offsets->base_offset.value).number("next_offset", file.offsets->next_offset.value);
     line.end();
   }
   return out;
@@ -82,6 +83,9 @@ Result<BackupManifest> parse_manifest(std::string_view text) {
     const auto crc = whole_number(line, "crc32c");
     if (!name || !size || *size < 0 || !crc || *crc < 0 || *crc > UINT32_MAX || !stays_inside(*name)) return wrong();
     manifest.files.push_back({*name, {*size}, static_cast<std::uint32_t>(*crc)});
+    const auto base_offset = whole_number(line, "base_offset");
+    const auto next_offset = whole_number(line, "next_offset");
+    if (base_offset && next_offset) manifest.files.back().offsets = SegmentOffsets{{*base_offset}, {*next_offset}};
   }
   if (wanted != static_cast<std::int64_t>(manifest.files.size())) {
     return Error{Errc::corrupt, fmt::format("{} names {} files and tells of {}", kManifest, manifest.files.size(), wanted)};

@@ -1,4 +1,5 @@
-// offline/backup_manifest.h — what a backup holds: one JSON line for the whole, one for each file with its size and checksum.
+// offline/backup_manifest.h — what a backup holds: one JSON line for the whole, one for each file with its size and checksum,
+// and of a segment its offsets.
 //
 //   BACKUP/manifest.jsonl           written last: without it there is no backup
 //   BACKUP/0/…, BACKUP/1/…          the files of each log directory, under their names
@@ -16,10 +17,17 @@ namespace cordwood::offline {
 
 inline constexpr const char* kManifest = "manifest.jsonl";
 
+struct SegmentOffsets {
+  Offset base_offset;
+  Offset next_offset;  // the base of the next segment, or the log end
+  bool operator==(const SegmentOffsets&) const = default;
+};
+
 struct BackupFile {
   std::string name;  // "0/orders-0/00000000000000000000.log"
   ByteCount size;
   std::uint32_t crc = 0;  // CRC-32C
+  std::optional<SegmentOffsets> offsets;  // of a .log
   bool operator==(const BackupFile&) const = default;
 };
 

@@ -512,7 +512,7 @@ TEST(Backup, LeavesNothingWhenItFails) {
 }
 
 TEST(BackupManifest, ComesBackFromItsText) {
-  const BackupManifest manifest{"cluster", {17}, 2, true, {{"0/a-0/x.log", {5}, 0xffffffff}, {"1/meta.properties", {0}, 0}}};
+  const BackupManifest manifest{"cluster", {17}, 2, true, {{"0/a-0/x.log", {5}, 0xffffffff, SegmentOffsets{{3}, {9}}}, {"1/meta.properties", {0}, 0}}};
   EXPECT_EQ(parse_manifest(to_text(manifest)).value(), manifest);
 }
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The offline tools on a real file system: relative paths, links, and the slips of somebody in a hurry."""
+import json
 import os
 import pathlib
 import shutil
@@ -171,6 +172,16 @@ def what_is_no_file():
     check("far-0" in run("verify data", 2), "verify")
     check("far-0" in run("backup data backup", 1), "backup")
     check_equal(os.listdir("backup"), [], "what is left of it")
+
+
+@case
+def manifest_tells_the_offsets():
+    lay("rolled-size")
+    run("backup data backup")
+    lines = map(json.loads, pathlib.Path("backup/manifest.jsonl").read_text().splitlines())
+    told = [(line["base_offset"], line["next_offset"]) for line in lines if "base_offset" in line]
+    bases = sorted(int(log.stem) for log in pathlib.Path("data").glob("*/*.log"))
+    check_equal(told, list(zip(bases, bases[1:] + [89])), "offsets of the segments")
 
 
 def main():
