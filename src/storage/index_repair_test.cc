@@ -238,15 +238,15 @@ TEST(IndexRepair, ALostTransactionIndexComesBackThoughRetentionTookTheFirstRecor
   }
   EXPECT_FALSE(check_partition(*world.fs, kDirectory, {}).value().is_damaged());
   const io::Path path = io::join(kDirectory, "00000000000000000002.txnindex");
-  const std::string good = content_of(*world.fs, path);
   world.fs->remove_file(path).value();
   EXPECT_TRUE(check_partition(*world.fs, kDirectory, {}).value().is_damaged());
 
   auto log = open_log(world, small_segments());
   log->set_high_watermark(log->log_end_offset());
   EXPECT_EQ(log->read({{1}, ByteCount{1'000'000}, true, ReadLimit::last_stable}).value().aborted,
-            (std::vector<AbortedTransaction>{{7, {0}}}));
-  EXPECT_EQ(content_of(*world.fs, path), good);
+            (std::vector<AbortedTransaction>{{7, {1}}}));  // from its first record that is left
+  log->close_cleanly().value();
+  EXPECT_FALSE(check_partition(*world.fs, kDirectory, {}).value().is_damaged());
 }
 
 TEST(IndexRepair, WithoutMarkersNoTransactionIndexAppears) {
