@@ -14,7 +14,11 @@ export function gradually(total: () => number, step: number, first = 0): { made:
   $effect(() => {
     if (parts.made >= total()) return;
     note(1);
-    const timer = setTimeout(() => (parts.made += step));
+    const timer = setTimeout(() => {
+      // Lays out the step before. Several steps fit between two frames, and the next frame would lay out all of them at once.
+      document.body.getBoundingClientRect();
+      parts.made += step;
+    });
     return () => {
       clearTimeout(timer);
       note(-1);

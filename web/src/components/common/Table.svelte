@@ -73,7 +73,9 @@
   const tabRow = $derived(Math.max(inSight.from, Math.min(cursor.row, inSight.to - 1)));
   // Rows are made from that one outwards: at first, and again after a jump that leaves none of them in sight.
   const kFirstRows = 5;
-  const rows = gradually(() => inSight.to - inSight.from, 8, kFirstRows);
+  // No more are made while they are awaited, since their answer would fill all of them in one task.
+  const awaited = $derived(total > 0 && (row(inSight.from) === undefined || row(inSight.to - 1) === undefined));
+  const rows = gradually(() => (awaited ? 0 : inSight.to - inSight.from), 5, kFirstRows);
   const span = $derived({
     from: Math.max(inSight.from, tabRow - rows.made),
     to: Math.min(inSight.to, tabRow + rows.made),
