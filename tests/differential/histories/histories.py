@@ -203,7 +203,8 @@ def comparable(lines, number, answer):
 def parts_ways(lines, number, theirs, ours):
     """Why the two sides differ from here on, where that is a row of docs/compat.md; else None."""
     line = lines[number - 1]
-    if theirs == "refused UNKNOWN_SERVER_ERROR" and ours.startswith("ok") and re.match(r"follow .* times=", line):
+    several_batches = re.match(r"follow .* (times=|magic=\d( lat)? records=.*,)", line)
+    if theirs == "refused UNKNOWN_SERVER_ERROR" and ours.startswith("ok") and several_batches:
         return "Kafka's index fills up inside a follower's append"
     if theirs == ours and theirs.startswith("refused") and re.match(r"follow at=end\+[1-9]", line):
         return "a refused append over a gap, for which Kafka may have rolled"
