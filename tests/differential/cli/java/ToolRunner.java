@@ -109,14 +109,22 @@ public class ToolRunner {
         }
     }
 
-    // A client that was cut off leaves its beans registered, and the next one with the same client id would warn of them.
-    static void forgetBeans() throws Exception {
+    static int runsUnderWay = 0;
+
+    static synchronized void runBegins() {
+        runsUnderWay++;
+    }
+
+    // A client that was cut off leaves its beans registered, and the next one with the same client id would warn of them. They go
+    // with the last of runs that overlap: a tool that misses its own beans complains.
+    static synchronized void runEnds() throws Exception {
+        if (--runsUnderWay > 0) return;
         MBeanServer beans = ManagementFactory.getPlatformMBeanServer();
         for (ObjectName name : beans.queryNames(new ObjectName("kafka.*:*"), null)) {
             try {
                 beans.unregisterMBean(name);
             } catch (InstanceNotFoundException e) {
-                // a run beside this one has just ended
+                // a thread that could not be ended was quicker
             }
         }
     }
@@ -239,7 +247,6 @@ public class ToolRunner {
             answer.putNull("code");
         }
         run.end().forEach(answer.putArray("left")::add);
-        forgetBeans();
         answer.put("out", Base64.getEncoder().encodeToString(run.out.toByteArray()));
         answer.put("err", Base64.getEncoder().encodeToString(run.err.toByteArray()));
         return answer;
@@ -249,7 +256,12 @@ public class ToolRunner {
         ObjectNode answer;
         try {
             if (request.has("main")) {
-                answer = run(request);
+                runBegins();
+                try {
+                    answer = run(request);
+                } finally {
+                    runEnds();
+                }
             } else {
                 ClusterSteps.act(request);
                 answer = JSON.createObjectNode().put("done", true);
