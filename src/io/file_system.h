@@ -62,6 +62,17 @@ class File : public ByteSource {
   virtual Result<std::unique_ptr<MappedFile>> map(ByteCount size) = 0;
   virtual Result<void> close() = 0;
   virtual const Path& path() const = 0;
+
+  // Hints of the writer, for speed (docs/decisions/0014-write-hints.md). They change neither content nor length,
+  // promise nothing and cannot fail.
+
+  // The bytes in [from, to), behind the end of the file, will be written soon: their blocks may be allocated now.
+  virtual void expect_writes(FilePosition /*from*/, FilePosition /*to*/) {}
+  // Blocks behind the end of the file may be given back, also those that an earlier process has left. The
+  // modification time stays.
+  virtual void expect_no_writes() {}
+  // A sync will follow: what was written may start for the disk now.
+  virtual void start_writeback() {}
 };
 
 struct DirectoryEntry {

@@ -2,8 +2,10 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -21,6 +23,14 @@ auto retried(Call call) {
     auto answer = call();
     if (answer != -1 || errno != EINTR) return answer;
   }
+}
+
+// The room that is left on the file's disk, if that has ext4. There a write into allocated blocks is cheaper; XFS
+// allocates ahead by itself, and btrfs would stop compressing.
+std::optional<ByteCount> room_on_ext4(int fd) {
+  struct statfs disk;
+  if (::fstatfs(fd, &disk) != 0 || disk.f_type != EXT4_SUPER_MAGIC) return std::nullopt;
+  return ByteCount{static_cast<std::int64_t>(disk.f_bavail) * disk.f_bsize};
 }
 
 class PosixMapping final : public MappedFile {
@@ -140,6 +150,28 @@ Result<void> PosixFile::reserve(ByteCount size) {
   if (errno == EOPNOTSUPP || errno == ENOSYS) return {};
   return call_failed("fallocate", path_);
 }
+
+void PosixFile::expect_writes(FilePosition from, FilePosition to) {
+  // A hint must not be what fills a disk.
+  constexpr ByteCount kPlentyOfRoom{4 * GiB};
+  if (room_on_ext4(fd_.get()).value_or(ByteCount{0}) < kPlentyOfRoom) return;
+  ::fallocate(fd_.get(), FALLOC_FL_KEEP_SIZE, from.value, (to - from).value);
+}
+
+void PosixFile::expect_no_writes() {
+  // The last block and the tree of extents make a file take a little more than its length.
+  constexpr std::int64_t kUsualSurplus = 64 * KiB;
+  struct stat status;
+  if (!room_on_ext4(fd_.get()) || ::fstat(fd_.get(), &status) != 0) return;
+  // Under another name somebody else may be appending.
+  if (status.st_nlink > 1 || status.st_blocks * S_BLKSIZE <= status.st_size + kUsualSurplus) return;
+  if (!truncate({status.st_size})) return;
+  const timespec times[2] = {status.st_atim, status.st_mtim};
+  ::futimens(fd_.get(), times);
+}
+
+// As nothing is waited for, an error of the disk stays for the sync to find.
+void PosixFile::start_writeback() { ::sync_file_range(fd_.get(), 0, 0, SYNC_FILE_RANGE_WRITE); }
 
 Result<void> PosixFile::sync_data() {
   if (retried([&] { return ::fdatasync(fd_.get()); }) != 0) return call_failed("fdatasync", path_);

@@ -50,6 +50,9 @@ class PosixFile final : public File {
   Result<std::unique_ptr<MappedFile>> map(ByteCount size) override;
   Result<void> close() override { return fd_.close(path_); }
   const Path& path() const override { return path_; }
+  void expect_writes(FilePosition from, FilePosition to) override;
+  void expect_no_writes() override;
+  void start_writeback() override;
 
  private:
   UniqueFd fd_;

@@ -195,5 +195,23 @@ TEST(PosixFileSystem, AFullDiskHasItsOwnCode) {
   EXPECT_NE(written.error().message().find("/dev/full"), std::string::npos);
 }
 
+TEST(PosixFileSystem, HintsLeaveNothingBehind) {
+  PosixFileSystem fs;
+  TemporaryDirectory dir;
+  const auto file = fs.open(dir / "file", OpenMode::create).value();
+  file->write_at({0}, as_bytes("some")).value();
+  file->expect_writes({4}, {8 * MiB});
+  EXPECT_EQ(file->size().value(), ByteCount{4});
+  file->write_at({4}, as_bytes(" more")).value();
+  file->start_writeback();
+  fs.set_modified(dir / "file", {1'700'000'000'000}).value();
+
+  fs.open(dir / "file", OpenMode::read_write).value()->expect_no_writes();
+  const FileStatus status = fs.status(dir / "file").value();
+  EXPECT_LT(status.allocated, ByteCount{1 * MiB});
+  EXPECT_EQ(status.modified, TimestampMs{1'700'000'000'000});
+  EXPECT_EQ(as_text(read_file(fs, dir / "file").value()), "some more");
+}
+
 }  // namespace
 }  // namespace cordwood::io::posix_file_system_test

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 
 #include "storage/directory_files.h"
 #include "storage/lookup_trace.h"
@@ -21,6 +22,19 @@ struct SyncUnderWay {
   SyncUnderWay& operator=(const SyncUnderWay&) = delete;
   std::atomic<int>& count;
 };
+
+// A .log file of this size and more is told of the writes to come.
+constexpr ByteCount kGrowingFile{2 * MiB};
+
+// Before `added` bytes are appended to `size`. The steps grow with the file, so that at most an eighth lies unused.
+void announce_growth(io::File& log, ByteCount size, ByteCount added) {
+  constexpr std::uint64_t kLongestStep = 8 * MiB;
+  if (size + added < kGrowingFile) return;
+  const auto end = static_cast<std::uint64_t>((size + added).value);
+  const std::uint64_t step = std::min(std::bit_floor(end / 8), kLongestStep);
+  const ByteCount border{static_cast<std::int64_t>(end & ~(step - 1))};
+  if (size < border) log.expect_writes(kStart + size, kStart + border + ByteCount{static_cast<std::int64_t>(step)});
+}
 
 Result<void> remove_if_there(io::FileSystem& fs, const io::Path& path) {
   Result<void> removed = fs.remove_file(path);
@@ -556,6 +570,9 @@ Result<void> Segment::index_batch(const BatchInfo& batch) {
 
 Result<void> Segment::append(std::span<const BytesView> pieces, std::span<const BatchInfo> batches) {
   const std::shared_ptr<io::File> log = TRY(file());
+  ByteCount added;
+  for (const BytesView piece : pieces) added += ByteCount{std::ssize(piece)};
+  announce_growth(*log, size(), added);
   // Before as well: nobody may close the file as one without unsynced records while they are being written.
   data_dirty_.store(true, std::memory_order_relaxed);
   if (Result<void> written = log->write_at(FilePosition{size_.load(std::memory_order_relaxed)}, pieces); !written) {
@@ -581,9 +598,7 @@ Result<void> Segment::append(std::span<const BytesView> pieces, std::span<const 
     }
     bytes_since_index_entry_ += batch.size.value;
   }
-  std::size_t added = 0;
-  for (const BytesView piece : pieces) added += piece.size();
-  size_.fetch_add(static_cast<std::int64_t>(added), std::memory_order_release);
+  size_.fetch_add(added.value, std::memory_order_release);
   return {};
 }
 
@@ -619,6 +634,8 @@ Result<void> Segment::become_inactive() {
   if (settings_.preallocate) {
     const std::shared_ptr<io::File> log = TRY(file());
     TRY(log->truncate(size()));
+  } else if (size() >= kGrowingFile) {
+    if (const Result<std::shared_ptr<io::File>> log = file()) (*log)->expect_no_writes();
   }
   return {};
 }
