@@ -45,6 +45,7 @@ struct RecordShape {
   const std::byte* end = nullptr;
 
   bool has_key() const { return key_size >= 0; }
+  BytesView key_bytes() const { return {key, static_cast<std::size_t>(has_key() ? key_size : 0)}; }
 };
 
 namespace walk_detail {
@@ -58,19 +59,19 @@ class Cursor {
   const std::byte* at() const { return at_; }
   std::size_t left() const { return static_cast<std::size_t>(end_ - at_); }
 
-  StructureFault varint(std::int32_t& out) {
+  [[gnu::always_inline]] StructureFault varint(std::int32_t& out) {
     const Raw raw = read(35);
     // Surplus high bits of the fifth byte are dropped, as Kafka does.
     out = zigzag_decode(static_cast<std::uint32_t>(raw.value));
     return raw.fault;
   }
-  StructureFault varlong(std::int64_t& out) {
+  [[gnu::always_inline]] StructureFault varlong(std::int64_t& out) {
     const Raw raw = read(70);
     out = zigzag_decode(raw.value);
     return raw.fault;
   }
   // A length and as many bytes; a negative length is null and has none.
-  StructureFault sized(std::int32_t& size, const std::byte*& start) {
+  [[gnu::always_inline]] StructureFault sized(std::int32_t& size, const std::byte*& start) {
     if (StructureFault fault = varint(size); fault != StructureFault::none) return fault;
     start = at_;
     if (size <= 0) return StructureFault::none;
@@ -94,7 +95,7 @@ class Cursor {
     Raw raw;
   };
 
-  Raw read(int bits) {
+  [[gnu::always_inline]] Raw read(int bits) {
     if (at_ != end_) {
       const auto first = static_cast<std::uint32_t>(at_[0]);
       if (first < 0x80) {
@@ -129,10 +130,10 @@ class Cursor {
 };
 
 // Reads the record that starts at `at` and steps over it. With OnHeader, each header is handed to
-// on_header(key start, key size, value start, value size).
+// on_header(key start, key size, value start, value size). Inlined, the shape stays in registers.
 template <class OnHeader>
-StructureFault read_shape(const std::byte*& at, const std::byte* end, std::int64_t largest, RecordShape& shape,
-                          OnHeader&& on_header) {
+[[gnu::always_inline]] inline StructureFault read_shape(const std::byte*& at, const std::byte* end, std::int64_t largest,
+                                                        RecordShape& shape, OnHeader&& on_header) {
 #define CORDWOOD_STEP(...) \
   if (StructureFault step_fault = (__VA_ARGS__); step_fault != StructureFault::none) return step_fault
   Cursor prefix(at, end);

@@ -50,6 +50,8 @@ Offset offset_of(const record::BatchHeader& header, const record::RecordShape& s
   return {record::add_wrapping(header.base_offset.value, shape.offset_delta)};
 }
 
+bool is_tombstone(const record::RecordShape& shape) { return shape.value_size < 0; }
+
 ByteCount size_of(BytesView bytes) { return {static_cast<std::int64_t>(bytes.size())}; }
 
 }  // namespace
@@ -70,44 +72,50 @@ bool BatchFilter::is_superseded(const record::BatchHeader& header) const {
          map_.all_superseded(header.base_offset, header.last_offset(), header.record_count) && !must_stay(header);
 }
 
-// Of a record with a key.
-inline bool BatchFilter::is_last_of_key(Offset offset, const KeyHash& hash) const {
-  switch (map_.standing(offset)) {
-    case LastOffsets::Standing::superseded: return false;
-    case LastOffsets::Standing::last: return true;
-    case LastOffsets::Standing::unknown: break;
+Result<void> BatchFilter::choose(const record::BatchHeader& header, BytesView plain, FilteredBatch& result) {
+  const auto is_covered = [&](const record::RecordShape& shape) {
+    return !header.is_control() && offset_of(header, shape) <= map_.latest();
+  };
+  const auto look_at = [&](std::int32_t, const record::RecordShape& shape) {
+    if (is_covered(shape)) {
+      if (!shape.has_key()) {
+        ++result.records_without_key;
+        return record::Walk::go_on;
+      }
+      const LastOffsets::Standing standing = map_.standing(offset_of(header, shape));
+      if (standing == LastOffsets::Standing::superseded) return record::Walk::go_on;
+      if (standing == LastOffsets::Standing::unknown) keys_.emplace_back() = shape.key_bytes();
+    }
+    // push_back() would take the address of the shape, which then leaves the registers.
+    kept_.emplace_back() = shape;
+    return record::Walk::go_on;
+  };
+  keys_.clear();
+  const std::int64_t largest = header.codec_bits() == 0 ? INT64_MAX : settings.limits.largest_record.value;
+  const record::WalkEnd end = record::walk_shapes(plain, header.record_count, largest, look_at);
+  if (!end.ok()) return record::structure_error(end);
+  if (!keys_.empty()) drop_superseded_by_key(header);
+  if (header.has_delete_horizon() && settings.now >= header.base_timestamp) {
+    const auto is_over = [&](const record::RecordShape& shape) { return is_tombstone(shape) && is_covered(shape); };
+    result.tombstones_removed = static_cast<std::int64_t>(std::erase_if(kept_, is_over));
   }
-  // A key that the dirty part does not have was cleaned before: what is here is its last value.
-  const std::optional<Offset> last = map_.find(hash);
-  return !last || offset >= *last;
+  return {};
 }
 
-BatchFilter::Kept BatchFilter::choose(const record::BatchHeader& header, FilteredBatch& result) {
-  const bool tombstones_stay = !header.has_delete_horizon() || settings.now < header.base_timestamp;
-  hashes_.resize(shapes_.size());
-  for (std::size_t i = 0; i < shapes_.size(); ++i) {
-    if (!shapes_[i].has_key() || map_.standing(offset_of(header, shapes_[i])) != LastOffsets::Standing::unknown) continue;
-    hashes_[i] = map_.hash(BytesView(shapes_[i].key, static_cast<std::size_t>(shapes_[i].key_size)));
-    map_.prefetch(hashes_[i]);
-  }
-  Kept kept;
-  kept_.resize(shapes_.size());
-  for (std::size_t i = 0; i < shapes_.size(); ++i) {
-    const Offset offset = offset_of(header, shapes_[i]);
-    const bool is_covered = !header.is_control() && offset <= map_.latest();
-    const bool is_last = !is_covered || (shapes_[i].has_key() && is_last_of_key(offset, hashes_[i]));
-    const bool is_over = is_covered && shapes_[i].value_size < 0 && !tombstones_stay;
-    kept_[i] = is_last && !is_over ? 1 : 0;
-    if (kept_[i] != 0) {
-      ++kept.count;
-      if (shapes_[i].value_size < 0) kept.tombstone = true;
-    } else {
-      kept.all = false;
-      if (!shapes_[i].has_key()) ++result.records_without_key;
-      if (is_last) ++result.tombstones_removed;
+void BatchFilter::drop_superseded_by_key(const record::BatchHeader& header) {
+  map_.hash_all(keys_, hashes_);
+  for (const KeyHash& hash : hashes_) map_.prefetch(hash);
+  std::size_t asked = 0;
+  std::size_t staying = 0;
+  for (const record::RecordShape& shape : kept_) {
+    if (asked < keys_.size() && shape.key == keys_[asked].data()) {
+      // A key that the dirty part does not have was cleaned before: what is here is its last value.
+      const std::optional<Offset> last = map_.find(hashes_[asked++]);
+      if (last && offset_of(header, shape) < *last) continue;
     }
+    kept_[staying++] = shape;
   }
-  return kept;
+  kept_.resize(staying);
 }
 
 void BatchFilter::rewrite(const record::BatchHeader& header, std::optional<TimestampMs> horizon, ByteVector& out,
@@ -119,9 +127,7 @@ void BatchFilter::rewrite(const record::BatchHeader& header, std::optional<Times
   ByteVector& records = compressed ? plain_ : out;
   if (compressed) plain_.clear();
   out.resize(start + record::kHeaderSize);
-  for (std::size_t i = 0; i < shapes_.size(); ++i) {
-    if (kept_[i] != 0) rewriter.append(shapes_[i], records);
-  }
+  for (const record::RecordShape& shape : kept_) rewriter.append(shape, records);
   if (compressed) record::compress({*codec, {}}, plain_, out);
   record::BatchHeader written = header;
   written.base_timestamp = rewriter.base_timestamp();
@@ -163,28 +169,19 @@ Result<FilteredBatch> BatchFilter::filter(BytesView entry, ByteVector& out) {
   }
   const bool stays = must_stay(header);
 
-  Kept kept;
-  shapes_.clear();
+  kept_.clear();
   record::ScratchBuffer scratch;
-  if (discard) {
-    kept.all = false;
-  } else {
+  if (!discard) {
     const BytesView plain = TRY(record::plain_records(batch, header, settings.limits, scratch));
-    const std::int64_t largest = header.codec_bits() == 0 ? INT64_MAX : settings.limits.largest_record.value;
-    const record::WalkEnd end = record::walk_shapes(plain, header.record_count, largest,
-                                                    [&](std::int32_t, const record::RecordShape& shape) {
-                                                      shapes_.push_back(shape);
-                                                      return record::Walk::go_on;
-                                                    });
-    if (!end.ok()) return record::structure_error(end);
-    kept = choose(header, result);
+    TRY(choose(header, plain, result));
   }
-  result.records_kept = static_cast<std::int64_t>(kept.count);
+  result.records_kept = std::ssize(kept_);
 
   const std::size_t start = out.size();
-  if (kept.count > 0) {
-    const bool new_horizon = (kept.tombstone || empty_transaction) && !header.has_delete_horizon();
-    if (kept.all && !new_horizon) {
+  if (!kept_.empty()) {
+    const bool new_horizon =
+        !header.has_delete_horizon() && (empty_transaction || std::ranges::any_of(kept_, is_tombstone));
+    if (result.records_kept == result.records_read && !new_horizon) {
       out.insert(out.end(), entry.begin(), entry.end());
       result.fate = BatchFate::copied;
       result.info = info_of(header, size_of(entry));

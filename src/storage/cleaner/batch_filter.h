@@ -69,27 +69,22 @@ class BatchFilter {
   Result<FilteredBatch> filter(BytesView entry, ByteVector& out);
 
  private:
-  struct Kept {
-    bool all = true;
-    bool tombstone = false;
-    std::size_t count = 0;
-  };
   bool must_stay(const record::BatchHeader& header) const;
   bool is_superseded(const record::BatchHeader& header) const;
   Result<FilteredBatch> filter_legacy(BytesView entry, ByteVector& out);
   bool keeps_legacy(const record::LegacyRecord& record) const;
-  // Whether a record is not superseded; a tombstone may go all the same.
-  bool is_last_of_key(Offset offset, const KeyHash& hash) const;
-  Kept choose(const record::BatchHeader& header, FilteredBatch& result);
+  // Leaves the records of `plain` that stay in kept_.
+  Result<void> choose(const record::BatchHeader& header, BytesView plain, FilteredBatch& result);
+  void drop_superseded_by_key(const record::BatchHeader& header);
   void rewrite(const record::BatchHeader& header, std::optional<TimestampMs> horizon, ByteVector& out, FilteredBatch& result);
 
   const OffsetMap& map_;
   TransactionTracker& transactions_;
   const LastOfProducers& producers_;
   // Of the batch at hand; kept for their capacity.
-  std::vector<record::RecordShape> shapes_;
+  std::vector<record::RecordShape> kept_;
+  std::vector<BytesView> keys_;  // of those in kept_ whose fate their offset does not tell
   std::vector<KeyHash> hashes_;
-  std::vector<char> kept_;
   ByteVector plain_;
 };
 

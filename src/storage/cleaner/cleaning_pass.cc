@@ -27,7 +27,8 @@ class CleaningPass {
         config_(log.config()),
         started_(environment.clock->now()),
         view_(log.view_for_cleaning()),
-        window_(std::min(settings.read_buffer, ForwardReader::kWindow)) {}
+        window_(std::min(settings.read_buffer, ForwardReader::kWindow)),
+        write_block_(std::max(settings.read_buffer, ByteCount{1})) {}
 
   Result<PassResult> run() {
     PassResult result;
@@ -125,7 +126,8 @@ class CleaningPass {
       filter.settings.legacy_tombstones_stay = TRY(source.file_time()) > legacy_horizon;
       TRY(filter_segment(source, filter, rewriter));
     }
-    TRY(write_out(rewriter));
+    const ByteCount rest = TRY(rewriter.write_out());
+    TRY(settings_.between(rest));
     const TimestampMs modified = TRY(sources.back()->file_time());
     TRY(rewriter.finish(modified));
     statistics_->bytes_written += rewriter.bytes_written();
@@ -152,15 +154,11 @@ class CleaningPass {
         statistics_->records_without_key += batch->records_without_key;
         statistics_->tombstones_removed += batch->tombstones_removed;
         TRY(rewriter.take(*batch));
+        const ByteCount written = TRY(rewriter.write_blocks(write_block_));
+        if (written > ByteCount{0}) TRY(settings_.between(written));
         rest = rest.subspan(entry.size());
       }
-      if (std::cmp_greater_equal(rewriter.output().size(), settings_.read_buffer.value)) TRY(write_out(rewriter));
     }
-  }
-
-  Result<void> write_out(SegmentRewriter& rewriter) {
-    const ByteCount written = TRY(rewriter.write_out());
-    return settings_.between(written);
   }
 
   PartitionLog& log_;
@@ -172,6 +170,7 @@ class CleaningPass {
   const TimestampMs started_;
   const CleaningView view_;
   const ByteCount window_;
+  const ByteCount write_block_;
   PassStatistics* statistics_ = nullptr;
 };
 

@@ -59,7 +59,7 @@ class LastOffsets {
   }
 
  private:
-  static constexpr std::int64_t kPerByte = 4;
+  static constexpr unsigned kPerByte = 4;
   static constexpr unsigned kKnown = 1;
   static constexpr unsigned kLast = 2;
 
@@ -68,12 +68,12 @@ class LastOffsets {
     return static_cast<std::uint64_t>(offset.value) - static_cast<std::uint64_t>(first_.value) <
            static_cast<std::uint64_t>(count_);
   }
-  std::size_t at(Offset offset) const { return static_cast<std::size_t>((offset - first_).value / kPerByte); }
+  std::size_t at(Offset offset) const { return static_cast<std::size_t>((offset - first_).value) / kPerByte; }
   void set(Offset offset, unsigned bit) {
     std::uint8_t& byte = bits_[at(offset)];
     byte = static_cast<std::uint8_t>(byte | (bit << shift(offset)));
   }
-  unsigned shift(Offset offset) const { return static_cast<unsigned>((offset - first_).value % kPerByte) * 2; }
+  unsigned shift(Offset offset) const { return static_cast<unsigned>((offset - first_).value) % kPerByte * 2; }
 
   Offset first_{0};
   std::int64_t count_ = 0;

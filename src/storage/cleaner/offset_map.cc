@@ -1,7 +1,7 @@
 #include "storage/cleaner/offset_map.h"
 
 #include <algorithm>
-#include <cmath>
+#include <bit>
 #include <utility>
 #include <vector>
 
@@ -49,6 +49,26 @@ void OffsetMap::start(std::int64_t at_most, std::optional<Offset> first) {
   latest_ = Offset{-1};
 }
 
+std::size_t OffsetMap::put_all(std::span<const KeyHash> keys, std::span<const Offset> offsets) {
+  CHECK(!is_complete_ && keys.size() == offsets.size(), "{} keys with {} offsets, or too late", keys.size(), offsets.size());
+  // So many slots are on their way from memory while one is written.
+  constexpr std::size_t kAhead = 160;
+  for (std::size_t i = 0; i < std::min(kAhead, keys.size()); ++i) prefetch(keys[i]);
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (is_full()) return i;
+    if (i + kAhead < keys.size()) prefetch(keys[i + kAhead]);
+    const Offset offset = offsets[i];
+    Slot& slot = slots_[find_slot(keys[i])];
+    size_ += slot.offset_plus_one == 0 ? 1 : 0;
+    slot = {keys[i], offset.value + 1};
+    if (offset <= latest_) last_offsets_.give_up();
+    last_offsets_.put(offset);
+    latest_ = offset;
+    if (size_ >= grow_at_) grow();
+  }
+  return keys.size();
+}
+
 void OffsetMap::resize(std::int64_t slots, std::size_t kept) {
   slot_count_ = static_cast<std::size_t>(slots);
   // Pages that were never touched are zeros already, and clearing them would take them.
@@ -57,14 +77,25 @@ void OffsetMap::resize(std::int64_t slots, std::size_t kept) {
   grow_at_ = slots < largest_of_pass_ ? slots / kSlotsPerKey : INT64_MAX;
 }
 
+// Which slots are in use is a toss of a coin, so it is gathered into bits, without a branch for each.
+template <class Visit>
+void OffsetMap::for_each_used_below(std::size_t end, Visit visit) const {
+  while (end > 0) {
+    const std::size_t count = std::min<std::size_t>(end, 64);
+    std::uint64_t used = 0;
+    for (std::size_t i = end - count; i < end; ++i) used = (used << 1) | (slots_[i].offset_plus_one != 0 ? 1 : 0);
+    for (; used != 0; used &= used - 1) visit(end - 1 - static_cast<std::size_t>(std::countr_zero(used)));
+    end -= count;
+  }
+}
+
 // Homes ascend with the hash, so nearly every entry has its new home above its old place. From the last one back, all that lies
 // above has moved already, and the table can grow where it is. The few whose way leads below or around the end come last.
 void OffsetMap::grow() {
   const std::size_t before = slot_count_;
   resize(std::min(static_cast<std::int64_t>(before) * 2, largest_of_pass_), before);
   std::vector<Slot> late;
-  for (std::size_t i = before; i-- > 0;) {
-    if (slots_[i].offset_plus_one == 0) continue;
+  for_each_used_below(before, [&](std::size_t i) {
     const Slot moved = std::exchange(slots_[i], Slot{});
     std::size_t at = home(moved.key);
     if (at >= i) {
@@ -77,14 +108,12 @@ void OffsetMap::grow() {
     } else {
       late.push_back(moved);
     }
-  }
+  });
   for (const Slot& moved : late) slots_[find_slot(moved.key)] = moved;
 }
 
 void OffsetMap::complete() {
-  for (std::size_t i = 0; i < slot_count_; ++i) {
-    if (slots_[i].offset_plus_one != 0) last_offsets_.mark_last(Offset{slots_[i].offset_plus_one - 1});
-  }
+  for_each_used_below(slot_count_, [&](std::size_t i) { last_offsets_.mark_last({slots_[i].offset_plus_one - 1}); });
   last_offsets_.complete();
   is_complete_ = true;
 }

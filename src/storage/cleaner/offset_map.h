@@ -8,6 +8,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
+#include <vector>
 
 #include "base/check.h"
 #include "base/random.h"
@@ -33,29 +35,23 @@ class OffsetMap {
   void release_memory();
 
   KeyHash hash(BytesView key) const { return hasher_(key); }
+  void hash_all(std::span<const BytesView> keys, std::vector<KeyHash>& hashes) const { hasher_.hash_all(keys, hashes); }
   // Fetches the slot into the cache: for many keys in a row, before put() or find() of each.
   void prefetch(const KeyHash& key) const {
-    const Slot& slot = slots_[home(key)];
-    __builtin_prefetch(&slot);
-    __builtin_prefetch(&slot.offset_plus_one);  // a slot may lie over the border of two cache lines
+    const auto* slot = reinterpret_cast<const char*>(slots_ + home(key));
+    __builtin_prefetch(slot);
+    __builtin_prefetch(slot + 64);  // the next cache line, where the slot ends or the search goes on
   }
 
   // No further key may be put, not even one that is in the map already (Kafka's rule).
   bool is_full() const { return size_ >= limit_; }
   // The offset counts as the latest. Not when full (checked).
   void put(const KeyHash& key, Offset offset) {
-    CHECK(size_ < limit_ && !is_complete_, "put into an offset map of {} keys that is full or complete", size_);
-    Slot& slot = slots_[find_slot(key)];
-    if (slot.offset_plus_one == 0) {
-      slot.key = key;
-      ++size_;
-    }
-    slot.offset_plus_one = offset.value + 1;
-    if (offset <= latest_) last_offsets_.give_up();
-    last_offsets_.put(offset);
-    latest_ = offset;
-    if (size_ >= grow_at_) grow();
+    CHECK(!is_full(), "put into an offset map of {} keys that is full", size_);
+    put_all({&key, 1}, {&offset, 1});
   }
+  // Puts one after the other, each key with its offset, until the map is full. Answers how many were put.
+  std::size_t put_all(std::span<const KeyHash> keys, std::span<const Offset> offsets);
   std::optional<Offset> find(const KeyHash& key) const {
     const Slot& slot = slots_[find_slot(key)];
     if (slot.offset_plus_one == 0) return std::nullopt;
@@ -96,6 +92,9 @@ class OffsetMap {
   // The table has so many slots from now on; those behind the `kept` first ones are empty.
   void resize(std::int64_t slots, std::size_t kept);
   void grow();
+  // Calls visit(index of the slot), from the last one back. It may change that slot and those above it.
+  template <class Visit>
+  void for_each_used_below(std::size_t end, Visit visit) const;
 
   KeyHasher hasher_;
   std::int64_t largest_slot_count_;

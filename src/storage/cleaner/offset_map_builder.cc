@@ -97,23 +97,21 @@ Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_batch(const record::BatchV
   record::ScratchBuffer scratch;
   const BytesView plain = TRY(record::plain_records(batch, header, limits, scratch));
   const std::int64_t largest = header.codec_bits() == 0 ? INT64_MAX : limits.largest_record.value;
-  // First all hashes, then all puts: the slots come into the cache side by side instead of one after the other.
   keys_.clear();
+  offsets_.clear();
   const record::WalkEnd end = record::walk_shapes(
       plain, header.record_count, largest, [&](std::int32_t, const record::RecordShape& shape) {
         const Offset offset{record::add_wrapping(header.base_offset.value, shape.offset_delta)};
         if (shape.has_key() && offset >= range_.first_dirty) {
-          keys_.push_back({map_.hash(BytesView(shape.key, static_cast<std::size_t>(shape.key_size))), offset});
-          map_.prefetch(keys_.back().key);
+          keys_.emplace_back() = shape.key_bytes();
+          offsets_.push_back(offset);
         }
         return record::Walk::go_on;
       });
   if (!end.ok()) return record::structure_error(end);
   records_read_ += header.record_count;
-  for (const KeyAt& entry : keys_) {
-    if (put(entry.key, entry.offset) == Goes::full) return Goes::full;
-  }
-  return Goes::on;
+  map_.hash_all(keys_, hashes_);
+  return map_.put_all(hashes_, offsets_) == keys_.size() ? Goes::on : Goes::full;
 }
 
 Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_legacy(BytesView entry) {

@@ -54,11 +54,10 @@ class OffsetMapBuilder {
   const std::function<Result<void>(ByteCount)>& between_;
   TransactionTracker transactions_;
   std::int64_t records_read_ = 0;
-  struct KeyAt {
-    KeyHash key;
-    Offset offset;
-  };
-  std::vector<KeyAt> keys_;  // of the batch at hand; kept for its capacity
+  // Of the batch at hand, side by side; kept for their capacity.
+  std::vector<BytesView> keys_;
+  std::vector<Offset> offsets_;
+  std::vector<KeyHash> hashes_;
 };
 
 }  // namespace cordwood::storage

@@ -46,6 +46,23 @@ TEST(KeyHash, EveryByteAndTheLengthCount) {
   }
 }
 
+// Every number of keys, so that each width of vectors has its turn; lengths differ within a group.
+TEST(KeyHash, ManyAtOnceAreEachAlone) {
+  SeededRandom random(11);
+  std::vector<KeyHash> hashes;
+  for (std::size_t count = 0; count < 64; ++count) {
+    std::vector<ByteVector> keys(count);
+    std::vector<KeyHash> expected;
+    for (ByteVector& key : keys) {
+      key.resize(random.below(count % 5 == 0 ? 600 : 26));
+      for (std::byte& byte : key) byte = static_cast<std::byte>(random.next());
+      expected.push_back(kReference(key));
+    }
+    kReference.hash_all(std::vector<BytesView>(keys.begin(), keys.end()), hashes);
+    EXPECT_EQ(hashes, expected) << count;
+  }
+}
+
 TEST(KeyHash, AnotherSecretIsAnotherHash) {
   SeededRandom random(7);
   EXPECT_NE(KeyHasher(random)(as_bytes("key")), KeyHasher(random)(as_bytes("key")));

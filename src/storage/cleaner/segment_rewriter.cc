@@ -58,17 +58,25 @@ Result<void> SegmentRewriter::start_another(Offset base_offset, const FilteredBa
   return {};
 }
 
-Result<ByteCount> SegmentRewriter::write_out() {
-  const ByteCount size{static_cast<std::int64_t>(output_.size())};
+Result<ByteCount> SegmentRewriter::write_blocks(ByteCount block) {
+  if (std::ssize(output_) < block.value) return ByteCount{0};
+  return write_first(output_.size() - output_.size() % static_cast<std::size_t>(block.value));
+}
+
+// Nobody reads the segment yet, so its indexes may be ahead of its bytes.
+Result<ByteCount> SegmentRewriter::write_first(std::size_t count) {
+  constexpr std::int64_t kWritebackEvery = 4 * MiB;
+  const ByteCount size{static_cast<std::int64_t>(count)};
   Segment& current = *segments_.back();
   if (size > ByteCount{0}) {
     const ByteCount before = current.size();
     for (BatchInfo& batch : batches_) batch.position += before;
-    TRY(current.append(output_, batches_));
+    TRY(current.append(BytesView(output_).first(count), batches_));
+    if (before.value / kWritebackEvery != current.size().value / kWritebackEvery) TRY(current.file())->start_writeback();
   }
   for (const AbortedEntry& entry : aborted_) TRY(current.append_aborted(entry));
   bytes_written_ += size;
-  output_.clear();
+  output_.erase(output_.begin(), output_.begin() + size.value);
   batches_.clear();
   aborted_.clear();
   return size;

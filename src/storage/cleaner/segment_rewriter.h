@@ -26,7 +26,10 @@ class SegmentRewriter {
   // Takes note of what the filter has put there. Errors: io; corrupt when offsets do not go up.
   Result<void> take(const FilteredBatch& batch);
   // Appends the output to the segment; answers how much that was.
-  Result<ByteCount> write_out();
+  Result<ByteCount> write_out() { return write_first(output_.size()); }
+  // The same for as many whole blocks as the output has, even if they end inside a batch; the rest stays. The page
+  // cache takes aligned blocks of a power of two in half the time.
+  Result<ByteCount> write_blocks(ByteCount block);
   // The files are complete and on the disk; the .log gets this modification time.
   Result<void> finish(TimestampMs modified);
   // Removes what was written.
@@ -36,6 +39,7 @@ class SegmentRewriter {
   ByteCount bytes_written() const { return bytes_written_; }
 
  private:
+  Result<ByteCount> write_first(std::size_t count);
   Result<void> close_current();
   Result<void> start_another(Offset base_offset, const FilteredBatch& first);
 
@@ -44,7 +48,7 @@ class SegmentRewriter {
   const LogConfig& config_;
   SegmentList segments_;
   ByteVector output_;
-  std::vector<BatchInfo> batches_;       // in output_
+  std::vector<BatchInfo> batches_;       // in output_, and not yet indexed
   std::vector<AbortedEntry> aborted_;
   Offset last_offset_{-1};
   ByteCount bytes_written_;
