@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 
 namespace cordwood {
 
@@ -76,6 +77,10 @@ struct TopicPartition {
   // "topic-3", which is also the name of the partition's directory.
   std::string to_string() const { return fmt::format("{}-{}", topic, partition.value); }
 };
+
+// The topic of the metadata log, and the directory of its one partition.
+inline constexpr std::string_view kClusterMetadata = "__cluster_metadata";
+inline constexpr const char* kMetadataPartition = "__cluster_metadata-0";
 
 template <class A, class B>
 concept CanAdd = requires(A a, B b) { a + b; };

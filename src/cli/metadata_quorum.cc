@@ -174,7 +174,7 @@ Tried<Done> describe_quorum(const Options& options, client::Cluster& cluster, Se
     return std::unexpected(terse_exception("One of --status or --replication must be specified with describe sub-command"));
   }
   protocol::DescribeQuorumRequest request;
-  request.topics.push_back({"__cluster_metadata", {{0}}});
+  request.topics.push_back({std::string(kClusterMetadata), {{0}}});
   auto answer = NEED(tried_get(client::ask_any<Quorum>(cluster, "describeMetadataQuorum", request)));
   auto code = answer->error_code;
   if (code != protocol::ErrorCode::NONE) return std::unexpected(execution_exception(client::failure_of(code, answer->error_message)));

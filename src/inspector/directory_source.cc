@@ -58,7 +58,7 @@ Offset least_end_of(const PartitionOnDisk& partition) {
 // Segments of the metadata log go when snapshots hold what they tell, whatever the settings of topics say.
 storage::LogConfig log_config_of(const offline::DataDirectory& data, const std::string& topic) {
   storage::LogConfig config = data.config_of(topic);
-  if (topic == broker::metadata::kClusterMetadata) {
+  if (topic == kClusterMetadata) {
     config.cleanup_delete = config.cleanup_compact = false;
     config.retention_ms = DurationMs{-1};
   }
@@ -77,7 +77,7 @@ api::PartitionState state_by_name(Kind kind) {
 
 // A directory that was formatted and never used has a metadata partition without a log.
 bool lacks_segments(const PartitionOnDisk& partition) {
-  return partition.segments.empty() && partition.partition.topic != broker::metadata::kClusterMetadata;
+  return partition.segments.empty() && partition.partition.topic != kClusterMetadata;
 }
 
 std::string why_empty(io::FileSystem& fs, const PartitionOnDisk& partition) {
@@ -124,7 +124,7 @@ struct DirectorySource::Look {
     return found;
   }
   api::PartitionState state_of(const PartitionOnDisk& partition) const {
-    const bool is_known = !data.has_metadata || partition.partition.topic == broker::metadata::kClusterMetadata ||
+    const bool is_known = !data.has_metadata || partition.partition.topic == kClusterMetadata ||
                           broker::claim_of(*data.image, data.config.node_id, partition.partition, partition.topic_id) ==
                               storage::DirectoryClaim::ours;
     if (partition.kind == Kind::current && !is_known) return api::PartitionState::stray;
@@ -382,7 +382,7 @@ Result<api::Topic> DirectorySource::topic(const std::string& name) {
   topic.name = name;
   topic.internal = facts->internal;
   if (facts->topic_id) topic.topic_id = facts->topic_id->to_string();
-  if (name != broker::metadata::kClusterMetadata) topic.settings = settings_of(look->data.config, image, name);
+  if (name != kClusterMetadata) topic.settings = settings_of(look->data.config, image, name);
   const auto known = image.topic(name);
   const auto add_replicas = [](api::PartitionRow& row, const broker::metadata::PartitionState& state) {
     if (state.leader) row.leader = state.leader->value;
@@ -449,7 +449,7 @@ std::shared_ptr<DirectorySource::Opened> DirectorySource::open_log(const std::sh
   storage::OpenOptions options;
   options.config = log_config_of(look->data, on_disk.partition.topic);
   options.producer.expiration_ms = look->data.config.producer_id_expiration_ms;
-  options.is_metadata_log = on_disk.partition.topic == broker::metadata::kClusterMetadata;
+  options.is_metadata_log = on_disk.partition.topic == kClusterMetadata;
   if (on_disk.log_start) options.log_start_checkpoint = *on_disk.log_start;
   if (on_disk.recovery_point) options.recovery_point_checkpoint = *on_disk.recovery_point;
   if (on_disk.high_watermark) options.high_watermark_checkpoint = *on_disk.high_watermark;
@@ -518,7 +518,7 @@ Result<PartitionAt> DirectorySource::partition(const TopicPartition& name) {
     for (const NodeId node : state->replicas) at.replicas.push_back(node.value);
     for (const NodeId node : state->isr) at.isr.push_back(node.value);
   }
-  if (name.topic != broker::metadata::kClusterMetadata) at.settings = settings_of(look->data.config, *look->data.image, name.topic);
+  if (name.topic != kClusterMetadata) at.settings = settings_of(look->data.config, *look->data.image, name.topic);
   at.retention_check_interval = look->data.config.log_retention_check_interval_ms;
   const auto groups = groups_of(look);
   for (const GroupFacts& group : groups->groups) {

@@ -21,7 +21,7 @@ constexpr DurationMs kSampleDistance{200};
 constexpr DurationMs kLongestRateWindow{6'000};
 
 // The log of the metadata: no topic of the image, and no partition of the table.
-bool is_metadata(const TopicPartition& name) { return name.topic == broker::metadata::kClusterMetadata && name.partition == PartitionId{0}; }
+bool is_metadata(const TopicPartition& name) { return name.topic == kClusterMetadata && name.partition == PartitionId{0}; }
 
 bool is_internal(std::string_view topic) { return topic.starts_with("__"); }
 
@@ -157,7 +157,7 @@ std::shared_ptr<const TopicTable> LiveSource::topics() {
   }
   const auto metadata = view_.metadata_log();
   TopicFacts& facts = table->topics.emplace_back();
-  facts.name = broker::metadata::kClusterMetadata;
+  facts.name = kClusterMetadata;
   facts.topic_id = kMetadataTopicId;
   facts.internal = true;
   facts.partitions = 1;
@@ -176,7 +176,7 @@ std::optional<RateMeter::Rate> LiveSource::rate_of(const broker::Partition& part
 }
 
 std::string LiveSource::cleanup_policy(const std::string& topic) {
-  if (topic == broker::metadata::kClusterMetadata) return "none";
+  if (topic == kClusterMetadata) return "none";
   const storage::LogConfig config = broker::configs::make_log_config(view_.config(), *view_.image(), topic);
   if (config.cleanup_compact) return config.cleanup_delete ? "compact,delete" : "compact";
   return config.cleanup_delete ? "delete" : "none";
@@ -189,7 +189,7 @@ api::PartitionState LiveSource::state_of(const TopicPartition& name, const broke
 }
 
 Result<api::Topic> LiveSource::topic(const std::string& name) {
-  if (name == broker::metadata::kClusterMetadata) return metadata_topic();
+  if (name == kClusterMetadata) return metadata_topic();
   topics();  // so that there is something to compare with when rates are wanted
   const auto image = view_.image();
   const auto state = image->topic(name);
@@ -235,7 +235,7 @@ Result<api::Topic> LiveSource::topic(const std::string& name) {
 api::Topic LiveSource::metadata_topic() const {
   const auto log = view_.metadata_log();
   api::Topic topic;
-  topic.name = broker::metadata::kClusterMetadata;
+  topic.name = kClusterMetadata;
   topic.topic_id = kMetadataTopicId.to_string();
   topic.internal = true;
   api::PartitionRow& row = topic.partitions.emplace_back();
@@ -253,7 +253,7 @@ api::Topic LiveSource::metadata_topic() const {
 
 PartitionAt LiveSource::metadata_partition() const {
   PartitionAt at;
-  at.partition = {std::string(broker::metadata::kClusterMetadata), PartitionId{0}};
+  at.partition = {std::string(kClusterMetadata), PartitionId{0}};
   at.topic_id = kMetadataTopicId;
   at.fs = &view_.files();
   at.is_live = true;

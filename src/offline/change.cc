@@ -182,7 +182,7 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
   const std::vector<std::string> choices(options.words().begin() + 1, options.words().end());
   const auto partitions = TRY(choose(data, choices));
   for (const std::string& warning : data.warnings) session.err.print("cordwood {}: {}\n", command, warning);
-  if (std::ranges::any_of(partitions, [](const PartitionOnDisk* p) { return p->partition.topic == "__cluster_metadata"; })) {
+  if (std::ranges::any_of(partitions, [](const PartitionOnDisk* p) { return p->partition.topic == kClusterMetadata; })) {
     return Error{Errc::invalid, "the metadata log is the controller's: it is not changed"};
   }
   // Settings that nobody knows would be taken for the defaults, and records would go that were to stay.

@@ -46,7 +46,7 @@ Result<std::vector<TopicPartition>> list_partitions(cli::InspectorClient& inspec
     for (const boost::json::value& row : rows->as_array()) {
       if (!row.is_object()) return odd_answer("rows");
       const std::string topic = TRY(text_field(row.as_object(), "name"));
-      if (topic == broker::metadata::kClusterMetadata) continue;
+      if (topic == kClusterMetadata) continue;
       const std::int64_t count = TRY(number_of(row.as_object(), "partitions"));
       if (count < 0 || count > kMostPartitions - static_cast<std::int64_t>(partitions.size())) return odd_answer("partitions");
       for (std::int32_t i = 0; i < static_cast<std::int32_t>(count); ++i) partitions.push_back({topic, PartitionId{i}});

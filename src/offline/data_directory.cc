@@ -18,8 +18,6 @@
 namespace cordwood::offline {
 namespace {
 
-constexpr std::string_view kMetadataTopic = "__cluster_metadata";
-
 // Of a server.properties that may name listeners, security and a cluster that we do not serve, what logs are governed by.
 bool concerns_logs(std::string_view key) {
   for (std::string_view prefix : {"log.", "offsets.topic.", "message.", "metadata.", "producer.id.", "cordwood."}) {
@@ -231,7 +229,7 @@ Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view d
       return Error{Errc::not_found,
                    fmt::format("{} is no log directory: it has neither meta.properties nor a partition with a segment", path)};
     }
-    if (TRY(fs.exists(io::join(path, broker::metadata::kMetadataPartition)))) with_metadata.push_back(path);
+    if (TRY(fs.exists(io::join(path, kMetadataPartition)))) with_metadata.push_back(path);
   }
   if (data.log_dirs.empty()) return Error{Errc::invalid, "no directory is named"};
   if (!with_metadata.empty()) reading.metadata(with_metadata.front());
@@ -300,7 +298,7 @@ Result<std::vector<const PartitionOnDisk*>> choose(const DataDirectory& data, co
   }
   const std::vector<PartitionChoice> parsed = TRY(parse_choices(choices, there));
   std::erase_if(current, [&](const PartitionOnDisk* partition) {
-    if (parsed.empty()) return partition->partition.topic == kMetadataTopic;
+    if (parsed.empty()) return partition->partition.topic == kClusterMetadata;
     return std::ranges::none_of(parsed, [&](const PartitionChoice& choice) { return choice.matches(partition->partition); });
   });
   return current;

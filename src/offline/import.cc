@@ -138,7 +138,7 @@ Result<void> commit_import(const storage::LogEnvironment& environment, storage::
   metadata::ControllerOptions options;
   options.node_id = data.config.node_id;
   for (const LogDirOnDisk& log_dir : data.log_dirs) {
-    const bool has_it = TRY(environment.fs->exists(io::join(log_dir.path, metadata::kMetadataPartition)));
+    const bool has_it = TRY(environment.fs->exists(io::join(log_dir.path, kMetadataPartition)));
     if (has_it && options.metadata_dir.empty()) options.metadata_dir = log_dir.path;
   }
   const auto controller = TRY(metadata::Controller::open(environment, manager, std::move(options)));
@@ -175,7 +175,7 @@ Result<int> import_directories(const Options& options, Session& session) {
   if (options.words().size() < 2) return Error{Errc::invalid, "no partition directory is named"};
   io::FileSystem& fs = session.files;
   const DataDirectory data = TRY(open_data_directory(fs, options.words().front()));
-  if (!TRY(fs.exists(io::join(data.log_dirs.front().path, metadata::kMetadataPartition))) && !data.has_metadata) {
+  if (!TRY(fs.exists(io::join(data.log_dirs.front().path, kMetadataPartition))) && !data.has_metadata) {
     return Error{Errc::invalid, "there is no metadata log here: format the directory first (cordwood storage format)"};
   }
   if (data.in_use()) return Error{Errc::locked, fmt::format("{} is in use by another process", data.log_dirs.front().path)};

@@ -138,14 +138,14 @@ std::optional<std::string> decode_metadata_record(BytesView value) {
 }  // namespace
 
 bool is_internal_topic(std::string_view topic) {
-  return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == "__cluster_metadata";
+  return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == kClusterMetadata;
 }
 
 std::optional<std::string> decode_internal_record(std::string_view topic, std::optional<BytesView> key,
                                                   std::optional<BytesView> value) {
   if (topic == "__consumer_offsets" && key) return decode_group_record(*key, value);
   if (topic == "__transaction_state" && key) return decode_transaction_record(*key, value);
-  if (topic == "__cluster_metadata" && value) return decode_metadata_record(*value);
+  if (topic == kClusterMetadata && value) return decode_metadata_record(*value);
   return {};
 }
 

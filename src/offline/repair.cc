@@ -43,7 +43,6 @@ constexpr cli::Grammar kRepairGrammar{.options = kRepairOptions, .positionals = 
 
 constexpr const char* kCheckpoints[] = {storage::kRecoveryPointCheckpoint, storage::kLogStartCheckpoint, storage::kReplicationCheckpoint,
                                         storage::kCleanerCheckpoint};
-constexpr std::string_view kMetadataLog = "__cluster_metadata";
 constexpr std::string_view kReport = "repair.jsonl";
 
 // A log directory with the partitions of it that are looked at.
@@ -299,7 +298,7 @@ class Repair {
     progress.clear();
     tell_plan(plan);
     has_lost_ = has_lost_ || plan.loses_something();
-    if (partition.topic == kMetadataLog) return Error{Errc::unsupported, "the metadata log is the controller's, and a gap in it is a loss that no broker expects: it is not changed"};
+    if (partition.topic == kClusterMetadata) return Error{Errc::unsupported, "the metadata log is the controller's, and a gap in it is a loss that no broker expects: it is not changed"};
     if (!is_dry_) {
       const Result<void> mended = carry_out_plan(place, plan, data, checkpoints);
       if (!mended) return Error{mended.error().code, mended.error().message() + "; it is not mended: what it held is where it was, or in the quarantine"};

@@ -431,7 +431,7 @@ Result<void> write_directory(const StorageConfig& config, const FormatPlan& plan
     content.records.push_back({metadata::FeatureLevelRecord{.name = std::string(metadata::kMetadataVersion), .feature_level = plan.metadata_version}, 0});
     for (const auto& [name, level] : plan.features) content.records.push_back({metadata::FeatureLevelRecord{.name = name, .feature_level = level}, 0});
     for (const metadata::UserScramCredentialRecord& credential : plan.credentials) content.records.push_back({credential, 0});
-    const io::Path log = io::join(directory, "__cluster_metadata-0");
+    const io::Path log = io::join(directory, kMetadataPartition);
     TRY(session.files.create_directories(log));
     const TimestampMs now = session.clock.now();
     TRY(metadata::write_snapshot_file(session.files, io::join(log, metadata::snapshot_file_name({})), content, {}, now, now));

@@ -10,7 +10,6 @@ namespace cordwood::storage {
 namespace {
 
 // Directories that are no partitions of ours and no surprise either.
-constexpr std::string_view kMetadataLog = "__cluster_metadata-0";
 constexpr std::string_view kRemoteIndexCache = "remote-log-index-cache";
 
 bool is_directory(const io::DirectoryEntry& entry) {
@@ -65,7 +64,7 @@ Result<void> LogManager::Impl::take_directories() {
       info.id = info.meta && info.meta->directory_id ? *info.meta->directory_id : kZeroUuid;
       info.clean_shutdown = TRY(read_clean_shutdown(*env.fs, path));
       for (const io::DirectoryEntry& entry : TRY(env.fs->list(path))) {
-        if (!is_directory(entry) || entry.name == kMetadataLog || entry.name == kRemoteIndexCache) continue;
+        if (!is_directory(entry) || entry.name == kMetadataPartition || entry.name == kRemoteIndexCache) continue;
         if (parse_partition_directory(entry.name)) continue;
         foreign.push_back(io::join(path, entry.name));
         env.logger->warn("{} is no directory of a partition and is left alone", foreign.back());

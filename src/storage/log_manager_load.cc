@@ -51,7 +51,7 @@ Result<std::vector<LogManager::Impl::PendingPtr>> LogManager::Impl::list_logs(st
     }
     const std::optional<PartitionDirectoryName> name = parse_partition_directory(entry.name);
     if (!name) continue;
-    if (name->partition.topic == "__cluster_metadata" && name->partition.partition == PartitionId{0}) continue;
+    if (name->partition.topic == kClusterMetadata && name->partition.partition == PartitionId{0}) continue;
     switch (name->kind) {
       case PartitionDirectoryName::Kind::current: {
         auto pending = std::make_shared<PendingLog>();

@@ -128,7 +128,7 @@ class MetadataAnswer {
       return;
     }
     bool allowed = version_ < kFirstWithFlag || request_.allow_auto_topic_creation;
-    if (allowed && broker_.config().auto_create_topics_enable && name != metadata::kClusterMetadata) {
+    if (allowed && broker_.config().auto_create_topics_enable && name != kClusterMetadata) {
       create_topic(broker_, name, {});
     }
     without_partitions(name, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);

@@ -50,7 +50,7 @@ void handle_describe_quorum(Broker& broker, Exchange exchange) {
     for (const auto& asked : topic.partitions) {
       auto& answer = answers.partitions.emplace_back();
       answer.partition_index = asked.partition_index;
-      if (topic.topic_name == metadata::kClusterMetadata && asked.partition_index == 0) {
+      if (topic.topic_name == kClusterMetadata && asked.partition_index == 0) {
         answer.error_message = "";
         describe(broker, answer);
         is_described = true;

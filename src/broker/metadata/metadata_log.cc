@@ -73,7 +73,7 @@ Result<std::unique_ptr<MetadataLog>> MetadataLog::open(storage::LogEnvironment e
   // A snapshot alone, without any segment: the log goes on where it ends.
   options.log_start_checkpoint = loaded.walk.has_files ? loaded.walk.start : loaded.end();
   options.is_metadata_log = true;
-  TopicPartition partition{"__cluster_metadata", PartitionId{0}};
+  TopicPartition partition{std::string(kClusterMetadata), PartitionId{0}};
   std::shared_ptr<storage::PartitionLog> log =
       TRY(storage::PartitionLog::open(environment, loaded.directory, partition, options));
   TRY(log->set_topic_id(kMetadataTopicId));

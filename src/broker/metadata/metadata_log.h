@@ -22,8 +22,6 @@
 
 namespace cordwood::broker::metadata {
 
-inline constexpr const char* kMetadataPartition = "__cluster_metadata-0";
-
 // Everything that snapshot, log and the small files beside them say.
 struct LoadedMetadata {
   io::Path directory;                     // .../__cluster_metadata-0

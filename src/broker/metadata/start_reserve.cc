@@ -10,7 +10,7 @@ constexpr ByteCount kLeastReserve{64 * KiB};
 
 // The newest segment; null when there is none. Names are base offsets of equal length.
 Result<std::shared_ptr<io::File>> newest_segment(io::FileSystem& fs, const io::Path& metadata_dir) {
-  const io::Path directory = io::join(metadata_dir, "__cluster_metadata-0");
+  const io::Path directory = io::join(metadata_dir, kMetadataPartition);
   if (!TRY(fs.exists(directory))) return std::shared_ptr<io::File>();
   std::string newest;
   for (const io::DirectoryEntry& entry : TRY(fs.list(directory))) {

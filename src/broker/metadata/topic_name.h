@@ -11,7 +11,6 @@ inline constexpr std::size_t kLongestTopicName = 249;
 inline constexpr std::string_view kConsumerOffsets = "__consumer_offsets";
 inline constexpr std::string_view kTransactionState = "__transaction_state";
 inline constexpr std::string_view kShareGroupState = "__share_group_state";
-inline constexpr std::string_view kClusterMetadata = "__cluster_metadata";
 
 // Why a name is not allowed, as Kafka words it: "Topic name is invalid: ..."; nothing for a good name.
 std::optional<std::string> topic_name_fault(std::string_view name);

@@ -254,7 +254,7 @@ Result<api::Retention> view_retention(const PartitionAt& at, const api::Retentio
                     : fmt::format("{}{} of {} segments go, with {} and {} offsets", answer.what_if ? "With these values " : "",
                                   judged.goes_segments, total, offline::human_size(judged.goes_bytes), judged.goes_records);
   answer.says += fmt::format("; the broker looks every {}.", duration_words(at.retention_check_interval));
-  if (at.partition.topic == broker::metadata::kClusterMetadata) {
+  if (at.partition.topic == kClusterMetadata) {
     answer.says = "The metadata log knows no such rules: a segment goes once a snapshot that is kept holds all that it tells (metadata.max.retention.bytes, "
                   "metadata.max.retention.ms).";
   }

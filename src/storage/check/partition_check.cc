@@ -347,7 +347,7 @@ class PartitionChecker {
     return {};
   }
 
-  bool is_metadata_log() const { return io::file_name(directory_) == "__cluster_metadata-0"; }
+  bool is_metadata_log() const { return io::file_name(directory_) == kMetadataPartition; }
   bool is_recovered(Offset base) const { return context_.last_stop == StopKind::unclean && base >= first_unflushed_; }
   bool is_active(Offset base) const { return base == segments_.rbegin()->first; }
 
