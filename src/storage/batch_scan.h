@@ -43,6 +43,7 @@ class BatchScan {
   BytesView header_bytes() const { return header_; }
   // Where the next batch starts: after a walk that ended without error, the end of the last whole batch.
   FilePosition position() const { return position_; }
+  void go_to(FilePosition batch_start) { position_ = batch_start; }
 
  private:
   Result<BytesView> header_at(FilePosition position);

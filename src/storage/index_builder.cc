@@ -1,6 +1,9 @@
 #include "storage/index_builder.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "storage/resuming_scan.h"
 
 namespace cordwood::storage {
 
@@ -18,7 +21,8 @@ bool IndexBuilder::takes(const TimeEntry& entry) const {
 
 void IndexBuilder::add(const BatchInfo& batch) {
   if (batch.max_timestamp > max_.timestamp) max_ = {batch.max_timestamp, batch.last_offset};
-  if ((batch.position - last_indexed_).value <= interval_) return;
+  const bool follows_hole = std::exchange(end_, batch.end()) != batch.position;
+  if (!follows_hole && (batch.position - last_indexed_).value <= interval_) return;
   if (offsets_.size() < most_offsets_ && (offsets_.empty() || batch.last_offset > offsets_.back().offset)) {
     offsets_.push_back({batch.last_offset, batch.position});
   }
@@ -50,14 +54,11 @@ ByteVector IndexBuilder::time_index(Closing closing) const {
 Result<IndexBuilder> build_indexes(const ByteSource& log, FilePosition end, Offset base_offset,
                                    ByteCount index_interval_bytes, ByteCount index_bytes) {
   IndexBuilder builder(base_offset, index_interval_bytes, index_bytes);
-  BatchScan scan(log, FilePosition{0}, end);
-  while (true) {
-    const Result<std::optional<BatchInfo>> batch = scan.next();
-    if (!batch && batch.error().code != Errc::corrupt) return batch.error();
-    if (!batch || !*batch) return builder;
-    const bool fits = (*batch)->last_offset >= base_offset && ((*batch)->last_offset - base_offset).value <= INT32_MAX;
-    if (fits) builder.add(**batch);
+  ResumingScan scan(log, FilePosition{0}, end, base_offset);
+  while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
+    if (batch->last_offset >= base_offset && (batch->last_offset - base_offset).value <= INT32_MAX) builder.add(*batch);
   }
+  return builder;
 }
 
 }  // namespace cordwood::storage

@@ -19,6 +19,7 @@ class IndexBuilder {
   // Entries beyond what `index_bytes` has room for are left out.
   IndexBuilder(Offset base_offset, ByteCount index_interval_bytes, ByteCount index_bytes);
 
+  // A batch that does not start where the one before ended gets an entry: no walk would reach it.
   void add(const BatchInfo& batch);
   TimeEntry max_timestamp() const { return max_; }  // {-1, base} when no batch has a time
   FilePosition last_indexed() const { return last_indexed_; }  // the position of the batch with the last offset entry
@@ -39,9 +40,10 @@ class IndexBuilder {
   std::vector<TimeEntry> times_;
   TimeEntry max_;
   FilePosition last_indexed_{0};
+  FilePosition end_{0};  // of the last batch
 };
 
-// Feeds every batch of [0, end); stops where the headers stop making sense. Errors: io.
+// Feeds every batch of [0, end), also those behind a hole. Errors: io.
 Result<IndexBuilder> build_indexes(const ByteSource& log, FilePosition end, Offset base_offset,
                                    ByteCount index_interval_bytes, ByteCount index_bytes);
 

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "storage/resuming_scan.h"
 
 namespace cordwood::storage {
 namespace {
@@ -71,9 +72,10 @@ class Check {
   }
 
   Result<bool> is_right_about_its_batch(const TimeEntry& entry) const {
-    BatchScan scan(log_, TRY(start_for(entry.offset)), end_);
+    const FilePosition start = TRY(start_for(entry.offset));
+    ResumingScan scan(log_, start, end_, base_offset_);
     while (true) {
-      const std::optional<BatchInfo> batch = TRY(next(scan));
+      const std::optional<BatchInfo> batch = TRY(scan.next());
       if (!batch) return false;
       if (batch->last_offset >= entry.offset) return fits(entry, *batch);
     }
@@ -82,21 +84,14 @@ class Check {
   // The largest timestamp from `from` on.
   Result<TimeEntry> newest(FilePosition from) const {
     TimeEntry max{kNoTimestamp, base_offset_};
-    BatchScan scan(log_, from, end_);
-    while (const std::optional<BatchInfo> batch = TRY(next(scan))) {
+    ResumingScan scan(log_, from, end_, base_offset_);
+    while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
       if (batch->max_timestamp > max.timestamp) max = {batch->max_timestamp, batch->last_offset};
     }
     return max;
   }
 
  private:
-  // Where the headers stop making sense the file ends.
-  static Result<std::optional<BatchInfo>> next(BatchScan& scan) {
-    Result<std::optional<BatchInfo>> batch = scan.next();
-    if (!batch && batch.error().code == Errc::corrupt) return std::optional<BatchInfo>();
-    return batch;
-  }
-
   Result<IndexEntry> offset_entry(std::int64_t number) const {
     std::array<std::byte, OffsetIndex::kEntrySize> raw;
     TRY(offsets_.read(number, raw));

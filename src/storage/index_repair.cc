@@ -13,6 +13,7 @@
 #include "record/control_record.h"
 #include "storage/directory_files.h"
 #include "storage/partition_log_impl.h"
+#include "storage/resuming_scan.h"
 #include "storage/segment_file_name.h"
 #include "storage/txn_index_check.h"
 
@@ -60,23 +61,30 @@ using FirstBatches = std::map<std::int64_t, Offset>;
 template <class Completed>
 Result<void> replay(ProducerState& state, FirstBatches& firsts, const Segment& segment, FilePosition end, Completed completed_one) {
   const std::shared_ptr<io::File> log = TRY(segment.file());
-  BatchScan scan(*log, FilePosition{0}, end);
+  ResumingScan scan(*log, FilePosition{0}, end, segment.base_offset());
   ByteVector bytes;
-  while (true) {
-    const Result<std::optional<BatchInfo>> batch = scan.next();
-    if (!batch && batch.error().code != Errc::corrupt) return batch.error();
-    if (!batch || !*batch) return {};
-    if ((*batch)->magic < 2) continue;
+  while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
+    if (batch->magic < 2) continue;
     const record::BatchHeader header = scan.header();
     if (!header.has_producer_id()) continue;
     firsts.try_emplace(header.producer_id, header.base_offset);
     if (header.is_control()) {
-      bytes.resize(static_cast<std::size_t>((*batch)->size.value));
-      bytes.resize(TRY(log->read_at((*batch)->position, bytes)));
+      bytes.resize(static_cast<std::size_t>(batch->size.value));
+      bytes.resize(TRY(log->read_at(batch->position, bytes)));
     }
     const Result<std::optional<CompletedTransaction>> completed = note_batch(state, header, bytes);
     if (completed && *completed) completed_one(**completed);
   }
+  return {};
+}
+
+Result<bool> has_hole(const Segment& segment) {
+  const std::shared_ptr<io::File> log = TRY(segment.file());
+  ResumingScan scan(*log, FilePosition{0}, segment.valid_end(), segment.base_offset());
+  while (TRY(scan.next())) {
+    if (scan.has_resumed()) return true;
+  }
+  return false;
 }
 
 struct ReplayedAbort {
@@ -136,12 +144,9 @@ Result<std::optional<Offset>> first_readable(const SegmentList& list, const Abor
   }
   for (std::size_t i = floor_segment(list, log_start); i < list.size() && log_start < entry.last_offset; ++i) {
     const std::shared_ptr<io::File> log = TRY(list[i]->file());
-    BatchScan scan(*log, FilePosition{0}, list[i]->valid_end());
-    while (true) {
-      const Result<std::optional<BatchInfo>> batch = scan.next();
-      if (!batch && batch.error().code != Errc::corrupt) return batch.error();
-      if (!batch || !*batch) break;
-      const BatchInfo& info = **batch;
+    ResumingScan scan(*log, FilePosition{0}, list[i]->valid_end(), list[i]->base_offset());
+    while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
+      const BatchInfo& info = *batch;
       if (info.last_offset >= entry.last_offset) return std::nullopt;
       if (info.magic >= 2 && info.last_offset >= log_start && is_data_of(entry, scan.header())) return info.base_offset;
     }
@@ -202,6 +207,11 @@ Result<void> PartitionLog::Impl::compare_txn_index(const SegmentList& list, std:
   };
   ProducerState state(producer_expiration);
   std::vector<AbortedEntry> right = TRY(told_with_snapshots_to(index, state));
+  if (right != found && !wrong && !found.empty() && TRY(has_hole(segment))) {
+    // Markers may have lain in the hole: the index knows more than the batches.
+    segment.trust_txn_index(open_at_end);
+    return {};
+  }
   if (right != found && index > 0) {
     // It may be the snapshot that is wrong, and would spoil what is right: an older one is asked, too.
     state = ProducerState(producer_expiration);

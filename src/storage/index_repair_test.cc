@@ -177,6 +177,47 @@ TEST(IndexRepair, TheLargestTimestampIsTheBatches) {
   }
 }
 
+// What lies behind a hole is served through the index, and is what keeps the segment from retention.
+TEST(IndexRepair, AHoleDoesNotEndTheSegment) {
+  const struct {
+    const char* name;
+    std::size_t at;  // in the batch of offset 20
+    std::string bytes;
+  } holes[] = {
+      {"zeros", 0, std::string(1000, '\0')},
+      {"a length beyond the file", 8, "\x01"},
+      {"a length that ends inside a later batch", 10, "\x20"},
+  };
+  for (const auto& hole : holes) {
+    for (const bool time_index_is_empty : {false, true}) {
+      SCOPED_TRACE(testing::Message() << hole.name << ", " << time_index_is_empty);
+      Stopped s;
+      const std::int64_t last = s.bases[1].value - 1;
+      std::string bytes = content_of(*s.world.fs, s.path(0, ".log"));
+      bytes.replace(bytes.size() / static_cast<std::size_t>(last + 1) * 20 + hole.at, hole.bytes.size(), hole.bytes);
+      put(*s.world.fs, s.path(0, ".log"), bytes);
+      if (time_index_is_empty) put(*s.world.fs, s.path(0, ".timeindex"), "");
+      auto log = open_log(s.world, options());
+      EXPECT_EQ(log->segments()[0].largest_timestamp, time_of(last));
+      log->rebuild_indexes().value();
+      EXPECT_EQ(log->segments()[0].largest_timestamp, time_of(last));
+      for (std::int64_t offset = 26; offset <= last; ++offset) {
+        const auto read = log->read({{offset}, ByteCount{1}, true, ReadLimit::log_end});
+        ASSERT_TRUE(read.has_value()) << offset;
+        ASSERT_EQ(batches_in(read->range).at(0).base_offset, Offset{offset});
+      }
+    }
+  }
+}
+
+TEST(IndexRepair, AReadIntoAHoleIsToldOnce) {
+  Stopped s;
+  put(*s.world.fs, s.path(0, ".log"), content_of(*s.world.fs, s.path(0, ".log")).replace(0, 100, 100, '\0'));
+  auto log = open_log(s.world, options());
+  for (int i = 0; i < 2; ++i) EXPECT_FALSE(log->read({{0}, ByteCount{1}, true, ReadLimit::log_end}));
+  EXPECT_EQ(std::ranges::count_if(s.world.logger.lines(), [](const auto& line) { return line.contains("meets damage"); }), 1);
+}
+
 // --- transactions ---
 
 std::vector<AbortedTransaction> aborted_in_log(const PartitionLog& log) {
@@ -247,6 +288,23 @@ TEST(IndexRepair, ALostTransactionIndexComesBackThoughRetentionTookTheFirstRecor
             (std::vector<AbortedTransaction>{{7, {1}}}));  // from its first record that is left
   log->close_cleanly().value();
   EXPECT_FALSE(check_partition(*world.fs, kDirectory, {}).value().is_damaged());
+}
+
+TEST(IndexRepair, ATransactionStaysAbortedThoughAHoleTookItsMarker) {
+  World world;
+  auto log = open_log(world, options());
+  append(*log, {.producer_id = 7, .sequence = 0, .transactional = true});
+  const auto marker_at = static_cast<std::size_t>(log->size().value);
+  append_marker(*log, 7, true);
+  append(*log, {});
+  log->roll().value();
+  log->close_cleanly().value();
+  const io::Path path = io::join(kDirectory, "00000000000000000000.log");
+  put(*world.fs, path, content_of(*world.fs, path).replace(marker_at, 20, 20, '\0'));
+
+  log = open_log(world, options());
+  log->set_high_watermark(log->log_end_offset());
+  EXPECT_EQ(aborted_in_log(*log), (std::vector<AbortedTransaction>{{7, {0}}}));
 }
 
 TEST(IndexRepair, WithoutMarkersNoTransactionIndexAppears) {

@@ -9,6 +9,7 @@
 #include "storage/damaged_files.h"
 #include "storage/directory_files.h"
 #include "storage/index_builder.h"
+#include "storage/resuming_scan.h"
 #include "storage/segment_file_name.h"
 
 namespace cordwood::storage {
@@ -353,16 +354,13 @@ Result<std::vector<EpochEntry>> epochs_in(const SegmentList& segments) {
   std::vector<EpochEntry> found;
   for (const auto& segment : segments) {
     const std::shared_ptr<io::File> log = TRY(segment->file());
-    BatchScan scan(*log, FilePosition{0}, segment->valid_end());
-    while (true) {
-      const Result<std::optional<BatchInfo>> batch = scan.next();
-      if (!batch && batch.error().code != Errc::corrupt) return batch.error();
-      if (!batch || !*batch) break;
+    ResumingScan scan(*log, FilePosition{0}, segment->valid_end(), segment->base_offset());
+    while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
       // As with an append: behind messages without epochs those before them are of no use.
-      if ((*batch)->magic < 2) found.clear();
-      if ((*batch)->leader_epoch < 0 || (*batch)->magic < 2) continue;
-      if (!found.empty() && (*batch)->leader_epoch <= found.back().epoch.value) continue;
-      found.push_back({{(*batch)->leader_epoch}, (*batch)->base_offset});
+      if (batch->magic < 2) found.clear();
+      if (batch->leader_epoch < 0 || batch->magic < 2) continue;
+      if (!found.empty() && batch->leader_epoch <= found.back().epoch.value) continue;
+      found.push_back({{batch->leader_epoch}, batch->base_offset});
     }
   }
   return found;

@@ -70,7 +70,12 @@ Result<ReadResult> PartitionLog::read(const ReadOptions& options, LookupTrace* t
     Result<ReadResult> result = impl_->read_once(options, list, trace);
     // A segment that nobody had opened may leave the log and the disk between the look at the list and the opening.
     const bool gone = !result && result.error().code == Errc::not_found && impl_->segments_view.load() != list;
-    if (!gone) return result;
+    if (gone) continue;
+    if (!result && result.error().code == Errc::corrupt && !impl_->damage_told.exchange(true)) {
+      impl_->env.logger->warn("{}: a read from offset {} meets damage ({}): cordwood verify says where, cordwood repair "
+                              "keeps what can be read", directory(), options.from, result.error().what);
+    }
+    return result;
   }
 }
 

@@ -186,6 +186,7 @@ struct PartitionLog::Impl {
   bool closed GUARDED_BY(mu) = false;
   bool renamed GUARDED_BY(mu) = false;    // for deletion: nothing is written any more
   mutable std::atomic<bool> repair_asked{false};
+  mutable std::atomic<bool> damage_told{false};  // that a read has met; clients try again and again
   std::uint64_t truncations GUARDED_BY(mu) = 0;
 
   std::atomic<Offset> recovery_point;      // all below was flushed
