@@ -375,5 +375,19 @@ TEST(CleaningPass, EveryFailingCallIsHandled) {
   }
 }
 
+TEST(CleaningPass, RefusesADamagedOffset) {
+  World world;
+  auto log = open_log(world, compacted());
+  for (const char* value : {"old", "new"}) {
+    append_keyed(*log, {{{"key", value}}, {}});
+    log->roll().value();
+  }
+  const io::Path path = io::join(kDirectory, "00000000000000000000.log");
+  world.fs->open(path, io::OpenMode::read_write).value()->write_at({5}, as_bytes("\x01")).value();
+  const auto result = try_clean(*log, world.environment());
+  ASSERT_TRUE(result && !result->has_value());
+  EXPECT_TRUE(result->error().what.contains("offset 65536 does not lie between")) << result->error().what;
+}
+
 }  // namespace
 }  // namespace cordwood::storage::cleaning_pass_test

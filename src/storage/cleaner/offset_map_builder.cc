@@ -54,7 +54,7 @@ Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_segment(const Segment& seg
     TRY(between_(ByteCount{static_cast<std::int64_t>(rest.size())}));
     while (!rest.empty()) {
       const BytesView entry = first_entry(rest);
-      Result<Goes> taken = take_entry(entry);
+      Result<Goes> taken = take_entry(entry, next_base);
       if (!taken) {
         return Error{taken.error().code, fmt::format("{}: {}", segment.path_of(kLogSuffix), taken.error().what)};
       }
@@ -67,8 +67,13 @@ Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_segment(const Segment& seg
   return Goes::on;
 }
 
-Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_entry(BytesView entry) {
+Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_entry(BytesView entry, Offset next_base) {
   const record::EntryInfo info = TRY(record::check_entry(entry));
+  // The offset lies outside of the checksum, and decides which value of a key is the last.
+  if (info.last_offset <= map_.latest() || info.last_offset >= next_base) {
+    return Error{Errc::corrupt, fmt::format("offset {} does not lie between {} and the next segment at {}", info.last_offset,
+                                            map_.latest(), next_base)};
+  }
   if (info.header) {
     const record::BatchView batch(entry);
     if (info.header->is_control()) {

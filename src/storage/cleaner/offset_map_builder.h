@@ -42,7 +42,7 @@ class OffsetMapBuilder {
  private:
   enum class Goes { on, full };
   Result<Goes> take_segment(const Segment& segment, Offset next_base);
-  Result<Goes> take_entry(BytesView entry);
+  Result<Goes> take_entry(BytesView entry, Offset next_base);
   Result<Goes> take_batch(const record::BatchView& batch, const record::BatchHeader& header);
   Result<Goes> take_legacy(BytesView entry);
   Goes put(const KeyHash& key, Offset offset);
