@@ -34,6 +34,11 @@ class ManualClock final : public Clock {
   std::atomic<std::int64_t> now_ms_;
 };
 
-constexpr DurationNs to_ns(DurationMs d) { return {d.value * 1'000'000}; }
+// Settings say "never" with the largest number: beyond some 70 years all is the same, and can be added to a time.
+constexpr DurationNs to_ns(DurationMs d) {
+  constexpr std::int64_t kLongestMs = INT64_MAX / 4'000'000;
+  return {(d.value < kLongestMs ? d.value : kLongestMs) * 1'000'000};
+}
+static_assert(to_ns(DurationMs{INT64_MAX}) > to_ns(DurationMs{1'000'000'000'000}));
 
 }  // namespace cordwood
