@@ -70,7 +70,12 @@ Result<void> LogManager::Impl::write_offsets(bool recovery_points, bool high_wat
   return result;
 }
 
-Result<void> LogManager::write_checkpoints() { return impl_->write_offsets(true, true); }
+Result<void> LogManager::write_checkpoints() {
+  // After the end there are no logs, and their lines would go.
+  MutexLock running(impl_->tasks->mu);
+  if (impl_->tasks->stopped) return Error{Errc::closed, "the logs are closed"};
+  return impl_->write_offsets(true, true);
+}
 
 // --- background work ---
 

@@ -9,6 +9,7 @@ script_test(e2e.closed_streams COMMAND ${Python3_EXECUTABLE} tests/e2e/closed_st
 script_test(e2e.json COMMAND ${Python3_EXECUTABLE} tests/e2e/json_e2e.py TIMEOUT 600)
 script_test(e2e.console_group COMMAND ${Python3_EXECUTABLE} tests/e2e/console_group_e2e.py TIMEOUT 120)
 script_test(e2e.maintenance COMMAND ${Python3_EXECUTABLE} tests/e2e/maintenance_e2e.py TIMEOUT 600)
+script_test(e2e.restart COMMAND ${Python3_EXECUTABLE} tests/e2e/restart_e2e.py TIMEOUT 600)
 script_test(e2e.offline COMMAND ${Python3_EXECUTABLE} tests/e2e/offline_e2e.py TIMEOUT 600)
 script_test(e2e.tools_doc COMMAND ${Python3_EXECUTABLE} tests/e2e/tools_doc.py TIMEOUT 600)
 script_test(e2e.embed COMMAND ${Python3_EXECUTABLE} tests/e2e/embed_e2e.py ${CMAKE_BINARY_DIR} TIMEOUT 600)

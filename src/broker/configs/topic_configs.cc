@@ -247,7 +247,9 @@ storage::LogConfig make_log_config(const Config& config, const Image& image, con
   if (auto own = whole(reader.value("internal.segment.bytes"))) log.segment_bytes = {std::max<std::int64_t>(*own, 1)};
   log.segment_ms = reader.duration("segment.ms");
   log.segment_jitter_ms = reader.duration("segment.jitter.ms");
-  log.segment_index_bytes = reader.bytes("segment.index.bytes");
+  // Kafka accepts less than one entry of the time index, and then cannot open the log.
+  constexpr ByteCount kSmallestIndex{12};
+  log.segment_index_bytes = std::max(reader.bytes("segment.index.bytes"), kSmallestIndex);
   log.index_interval_bytes = reader.bytes("index.interval.bytes");
   log.retention_ms = reader.duration("retention.ms");
   log.retention_bytes = reader.bytes("retention.bytes");

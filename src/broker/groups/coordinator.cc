@@ -124,8 +124,9 @@ void Coordinator::Impl::adopt(const metadata::Image& image) {
   for (auto& shard : fresh) {
     if (auto loaded = load(*shard); !loaded) {
       failed.insert(shard->partition->name().partition);
-      broker.logger().error("groups of {} cannot be loaded and are not served: {}", shard->partition->name().to_string(),
-                            loaded.error().message());
+      broker.logger().error("groups of {} cannot be loaded and are not served: {}; see cordwood verify {}",
+                            shard->partition->name().to_string(), loaded.error().message(),
+                            shard->partition->log()->directory());
       std::erase_if(next, [&](const auto& entry) { return entry.second == shard; });
       shard.reset();
     }
@@ -149,7 +150,6 @@ Result<void> Coordinator::Impl::load(Shard& shard) {
   const auto& log = *shard.partition->log();
   Offset at = log.log_start_offset();
   const Offset end = log.log_end_offset();
-  std::size_t skipped = 0;
   while (at < end) {
     auto read = TRY(log.read({.from = at,
                               .max_bytes = {4 * MiB},
@@ -162,6 +162,12 @@ Result<void> Coordinator::Impl::load(Shard& shard) {
     while (!rest.empty()) {
       auto batch = TRY(record::BatchView::parse(rest));
       rest = rest.subspan(batch.bytes().size());
+      if (!batch.crc_is_valid()) {
+        broker.logger().warn("{}: the batch at offset {} has a wrong checksum and is passed over", log.directory(),
+                             batch.base_offset());
+        at = next(at);
+        continue;
+      }
       at = next(batch.last_offset());
       auto header = batch.header();
       // Transactional offsets become visible with their marker; the transaction coordinator brings them.
@@ -173,7 +179,6 @@ Result<void> Coordinator::Impl::load(Shard& shard) {
         if (decoded) {
           apply(shard, *decoded);
         } else {
-          ++skipped;
           broker.logger().warn("{}: record at offset {} is passed over: {}", shard.partition->name().to_string(),
                                record.offset, decoded.error().message());
         }

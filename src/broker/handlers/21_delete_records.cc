@@ -2,6 +2,7 @@
 //
 // Moves the log start offset; data leaves the disk when whole segments lie below it. -1 is the high watermark. Kafka
 // waits until all replicas have done the same; with a replica set of one that is at once, so TimeoutMs never matters.
+// The answer waits for the checkpoint of the log starts: no crash brings the records back.
 #include <map>
 #include <string>
 
@@ -68,7 +69,14 @@ void handle_delete_records(Broker& broker, Exchange exchange) {
           delete_records(broker, exchange, {topic, PartitionId{index}}, offset, answer.low_watermark);
     }
   }
-  exchange.answer(response);
+  auto waiting = std::make_shared<Exchange>(std::move(exchange));
+  broker.background().post([&broker, waiting, response = std::move(response)] {
+    // The records are gone in any case, and on a full disk that is what makes room.
+    if (const Result<void> written = broker.logs().write_checkpoints(); !written) {
+      broker.logger().warn("a crash may bring deleted records back: {}", written.error().message());
+    }
+    waiting->answer(response);
+  });
 }
 
 }  // namespace cordwood::broker
