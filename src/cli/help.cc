@@ -33,7 +33,9 @@ std::string help_text(const Command& command, std::size_t columns) {
   }
   if (!grammar.positionals.empty()) {
     text += "\n";
-    for (const Positional& positional : grammar.positionals) text += fmt::format("  {:<12}{}\n", positional.name, positional.help);
+    std::size_t width = 10;
+    for (const Positional& each : grammar.positionals) width = std::max(width, each.name.size());
+    for (const Positional& each : grammar.positionals) text += fmt::format("  {:<{}}  {}\n", each.name, width, each.help);
   }
   if (!grammar.options.empty()) text += "\noptions:\n" + option_table(grammar, columns);
   if (!command.details.empty()) text += fmt::format("\n{}\n", command.details);

@@ -23,6 +23,7 @@ constexpr OptionSpec kLogDirsOptions[] = {
     {.name = "topic-list", .argument = "TOPIC,…", .help = "only these topics"},
     {.name = "broker-list", .argument = "0,1,…", .help = "only these brokers"},
     {.name = "command-config", .argument = "FILE", .help = "properties of the client"},
+    {.name = "json", .help = "the line of JSON alone (Cordwood's own)"},
     {.name = "version", .help = "print Kafka's version"},
     {.name = "help", .help = "this text"},
 };
@@ -77,7 +78,8 @@ Tried<int> describe_directories(const Options& options, Session& session) {
     return 1;
   }
   if (asked.empty()) asked = existing;
-  session.out.write("Querying brokers for log directories information\n");
+  const bool remarks = !options.has("json");
+  if (remarks) session.out.write("Querying brokers for log directories information\n");
   session.out.flush();
   boost::json::array brokers;
   for (std::int32_t id : asked) {
@@ -87,7 +89,7 @@ Tried<int> describe_directories(const Options& options, Session& session) {
     for (auto& directory : directories) array.push_back(directory_json(std::move(directory), topics));
     brokers.push_back({{"broker", id}, {"logDirs", std::move(array)}});
   }
-  session.out.print("Received log directory information from brokers {}\n", fmt::join(asked, ","));
+  if (remarks) session.out.print("Received log directory information from brokers {}\n", fmt::join(asked, ","));
   session.out.print("{}\n", boost::json::serialize(boost::json::object{{"brokers", std::move(brokers)}, {"version", 1}}));
   return 0;
 }

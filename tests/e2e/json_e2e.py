@@ -57,6 +57,8 @@ def main():
         broker.start()
         to = ["--bootstrap-server", broker.address()]
         subprocess.run([harness.binary(), "topics", *to, "--create", "--topic", "t", "--partitions", "2"], check=True, capture_output=True)
+        _, (row,), _ = run("log-dirs", *to, "--describe", "--json")
+        check_equal(len(row["brokers"][0]["logDirs"][0]["partitions"]), 2, "log-dirs")
         groups = ["consumer-groups", *to, "--json", "--group", "g"]
         code, rows, err = run(*groups, "--reset-offsets", "--topic", "t", "--to-earliest", "--execute")
         check_equal((code, err), (0, ""), "reset")
