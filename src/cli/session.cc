@@ -29,7 +29,10 @@ bool DescriptorOutput::deliver(std::string_view text) {
   while (!text.empty()) {
     ssize_t written = ::write(fd_, text.data(), text.size());
     if (written < 0 && errno == EINTR) continue;
-    if (written <= 0) return false;
+    if (written <= 0) {
+      failure_ = written < 0 ? errno : EIO;
+      return false;
+    }
     text.remove_prefix(static_cast<std::size_t>(written));
   }
   return true;

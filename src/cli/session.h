@@ -58,10 +58,12 @@ class DescriptorOutput final : public Output {
   explicit DescriptorOutput(int fd) : fd_(fd) {}
   bool is_terminal() const override;
   std::size_t columns() const override;
+  int failure() const { return failure_; }  // errno of the write that failed; 0: none did
 
  private:
   bool deliver(std::string_view text) override;
   int fd_;
+  int failure_ = 0;
 };
 
 // Keeps everything, for tests.

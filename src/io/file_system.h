@@ -134,9 +134,16 @@ enum class Fsync { no, yes };
 // fsync of the directory (both only with Fsync::yes).
 Result<void> write_file_atomically(FileSystem& fs, const Path& path, BytesView bytes, Fsync fsync = Fsync::yes);
 
-// The real one. Stateless.
+// Whose new files and directories are. `as_parent` is for tools that root runs on the directory of a broker, which must be
+// able to write them afterwards; for other users it makes no difference.
+enum class NewOwner { process, as_parent };
+
+// The real one.
 class PosixFileSystem final : public FileSystem {
  public:
+  PosixFileSystem() = default;
+  explicit PosixFileSystem(NewOwner owner) : owner_(owner) {}
+
   Result<std::shared_ptr<File>> open(const Path& path, OpenMode mode) override;
   Result<FileStatus> status(const Path& path) override;
   Result<bool> exists(const Path& path) override;
@@ -151,6 +158,9 @@ class PosixFileSystem final : public FileSystem {
   Result<DiskSpace> space(const Path& directory) override;
   Result<std::unique_ptr<FileLock>> lock(const Path& path) override;
   Result<bool> is_locked(const Path& path) override;
+
+ private:
+  NewOwner owner_ = NewOwner::process;
 };
 
 }  // namespace cordwood::io

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <tuple>
 
 #include "io/file_system.h"
 #include "io/posix_file.h"
@@ -62,12 +63,38 @@ class PosixFileLock final : public FileLock {
   UniqueFd fd_;  // closing it gives the lock up
 };
 
+bool hands_over(NewOwner owner) { return owner == NewOwner::as_parent && ::geteuid() == 0; }
+
+// Where the file system does not let root give files away, they stay root's.
+void hand_over(const UniqueFd& fd, const Path& path) {
+  struct stat parent;
+  if (::stat(Path(parent_of(path)).c_str(), &parent) != 0 || parent.st_uid == 0) return;
+  std::ignore = ::fchown(fd.get(), parent.st_uid, parent.st_gid);
+}
+
+Result<UniqueFd> open_for(NewOwner owner, const Path& path, int flags) {
+  if ((flags & O_CREAT) == 0 || !hands_over(owner)) return open_fd(path, flags);
+  // Only what is made here is given away, never what a link points to.
+  Result<UniqueFd> made = open_fd(path, flags | O_EXCL);
+  if (!made) return open_fd(path, flags);
+  hand_over(*made, path);
+  return made;
+}
+
+// False with errno.
+bool make_directory(NewOwner owner, const Path& path) {
+  if (::mkdir(path.c_str(), 0777) != 0) return false;
+  if (!hands_over(owner)) return true;
+  if (const Result<UniqueFd> made = open_fd(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW)) hand_over(*made, path);
+  return true;
+}
+
 bool same_file(const struct stat& a, const struct stat& b) { return a.st_dev == b.st_dev && a.st_ino == b.st_ino; }
 
 }  // namespace
 
 Result<std::shared_ptr<File>> PosixFileSystem::open(const Path& path, OpenMode mode) {
-  UniqueFd fd = TRY(open_fd(path, flags_of(mode)));
+  UniqueFd fd = TRY(open_for(owner_, path, flags_of(mode)));
   if (mode == OpenMode::read) {
     // A directory can be opened for reading, but none of a File's functions works on it.
     struct stat status;
@@ -114,12 +141,12 @@ Result<std::vector<DirectoryEntry>> PosixFileSystem::list(const Path& directory)
 }
 
 Result<void> PosixFileSystem::create_directories(const Path& directory) {
-  if (::mkdir(directory.c_str(), 0777) == 0) return {};
+  if (make_directory(owner_, directory)) return {};
   if (errno == ENOENT) {
     Path parent(parent_of(directory));
     if (parent == directory || parent == ".") return call_failed("mkdir", directory);
     TRY(create_directories(parent));
-    if (::mkdir(directory.c_str(), 0777) == 0) return {};
+    if (make_directory(owner_, directory)) return {};
   }
   int failure = errno;
   struct stat status;
@@ -189,7 +216,7 @@ Result<DiskSpace> PosixFileSystem::space(const Path& directory) {
 // file is closed.
 Result<std::unique_ptr<FileLock>> PosixFileSystem::lock(const Path& path) {
   for (;;) {
-    UniqueFd fd = TRY(open_fd(path, O_RDWR | O_CREAT));
+    UniqueFd fd = TRY(open_for(owner_, path, O_RDWR | O_CREAT));
     struct flock whole_file {};
     whole_file.l_type = F_WRLCK;
     whole_file.l_whence = SEEK_SET;

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cerrno>
 #include <csignal>
 #include <cstdlib>
 
@@ -75,13 +76,18 @@ std::optional<int> run_command(const std::string& program, const std::vector<std
   listen_for_interruptions();
   SystemClock clock;
   SystemRandom random;
-  io::PosixFileSystem files;
+  io::PosixFileSystem files(io::NewOwner::as_parent);
   cli::DescriptorInput in(STDIN_FILENO);
   cli::DescriptorOutput out(STDOUT_FILENO);
   cli::DescriptorOutput err(STDERR_FILENO);
   cli::Session session{clock, random, files, in, out, err, environment_variable, interrupted, version_text(), all_commands()};
   int code = command->run(*command, rest, session);
   out.flush();
+  // Kafka's tools say nothing of it, and a reader that has seen enough (head) is no failure.
+  if (command->kafka_name.empty() && out.failure() != 0 && out.failure() != EPIPE) {
+    err.print("cordwood {}: {}\n", command->name, system_error("write to standard output", out.failure()).message());
+    code = 2;
+  }
   err.flush();
   // As of a JVM that a signal ended, whatever the command made of it.
   if (interrupted && !command->kafka_name.empty()) return 128 + interrupted_by;
