@@ -347,6 +347,16 @@ Result<int> verify_backup(Session& session, const io::Path& backup, bool json) {
   return bad == 0 ? 0 : 1;
 }
 
+void tell_absent_log_dirs(Session& session, const DataDirectory& data) {
+  const auto registered = data.image->brokers.find(data.config.node_id);
+  if (registered == data.image->brokers.end()) return;
+  for (const Uuid& id : registered->second.log_dirs) {
+    const auto is_it = [&](const LogDirOnDisk& log_dir) { return log_dir.meta && log_dir.meta->directory_id == id; };
+    if (std::ranges::any_of(data.log_dirs, is_it)) continue;
+    session.err.print("cordwood backup: the broker's log directory with directory.id={} is not named, and is left out\n", id.to_string());
+  }
+}
+
 Result<int> backup_directory(const Options& options, Session& session) {
   const std::vector<std::string>& words = options.words();
   if (options.has("verify")) {
@@ -361,6 +371,7 @@ Result<int> backup_directory(const Options& options, Session& session) {
   }
   for (const std::string& warning : data.warnings) session.err.print("cordwood backup: {}\n", warning);
   if (data.in_use()) session.err.print("cordwood backup: a broker is using the directory: the backup is as a crash of it would be\n");
+  tell_absent_log_dirs(session, data);
   // Links are the kernel's: another file system under the session has none.
   const bool may_link = !options.has("copy") && dynamic_cast<io::PosixFileSystem*>(&session.files) != nullptr;
   return Backup(session, data, words[1], may_link).run(options.has("json"));

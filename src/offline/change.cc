@@ -5,6 +5,7 @@
 // and close them cleanly. With --dry-run the changes stay in memory (io/overlay_file_system.h).
 #include <algorithm>
 
+#include "broker/configs/cleaner_options.h"
 #include "cli/command.h"
 #include "cli/help.h"
 #include "cli/inspector_client.h"
@@ -109,7 +110,7 @@ Result<void> compact_log(const Changing& c, storage::PartitionLog& log, const Pa
     }
     return {};
   }
-  const storage::CleanerOptions options;
+  const storage::CleanerOptions options = broker::configs::make_cleaner_options(c.data.config, *c.data.image);
   storage::OffsetMap map(options.dedupe_buffer_size, options.load_factor, *environment.random);
   const ByteCount before = log.size();
   storage::PassSettings settings;
@@ -145,7 +146,9 @@ Result<void> expect_no_holes(Session& session, const std::vector<const Partition
   for (const PartitionOnDisk* partition : partitions) {
     const storage::PartitionCheck check = TRY(storage::check_partition(session.files, partition->directory, {.interrupted = &session.interrupted}));
     for (const storage::CheckFinding& finding : check.findings) {
-      if (finding.finding != storage::RecoveryFinding::hole) continue;
+      const bool is_closed_and_torn = finding.finding == storage::RecoveryFinding::torn_tail && finding.file.ends_with(storage::kLogSuffix) &&
+                                      storage::parse_segment_file_name(finding.file).offset < check.checked.back().base;
+      if (finding.finding != storage::RecoveryFinding::hole && !is_closed_and_torn) continue;
       return Error{Errc::corrupt, fmt::format("{} is damaged and would be cut: cordwood repair keeps what can be read, and makes its indexes",
                                               io::join(partition->directory, finding.file))};
     }
@@ -157,9 +160,8 @@ Result<void> remove_indexes(io::FileSystem& fs, const std::vector<const Partitio
   for (const PartitionOnDisk* partition : partitions) {
     for (const SegmentOnDisk& segment : partition->segments) {
       for (std::string_view suffix : {storage::kOffsetIndexSuffix, storage::kTimeIndexSuffix}) {
-        io::Path path = io::join(partition->directory, storage::segment_file_name(segment.base_offset, suffix));
-        if (segment.is_swap) path += storage::kSwapSuffix;
-        const auto removed = fs.remove_file(path);
+        const std::string name = storage::segment_file_name(segment.base_offset, suffix) + segment.name_suffix;
+        const auto removed = fs.remove_file(io::join(partition->directory, name));
         if (!removed && removed.error().code != Errc::not_found) return removed.error();
       }
     }
@@ -188,6 +190,10 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
   // Settings that nobody knows would be taken for the defaults, and records would go that were to stay.
   if (!data.has_metadata && (command == "retain" || command == "compact")) {
     return Error{Errc::invalid, "there is no metadata log in these directories: the settings of the topics are not known"};
+  }
+  if (command == "compact" && !options.has("config")) {
+    session.err.write("cordwood compact: without --config the defaults hold for what topics do not set, such as min.compaction.lag.ms=0\n");
+    session.err.flush();
   }
   if (command == "reindex" && !data.in_use()) TRY(expect_no_holes(session, partitions));
   OpenedLogs::Wish wish;

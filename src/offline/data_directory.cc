@@ -11,6 +11,7 @@
 #include "broker/metadata/metadata_log.h"
 #include "offline/named_paths.h"
 #include "storage/checkpoint_file.h"
+#include "storage/damaged_files.h"
 #include "storage/java_properties.h"
 #include "storage/segment_file_name.h"
 #include "storage/text_number.h"
@@ -140,14 +141,16 @@ class DirectoryReading {
       partition.is_readable = false;
       return partition;
     }
+    const bool is_cut = storage::partition_of_cut(directory).has_value();
     for (const io::DirectoryEntry& file : files->entries) {
-      const storage::SegmentFileName parsed = storage::parse_segment_file_name(file.name);
+      const std::string plain_name = file.name.substr(0, is_cut ? file.name.find(storage::kTailMark) : std::string::npos);
+      const storage::SegmentFileName parsed = storage::parse_segment_file_name(plain_name);
       if (parsed.kind != storage::SegmentFileKind::log || parsed.state != storage::SegmentFileState::current) continue;
       if (!parsed.offset) continue;
       const io::Path path = files->path_of(directory, file.name);
       const auto status = fs_.status(path);
       if (status) {
-        partition.segments.push_back({*parsed.offset, status->size, path.ends_with(storage::kSwapSuffix)});
+        partition.segments.push_back({*parsed.offset, status->size, std::string(io::file_name(path).substr(plain_name.size()))});
       } else if (status.error().code != Errc::not_found) {
         warn(status.error());
         partition.is_readable = false;
@@ -164,9 +167,7 @@ class DirectoryReading {
 }  // namespace
 
 io::Path PartitionOnDisk::log_file(const SegmentOnDisk& segment) const {
-  io::Path path = io::join(directory, storage::segment_file_name(segment.base_offset, storage::kLogSuffix));
-  if (segment.is_swap) path += storage::kSwapSuffix;
-  return path;
+  return io::join(directory, storage::segment_file_name(segment.base_offset, storage::kLogSuffix)) + segment.name_suffix;
 }
 
 Result<storage::MetaProperties> read_zookeeper_meta_properties(io::FileSystem& fs, const io::Path& log_dir) {
@@ -218,10 +219,12 @@ Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view d
   for (const std::string& path : named_paths(fs, dirs)) {
     const io::FileStatus status = TRY(fs.status(path));
     if (!status.is_directory) return Error{Errc::not_found, fmt::format("{} is no directory", path)};
-    const auto name = storage::parse_partition_directory(io::file_name(path));
+    const io::Path whole_path = TRY(fs.canonical(path));
+    const std::optional<io::Path> cut_from = storage::partition_of_cut(whole_path);
+    const auto name = storage::parse_partition_directory(io::file_name(cut_from ? *cut_from : path));
     const bool is_log_dir = TRY(fs.exists(io::join(path, storage::kMetaProperties)));
     if (name && !is_log_dir) {
-      reading.single_partition(path, *name);
+      reading.single_partition(cut_from ? whole_path : path, *name);
       continue;
     }
     TRY(reading.log_dir(path));

@@ -28,7 +28,8 @@ namespace cordwood::offline {
 struct SegmentOnDisk {
   Offset base_offset;
   ByteCount size;  // of the .log file
-  bool is_swap = false;  // a cleaning was interrupted, and the next start takes the .swap off its name
+  // What its name has behind ".log": ".swap" where a cleaning was interrupted, ".from-…" for the tail in a cut.
+  std::string name_suffix;
 };
 
 struct PartitionOnDisk {
@@ -71,7 +72,8 @@ struct DataDirectory {
   storage::LogConfig config_of(const std::string& topic) const;
 };
 
-// `dirs` is a path or several with commas between them: log directories, or partition directories ("…/orders-0"). `config_file`
+// `dirs` is a path or several with commas between them: log directories, partition directories ("…/orders-0"), or what a recovery
+// has cut off one ("…/orders-0/damaged/cut-000001"). `config_file`
 // is a server.properties; only what concerns logs is read of it. Errors: not_found when a path is no directory, or one in
 // which nothing of Kafka's lies; invalid for the settings; io.
 Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view dirs,

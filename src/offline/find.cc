@@ -126,6 +126,7 @@ struct FindPart {
   std::vector<std::size_t> ends;  // of each record in `text`, or of each batch
   std::vector<Offset> bases;      // of each batch
   std::int64_t found = 0;
+  std::int64_t deleted = 0;  // the first so many lie below the log start
   std::vector<Damage> damage;
   std::optional<Error> error;
 };
@@ -165,6 +166,7 @@ class FindWork {
         return record::Walk::go_on;
       }
       ++part.found;
+      if (record.offset < piece.partition->log_start) ++part.deleted;
       if (wish_.as_segment) {
         if (header != nullptr) extract.add(*header, record);
       } else if (!wish_.count_only) {
@@ -207,6 +209,7 @@ class FindOutput {
     std::int64_t wanted = part.found;
     if (wish_.limit) wanted = std::min(wanted, *wish_.limit - found_);
     found_ += wanted;
+    deleted_ += std::min(wanted, part.deleted);
     if (wish_.as_segment) {
       for (std::size_t i = 0; i < part.ends.size(); ++i) {
         const std::size_t start = i == 0 ? 0 : part.ends[i - 1];
@@ -230,10 +233,11 @@ class FindOutput {
     for (const std::string& warning : plan.warnings()) session_.err.print("cordwood find: passed over: {}\n", warning);
     if (error_) return *error_;
     if (wish_.as_segment) {
-      TRY(extract_.finish());
+      TRY(extract_.finish(session_.files));
       session_.out.print("{} in {}\n", counted(found_, "record"), wish_.to);
     }
     if (wish_.count_only) session_.out.print("{}\n", found_);
+    if (deleted_ > 0) session_.err.print("cordwood find: below the log start, and served to nobody: {}\n", counted(deleted_, "record"));
     if (damaged_ > ByteCount{0}) session_.err.print("cordwood find: {} bytes could not be read as batches\n", damaged_);
     return plan.is_complete() && !has_failed_ ? 0 : 2;
   }
@@ -257,6 +261,7 @@ class FindOutput {
   Progress& progress_;
   SegmentExtract extract_;
   std::int64_t found_ = 0;
+  std::int64_t deleted_ = 0;
   ByteCount damaged_{0};
   bool headed_ = false;
   bool has_failed_ = false;

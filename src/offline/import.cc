@@ -15,6 +15,7 @@
 #include "offline/opened_logs.h"
 #include "offline/rendering.h"
 #include "storage/checkpoint_file.h"
+#include "storage/damaged_files.h"
 #include "storage/directory_files.h"
 #include "storage/segment_file_name.h"
 
@@ -50,6 +51,9 @@ Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirec
                                  name->kind == storage::PartitionDirectoryName::Kind::stray);
     if (!usable) return Error{Errc::invalid, fmt::format("{} is no partition directory", path)};
     if (!TRY(fs.status(path)).is_directory) return Error{Errc::invalid, fmt::format("{} is no directory", path)};
+    if (storage::partition_of_cut(TRY(fs.canonical(path)))) {
+      return Error{Errc::invalid, fmt::format("{} is a cut: cordwood find --format segment makes a partition directory of it", path)};
+    }
     Imported source{path, name->partition, TRY(storage::read_partition_metadata(fs, path))};
     if (data.image->topic(source.partition.topic) != nullptr) {
       return Error{Errc::exists, fmt::format("there is a topic {} already", source.partition.topic)};
@@ -198,8 +202,14 @@ Result<int> import_directories(const Options& options, Session& session) {
   for (const std::string& line : logs->complaints()) {
     if (!line.ends_with("missing: rebuilt")) session.err.print("cordwood import: {}\n", line);
   }
+  int code = 0;
   for (const Imported& source : sources) {
     const auto log = TRY(logs->find(source.partition));
+    const auto is_hole = [](const storage::RecoveryVerdict& verdict) { return verdict.finding == storage::RecoveryFinding::hole; };
+    if (std::ranges::any_of(log->recovery().verdicts, is_hole)) {
+      session.err.print("cordwood import: {} is damaged, and its copy was cut: cordwood repair --output keeps what lies behind\n", source.from);
+      code = 1;
+    }
     if (const Result<void> kept = keep_log_start(fs, source, *log); !kept) {
       session.err.print("cordwood import: {}: deleted records may be back: {}\n", source.partition.to_string(), kept.error().message());
     }
@@ -217,7 +227,7 @@ Result<int> import_directories(const Options& options, Session& session) {
     }
   }
   TRY(logs->close());
-  return 0;
+  return code;
 }
 
 int run_import(const cli::Command& self, const cli::Words& words, Session& session) { return cli::run_own(self, words, session, import_directories); }

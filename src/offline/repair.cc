@@ -294,7 +294,7 @@ class Repair {
     const PartitionRepair plan = TRY(plan_with_progress(directory, partition, context, progress));
     ++looked_at_;
     log_ends_[partition] = plan.is_needed() ? plan.salvage.log_end : plan.check.log_end;
-    if (!plan.is_needed()) return {};
+    if (!plan.is_needed() || TRY(was_only_killed(place, plan))) return {};
     progress.clear();
     tell_plan(plan);
     has_lost_ = has_lost_ || plan.loses_something();
@@ -310,6 +310,16 @@ class Repair {
       if (checkpoint != checkpoints.end()) lower(checkpoint->second, name, plan);
     }
     return {};
+  }
+
+  // A plan wants a log that is closed cleanly. What a killed broker has not finished is for the next start, and no damage.
+  Result<bool> was_only_killed(const Place& place, const PartitionRepair& plan) {
+    const auto is_of_batches = [](const storage::CheckFinding& finding) { return finding.file.ends_with(storage::kLogSuffix); };
+    if (!place.is_whole || std::ranges::any_of(plan.check.findings, is_of_batches)) return false;
+    storage::CheckContext next_start = storage::context_at_next_start(fs_, place.log_dir, plan.partition);
+    if (next_start.last_stop == storage::StopKind::clean) return false;
+    next_start.interrupted = &session_.interrupted;
+    return !TRY(storage::check_partition(fs_, plan.directory, next_start)).is_damaged();
   }
 
   // The check of a large partition takes minutes.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "record/builder.h"
+#include "storage/index_builder.h"
 #include "storage/segment_file_name.h"
 
 namespace cordwood::offline {
@@ -76,7 +77,7 @@ Result<void> SegmentExtract::write(io::FileSystem& fs, const io::Path& to, const
   const bool full = target.file != nullptr && ((target.end - FilePosition{0}) + size > kLargest ||
                                                base.value - target.base.value > INT32_MAX / 2);
   if (target.file == nullptr || full) {
-    if (target.file != nullptr) TRY(target.file->sync());
+    TRY(close_segment(fs, target));
     const io::Path path = io::join(target.directory, storage::segment_file_name(base, storage::kLogSuffix));
     target.file = TRY(fs.open(path, io::OpenMode::create_new));
     target.base = base;
@@ -84,12 +85,28 @@ Result<void> SegmentExtract::write(io::FileSystem& fs, const io::Path& to, const
   }
   TRY(target.file->write_at(target.end, batch));
   target.end += size;
+  const LeaderEpoch epoch{record::BatchView(batch).header().partition_leader_epoch};
+  if (epoch > (target.epochs.empty() ? LeaderEpoch{-1} : target.epochs.back().epoch)) target.epochs.push_back({epoch, base});
   return {};
 }
 
-Result<void> SegmentExtract::finish() {
+Result<void> SegmentExtract::close_segment(io::FileSystem& fs, const Target& target) {
+  if (target.file == nullptr) return {};
+  TRY(target.file->sync());
+  const storage::LogConfig defaults;
+  const storage::IndexBuilder indexes = TRY(
+      storage::build_indexes(*target.file, target.end, target.base, defaults.index_interval_bytes, defaults.segment_index_bytes));
+  const auto write = [&](std::string_view suffix, const ByteVector& bytes) {
+    return io::write_file_atomically(fs, io::join(target.directory, storage::segment_file_name(target.base, suffix)), bytes);
+  };
+  TRY(write(storage::kOffsetIndexSuffix, indexes.offset_index()));
+  TRY(write(storage::kTimeIndexSuffix, indexes.time_index(storage::IndexBuilder::Closing::yes)));
+  return storage::write_epoch_checkpoint(fs, io::join(target.directory, storage::kLeaderEpochCheckpoint), target.epochs);
+}
+
+Result<void> SegmentExtract::finish(io::FileSystem& fs) {
   for (auto& [partition, target] : targets_) {
-    if (target.file != nullptr) TRY(target.file->sync());
+    TRY(close_segment(fs, target));
   }
   return {};
 }

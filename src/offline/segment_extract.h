@@ -13,6 +13,7 @@
 #include "offline/data_directory.h"
 #include "record/batch.h"
 #include "record/record.h"
+#include "storage/checkpoint_file.h"
 
 namespace cordwood::offline {
 
@@ -43,7 +44,7 @@ class SegmentExtract {
   static constexpr ByteCount kLargest{1 * GiB};
   // Batches of a partition come in the order of their offsets. Errors: exists when the directory holds a log already; io.
   Result<void> write(io::FileSystem& fs, const io::Path& to, const PartitionOnDisk& partition, Offset base, BytesView batch);
-  Result<void> finish();  // durable
+  Result<void> finish(io::FileSystem& fs);  // durable, and with indexes
 
  private:
   struct Target {
@@ -51,7 +52,10 @@ class SegmentExtract {
     std::shared_ptr<io::File> file;
     Offset base;
     FilePosition end{0};
+    std::vector<storage::EpochEntry> epochs;
   };
+  static Result<void> close_segment(io::FileSystem& fs, const Target& target);
+
   std::map<TopicPartition, Target> targets_;
 };
 

@@ -13,8 +13,6 @@
 namespace cordwood::storage {
 namespace {
 
-constexpr std::string_view kCutPrefix = "cut-";
-constexpr std::string_view kTailMark = ".from-";
 constexpr std::size_t kCopyChunk = 1 * MiB;
 
 Result<bool> is_there(io::FileSystem& fs, const io::Path& path) { return fs.exists(path); }
@@ -104,9 +102,9 @@ Result<std::string> describe_file(io::FileSystem& fs, const io::Path& path, std:
 Result<void> write_report(io::FileSystem& fs, const io::Path& cut, std::string_view why) {
   std::string text = fmt::format(
       "{}\n\n"
-      "The files below are no longer part of the log; nothing reads them again. Each lists the bytes that it holds by\n"
+      "The files below are no longer part of the log; no broker reads them. Each lists the bytes that it holds by\n"
       "their positions in the .log where they lay (first, and the one behind the last), and the offsets of the records.\n"
-      "Delete the directory when they are not needed.\n",
+      "`cordwood find` on this directory prints or extracts the records. Delete it when they are not needed.\n",
       why);
   for (const io::DirectoryEntry& entry : TRY(fs.list(cut))) {
     if (entry.name == kDamageReport || entry.name.ends_with(".part") || entry.name.ends_with(".tmp")) continue;
@@ -160,6 +158,12 @@ Result<std::string> keep_copy(io::FileSystem& fs, const io::Path& directory, std
 }
 
 // --- cuts ---
+
+std::optional<io::Path> partition_of_cut(std::string_view directory) {
+  const std::string_view parent = io::parent_of(directory);
+  if (!io::file_name(directory).starts_with(kCutPrefix) || io::file_name(parent) != kDamagedDirectory) return {};
+  return io::Path(io::parent_of(parent));
+}
 
 Result<KeptCut> KeptCut::begin(io::FileSystem& fs, const io::Path& directory) {
   std::int64_t number = TRY(newest_cut(fs, directory));

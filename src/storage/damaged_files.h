@@ -7,10 +7,11 @@
 //     report.txt                                   what these hold and why; written last
 //   damaged/<name>                                 an index, snapshot or small file that was made anew; the first bad one
 //
-// Nothing in it is ever overwritten or read again. docs/formats/damage.md; docs/decisions/0006.
+// Nothing in it is ever overwritten, or read by a broker. docs/formats/damage.md; docs/decisions/0006.
 // One thread per partition directory.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +24,11 @@ namespace cordwood::storage {
 
 inline constexpr const char* kDamagedDirectory = "damaged";
 inline constexpr const char* kDamageReport = "report.txt";
+inline constexpr std::string_view kCutPrefix = "cut-";
+inline constexpr std::string_view kTailMark = ".from-";
+
+// The partition directory of which `directory` is a cut, by its path; nothing when it is none.
+std::optional<io::Path> partition_of_cut(std::string_view directory);
 
 // Moves the file `name` of the partition directory into damaged/, where one of that name is not there yet; else removes it.
 // For files that can be made anew, so where there is no room for a directory the file goes as well. Answers the path below

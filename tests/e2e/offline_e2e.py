@@ -184,6 +184,78 @@ def manifest_tells_the_offsets():
     check_equal(told, list(zip(bases, bases[1:] + [89])), "offsets of the segments")
 
 
+@case
+def records_come_back_from_a_cut():
+    lay("flip-closed-before")
+    lay("fresh-kraft", "broker")
+    behind = [line for line in run("find data --from-offset 48").splitlines() if line.startswith("g-flip")]
+    run("roll data")
+    cut = "data/g-flip-closed-0/damaged/cut-000001"
+    check_equal(run(f"find {cut}").splitlines()[:48], behind, "what lay behind the damage")
+    check("--format segment" in run(f"import broker {cut}", 1), "the remedy")
+    run(f"find {cut} --format segment --to saved")
+    run("verify saved/g-flip-closed-0")
+    check("offsets 48 to 96" in run("import broker saved/g-flip-closed-0"), "imported")
+
+
+@case
+def import_of_damage_is_no_success():
+    lay("fresh-kraft")
+    lay("flip-closed-before", "dead")
+    check("cordwood repair" in run("import data dead/g-flip-closed-0", 1), "the remedy")
+
+
+@case
+def reindex_cuts_no_closed_segment():
+    lay("rolled-size")
+    os.truncate(f"data/g-size-0/{22:020}.log", 1200)
+    run("backup data backup")
+    run("reindex data", 1)
+    run("backup --verify backup")
+
+
+@case
+def repair_leaves_a_kill_to_the_next_start():
+    lay("plain")
+    os.remove("data/.kafka_cleanshutdown")
+    os.truncate(f"data/g-plain-0/{0:020}.timeindex", 0)
+    run("verify data")
+    check("nothing is damaged" in run("repair data"), "the verdict")
+
+
+@case
+def find_tells_of_deleted_records():
+    lay("plain")
+    pathlib.Path("data/log-start-offset-checkpoint").write_text("0\n1\ng-plain 0 7\n")
+    check("served to nobody: 7 records" in run("find data --count"), "the remark")
+
+
+@case
+def an_export_to_a_full_disk_fails():
+    lay("plain")
+    with open("/dev/full", "wb") as full:
+        done = subprocess.run([BINARY, "find", "data"], stdout=full, stderr=subprocess.PIPE, timeout=60, check=False)
+    check(done.returncode == 2 and b"No space" in done.stderr, f"{done}")
+
+
+@case
+def backup_tells_of_a_log_directory_that_is_left_out():
+    with harness.Cordwood(os.getcwd(), ["a", "b"]) as broker:
+        broker.start().stop()
+    check("left out" in run("backup a half"), "of one")
+    check("left out" not in run("backup a,b whole"), "of both")
+
+
+@case
+def files_stay_their_owners():
+    lay("flip-closed-before")
+    owner = os.getuid() or 65534  # root works on somebody else's directory
+    subprocess.run(["chown", "-R", str(owner), "data"], check=True)
+    run("repair data", 1)
+    run("roll data")
+    check_equal({path.stat().st_uid for path in pathlib.Path("data").rglob("*")}, {owner}, "owners")
+
+
 def main():
     for function in CASES:
         with tempfile.TemporaryDirectory() as folder:
