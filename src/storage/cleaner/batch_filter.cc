@@ -72,6 +72,15 @@ bool BatchFilter::is_superseded(const record::BatchHeader& header) const {
          map_.all_superseded(header.base_offset, header.last_offset(), header.record_count) && !must_stay(header);
 }
 
+bool BatchFilter::removes_all(Offset from, Offset end, std::int64_t records) const {
+  const auto ends_here = [&](const auto& producer) {
+    const std::optional<Offset> last = producer.second.last_data_offset;
+    return last && *last >= from && *last < end;
+  };
+  return end < settings.high_watermark && map_.all_superseded(from, Offset{end.value - 1}, records) &&
+         std::ranges::none_of(producers_, ends_here);
+}
+
 Result<void> BatchFilter::choose(const record::BatchHeader& header, BytesView plain, FilteredBatch& result) {
   const auto is_covered = [&](const record::RecordShape& shape) {
     return !header.is_control() && offset_of(header, shape) <= map_.latest();

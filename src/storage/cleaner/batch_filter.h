@@ -67,6 +67,9 @@ class BatchFilter {
   // damaged are never given a good checksum. Only a batch that the map knows to be superseded as a whole goes unseen: its
   // checksum was right when its keys were put. Errors: corrupt; unsupported for a codec; limit for a bomb.
   Result<FilteredBatch> filter(BytesView entry, ByteVector& out);
+  // Whether filter() would leave nothing of the batches in [from, end), which have so many records, are of magic 2 and of no
+  // transaction.
+  bool removes_all(Offset from, Offset end, std::int64_t records) const;
 
  private:
   bool must_stay(const record::BatchHeader& header) const;

@@ -53,6 +53,7 @@ class CleaningPass {
     builder.limits = limits();
     TRY(builder.run());
     map_.complete();
+    plain_segments_ = builder.plain_segments();
     statistics_->records_mapped = builder.records_read();
     statistics_->keys = map_.size();
     statistics_->key_limit = map_.limit();
@@ -135,6 +136,13 @@ class CleaningPass {
   }
 
   Result<void> filter_segment(const Segment& source, BatchFilter& filter, SegmentRewriter& rewriter) {
+    // Where the same keys come over and over, that is most segments: they are not read a second time.
+    const auto plain = plain_segments_.find(source.base_offset());
+    if (plain != plain_segments_.end() && filter.removes_all(plain->first, plain->second.next_base, plain->second.records)) {
+      statistics_->bytes_read += source.size();
+      statistics_->records_read += plain->second.records;
+      return {};
+    }
     const std::shared_ptr<io::File> file = TRY(source.file());
     BatchChunks chunks(*file, FilePosition{0}, FilePosition{source.size().value}, window_);
     while (true) {
@@ -171,6 +179,7 @@ class CleaningPass {
   const CleaningView view_;
   const ByteCount window_;
   const ByteCount write_block_;
+  PlainSegments plain_segments_;
   PassStatistics* statistics_ = nullptr;
 };
 

@@ -389,5 +389,20 @@ TEST(CleaningPass, RefusesADamagedOffset) {
   EXPECT_TRUE(result->error().what.contains("offset 65536 does not lie between")) << result->error().what;
 }
 
+TEST(CleaningPass, ASupersededSegmentGoesButForTheLastBatchOfAProducer) {
+  World world;
+  auto log = open_log(world, compacted());
+  for (const record::BatchOptions& options : {from_producer(7, 0, false), from_producer(7, 1, false), record::BatchOptions{}}) {
+    append_keyed(*log, {{{"key", "value"}}, options});
+    log->roll().value();
+  }
+  const ByteCount one_batch = log->segments().front().size;
+  const PassStatistics statistics = clean(*log, world).statistics;
+  EXPECT_EQ(statistics.records_read, 3);
+  EXPECT_EQ(statistics.bytes_read.value, 3 * one_batch.value);
+  EXPECT_EQ(records_of(*log), (std::vector<ReadBack>{{2, "key", "value"}}));
+  EXPECT_EQ(log->size(), one_batch + ByteCount{record::kHeaderSize});
+}
+
 }  // namespace
 }  // namespace cordwood::storage::cleaning_pass_test

@@ -13,7 +13,7 @@ namespace {
 // A table is rarely filled beyond this where the memory allows: a search is then short.
 constexpr std::int64_t kSlotsPerKey = 2;
 constexpr std::int64_t kSmallestTable = 64;
-// A table begins with this many slots and doubles: how many different keys a pass will meet is not known, and probes
+// A table begins with this many slots and grows: how many different keys a pass will meet is not known, and probes
 // into a table that is larger than it must be miss the caches for nothing.
 constexpr std::int64_t kFirstTable = 64 * 1024;
 // What the bits of LastOffsets may take beside the table.
@@ -46,6 +46,7 @@ void OffsetMap::start(std::int64_t at_most, std::optional<Offset> first) {
                       ByteCount{largest_slot_count_ * kSlotSize / kLastOffsetsShare});
   is_complete_ = false;
   size_ = 0;
+  puts_ = 0;
   latest_ = Offset{-1};
 }
 
@@ -64,6 +65,7 @@ std::size_t OffsetMap::put_all(std::span<const KeyHash> keys, std::span<const Of
     if (offset <= latest_) last_offsets_.give_up();
     last_offsets_.put(offset);
     latest_ = offset;
+    ++puts_;
     if (size_ >= grow_at_) grow();
   }
   return keys.size();
@@ -93,7 +95,9 @@ void OffsetMap::for_each_used_below(std::size_t end, Visit visit) const {
 // above has moved already, and the table can grow where it is. The few whose way leads below or around the end come last.
 void OffsetMap::grow() {
   const std::size_t before = slot_count_;
-  resize(std::min(static_cast<std::int64_t>(before) * 2, largest_of_pass_), before);
+  // While hardly a key has come twice, many more are to be expected. A short last step would move all for little.
+  const std::int64_t wanted = static_cast<std::int64_t>(before) * (size_ > puts_ / 8 * 7 ? 4 : 2);
+  resize(wanted > largest_of_pass_ / 3 * 2 ? largest_of_pass_ : wanted, before);
   std::vector<Slot> late;
   for_each_used_below(before, [&](std::size_t i) {
     const Slot moved = std::exchange(slots_[i], Slot{});

@@ -61,7 +61,7 @@ class OffsetMap {
   // The same as comparing `offset` with what find() answers for the key of the record there, without the key. Unknown
   // before complete(), where no record of that offset was put, and always when offsets did not go up.
   LastOffsets::Standing standing(Offset offset) const { return last_offsets_.standing(offset); }
-  // Whether a batch of so many records, from `first` to `last`, was put whole and each of them is superseded.
+  // Whether exactly so many records were put from `first` to `last`, and each of them is superseded.
   bool all_superseded(Offset first, Offset last, std::int64_t records) const {
     return last_offsets_.all_superseded(first, last, records);
   }
@@ -108,6 +108,7 @@ class OffsetMap {
   LastOffsets last_offsets_;
   bool is_complete_ = false;
   std::int64_t size_ = 0;
+  std::int64_t puts_ = 0;
   Offset latest_{-1};
 };
 

@@ -47,6 +47,8 @@ Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_segment(const Segment& seg
     const std::optional<BatchInfo> first = TRY(segment.find_batch(range_.first_dirty, end));
     from = first ? first->position : end;
   }
+  is_plain_ = from == FilePosition{0};
+  const std::int64_t records_before = records_read_;
   BatchChunks chunks(*file, from, end, window_);
   while (true) {
     BytesView rest = TRY(chunks.next());
@@ -62,6 +64,7 @@ Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_segment(const Segment& seg
       rest = rest.subspan(entry.size());
     }
   }
+  if (is_plain_) plain_segments_[segment.base_offset()] = {next_base, records_read_ - records_before};
   // Offsets between the last batch and the next segment hold nothing.
   map_.set_latest(Offset{next_base.value - 1});
   return Goes::on;
@@ -74,6 +77,7 @@ Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_entry(BytesView entry, Off
     return Error{Errc::corrupt, fmt::format("offset {} does not lie between {} and the next segment at {}", info.last_offset,
                                             map_.latest(), next_base)};
   }
+  is_plain_ = is_plain_ && info.header && !info.header->is_control() && !info.header->is_transactional();
   if (info.header) {
     const record::BatchView batch(entry);
     if (info.header->is_control()) {

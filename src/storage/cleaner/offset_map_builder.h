@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -23,6 +24,13 @@ namespace cordwood::storage {
 // The aborted transactions that reach into [from, to).
 Result<std::vector<AbortedEntry>> aborted_between(const SegmentList& segments, Offset from, Offset to);
 
+// A segment that was read whole and holds only batches of magic 2 outside of transactions.
+struct PlainSegment {
+  Offset next_base;
+  std::int64_t records = 0;
+};
+using PlainSegments = std::map<Offset, PlainSegment>;  // by base offset
+
 class OffsetMapBuilder {
  public:
   struct Range {
@@ -38,6 +46,7 @@ class OffsetMapBuilder {
   // Errors: those of `between`; io; corrupt.
   Result<void> run();
   std::int64_t records_read() const { return records_read_; }
+  const PlainSegments& plain_segments() const { return plain_segments_; }
 
  private:
   enum class Goes { on, full };
@@ -54,6 +63,8 @@ class OffsetMapBuilder {
   const std::function<Result<void>(ByteCount)>& between_;
   TransactionTracker transactions_;
   std::int64_t records_read_ = 0;
+  PlainSegments plain_segments_;
+  bool is_plain_ = false;  // the segment at hand, so far
   // Of the batch at hand, side by side; kept for their capacity.
   std::vector<BytesView> keys_;
   std::vector<Offset> offsets_;
