@@ -1,5 +1,6 @@
 // How fast does one partition take a leader's appends: validated as a produce request is, written to the page cache?
 //   append_bench <work folder> <batch file> <warm-up appends> <appends> <batches together>
+// With 0 together the batches are only written to a file, one by one: the bound of any engine that writes each by itself.
 #include "measuring.h"
 #include "record/validation.h"
 
@@ -35,17 +36,42 @@ std::int64_t append(storage::PartitionLog& log, std::vector<ByteVector>& batches
   }
   return bytes;
 }
+
+void report(std::int64_t appends, std::int64_t bytes, const bench::Measured& took) {
+  fmt::print(R"({{"side": "cordwood", "bench": "append", "appends": {}, "bytes": {}, "wall_s": {:.6f}, "cpu_s": {:.6f}}})"
+             "\n", appends, bytes, took.wall_s, took.cpu_s);
+}
+
+void write_only(bench::Surroundings& around, const std::string& path, const std::vector<ByteVector>& batches,
+                std::int64_t count) {
+  const auto file = bench::must(around.fs.open(path, io::OpenMode::truncate));
+  bench::must(file->reserve({count * std::ssize(batches.front())}));
+  FilePosition end{0};
+  const auto took = bench::measure(around.clock, [&] {
+    for (std::int64_t i = 0; i < count; ++i) {
+      const ByteVector& batch = batches[static_cast<std::size_t>(i) % batches.size()];
+      bench::must(file->write_at(end, batch));
+      end += ByteCount{std::ssize(batch)};
+    }
+  });
+  bench::must(around.fs.remove_file(path));
+  report(count, end.value, took);
+}
 }  // namespace
 
 int main(int argc, char** argv) {
-  const std::int64_t together = argc == 6 ? std::atoll(argv[5]) : 0;
-  if (together < 1 || together > 64) {
+  const std::int64_t together = argc == 6 ? std::atoll(argv[5]) : -1;
+  if (together < 0 || together > 64) {
     std::fprintf(stderr, "usage: append_bench <work folder> <batch file> <warm-up appends> <appends> <batches together>\n");
     return 1;
   }
   const auto at_once = static_cast<std::size_t>(together);
   bench::Surroundings around;
   auto batches = bench::read_batches(around.fs, argv[2]);
+  if (together == 0) {
+    write_only(around, io::join(argv[1], "bare"), batches, std::atoll(argv[4]));
+    return 0;
+  }
   std::string folder = io::join(argv[1], "measured-0");
   bench::must(around.fs.remove_directory_tree(folder));
   {
@@ -61,7 +87,6 @@ int main(int argc, char** argv) {
   if (log->log_end_offset() < Offset{count}) bench::must(Result<void>(Error{Errc::corrupt, "records are missing"}));
   log->close_abruptly();
   bench::must(around.fs.remove_directory_tree(folder));
-  fmt::print(R"({{"side": "cordwood", "bench": "append", "appends": {}, "bytes": {}, "wall_s": {:.6f}, "cpu_s": {:.6f}}})"
-             "\n", count, bytes, took.wall_s, took.cpu_s);
+  report(count, bytes, took);
   return 0;
 }

@@ -7,14 +7,13 @@ dump         CPU and wall seconds of `dump-log --print-data-log` and of kafka-du
              /dev/null, and to a file, which costs both a copy into the page cache
 find         CPU and wall seconds of `find` over it, by key, expression and offsets
 repair       CPU seconds of `repair --dry-run` over it with one bit flipped
-start        wall time of --version, ours and Kafka's, the two taking turns
+start        wall time of --help of each command, ours and Kafka's, the two taking turns
 
 The log holds the flights (examples/flights) again and again in batches of 100 records. With --compare the two dumps must be the
 same, line by line. CPU seconds are those of the whole process; they stay comparable when others are at work.
 """
 import argparse
 import os
-import resource
 import statistics
 import subprocess
 import sys
@@ -24,17 +23,25 @@ import time
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 sys.path.insert(0, os.path.join(ROOT, "examples", "flights"))
+sys.path.insert(0, os.path.join(ROOT, "tests", "differential", "cli"))
 import flights  # noqa: E402
 import harness  # noqa: E402
 import wire  # noqa: E402
+from cli import MAIN_CLASSES, NOT_OURS  # noqa: E402
+from warm_memory import warm_memory  # noqa: E402
 
-JAVA = ["java", "-Xmx1G", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=4", "-Xshare:auto", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"]
+# The options of kafka-run-class. What the script itself takes is left out, in Kafka's favour.
+JAVA = ["java", "-Xmx256M", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
+        "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15", "-Djava.awt.headless=true", "-Dcom.sun.management.jmxremote=true",
+        "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"]
 
 
 def measured(command, out=None, codes=(0,)):
     """CPU seconds and wall seconds of a process."""
-    begun = time.monotonic()
+    if out and os.path.exists(out):
+        os.remove(out)
     with open(out or os.devnull, "wb") as target:
+        begun = time.monotonic()
         process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=target, stderr=subprocess.PIPE)
         errors = process.stderr.read()
         _, status, usage = os.wait4(process.pid, 0)
@@ -68,6 +75,16 @@ def best(runs, command, **options):
     return min(measured(command, **options) for _ in range(runs))
 
 
+def compare_starts(ours, kafka, runs):
+    for name, main_class in MAIN_CLASSES.items():
+        if name in NOT_OURS:
+            continue
+        sides = ([ours, name.removeprefix("kafka-")], [*kafka, main_class])
+        walls = [[measured([*side, "--help"], codes=(0, 1))[1] for side in sides] for _ in range(runs)]
+        own, theirs = map(statistics.median, zip(*walls))
+        print(f"start of {name}: cordwood {own * 1000:.1f} ms, kafka {theirs * 1000:.0f} ms, ratio {theirs / own:.0f}")
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--mib", type=int, default=1000)
@@ -77,7 +94,7 @@ def main():
     arguments = parser.parse_args()
     ours = harness.binary()
     kafka = [*JAVA, "-cp", f"{harness.kafka_libs()}/*"]
-    with tempfile.TemporaryDirectory(dir=arguments.folder) as folder:
+    with tempfile.TemporaryDirectory(dir=arguments.folder) as folder, warm_memory():
         partition = os.path.join(folder, "flights-0")
         os.mkdir(partition)
         log = os.path.join(partition, "00000000000000000000.log")
@@ -116,17 +133,7 @@ def main():
             f.write(bytes([byte[0] ^ 1]))
         cpu, wall = best(1, [ours, "repair", "--dry-run", partition], codes=(0, 1))
         print(f"repair --dry-run: {cpu:.2f} s of CPU, {wall:.2f} s")
-        for name, main_class in (("dump-log", "org.apache.kafka.tools.DumpLogSegments"), ("topics", "org.apache.kafka.tools.TopicCommand"),
-                                 ("storage", "kafka.tools.StorageTool")):
-            word = "--version" if name != "storage" else "random-uuid"
-            times = {"ours": [], "kafka": []}
-            for _ in range(arguments.runs):
-                times["ours"].append(measured([ours, name, word]))
-                times["kafka"].append(measured([*kafka, main_class, word]))
-            own, theirs = (min(times[side]) for side in ("ours", "kafka"))
-            walls = [statistics.median(wall for _, wall in times[side]) for side in ("ours", "kafka")]
-            print(f"start of {name}: cordwood {own[0] * 1000:.0f} ms of CPU, kafka {theirs[0] * 1000:.0f}, ratio {theirs[0] / max(own[0], 0.001):.0f} (wall {walls[1] / walls[0]:.0f})")
-    print(f"peak memory of a tool: {resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss // 1024} MiB (Kafka's included)")
+    compare_starts(ours, kafka, arguments.runs)
 
 
 if __name__ == "__main__":

@@ -11,9 +11,7 @@ the options of kafka-run-class and kafka-server-start and is warmed up before an
 as well, as every recovery after a crash is. CPU time is of the whole process, compiler and collector threads included; on
 a machine that does other things as well, trust it before the wall clock. Everything measured is also written to build/bench/results.json.
 
-In a virtual machine memory that the guest has not touched yet, or has given back, costs a fault of the host per page of
-the page cache: up to several times what an append costs, alike for both sides, which hides what the engines do. So both
-write as much to a log that they then delete as they append to the one that is measured.
+Both sides of append and compact write into memory that is warm: warm_memory.py says why.
 """
 import argparse
 import json
@@ -24,6 +22,8 @@ import subprocess
 import sys
 import tempfile
 import time
+
+from warm_memory import warm_memory
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "tests/e2e"))
@@ -82,18 +82,20 @@ def heading(text):
     print(f"\n{text}\n  {'':<44} {'Cordwood':>12} {'Kafka':>12}")
 
 
+@warm_memory()
 def bench_append(folder, rounds, results):
     heading("append to one partition, one core (validation included)")
     for name, batches, records, value, warm_up, count in SHAPES:
         file = os.path.join(folder, "batches")
         run([os.path.join(PROGRAMS, "make_batches"), file, str(batches), str(records), str(value)])
-        ours, together, theirs = [], [], []
+        ours, together, bare, theirs = [], [], [], []
         for _ in range(rounds):
             ours += program("append_bench", folder, file, warm_up, count, 1)
             together += program("append_bench", folder, file, warm_up, count, TOGETHER)
+            bare += program("append_bench", folder, file, warm_up, count, 0)
             theirs += engine("append", folder, file, warm_up, count)
-        results.append({"bench": "append", "shape": name, "cordwood": ours, "together": together, "kafka": theirs})
-        for side in (ours, together, theirs):
+        results.append({"bench": "append", "shape": name, "cordwood": ours, "together": together, "bare": bare, "kafka": theirs})
+        for side in (ours, together, bare, theirs):
             for row in side:
                 row["per_s"] = row["appends"] / row["wall_s"]
                 row["mb_per_s"] = row["bytes"] / row["wall_s"] / 1e6
@@ -101,6 +103,7 @@ def bench_append(folder, rounds, results):
         show(name, median(ours, "per_s"), median(theirs, "per_s"), "appends/s", "higher")
         show("", median(ours, "mb_per_s"), median(theirs, "mb_per_s"), "MB/s", "higher")
         show("  per second of CPU", median(ours, "per_cpu_s"), median(theirs, "per_cpu_s"), "appends/s", "higher")
+        show("  the bound: the write alone, no engine", median(bare, "per_s"), median(theirs, "per_s"), "appends/s", "higher")
         show(f"  {TOGETHER} in a turn of the loop", median(together, "per_s"), median(theirs, "per_s"), "appends/s", "higher")
         show("    per second of CPU", median(together, "per_cpu_s"), median(theirs, "per_cpu_s"), "appends/s", "higher")
 
@@ -182,6 +185,7 @@ COMPACTIONS = [
 ]
 
 
+@warm_memory()
 def bench_compact(folder, rounds, results):
     heading("compaction of a log that was never cleaned, one core")
     for name, records, keys, value in COMPACTIONS:
