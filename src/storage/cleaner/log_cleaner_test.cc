@@ -308,7 +308,9 @@ TEST(IoThrottle, SpreadsBytesOverTime) {
 TEST(LogCleaner, WaitsForItsTurnAtTheDisk) {
   World world;
   auto log = open_log(world, compacted());
-  while (log->segments().size() < 4) append_keyed(*log, {{{"key", std::string(200, 'v'), world.clock.now()}}, {}});
+  for (int key = 0; log->segments().size() < 4; ++key) {
+    append_keyed(*log, {{{std::to_string(key), std::string(200, 'v'), world.clock.now()}}, {}});
+  }
   CleanerOptions options;
   options.io_max_bytes_per_second = 1000;
   LogCleaner::Owner owner;
@@ -322,8 +324,8 @@ TEST(LogCleaner, WaitsForItsTurnAtTheDisk) {
   LogCleaner cleaner(world.environment(), {"/data"}, options, owner);
   const ByteCount size = log->size() - log->segments().back().size;
   EXPECT_TRUE(cleaner.clean_once());
-  // Read twice and partly written, at 1000 bytes a second.
-  EXPECT_GE(waited.value, size.value * 2 * 1'000'000);
+  // Read twice and written once, at 1000 bytes a second.
+  EXPECT_GT(waited.value, size.value * 5 / 2 * 1'000'000);
   EXPECT_LT(waited.value, size.value * 4 * 1'000'000);
 }
 
