@@ -48,7 +48,7 @@ class File : public ByteSource {
  public:
   // read_at and native_fd come from ByteSource.
 
-  // Writes all of `bytes` at `position` (pwritev of one or several pieces), making the file longer when needed.
+  // Writes all of `bytes` at `position` (pwrite; pwritev, which costs more, for pieces), making the file longer when needed.
   virtual Result<void> write_at(FilePosition position, BytesView bytes) = 0;
   virtual Result<void> write_at(FilePosition position, std::span<const BytesView> pieces) = 0;
   virtual Result<ByteCount> size() const = 0;

@@ -35,6 +35,7 @@ TEST(PosixCalls, AreRepeatedWhileSignalsInterruptThem) {
     DisturbedCalls disturbed({.interruptions = 3});
     auto file = fs.open(dir / "a", OpenMode::create).value();
     file->write_at({0}, as_bytes(written)).value();
+    file->write_at({0}, std::vector{as_bytes(written)}).value();
     file->truncate({90}).value();
     file->reserve({4096}).value();
     file->sync_data().value();
@@ -45,7 +46,7 @@ TEST(PosixCalls, AreRepeatedWhileSignalsInterruptThem) {
     fs.sync_directory(dir.path()).value();
     auto lock = fs.lock(dir / ".lock").value();
     const auto calls = disturbed.calls();
-    for (const char* name : {"open", "pread", "pwritev", "ftruncate", "fallocate", "fdatasync", "fsync"}) {
+    for (const char* name : {"open", "pread", "pwrite", "pwritev", "ftruncate", "fallocate", "fdatasync", "fsync"}) {
       ASSERT_TRUE(calls.contains(name)) << name;
       EXPECT_EQ(calls.at(name) % 4, 0) << name << ": three interruptions and the call itself, each time";
     }
@@ -117,15 +118,17 @@ TEST(PosixCalls, AnErrorBehindAShortCountIsTold) {
   TemporaryDirectory dir;
   const std::string written = text(20);
   for (const auto& [failure, code] : {std::pair(ENOSPC, Errc::no_space), std::pair(EIO, Errc::io), std::pair(EROFS, Errc::io)}) {
-    auto file = fs.open(dir / "a", OpenMode::truncate).value();
-    {
-      DisturbedCalls disturbed({.at_most = 8, .fail_from = 3, .sys_errno = failure, .only = "pwritev"});
-      const Result<void> result = file->write_at({0}, as_bytes(written));
+    auto file = fs.open(dir / "a", OpenMode::create).value();
+    for (const bool in_pieces : {false, true}) {
+      file->truncate({0}).value();
+      DisturbedCalls disturbed({.at_most = 8, .fail_from = 3, .sys_errno = failure, .only = in_pieces ? "pwritev" : "pwrite"});
+      const BytesView bytes = as_bytes(written);
+      const Result<void> result = in_pieces ? file->write_at({0}, std::vector{bytes}) : file->write_at({0}, bytes);
       ASSERT_FALSE(result);
       EXPECT_EQ(result.error().code, code);
       EXPECT_EQ(result.error().sys_errno, failure);
+      EXPECT_EQ(content_of(fs, dir / "a"), written.substr(0, 16));
     }
-    EXPECT_EQ(content_of(fs, dir / "a"), written.substr(0, 16));
     DisturbedCalls disturbed({.at_most = 8, .fail_from = 2, .sys_errno = EIO, .only = "pread"});
     ByteVector read(16);
     EXPECT_EQ(file->read_at({0}, read).error().sys_errno, EIO);
@@ -138,6 +141,8 @@ TEST(PosixCalls, AWriteOfNothingIsAnErrorAndNoEndlessLoop) {
   auto file = fs.open(dir / "a", OpenMode::create).value();
   DisturbedCalls disturbed({.at_most = 0});
   EXPECT_EQ(file->write_at({0}, as_bytes("x")).error().sys_errno, EIO);
+  EXPECT_EQ(disturbed.calls().at("pwrite"), 1);
+  EXPECT_EQ(file->write_at({0}, std::vector{as_bytes("x")}).error().sys_errno, EIO);
   EXPECT_EQ(disturbed.calls().at("pwritev"), 1);
   ByteVector read(1);
   EXPECT_EQ(file->read_at({0}, read).value(), 0u);
@@ -151,7 +156,8 @@ TEST(PosixCalls, EachRefusalNamesItsCallAndItsFile) {
   const std::vector<std::pair<const char*, std::function<Result<void>()>>> all = {
       {"open", [&]() -> Result<void> { TRY(fs.open(dir / "a", OpenMode::read)); return {}; }},
       {"pread", [&]() -> Result<void> { TRY(file->read_at({0}, byte)); return {}; }},
-      {"pwritev", [&] { return file->write_at({0}, byte); }},
+      {"pwrite", [&] { return file->write_at({0}, byte); }},
+      {"pwritev", [&] { return file->write_at({0}, std::vector{BytesView(byte)}); }},
       {"ftruncate", [&] { return file->truncate({1}); }},
       {"fallocate", [&] { return file->reserve({1}); }},
       {"fdatasync", [&] { return file->sync_data(); }},

@@ -112,6 +112,11 @@ ssize_t pread(int fd, void* into, size_t size, off_t at) {
   return ::syscall(SYS_pread64, fd, into, at_most(size), at);
 }
 
+ssize_t pwrite(int fd, const void* bytes, size_t size, off_t at) {
+  if (is_disturbed("pwrite")) return -1;
+  return ::syscall(SYS_pwrite64, fd, bytes, at_most(size), at);
+}
+
 ssize_t pwritev(int fd, const iovec* pieces, int count, off_t at) {
   if (is_disturbed("pwritev")) return -1;
   size_t size = 0;

@@ -25,6 +25,12 @@ auto retried(Call call) {
   }
 }
 
+// A regular file takes at least a byte or gives an error; anything else would be an endless loop.
+Error write_failed(std::string_view call, ssize_t answer, const Path& path) {
+  if (answer < 0) return call_failed(call, path);
+  return system_error(fmt::format("{} {}: nothing written", call, path), EIO);
+}
+
 // The room that is left on the file's disk, if that has ext4. There a write into allocated blocks is cheaper; XFS
 // allocates ahead by itself, and btrfs would stop compressing.
 std::optional<ByteCount> room_on_ext4(int fd) {
@@ -93,7 +99,13 @@ Result<std::size_t> PosixFile::read_at(FilePosition position, MutableBytesView i
 }
 
 Result<void> PosixFile::write_at(FilePosition position, BytesView bytes) {
-  return write_at(position, std::span<const BytesView>(&bytes, 1));
+  while (!bytes.empty()) {
+    const ssize_t written = retried([&] { return ::pwrite(fd_.get(), bytes.data(), bytes.size(), position.value); });
+    if (written <= 0) return write_failed("pwrite", written, path_);
+    bytes = bytes.subspan(static_cast<std::size_t>(written));
+    position += ByteCount{written};
+  }
+  return {};
 }
 
 Result<void> PosixFile::write_at(FilePosition position, std::span<const BytesView> pieces) {
@@ -115,9 +127,7 @@ Result<void> PosixFile::write_at(FilePosition position, std::span<const BytesVie
       vectors[count++] = {const_cast<std::byte*>(pieces[i].data()) + from, pieces[i].size() - from};
     }
     ssize_t written = retried([&] { return ::pwritev(fd_.get(), vectors, static_cast<int>(count), at); });
-    if (written < 0) return call_failed("pwritev", path_);
-    // A regular file takes at least a byte or gives an error; anything else would be an endless loop.
-    if (written == 0) return system_error(fmt::format("pwritev {}: nothing written", path_), EIO);
+    if (written <= 0) return write_failed("pwritev", written, path_);
     at += written;
     auto left = static_cast<std::size_t>(written);
     while (left > 0) {

@@ -89,10 +89,10 @@ TEST(PosixCallsOfALog, InterruptionsAndShortCountsChangeNothing) {
     EXPECT_EQ(disturbed.batches, undisturbed.batches);
     ASSERT_EQ(disturbed.files.size(), undisturbed.files.size());
     for (const auto& [name, content] : undisturbed.files) EXPECT_TRUE(disturbed.files.at(name) == content) << name;
-    for (const char* name : {"open", "pread", "pwritev", "fsync", "fdatasync"}) {
+    for (const char* name : {"open", "pread", "pwrite", "fsync", "fdatasync"}) {
       EXPECT_GT(disturbed.calls.at(name), 0) << name;
     }
-    EXPECT_GT(disturbed.calls.at("pwritev"), undisturbed.calls.at("pwritev"));
+    EXPECT_GT(disturbed.calls.at("pwrite"), undisturbed.calls.at("pwrite"));
   }
 }
 
@@ -100,7 +100,7 @@ TEST(PosixCallsOfALog, InterruptionsAndShortCountsChangeNothing) {
 TEST(PosixCallsOfALog, ADiskThatFillsUpInsideAWriteLosesNothing) {
   for (const std::size_t at_most : {std::size_t{50}, SIZE_MAX}) {
     for (std::int64_t n = 1;; ++n) {
-      SCOPED_TRACE(testing::Message() << "pwritev " << n << " of " << at_most << " bytes");
+      SCOPED_TRACE(testing::Message() << "pwrite " << n << " of " << at_most << " bytes");
       io::PosixFileSystem fs;
       io::TemporaryDirectory home;
       World world;
@@ -115,7 +115,7 @@ TEST(PosixCallsOfALog, ADiskThatFillsUpInsideAWriteLosesNothing) {
       };
       bool refused = false;
       {
-        io::DisturbedCalls disturbed({.at_most = at_most, .fail_from = n, .sys_errno = ENOSPC, .only = "pwritev"});
+        io::DisturbedCalls disturbed({.at_most = at_most, .fail_from = n, .sys_errno = ENOSPC, .only = "pwrite"});
         for (int i = 0; i < 12 && !refused; ++i) {
           const AppendResult result = append_one();
           refused = result.fault != AppendFault::none;
