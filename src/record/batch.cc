@@ -72,24 +72,6 @@ Result<BatchView> BatchView::parse(BytesView bytes) {
   return BatchView(bytes.first(size));
 }
 
-BatchHeader BatchView::header() const {
-  BatchHeader header;
-  header.base_offset = base_offset();
-  header.batch_length = load_be<std::int32_t>(bytes_, kBatchLength);
-  header.partition_leader_epoch = load_be<std::int32_t>(bytes_, kPartitionLeaderEpoch);
-  header.magic = load_be<std::int8_t>(bytes_, kMagic);
-  header.crc = stored_crc();
-  header.attributes = attributes();
-  header.last_offset_delta = load_be<std::int32_t>(bytes_, kLastOffsetDelta);
-  header.base_timestamp = {load_be<std::int64_t>(bytes_, kBaseTimestamp)};
-  header.max_timestamp = max_timestamp();
-  header.producer_id = load_be<std::int64_t>(bytes_, kProducerId);
-  header.producer_epoch = load_be<std::int16_t>(bytes_, kProducerEpoch);
-  header.base_sequence = load_be<std::int32_t>(bytes_, kBaseSequence);
-  header.record_count = record_count();
-  return header;
-}
-
 std::uint32_t BatchView::computed_crc() const {
   return crc32c(bytes_.subspan(kAttributes));
 }

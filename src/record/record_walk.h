@@ -72,15 +72,15 @@ class Cursor {
   }
   // A length and as many bytes; a negative length is null and has none.
   [[gnu::always_inline]] StructureFault sized(std::int32_t& size, const std::byte*& start) {
-    if (StructureFault fault = varint(size); fault != StructureFault::none) return fault;
+    if (StructureFault fault = varint(size); fault != StructureFault::none) [[unlikely]] return fault;
     start = at_;
     if (size <= 0) return StructureFault::none;
-    if (static_cast<std::size_t>(size) > left()) return StructureFault::bad_field;
+    if (static_cast<std::size_t>(size) > left()) [[unlikely]] return StructureFault::bad_field;
     at_ += size;
     return StructureFault::none;
   }
   StructureFault byte(std::int8_t& out) {
-    if (at_ == end_) return StructureFault::bad_field;
+    if (at_ == end_) [[unlikely]] return StructureFault::bad_field;
     out = static_cast<std::int8_t>(*at_++);
     return StructureFault::none;
   }
@@ -96,15 +96,15 @@ class Cursor {
   };
 
   [[gnu::always_inline]] Raw read(int bits) {
-    if (at_ != end_) {
+    if (at_ != end_) [[likely]] {
       const auto first = static_cast<std::uint32_t>(at_[0]);
       if (first < 0x80) {
         at_ += 1;
         return {first};
       }
-      if (left() >= 2) {
+      if (left() >= 2) [[likely]] {
         const auto second = static_cast<std::uint32_t>(at_[1]);
-        if (second < 0x80) {
+        if (second < 0x80) [[likely]] {
           at_ += 2;
           return {(first & 0x7f) | (second << 7)};
         }
@@ -130,18 +130,19 @@ class Cursor {
 };
 
 // Reads the record that starts at `at` and steps over it. With OnHeader, each header is handed to
-// on_header(key start, key size, value start, value size). Inlined, the shape stays in registers.
+// on_header(key start, key size, value start, value size). Inlined, the shape stays in registers. Faults are marked as
+// unlikely: behind so many ways out g++ would take the rest for code that never runs, and make it small instead of fast.
 template <class OnHeader>
 [[gnu::always_inline]] inline StructureFault read_shape(const std::byte*& at, const std::byte* end, std::int64_t largest,
                                                         RecordShape& shape, OnHeader&& on_header) {
 #define CORDWOOD_STEP(...) \
-  if (StructureFault step_fault = (__VA_ARGS__); step_fault != StructureFault::none) return step_fault
+  if (StructureFault step_fault = (__VA_ARGS__); step_fault != StructureFault::none) [[unlikely]] return step_fault
   Cursor prefix(at, end);
-  if (StructureFault fault = prefix.varint(shape.body_size); fault != StructureFault::none)
+  if (StructureFault fault = prefix.varint(shape.body_size); fault != StructureFault::none) [[unlikely]]
     return fault == StructureFault::bad_field ? StructureFault::premature_end : fault;
-  if (shape.body_size < 0) return StructureFault::bad_length;
-  if (shape.body_size > largest) return StructureFault::record_too_large;
-  if (static_cast<std::size_t>(shape.body_size) > prefix.left()) return StructureFault::premature_end;
+  if (shape.body_size < 0) [[unlikely]] return StructureFault::bad_length;
+  if (shape.body_size > largest) [[unlikely]] return StructureFault::record_too_large;
+  if (static_cast<std::size_t>(shape.body_size) > prefix.left()) [[unlikely]] return StructureFault::premature_end;
   shape.end = prefix.at() + shape.body_size;
   Cursor body(prefix.at(), shape.end);
   CORDWOOD_STEP(body.byte(shape.attributes));
@@ -151,7 +152,7 @@ template <class OnHeader>
   CORDWOOD_STEP(body.sized(shape.value_size, shape.value));
   CORDWOOD_STEP(body.varint(shape.header_count));
   // Each header takes at least two bytes; Kafka compares with the bytes left, and so do we.
-  if (shape.header_count < 0 || static_cast<std::size_t>(shape.header_count) > body.left())
+  if (shape.header_count < 0 || static_cast<std::size_t>(shape.header_count) > body.left()) [[unlikely]]
     return StructureFault::bad_header_count;
   shape.headers = body.at();
   for (std::int32_t i = 0; i < shape.header_count; ++i) {
@@ -160,11 +161,11 @@ template <class OnHeader>
     const std::byte* key = nullptr;
     const std::byte* value = nullptr;
     CORDWOOD_STEP(body.sized(key_size, key));
-    if (key_size < 0) return StructureFault::null_header_key;
+    if (key_size < 0) [[unlikely]] return StructureFault::null_header_key;
     CORDWOOD_STEP(body.sized(value_size, value));
     on_header(key, key_size, value, value_size);
   }
-  if (body.left() != 0) return StructureFault::bad_length;
+  if (body.left() != 0) [[unlikely]] return StructureFault::bad_length;
   at = shape.end;
   return StructureFault::none;
 #undef CORDWOOD_STEP

@@ -9,7 +9,7 @@
 namespace cordwood::record {
 namespace {
 
-ValidatedBatch refuse(ProduceFault fault, std::optional<std::string> message = std::nullopt) {
+[[gnu::cold]] ValidatedBatch refuse(ProduceFault fault, std::optional<std::string> message = std::nullopt) {
   ValidatedBatch refused;
   refused.fault = fault;
   refused.message = std::move(message);
@@ -102,18 +102,18 @@ class RecordChecker {
     std::int64_t age = subtract_wrapping(rules_.now.value, timestamp);
     return age > rules_.timestamp_before_max.value || subtract_wrapping(0, age) > rules_.timestamp_after_max.value;
   }
-  void refuse_key(std::int32_t index) {
+  [[gnu::cold]] void refuse_key(std::int32_t index) {
     faults_.push_back({index, fmt::format("Compacted topic cannot accept message without key in topic partition {}",
                                           rules_.topic_partition)});
   }
-  void refuse_timestamp(std::int32_t index, const RecordShape& shape, std::int64_t timestamp) {
+  [[gnu::cold]] void refuse_timestamp(std::int32_t index, RecordShape shape, std::int64_t timestamp) {
     timestamp_refused_ = true;
     faults_.push_back(
         {index, fmt::format("Timestamp {} of message with offset {} is out of range. The timestamp should "
                             "be within [{}, {}]",
                             timestamp, shape.offset_delta, earliest_, latest_)});
   }
-  void refuse_type(std::int32_t index, const RecordShape& shape, std::int64_t timestamp) {
+  [[gnu::cold]] void refuse_type(std::int32_t index, RecordShape shape, std::int64_t timestamp) {
     timestamp_refused_ = true;
     faults_.push_back(
         {index,
@@ -226,12 +226,9 @@ ValidatedBatch validate_batch(MutableBytesView bytes, const ValidationRules& rul
 
   if (target.codec != *source || (*source != Codec::none && !checker.offsets_in_order()))
     return rebuild(header, plain, target, rules);
-  ValidatedBatch accepted;
   const bool append_time = rules.timestamp_type == TimestampType::log_append_time;
   set_max_timestamp(bytes, rules.timestamp_type, append_time ? rules.now : checker.max_timestamp());
-  accepted.batch = bytes;
-  accepted.header = view.header();
-  return accepted;
+  return {.message = std::nullopt, .batch = bytes, .header = view.header()};
 }
 
 }  // namespace

@@ -19,14 +19,9 @@ Result<EntryPrefix> read_prefix(BytesView bytes) {
 Result<EntryInfo> check_entry(BytesView entry) {
   if (entry.size() < kMagicPrefix) return Error{Errc::corrupt, fmt::format("an entry of {} bytes", entry.size())};
   EntryPrefix prefix = TRY(read_prefix(entry));
-  EntryInfo info;
-  info.magic = prefix.magic;
-  info.size = prefix.total_size();
   if (prefix.magic == 0 || prefix.magic == 1) {
-    LegacyMessage message = TRY(parse_legacy_header(entry));
-    info.base_offset = info.last_offset = message.offset;
-    info.max_timestamp = message.timestamp;
-    return info;
+    const LegacyMessage message = TRY(parse_legacy_header(entry));
+    return EntryInfo{prefix.magic, message.offset, message.offset, message.timestamp, prefix.total_size(), std::nullopt};
   }
   if (prefix.magic != 2)
     return Error{Errc::unsupported, fmt::format("magic {} at offset {}", prefix.magic, prefix.offset)};
@@ -34,11 +29,12 @@ Result<EntryInfo> check_entry(BytesView entry) {
   if (std::uint32_t computed = batch.computed_crc(); computed != batch.stored_crc())
     return Error{Errc::corrupt, fmt::format("the batch at offset {} has CRC {:#010x}, computed {:#010x}", prefix.offset,
                                             batch.stored_crc(), computed)};
-  info.header = batch.header();
-  info.base_offset = info.header->base_offset;
-  info.last_offset = info.header->last_offset();
-  info.max_timestamp = info.header->max_timestamp;
-  return info;
+  return EntryInfo{.magic = prefix.magic,
+                   .base_offset = batch.base_offset(),
+                   .last_offset = batch.last_offset(),
+                   .max_timestamp = batch.max_timestamp(),
+                   .size = prefix.total_size(),
+                   .header = batch.header()};
 }
 
 }  // namespace cordwood::record
