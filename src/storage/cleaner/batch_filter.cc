@@ -176,7 +176,19 @@ Result<FilteredBatch> BatchFilter::filter(BytesView entry, ByteVector& out) {
   } else {
     discard = transactions_.is_aborted(header);
   }
-  const bool stays = must_stay(header);
+  const std::size_t start = out.size();
+  const auto copy = [&] {
+    out.insert(out.end(), entry.begin(), entry.end());
+    result.fate = BatchFate::copied;
+    result.records_kept = result.records_read;
+    result.info = info_of(header, size_of(entry));
+    result.info.position = {static_cast<std::int64_t>(start)};
+    return result;
+  };
+  // Its records were walked, and inflated, when their keys were put.
+  if (!discard && header.record_count > 0 && map_.all_live(header.base_offset, header.last_offset(), header.record_count)) {
+    return copy();
+  }
 
   kept_.clear();
   record::ScratchBuffer scratch;
@@ -186,24 +198,18 @@ Result<FilteredBatch> BatchFilter::filter(BytesView entry, ByteVector& out) {
   }
   result.records_kept = std::ssize(kept_);
 
-  const std::size_t start = out.size();
   if (!kept_.empty()) {
     const bool new_horizon =
         !header.has_delete_horizon() && (empty_transaction || std::ranges::any_of(kept_, is_tombstone));
-    if (result.records_kept == result.records_read && !new_horizon) {
-      out.insert(out.end(), entry.begin(), entry.end());
-      result.fate = BatchFate::copied;
-      result.info = info_of(header, size_of(entry));
-    } else {
-      std::optional<TimestampMs> horizon;
-      if (new_horizon) {
-        horizon = TimestampMs{record::add_wrapping(settings.now.value, settings.delete_retention_ms.value)};
-      } else if (header.has_delete_horizon()) {
-        horizon = header.base_timestamp;
-      }
-      rewrite(header, horizon, out, result);
+    if (result.records_kept == result.records_read && !new_horizon) return copy();
+    std::optional<TimestampMs> horizon;
+    if (new_horizon) {
+      horizon = TimestampMs{record::add_wrapping(settings.now.value, settings.delete_retention_ms.value)};
+    } else if (header.has_delete_horizon()) {
+      horizon = header.base_timestamp;
     }
-  } else if (stays) {
+    rewrite(header, horizon, out, result);
+  } else if (must_stay(header)) {
     const ByteVector empty = record::make_empty_batch(header);
     out.insert(out.end(), empty.begin(), empty.end());
     result.fate = BatchFate::emptied;

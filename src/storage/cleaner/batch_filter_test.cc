@@ -384,5 +384,19 @@ TEST(BatchFilter, AKeyLikeAMarkersDoesNotRemoveTheMarker) {
   EXPECT_EQ(f.run(marker(1, 12, false)).fate, BatchFate::copied);
 }
 
+TEST(BatchFilter, ABatchThatIsLiveAsAWholeIsCopiedOnlyWithAGoodChecksum) {
+  Filter f;
+  f.map.start(100, Offset{10});
+  f.last("a", 10);
+  f.last("b", 11);
+  f.last("c", 12);
+  f.map.complete();
+  ByteVector batch = make_keyed(three());
+  EXPECT_EQ(f.run(batch).records_kept, 3);
+  EXPECT_EQ(f.out, batch);
+  batch[batch.size() - 2] ^= std::byte{1};
+  EXPECT_EQ(f.filter.filter(batch, f.out).error().code, Errc::corrupt);
+}
+
 }  // namespace
 }  // namespace cordwood::storage::batch_filter_test

@@ -404,5 +404,22 @@ TEST(CleaningPass, ASupersededSegmentGoesButForTheLastBatchOfAProducer) {
   EXPECT_EQ(log->size(), one_batch + ByteCount{record::kHeaderSize});
 }
 
+// A produce may carry such a batch. The fate of the record that claims offset 1 is not that of the one which is there.
+TEST(CleaningPass, ARecordWithTheOffsetOfTheNextBatchDoesNotTakeThatAlong) {
+  World world;
+  auto log = open_log(world, compacted());
+  for (const char* key : {"superseded", "only"}) {
+    ByteVector batch = make_keyed({{{key, "first"}}, {}});
+    constexpr std::size_t kOffsetDelta = record::kHeaderSize + 3;  // behind length, attributes and timestamp
+    batch[kOffsetDelta] = static_cast<std::byte>(zigzag_encode(1));
+    record::update_crc(batch);
+    ASSERT_EQ(log->append_as_leader(batch, {0}, AppendOrigin::client).fault, AppendFault::none);
+  }
+  append_keyed(*log, {{{"superseded", "second"}}, {}});
+  log->roll().value();
+  clean(*log, world);
+  EXPECT_EQ(records_of(*log), (std::vector<ReadBack>{{2, "only", "first"}, {2, "superseded", "second"}}));
+}
+
 }  // namespace
 }  // namespace cordwood::storage::cleaning_pass_test

@@ -86,13 +86,13 @@ class SipState {
   return word;
 }
 
-// Hashes the keys in groups of as many as Word has lanes, and answers how many that were: a rest is left.
+// Hashes the keys in groups of as many as Word has lanes, and there must be one. The last group overlaps the one before.
 template <class Word>
-[[gnu::always_inline]] inline std::size_t hash_groups(std::uint64_t k0, std::uint64_t k1,
-                                                      std::span<const BytesView> keys, KeyHash* hashes) {
+[[gnu::always_inline]] inline void hash_groups(std::uint64_t k0, std::uint64_t k1, std::span<const BytesView> keys,
+                                               KeyHash* hashes) {
   constexpr std::size_t kLanes = sizeof(Word) / 8;
-  std::size_t done = 0;
-  for (; done + kLanes <= keys.size(); done += kLanes) {
+  for (std::size_t done = 0; done < keys.size(); done += kLanes) {
+    done = std::min(done, keys.size() - kLanes);
     const BytesView* group = keys.data() + done;
     std::size_t longest = 0;
     Word sizes{}, closing{};
@@ -116,21 +116,20 @@ template <class Word>
     state.finish(low, high);
     for (std::size_t lane = 0; lane < kLanes; ++lane) hashes[done + lane] = {low[lane], high[lane]};
   }
-  return done;
 }
 
 #if defined(__x86_64__)
 using FourWords [[gnu::vector_size(32)]] = std::uint64_t;
 using EightWords [[gnu::vector_size(64)]] = std::uint64_t;
 
-[[gnu::target("avx2")]] std::size_t hash_fours(std::uint64_t k0, std::uint64_t k1, std::span<const BytesView> keys,
-                                               KeyHash* hashes) {
-  return hash_groups<FourWords>(k0, k1, keys, hashes);
+[[gnu::target("avx2")]] void hash_fours(std::uint64_t k0, std::uint64_t k1, std::span<const BytesView> keys,
+                                        KeyHash* hashes) {
+  hash_groups<FourWords>(k0, k1, keys, hashes);
 }
 
-[[gnu::target("avx512f")]] std::size_t hash_eights(std::uint64_t k0, std::uint64_t k1, std::span<const BytesView> keys,
-                                                   KeyHash* hashes) {
-  return hash_groups<EightWords>(k0, k1, keys, hashes);
+[[gnu::target("avx512f")]] void hash_eights(std::uint64_t k0, std::uint64_t k1, std::span<const BytesView> keys,
+                                            KeyHash* hashes) {
+  hash_groups<EightWords>(k0, k1, keys, hashes);
 }
 #endif
 
@@ -147,12 +146,11 @@ KeyHash KeyHasher::operator()(BytesView key) const {
 
 void KeyHasher::hash_all(std::span<const BytesView> keys, std::vector<KeyHash>& hashes) const {
   hashes.resize(keys.size());
-  std::size_t done = 0;
 #if defined(__x86_64__)
-  if (__builtin_cpu_supports("avx512f")) done = hash_eights(k0_, k1_, keys, hashes.data());
-  if (__builtin_cpu_supports("avx2")) done += hash_fours(k0_, k1_, keys.subspan(done), hashes.data() + done);
+  if (keys.size() >= 8 && __builtin_cpu_supports("avx512f")) return hash_eights(k0_, k1_, keys, hashes.data());
+  if (keys.size() >= 4 && __builtin_cpu_supports("avx2")) return hash_fours(k0_, k1_, keys, hashes.data());
 #endif
-  for (; done < keys.size(); ++done) hashes[done] = (*this)(keys[done]);
+  std::ranges::transform(keys, hashes.begin(), *this);
 }
 
 }  // namespace cordwood::storage

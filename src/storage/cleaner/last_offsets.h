@@ -1,12 +1,12 @@
-// storage/cleaner/last_offsets.h — two bits for each offset of the dirty part: was a record there put into the offset map,
-// and was it the last one of its key when the map was complete?
+// storage/cleaner/last_offsets.h — three bits for each offset of the dirty part: was a record there put into the offset
+// map, has a later one of its key come since, and is it a tombstone?
 //
-// The second half of a pass then asks for the fate of such a record by its offset, in memory that it walks through in
-// order, instead of hashing the key again and looking for it all over the map. Only a record that was put is known; for any
-// other the map itself must be asked. While the map is built nothing is known: to unmark the record before, at each put, would
-// be a miss of the cache for each. One thread.
+// The second half of a pass then asks for the fate of a record, a batch or a segment by its offsets, in memory that it
+// walks through in order, instead of hashing each key again and looking for it all over the map. Only a record that was
+// put is known; for any other the map itself must be asked. Why: docs/decisions/0010-fate-by-offset.md. One thread.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 
 #include "base/types.h"
@@ -20,66 +20,77 @@ class LastOffsets {
 
   // For offsets in [first, first + count), none of which is known. Where that takes more than `at_most` none ever will be.
   void start(Offset first, std::int64_t count, ByteCount at_most) {
+    const std::size_t groups = static_cast<std::size_t>(count) / kPerGroup + 1;
     first_ = first;
-    count_ = count > 0 && count / kPerByte < at_most.value ? count : 0;
+    count_ = count > 0 && groups <= static_cast<std::size_t>(at_most.value) / sizeof(Group) ? count : 0;
     is_complete_ = false;
     memory_ = ZeroedMemory();
-    if (count_ > 0) memory_ = ZeroedMemory(static_cast<std::size_t>(count_ / kPerByte + 1));
-    bits_ = static_cast<std::uint8_t*>(memory_.data());
+    if (count_ > 0) memory_ = ZeroedMemory(groups * sizeof(Group));
+    groups_ = static_cast<Group*>(memory_.data());
   }
 
-  void put(Offset offset) {
-    if (holds(offset)) set(offset, kKnown);
-  }
-  // For each key once, when all are put; then complete().
-  void mark_last(Offset offset) {
-    if (holds(offset)) set(offset, kLast);
-  }
+  void mark_put(Offset offset) { mark(&Group::put, offset); }
+  void mark_superseded(Offset offset) { mark(&Group::superseded, offset); }
+  void mark_tombstone(Offset offset) { mark(&Group::tombstone, offset); }
+  // All marks are made. Nothing is known before.
   void complete() { is_complete_ = true; }
-  // Forgets everything, for good: where one offset was put twice, its bits speak of two records.
+  // Forgets everything, for good: where two records may have one offset, its bits speak of both.
   void give_up() { count_ = 0; }
 
   Standing standing(Offset offset) const {
     if (!is_complete_ || !holds(offset)) return Standing::unknown;
-    switch ((bits_[at(offset)] >> shift(offset)) & (kKnown | kLast)) {
-      case kKnown | kLast: return Standing::last;
-      case kKnown: return Standing::superseded;
-      default: return Standing::unknown;
-    }
+    const Group& group = groups_[index(offset) / kPerGroup];
+    if ((group.put & bit(offset)) == 0) return Standing::unknown;
+    return (group.superseded & bit(offset)) != 0 ? Standing::superseded : Standing::last;
   }
-  // Whether exactly `records` of the offsets from `first` to `last` were put, and all of them are superseded.
+  // Whether exactly `records` of the offsets from `first` to `last` (inclusive) were put, and all of them are superseded.
   bool all_superseded(Offset first, Offset last, std::int64_t records) const {
-    if (!is_complete_ || !holds(first) || !holds(last)) return false;
-    for (Offset offset = first; offset <= last; ++offset.value) {
-      const unsigned bits = bits_[at(offset)] >> shift(offset);
-      if ((bits & kLast) != 0) return false;
-      records -= bits & kKnown;
-    }
-    return records == 0;
+    return all_are(first, last, records, [](const Group& group) { return group.superseded; });
+  }
+  // The same for: each is the last of its key, and has a value.
+  bool all_live(Offset first, Offset last, std::int64_t records) const {
+    return all_are(first, last, records, [](const Group& group) { return ~(group.superseded | group.tombstone); });
   }
 
  private:
-  static constexpr unsigned kPerByte = 4;
-  static constexpr unsigned kKnown = 1;
-  static constexpr unsigned kLast = 2;
+  using Bits = std::uint64_t;
+  static constexpr std::size_t kPerGroup = 64;
+  struct Group {
+    Bits put;
+    Bits superseded;
+    Bits tombstone;
+  };
 
   // Offsets come from files and may be anything: the difference is taken without a sign, which cannot overflow.
-  bool holds(Offset offset) const {
-    return static_cast<std::uint64_t>(offset.value) - static_cast<std::uint64_t>(first_.value) <
-           static_cast<std::uint64_t>(count_);
+  std::uint64_t index(Offset offset) const {
+    return static_cast<std::uint64_t>(offset.value) - static_cast<std::uint64_t>(first_.value);
   }
-  std::size_t at(Offset offset) const { return static_cast<std::size_t>((offset - first_).value) / kPerByte; }
-  void set(Offset offset, unsigned bit) {
-    std::uint8_t& byte = bits_[at(offset)];
-    byte = static_cast<std::uint8_t>(byte | (bit << shift(offset)));
+  bool holds(Offset offset) const { return index(offset) < static_cast<std::uint64_t>(count_); }
+  Bits bit(Offset offset) const { return Bits{1} << (index(offset) % kPerGroup); }
+  void mark(Bits Group::* which, Offset offset) {
+    if (holds(offset)) groups_[index(offset) / kPerGroup].*which |= bit(offset);
   }
-  unsigned shift(Offset offset) const { return static_cast<unsigned>((offset - first_).value) % kPerByte * 2; }
+
+  template <class Wanted>
+  bool all_are(Offset first, Offset last, std::int64_t records, Wanted wanted) const {
+    if (!is_complete_ || !holds(first) || !holds(last)) return false;
+    const std::size_t front = index(first) / kPerGroup;
+    const std::size_t back = index(last) / kPerGroup;
+    for (std::size_t at = front; at <= back; ++at) {
+      Bits put = groups_[at].put;
+      if (at == front) put &= ~(bit(first) - 1);
+      if (at == back) put &= bit(last) | (bit(last) - 1);
+      if ((put & ~wanted(groups_[at])) != 0) return false;
+      records -= std::popcount(put);
+    }
+    return records == 0;
+  }
 
   Offset first_{0};
   std::int64_t count_ = 0;
   bool is_complete_ = false;
   ZeroedMemory memory_;
-  std::uint8_t* bits_ = nullptr;  // all of memory_
+  Group* groups_ = nullptr;  // all of memory_
 };
 
 }  // namespace cordwood::storage

@@ -17,7 +17,7 @@ constexpr std::int64_t kSmallestTable = 64;
 // into a table that is larger than it must be miss the caches for nothing.
 constexpr std::int64_t kFirstTable = 64 * 1024;
 // What the bits of LastOffsets may take beside the table.
-constexpr std::int64_t kLastOffsetsShare = 16;
+constexpr std::int64_t kLastOffsetsShare = 10;
 
 }  // namespace
 
@@ -60,10 +60,14 @@ std::size_t OffsetMap::put_all(std::span<const KeyHash> keys, std::span<const Of
     if (i + kAhead < keys.size()) prefetch(keys[i + kAhead]);
     const Offset offset = offsets[i];
     Slot& slot = slots_[find_slot(keys[i])];
-    size_ += slot.offset_plus_one == 0 ? 1 : 0;
+    if (slot.offset_plus_one == 0) {
+      ++size_;
+    } else {
+      last_offsets_.mark_superseded({slot.offset_plus_one - 1});
+    }
     slot = {keys[i], offset.value + 1};
     if (offset <= latest_) last_offsets_.give_up();
-    last_offsets_.put(offset);
+    last_offsets_.mark_put(offset);
     latest_ = offset;
     ++puts_;
     if (size_ >= grow_at_) grow();
@@ -117,7 +121,6 @@ void OffsetMap::grow() {
 }
 
 void OffsetMap::complete() {
-  for_each_used_below(slot_count_, [&](std::size_t i) { last_offsets_.mark_last({slots_[i].offset_plus_one - 1}); });
   last_offsets_.complete();
   is_complete_ = true;
 }

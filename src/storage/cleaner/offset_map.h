@@ -65,6 +65,13 @@ class OffsetMap {
   bool all_superseded(Offset first, Offset last, std::int64_t records) const {
     return last_offsets_.all_superseded(first, last, records);
   }
+  // The same for: each is the last of its key, and none was noted as a tombstone.
+  bool all_live(Offset first, Offset last, std::int64_t records) const {
+    return last_offsets_.all_live(first, last, records);
+  }
+  void note_tombstone(Offset offset) { last_offsets_.mark_tombstone(offset); }
+  // A record claims an offset that may be another one's: in this pass only keys tell.
+  void distrust_offsets() { last_offsets_.give_up(); }
 
   std::int64_t size() const { return size_; }
   std::int64_t limit() const { return limit_; }  // of keys

@@ -114,7 +114,10 @@ Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_batch(const record::BatchV
         if (shape.has_key() && offset >= range_.first_dirty) {
           keys_.emplace_back() = shape.key_bytes();
           offsets_.push_back(offset);
+          if (shape.value_size < 0) map_.note_tombstone(offset);
         }
+        // Kafka takes any deltas in a batch that is not compressed.
+        if (shape.offset_delta < 0 || shape.offset_delta > header.last_offset_delta) map_.distrust_offsets();
         return record::Walk::go_on;
       });
   if (!end.ok()) return record::structure_error(end);
@@ -124,6 +127,7 @@ Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_batch(const record::BatchV
 }
 
 Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_legacy(BytesView entry) {
+  map_.distrust_offsets();  // the messages inside a wrapper may have any
   Goes goes = Goes::on;
   TRY(record::for_each_legacy_record(
       entry,

@@ -254,5 +254,28 @@ TEST(OffsetMap, AgreesWithAModelWhenNearlyFull) {
   }
 }
 
+// Every range, also those that begin, end or lie in between the borders of the words that hold the bits.
+TEST(OffsetMap, RangesAgreeWithTheirSingleOffsets) {
+  Map m(2000, 0.9);
+  m.map.start(400, Offset{7});
+  constexpr std::int64_t kTombstone = 350;
+  for (std::int64_t offset = 7; offset < 407; ++offset) {
+    if (offset % 50 != 49) m.put(offset < 180 ? "again" : std::to_string(offset), offset);
+  }
+  m.map.note_tombstone({kTombstone});
+  m.map.complete();
+  for (std::int64_t first = 7; first < 407; ++first) {
+    std::int64_t records = 0;
+    for (std::int64_t last = first; last < 407; ++last) {
+      if (last % 50 != 49) ++records;
+      if (records == 0) continue;
+      const bool has_tombstone = first <= kTombstone && kTombstone <= last;
+      ASSERT_EQ(m.map.all_superseded({first}, {last}, records), last < 179) << first << ".." << last;
+      ASSERT_EQ(m.map.all_live({first}, {last}, records), first >= 179 && !has_tombstone) << first << ".." << last;
+      ASSERT_FALSE(m.map.all_live({first}, {last}, records + 1));
+    }
+  }
+}
+
 }  // namespace
 }  // namespace cordwood::storage::offset_map_test
