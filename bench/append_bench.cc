@@ -7,6 +7,10 @@
 namespace {
 using namespace cordwood;
 
+void expect_appended(const storage::AppendResult& result) {
+  if (result.fault != storage::AppendFault::none) bench::must(Result<void>(Error{Errc::io, "not appended"}));
+}
+
 // `together`: so many batches go to the log in one call, as those do that come for a partition in one turn of a loop.
 std::int64_t append(storage::PartitionLog& log, std::vector<ByteVector>& batches, std::int64_t count, std::size_t together,
                     const SystemClock& clock) {
@@ -22,16 +26,14 @@ std::int64_t append(storage::PartitionLog& log, std::vector<ByteVector>& batches
     auto valid = record::validate_produce(batch, rules);
     if (valid.fault != record::ProduceFault::none) bench::must(Result<void>(Error{Errc::invalid, "refused"}));
     bytes += static_cast<std::int64_t>(batch.size());
+    if (together == 1) {
+      expect_appended(log.append_as_leader(valid.batch, LeaderEpoch{0}, storage::AppendOrigin::client));
+      continue;
+    }
     gathered.push_back(valid.batch);
     if (gathered.size() < together && i + 1 < count) continue;
-    if (together == 1) {
-      results.assign(1, log.append_as_leader(gathered.front(), LeaderEpoch{0}, storage::AppendOrigin::client));
-    } else {
-      log.append_all_as_leader(gathered, LeaderEpoch{0}, storage::AppendOrigin::client, results);
-    }
-    for (const auto& appended : results) {
-      if (appended.fault != storage::AppendFault::none) bench::must(Result<void>(Error{Errc::io, "not appended"}));
-    }
+    log.append_all_as_leader(gathered, LeaderEpoch{0}, storage::AppendOrigin::client, results);
+    std::ranges::for_each(results, expect_appended);
     gathered.clear();
   }
   return bytes;

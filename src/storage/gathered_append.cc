@@ -61,7 +61,7 @@ std::size_t PartitionLog::Impl::append_gathered(std::span<const MutableBytesView
     pieces.reserve(run.size());
     for (const BatchToAppend& batch : run) pieces.push_back(batch.bytes);
     whole.log_start_offset = log_start.load(std::memory_order_relaxed);
-    whole = write(pieces, run, std::move(whole));
+    if (const Result<void> written = write(pieces, run, whole); !written) whole = failed_append(written.error(), false);
     flush_messages = config.flush_messages;
   }
   if (whole.fault == AppendFault::storage_error) finish_append(whole, Offset{0}, DueFlush::by_caller);

@@ -317,7 +317,10 @@ Result<bool> PartitionLog::Impl::roll_when_due(std::span<const BatchToAppend> ba
   append.size = size;
   for (const BatchToAppend& batch : batches) append.max_timestamp = std::max(append.max_timestamp, batch.info.max_timestamp);
   append.last_offset = batches.back().info.last_offset;
-  const RollReason reason = should_roll(TRY(active().roll_candidate()), append, config, env.clock->now());
+  const Result<RollCandidate> segment = active().roll_candidate();
+  if (!segment) return segment.error();
+  const TimestampMs now = segment->ages_by_records() ? kNoTimestamp : env.clock->now();
+  const RollReason reason = should_roll(*segment, append, config, now);
   if (reason == RollReason::none && !torn_tail) return false;
   // The first offset of a compressed legacy entry is unknown: the lowest that it can be.
   const BatchInfo& first = batches.front().info;
@@ -393,29 +396,27 @@ std::int64_t PartitionLog::Impl::aborted_entries_of(std::span<const BatchToAppen
   return entries;
 }
 
-AppendResult PartitionLog::Impl::append(BytesView bytes, std::span<BatchToAppend> batches, AppendOrigin origin,
-                                        const TransactionRules& rules) {
-  AppendResult result;
+// Inlined: after a system call the processor has forgotten where to return to, and guesses wrong at each level.
+[[gnu::always_inline]] inline Result<void> PartitionLog::Impl::append(BytesView bytes, std::span<BatchToAppend> batches,
+                                                                      AppendOrigin origin, const TransactionRules& rules,
+                                                                      AppendResult& result) {
   result.log_start_offset = log_start.load(std::memory_order_relaxed);
-  if (Result<void> noted = note_epochs(batches); !noted) return failed_append(noted.error(), false);
+  TRY(note_epochs(batches));
   const ByteCount size{static_cast<std::int64_t>(bytes.size())};
   if (size > config.segment_bytes) {
     result.fault = AppendFault::record_list_too_large;
-    return result;
+    return {};
   }
   // A refused append has rolled, as in Kafka. But not over a gap: the active segment would begin above the log end.
   const bool over_gap = batches.front().info.base_offset > end.load().offset;
-  if (over_gap && refused_by_producers(batches, origin, rules, result)) return result;
-  Result<bool> rolled = roll_when_due(batches, size);
-  if (!rolled) return failed_append(rolled.error(), false);
-  result.rolled = *rolled;
-  if (!over_gap && refused_by_producers(batches, origin, rules, result)) return result;
-  return write(std::span(&bytes, 1), batches, std::move(result));
+  if (over_gap && refused_by_producers(batches, origin, rules, result)) return {};
+  result.rolled = TRY(roll_when_due(batches, size));
+  if (!over_gap && refused_by_producers(batches, origin, rules, result)) return {};
+  return write(std::span(&bytes, 1), batches, result);
 }
 
-AppendResult PartitionLog::Impl::write(std::span<const BytesView> pieces, std::span<const BatchToAppend> batches,
-                                       AppendResult result) {
-  const auto failed_with = [&](const Error& why) { return failed_append(why, result.rolled); };
+Result<void> PartitionLog::Impl::write(std::span<const BytesView> pieces, std::span<const BatchToAppend> batches,
+                                       AppendResult& result) {
   FilePosition position{active().size().value};
   std::array<BatchInfo, 1> single;
   std::vector<BatchInfo> several;
@@ -428,17 +429,13 @@ AppendResult PartitionLog::Impl::write(std::span<const BytesView> pieces, std::s
   }
   // A marker may add to the transaction index: not to one that lacks what came before.
   const auto is_marker = [](const BatchToAppend& batch) { return batch.info.magic == 2 && batch.header.is_control(); };
-  if (!active().txn_index_is_trusted() && std::ranges::any_of(batches, is_marker)) {
-    if (Result<void> trusted = trust_active_txn_index(); !trusted) return failed_with(trusted.error());
-  }
+  if (!active().txn_index_is_trusted() && std::ranges::any_of(batches, is_marker)) TRY(trust_active_txn_index());
   // Without its entry a transaction that was aborted would be served: room for the entry is found before the marker is written.
   std::shared_ptr<TxnIndex> kept_open;
   if (const std::int64_t entries = aborted_entries_of(batches); entries > 0) {
-    Result<std::shared_ptr<TxnIndex>> reserved = active().reserve_aborted(entries);
-    if (!reserved) return failed_with(reserved.error());
-    kept_open = std::move(*reserved);
+    kept_open = TRY(active().reserve_aborted(entries));
   }
-  if (Result<void> written = active().append(pieces, infos); !written) return failed_with(written.error());
+  TRY(active().append(pieces, infos));
   result.base_offset = batches.front().info.base_offset;
   result.last_offset = batches.back().info.last_offset;
   // At once, whatever happens next: a later append must not use these offsets again.
@@ -450,18 +447,18 @@ AppendResult PartitionLog::Impl::write(std::span<const BytesView> pieces, std::s
   end.store({new_end, active().base_offset(), position});
 
   for (const BatchToAppend& batch : batches) {
-    if (batch.info.magic < 2) continue;
+    if (batch.info.magic < 2 || !batch.header.has_producer_id()) continue;
     const Result<std::optional<CompletedTransaction>> completed = note_batch(producers, batch.header, batch.bytes);
     if (!completed || !*completed || !(*completed)->aborted) continue;
     Result<void> noted = active().append_aborted({(*completed)->producer_id, (*completed)->first_offset,
                                                   (*completed)->last_offset,
                                                   producers.last_stable_offset_after(**completed)});
     // The marker is in the log already. No room now, on a file system that cannot reserve any, is as bad as a broken disk.
-    if (!noted) return failed_with({Errc::io, noted.error().what, noted.error().sys_errno});
+    if (!noted) return Error{Errc::io, noted.error().what, noted.error().sys_errno};
   }
   producers.set_map_end_offset(new_end);
   publish_unstable();
-  return result;
+  return {};
 }
 
 // What must happen outside of the append lock: the callbacks, and the flush that flush.messages asks for.
@@ -484,16 +481,16 @@ void PartitionLog::Impl::finish_append(AppendResult& result, Offset rolled_to, D
 }
 
 BatchToAppend stamp_batch(MutableBytesView batch, Offset base_offset, LeaderEpoch leader_epoch) {
-  BatchToAppend entry;
-  entry.header = record::BatchView(batch).header();
-  record::set_last_offset(batch, {base_offset.value + entry.header.last_offset_delta});
+  record::set_last_offset(batch, {base_offset.value + record::BatchView(batch).header().last_offset_delta});
   record::set_leader_epoch(batch, leader_epoch.value);
-  entry.header.base_offset = base_offset;
-  entry.header.partition_leader_epoch = leader_epoch.value;
-  entry.bytes = batch;
-  entry.info = {FilePosition{0}, ByteCount{static_cast<std::int64_t>(batch.size())}, entry.header.magic, base_offset,
-                entry.header.last_offset(), entry.header.max_timestamp, leader_epoch.value};
-  return entry;
+  const record::BatchView view(batch);
+  return {.info = {.size = {std::ssize(batch)},
+                   .base_offset = base_offset,
+                   .last_offset = view.last_offset(),
+                   .max_timestamp = view.max_timestamp(),
+                   .leader_epoch = leader_epoch.value},
+          .header = view.header(),
+          .bytes = batch};
 }
 
 AppendResult PartitionLog::append_as_leader(MutableBytesView batch, LeaderEpoch leader_epoch, AppendOrigin origin,
@@ -513,7 +510,8 @@ AppendResult PartitionLog::append_as_leader(MutableBytesView batch, LeaderEpoch 
       record::set_max_timestamp(batch, record::TimestampType::log_append_time, impl_->env.clock->now());
     }
     BatchToAppend entry = stamp_batch(batch, impl_->end.load().offset, leader_epoch);
-    result = impl_->append(batch, std::span(&entry, 1), origin, rules);
+    const Result<void> appended = impl_->append(batch, std::span(&entry, 1), origin, rules, result);
+    if (!appended) result = impl_->failed_append(appended.error(), result.rolled);
     rolled_to = impl_->active().base_offset();
     needs_finish = result.rolled || result.fault == AppendFault::storage_error || result.flush_to;
   }
@@ -559,7 +557,9 @@ AppendResult PartitionLog::append_as_follower(BytesView batches) {
       result.fault = AppendFault::offsets_out_of_order;
       return result;
     }
-    result = impl_->append(batches.first(batches.size() - rest.size()), entries, AppendOrigin::replication, {});
+    const Result<void> appended =
+        impl_->append(batches.first(batches.size() - rest.size()), entries, AppendOrigin::replication, {}, result);
+    if (!appended) result = impl_->failed_append(appended.error(), result.rolled);
     rolled_to = impl_->active().base_offset();
   }
   impl_->finish_append(result, rolled_to, DueFlush::by_append);

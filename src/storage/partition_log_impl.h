@@ -42,11 +42,12 @@ struct PartitionLog::Impl {
   Impl(LogEnvironment log_environment, TopicPartition name, const OpenOptions& options, LoadedLog loaded);
 
   // --- append (partition_log.cc) ---
-  AppendResult append(BytesView bytes, std::span<BatchToAppend> batches, AppendOrigin origin, const TransactionRules& rules)
-      REQUIRES(mu);
+  // A refusal is said in `result`. An error is the disk's, and is to be given to failed_append().
+  Result<void> append(BytesView bytes, std::span<BatchToAppend> batches, AppendOrigin origin, const TransactionRules& rules,
+                      AppendResult& result) REQUIRES(mu);
   // What has passed all checks goes to the file and then into the state. `pieces`: the bytes of `batches`, one behind the
-  // other, however they lie in memory. All are in the log afterwards, or none. Completes `result`.
-  AppendResult write(std::span<const BytesView> pieces, std::span<const BatchToAppend> batches, AppendResult result)
+  // other, however they lie in memory. All are in the log afterwards, or none. Completes `result`; errors as above.
+  Result<void> write(std::span<const BytesView> pieces, std::span<const BatchToAppend> batches, AppendResult& result)
       REQUIRES(mu);
   AppendResult failed_append(const Error& why, bool rolled);
   Result<void> note_epochs(std::span<const BatchToAppend> batches) REQUIRES(mu);

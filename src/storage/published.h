@@ -28,14 +28,16 @@ class PublishedValue {
     const std::uint64_t version = version_.load(std::memory_order_relaxed);
     version_.store(version + 1, std::memory_order_relaxed);  // odd: a write is under way
     // The words are released one by one, so that whoever sees a new word also sees the odd version before it.
+#pragma GCC unroll 4
     for (std::size_t i = 0; i < kWords; ++i) words_[i].store(raw[i], std::memory_order_release);
     version_.store(version + 2, std::memory_order_release);
   }
 
-  T load() const {
+  [[gnu::always_inline]] T load() const {
     std::array<std::uint64_t, kWords> raw;
     while (true) {
       const std::uint64_t before = version_.load(std::memory_order_acquire);
+#pragma GCC unroll 4  // the words stay in registers
       for (std::size_t i = 0; i < kWords; ++i) raw[i] = words_[i].load(std::memory_order_acquire);
       if (before % 2 == 0 && version_.load(std::memory_order_relaxed) == before) break;
     }

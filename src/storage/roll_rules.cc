@@ -26,7 +26,7 @@ RollReason should_roll(const RollCandidate& segment, const RollAppend& append, c
   if (segment.size > ByteCount{0}) {
     // Record time where records carry one, wall clock where they do not.
     // A time before 1970 counts as none: the difference must not overflow.
-    const DurationMs waited = segment.rolling_timestamp >= TimestampMs{0}
+    const DurationMs waited = segment.ages_by_records()
                                   ? std::max(append.max_timestamp, kNoTimestamp) - segment.rolling_timestamp
                                   : now - segment.created;
     if (waited > effective_segment_ms(config) - segment.jitter) return RollReason::time;

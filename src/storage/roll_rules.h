@@ -26,6 +26,9 @@ struct RollCandidate {
   TimestampMs rolling_timestamp = kNoTimestamp;
   TimestampMs created;  // when the segment object was made, or was emptied
   DurationMs jitter;    // chosen once per segment
+
+  // Then should_roll() does not look at `now`.
+  bool ages_by_records() const { return rolling_timestamp >= TimestampMs{0}; }
 };
 
 // What is about to be appended.

@@ -575,7 +575,8 @@ Result<void> Segment::append(std::span<const BytesView> pieces, std::span<const 
   announce_growth(*log, size(), added);
   // Before as well: nobody may close the file as one without unsynced records while they are being written.
   data_dirty_.store(true, std::memory_order_relaxed);
-  if (Result<void> written = log->write_at(FilePosition{size_.load(std::memory_order_relaxed)}, pieces); !written) {
+  const FilePosition at = kStart + size();
+  if (Result<void> written = pieces.size() == 1 ? log->write_at(at, pieces[0]) : log->write_at(at, pieces); !written) {
     if (written.error().code != Errc::no_space) return written;
     // A full disk may have taken the first part. Cutting it off needs no room; where that fails the disk is to blame.
     Result<void> cut = log->truncate(size());
@@ -598,7 +599,7 @@ Result<void> Segment::append(std::span<const BytesView> pieces, std::span<const 
     }
     bytes_since_index_entry_ += batch.size.value;
   }
-  size_.fetch_add(added.value, std::memory_order_release);
+  size_.store((at + added).value, std::memory_order_release);
   return {};
 }
 
