@@ -40,7 +40,7 @@ class ConnectionSet {
   std::size_t size() const { return connections_.size(); }
 
   // For its connections.
-  static constexpr std::size_t kScratch = 64 * KiB;
+  static constexpr std::size_t kScratch = 96 * KiB;  // holds what a producer sends ahead: five batches of 16 KiB
   static constexpr std::int64_t kBytesPerTurn = 4 * MiB;  // then other connections have their turn; and
   static constexpr std::int64_t kRequestCost = 16 * KiB;  // what a request counts for in it beside its bytes
 
