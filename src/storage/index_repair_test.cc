@@ -322,5 +322,37 @@ TEST(IndexRepair, WithoutMarkersNoTransactionIndexAppears) {
   EXPECT_EQ(files_in(*world.fs), files);
 }
 
+// Three batches of one producer in a closed segment; the length of the second becomes `length`.
+void leave_log_with_second_length(World& world, const std::string& length) {
+  auto log = open_log(world, options());
+  for (int sequence = 0; sequence < 3; ++sequence) append(*log, {.producer_id = 7, .sequence = sequence});
+  const auto second = static_cast<std::size_t>(log->size().value / 3);
+  log->roll().value();
+  append(*log, {});
+  log->close_cleanly().value();
+  const io::Path path = io::join(kDirectory, "00000000000000000000.log");
+  put(*world.fs, path, content_of(*world.fs, path).replace(second + record::kBatchLength, 4, length));
+}
+
+TEST(IndexRepair, AReaderGoesOnBehindALengthThatReachesBeyondTheFile) {
+  World world;
+  leave_log_with_second_length(world, "long");
+  auto log = open_log(world, options());
+  const ReadResult read = log->read({{1}, ByteCount{10'000}, true, ReadLimit::log_end}).value();
+  EXPECT_EQ(batches_in(read.range).at(0).base_offset, Offset{2});
+}
+
+TEST(IndexRepair, ProducersAreFoundBehindAHoleWhenTheirSnapshotsAreLost) {
+  for (const std::string& length : {std::string("long"), std::string(4, '\0')}) {
+    World world;
+    leave_log_with_second_length(world, length);
+    for (const std::string& name : names_in(*world.fs, kDirectory)) {
+      if (name.ends_with(".snapshot")) put(*world.fs, io::join(kDirectory, name), "torn");
+    }
+    auto log = open_log(world, options());
+    EXPECT_TRUE(append(*log, {.producer_id = 7, .sequence = 2}).duplicate);
+  }
+}
+
 }  // namespace
 }  // namespace cordwood::storage::index_repair_test

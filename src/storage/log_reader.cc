@@ -63,6 +63,12 @@ Result<std::vector<AbortedTransaction>> PartitionLog::Impl::aborted_in(const Seg
   return aborted;
 }
 
+void PartitionLog::Impl::tell_damage(Offset from, std::string_view what) const {
+  if (damage_told.exchange(true)) return;
+  env.logger->warn("{}: a read from offset {} meets damage ({}): cordwood verify says where, cordwood repair keeps what can "
+                   "be read", *directory.load(), from, what);
+}
+
 Result<ReadResult> PartitionLog::read(const ReadOptions& options, LookupTrace* trace) const {
   if (const std::optional<Error> refusal = impl_->refusal()) return *refusal;
   while (true) {
@@ -71,10 +77,7 @@ Result<ReadResult> PartitionLog::read(const ReadOptions& options, LookupTrace* t
     // A segment that nobody had opened may leave the log and the disk between the look at the list and the opening.
     const bool gone = !result && result.error().code == Errc::not_found && impl_->segments_view.load() != list;
     if (gone) continue;
-    if (!result && result.error().code == Errc::corrupt && !impl_->damage_told.exchange(true)) {
-      impl_->env.logger->warn("{}: a read from offset {} meets damage ({}): cordwood verify says where, cordwood repair "
-                              "keeps what can be read", directory(), options.from, result.error().what);
-    }
+    if (!result && result.error().code == Errc::corrupt) impl_->tell_damage(options.from, result.error().what);
     return result;
   }
 }
@@ -119,6 +122,11 @@ Result<ReadResult> PartitionLog::Impl::read_once(const ReadOptions& wanted, std:
     const Segment& segment = *(*list)[index];
     first = TRY(segment.find_batch(wanted.from, segment_end(segment, log_end), trace));
     if (first) break;
+    // A length that reaches beyond the file looks like its end, and Kafka passes over the rest of the segment in silence.
+    first = TRY(segment.find_readable_batch(wanted.from, segment_end(segment, log_end)));
+    if (!first) continue;
+    tell_damage(wanted.from, fmt::format("a wrong length; the read goes on at offset {}", first->base_offset));
+    break;
   }
   if (!first) {
     if (trace != nullptr) trace->add(LookupStepKind::answer);

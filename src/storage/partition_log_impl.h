@@ -78,6 +78,7 @@ struct PartitionLog::Impl {
 
   // --- reading (log_reader.cc, time_lookup.cc) ---
   Result<ReadResult> read_once(const ReadOptions& wanted, std::shared_ptr<const SegmentList>& list, LookupTrace* trace) const;
+  void tell_damage(Offset from, std::string_view what) const;  // once
   Offset last_stable(Offset high_watermark_now) const;
   // Where a read that may see offsets below `limit` must stop in segment `index`, as of `end`.
   Result<FilePosition> upper_position(const SegmentList& list, std::size_t index, const LogEnd& end, Offset limit) const;

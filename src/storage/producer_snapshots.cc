@@ -6,6 +6,7 @@
 
 #include "storage/damaged_files.h"
 #include "storage/directory_files.h"
+#include "storage/resuming_scan.h"
 #include "storage/segment_file_name.h"
 
 namespace cordwood::storage {
@@ -138,14 +139,14 @@ namespace {
 // Feeds the batches of one segment from `from` on, up to but without the one that reaches `end`.
 Result<void> replay_segment(ProducerState& state, const Segment& segment, Offset from, std::optional<Offset> end) {
   const FilePosition file_end = segment.valid_end();
-  const std::optional<BatchInfo> first = TRY(segment.find_batch(from, file_end));
+  const std::optional<BatchInfo> first = TRY(segment.find_readable_batch(from, file_end));
   if (!first) return {};
   FilePosition stop = file_end;
   if (end) {
-    if (const std::optional<BatchInfo> last = TRY(segment.find_batch(*end, file_end))) stop = last->position;
+    if (const std::optional<BatchInfo> last = TRY(segment.find_readable_batch(*end, file_end))) stop = last->position;
   }
   const std::shared_ptr<io::File> log = TRY(segment.file());
-  BatchScan scan(*log, first->position, stop);
+  ResumingScan scan(*log, first->position, stop, segment.base_offset());
   ByteVector control;
   while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
     if (batch->magic < 2) continue;
@@ -155,7 +156,8 @@ Result<void> replay_segment(ProducerState& state, const Segment& segment, Offset
       control.resize(static_cast<std::size_t>(batch->size.value));
       control.resize(TRY(log->read_at(batch->position, control)));
     }
-    TRY(note_batch(state, header, control));
+    // A marker that does not parse ends nothing: its transaction stays open, and hidden.
+    note_batch(state, header, control).has_value();
   }
   return {};
 }

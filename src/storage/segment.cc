@@ -7,12 +7,15 @@
 
 #include "storage/directory_files.h"
 #include "storage/lookup_trace.h"
+#include "storage/resuming_scan.h"
 #include "storage/segment_file_name.h"
 
 namespace cordwood::storage {
 namespace {
 
 constexpr FilePosition kStart{0};
+// Where one window holds the whole search the index would cost more than it saves.
+constexpr FilePosition kOneWindow{8 * KiB};
 
 // Counted for as long as it lives.
 struct SyncUnderWay {
@@ -290,6 +293,16 @@ Result<std::optional<BatchInfo>> Segment::find_batch(Offset target, FilePosition
   return find_batch_in(*TRY(file()), target, end, nullptr);
 }
 
+Result<std::optional<BatchInfo>> Segment::find_readable_batch(Offset target, FilePosition end) const {
+  const std::shared_ptr<io::File> log = TRY(file());
+  const FilePosition start = end > kOneWindow ? TRY(start_for(*log, target, end)) : kStart;
+  ResumingScan scan(*log, start, end, base_offset_);
+  while (true) {
+    const std::optional<BatchInfo> batch = TRY(scan.next());
+    if (!batch || batch->last_offset >= target) return batch;
+  }
+}
+
 Result<std::optional<BatchInfo>> Segment::trace_batch(Offset target, FilePosition end, LookupTrace& trace) const {
   const std::shared_ptr<io::File> log = TRY(file());
   const CountedSource counted(*log);
@@ -307,8 +320,6 @@ Result<std::optional<BatchInfo>> Segment::find_batch_in(const ByteSource& log, O
   const auto scanned = [&](const std::optional<BatchInfo>& batch) {
     if (trace != nullptr) trace->scanned(base_offset_, batch, batch && batch->last_offset >= target);
   };
-  // Where one window holds the whole search the index would cost more than it saves.
-  constexpr FilePosition kOneWindow{8 * KiB};
   ScanStart why = ScanStart::one_window;
   if (end > kOneWindow) {
     const IndexEntry entry = offset_floor(target, trace);
@@ -473,7 +484,7 @@ Result<Segment::End> Segment::find_end() const {
   if (file_end == kStart) return end;
   const std::shared_ptr<io::File> log = TRY(file());
   FilePosition from = kStart;
-  if (file_end > FilePosition{8 * KiB}) {
+  if (file_end > kOneWindow) {
     const IndexEntry entry = offset_floor(Offset{INT64_MAX});
     if (entry.position > kStart && entry.position < file_end) {
       BatchScan check(*log, entry.position, file_end);

@@ -95,6 +95,8 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   Result<std::shared_ptr<io::File>> file() const;
   // The first batch in [0, end) whose last offset is at or above `target`, nothing when there is none.
   Result<std::optional<BatchInfo>> find_batch(Offset target, FilePosition end, LookupTrace* trace = nullptr) const;
+  // The same, going on behind holes (storage/resuming_scan.h). Errors: io.
+  Result<std::optional<BatchInfo>> find_readable_batch(Offset target, FilePosition end) const;
   // The last batch boundary in [from, limit], where `from` is one.
   Result<FilePosition> last_boundary(FilePosition from, FilePosition limit) const;
   // The smallest indexed offset whose position is at or above `position`.

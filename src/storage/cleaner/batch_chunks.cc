@@ -18,13 +18,17 @@ Result<BytesView> BatchChunks::next() {
   while (true) {
     const std::optional<BytesView> read = TRY(reader_.at_hand(position_, wanted));
     if (!read) {
-      return Error{Errc::corrupt, fmt::format("an incomplete batch at position {}, {} bytes before the end of the file",
-                                              position_, end_ - position_)};
+      return Error{Errc::corrupt, fmt::format("{}: an incomplete batch at position {}, {} bytes before the end of the file",
+                                              file_.path(), position_, end_ - position_)};
     }
     std::size_t whole = 0;
     while (read->size() - whole >= record::kMagicPrefix) {
-      const record::EntryPrefix prefix = TRY(record::read_prefix(read->subspan(whole)));
-      wanted = to_size(prefix.total_size());
+      const Result<record::EntryPrefix> prefix = record::read_prefix(read->subspan(whole));
+      if (!prefix) {
+        const FilePosition at = position_ + ByteCount{static_cast<std::int64_t>(whole)};
+        return Error{Errc::corrupt, fmt::format("{}: no batch begins at position {}", file_.path(), at)};
+      }
+      wanted = to_size(prefix->total_size());
       if (wanted > read->size() - whole) break;
       whole += wanted;
     }

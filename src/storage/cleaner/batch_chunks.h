@@ -4,9 +4,9 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "base/file_range.h"
 #include "base/result.h"
 #include "base/types.h"
+#include "io/file_system.h"
 #include "storage/forward_reader.h"
 
 namespace cordwood::storage {
@@ -14,8 +14,8 @@ namespace cordwood::storage {
 class BatchChunks {
  public:
   // `file` must outlive the chunks. `end` is exclusive. A chunk is larger than the window where a batch is.
-  BatchChunks(const ByteSource& file, FilePosition from, FilePosition end, ByteCount window)
-      : reader_(file, end, window), position_(from), end_(end) {}
+  BatchChunks(const io::File& file, FilePosition from, FilePosition end, ByteCount window)
+      : file_(file), reader_(file, end, window), position_(from), end_(end) {}
 
   // The next whole batches, at least one; empty at the end. Valid until the next call. Errors: io; corrupt for a length
   // that no batch has, and for an incomplete batch at the end.
@@ -24,6 +24,7 @@ class BatchChunks {
   FilePosition position() const { return chunk_; }
 
  private:
+  const io::File& file_;
   ForwardReader reader_;
   FilePosition position_;
   FilePosition end_;
