@@ -134,24 +134,27 @@ bool is_data_of(const AbortedEntry& entry, const record::BatchHeader& header) {
   return header.producer_id == entry.producer_id && header.is_transactional() && !header.is_control();
 }
 
-// Base offset of the transaction's first batch that reaches the log start. None where its data lies below that, or went with
-// compaction: then there is nothing to hide.
+// Base offset of the transaction's first batch that reaches the log start. None where all its data lies below that, or went
+// with compaction: then there is nothing to hide.
 Result<std::optional<Offset>> first_readable(const SegmentList& list, const AbortedEntry& entry, Offset log_start) {
-  if (entry.first_offset >= log_start) {
-    const std::optional<record::BatchHeader> header = TRY(header_at(list, entry.first_offset));
-    const bool is_there = header && header->base_offset == entry.first_offset && is_data_of(entry, *header);
-    return is_there ? std::optional(entry.first_offset) : std::nullopt;
-  }
-  for (std::size_t i = floor_segment(list, log_start); i < list.size() && log_start < entry.last_offset; ++i) {
-    const std::shared_ptr<io::File> log = TRY(list[i]->file());
-    ResumingScan scan(*log, FilePosition{0}, list[i]->valid_end(), list[i]->base_offset());
+  const Offset from = std::max(entry.first_offset, log_start);
+  for (std::size_t i = floor_segment(list, from); i < list.size() && from < entry.last_offset; ++i) {
+    const Segment& segment = *list[i];
+    const std::optional<BatchInfo> start = TRY(segment.find_readable_batch(from, segment.valid_end()));
+    if (!start) continue;
+    const std::shared_ptr<io::File> log = TRY(segment.file());
+    ResumingScan scan(*log, start->position, segment.valid_end(), segment.base_offset());
     while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
-      const BatchInfo& info = *batch;
-      if (info.last_offset >= entry.last_offset) return std::nullopt;
-      if (info.magic >= 2 && info.last_offset >= log_start && is_data_of(entry, scan.header())) return info.base_offset;
+      if (batch->last_offset >= entry.last_offset) return std::nullopt;
+      if (batch->magic >= 2 && is_data_of(entry, scan.header())) return batch->base_offset;
     }
   }
   return std::nullopt;
+}
+
+// In a compacted log the batches tell no more of an entry than what it must hide: all from `readable` on, nothing before.
+Result<bool> hides_the_same(const SegmentList& list, const AbortedEntry& found, Offset readable, Offset log_start) {
+  return found.last_stable_offset <= next(found.last_offset) && TRY(first_readable(list, found, log_start)) == readable;
 }
 
 Result<bool> has_marker(const SegmentList& list, const AbortedEntry& entry) {
@@ -174,11 +177,6 @@ Result<void> PartitionLog::Impl::compare_txn_index(const SegmentList& list, std:
     if (entries) found = std::move(*entries);
     const ByteCount size = TRY(env.fs->status(segment.path_of(kTxnIndexSuffix))).size;
     wrong = wrong || size.value % TxnIndex::kEntrySize != 0;
-    // The cleaner takes aborted records away and keeps their entries: there the batches cannot tell what is missing.
-    if (!wrong && was_compacted) {
-      segment.trust_txn_index(open_at_end);
-      return {};
-    }
   } else if (!has_markers) {
     segment.trust_txn_index(open_at_end);
     return {};
@@ -193,8 +191,14 @@ Result<void> PartitionLog::Impl::compare_txn_index(const SegmentList& list, std:
       if (same != found.end() && *same == entry) {
         right.push_back(entry);
       } else if (const std::optional<Offset> readable = TRY(first_readable(list, entry, readable_from))) {
-        const bool began_below = same != found.end() && may_begin_below && same->first_offset < list.front()->base_offset();
-        right.push_back(same != found.end() && fits(*same, {entry, *readable, began_below}, readable_from) ? *same : entry);
+        bool stays = false;
+        if (same != found.end() && was_compacted) {
+          stays = TRY(hides_the_same(list, *same, *readable, readable_from));
+        } else if (same != found.end()) {
+          const bool began_below = may_begin_below && same->first_offset < list.front()->base_offset();
+          stays = fits(*same, {entry, *readable, began_below}, readable_from);
+        }
+        right.push_back(stays ? *same : entry);
       }
     }
     // Those that hide nothing stay as long as their markers do.
@@ -228,8 +232,8 @@ Result<void> PartitionLog::Impl::compare_txn_index(const SegmentList& list, std:
   std::vector<ProducerEntry> at_end;
   for (const auto& [id, entry] : state.producers()) at_end.push_back(entry);
   // Of a transaction that the cleaner has emptied, or that lost its first records, the batches do not tell that it was open here.
-  const Offset by_batches = was_compacted ? Offset{INT64_MIN} : first_open(at_end);
-  segment.trust_txn_index(open_at_end == Offset{INT64_MIN} ? by_batches : std::min(by_batches, open_at_end));
+  const bool batches_alone = open_at_end == Offset{INT64_MIN} && !was_compacted;
+  segment.trust_txn_index(batches_alone ? first_open(at_end) : std::min(first_open(at_end), open_at_end));
   return {};
 }
 
@@ -273,7 +277,9 @@ Result<void> PartitionLog::Impl::trust_active_txn_index() const {
 
 Result<void> PartitionLog::trust_txn_indexes(const CleaningView& view, Offset end) const {
   const SegmentList& list = *view.segments;
-  for (std::size_t i = 0; i + 1 < list.size() && list[i]->base_offset() < end; ++i) {
+  for (std::size_t i = 0; i < list.size(); ++i) {
+    // The marker of a transaction that began below `end` may lie anywhere behind it.
+    if (i > 0 && list[i]->base_offset() >= end && list[i - 1]->first_open_at_end() >= end) break;
     if (!list[i]->txn_index_is_trusted()) TRY(impl_->trust_txn_index(list, i));
   }
   return {};

@@ -354,5 +354,17 @@ TEST(IndexRepair, ProducersAreFoundBehindAHoleWhenTheirSnapshotsAreLost) {
   }
 }
 
+TEST(IndexRepair, ATransactionStaysOpenThoughTheOnlySnapshotIsLost) {
+  World world;
+  auto log = open_log(world, options());
+  append(*log, {});
+  append(*log, {.producer_id = 7, .transactional = true});
+  log->close_cleanly().value();
+  world.fs->remove_file(io::join(kDirectory, "00000000000000000002.snapshot")).value();
+  log = open_log(world, options());
+  log->set_high_watermark(log->log_end_offset());
+  EXPECT_EQ(log->last_stable_offset(), Offset{1});
+}
+
 }  // namespace
 }  // namespace cordwood::storage::index_repair_test

@@ -162,6 +162,18 @@ Result<void> replay_segment(ProducerState& state, const Segment& segment, Offset
   return {};
 }
 
+Result<bool> has_producers(const SegmentList& segments, Offset log_start) {
+  for (const auto& segment : segments) {
+    if (segment->empty()) continue;
+    const std::shared_ptr<io::File> log = TRY(segment->file());
+    ResumingScan scan(*log, FilePosition{0}, segment->valid_end(), segment->base_offset());
+    while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
+      if (batch->magic >= 2 && batch->last_offset >= log_start && scan.header().has_producer_id()) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 Result<void> rebuild_producer_state(ProducerState& state, ProducerSnapshots& snapshots, const SegmentList& segments,
@@ -170,7 +182,7 @@ Result<void> rebuild_producer_state(ProducerState& state, ProducerSnapshots& sna
   for (std::size_t i = segments.size() < 2 ? 0 : segments.size() - 2; i < segments.size(); ++i) {
     snapshot_bases.push_back(segments[i]->base_offset());
   }
-  if (!snapshots.latest() && reload == Reload::after_clean_stop) {
+  if (!snapshots.latest() && reload == Reload::after_clean_stop && !TRY(has_producers(segments, log_start))) {
     if (!segments.empty()) {
       for (Offset base : snapshot_bases) {
         state.set_map_end_offset(base);

@@ -75,7 +75,7 @@ Result<std::optional<CompletedTransaction>> note_batch(ProducerState& state, con
 enum class Reload { after_clean_stop, replay };
 
 // Brings `state` to what it was at `end`: from the newest snapshot, replaying the batches behind it. After a clean stop
-// without any snapshot the log is taken to have no producers (the upgrade path) and is not read.
+// without any snapshot Kafka takes the log to have no producers (its upgrade path); here the batches are asked first.
 Result<void> rebuild_producer_state(ProducerState& state, ProducerSnapshots& snapshots, const SegmentList& segments,
                                     Offset log_start, Offset end, TimestampMs now, Reload reload);
 

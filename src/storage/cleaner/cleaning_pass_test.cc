@@ -5,6 +5,7 @@
 
 #include "io/faulty_file_system.h"
 #include "storage/cleaner/cleaner_testing.h"
+#include "storage/segment.h"
 
 namespace cordwood::storage::cleaning_pass_test {
 namespace {
@@ -419,6 +420,41 @@ TEST(CleaningPass, ARecordWithTheOffsetOfTheNextBatchDoesNotTakeThatAlong) {
   log->roll().value();
   clean(*log, world);
   EXPECT_EQ(records_of(*log), (std::vector<ReadBack>{{2, "only", "first"}, {2, "superseded", "second"}}));
+}
+
+// One transaction over three segments, aborted in the active one, overwrites two committed values.
+TEST(CleaningPass, AbortedRecordsSupersedeNothingWhateverBecameOfTheirIndex) {
+  for (const bool is_half_cleaned : {false, true}) {
+    for (const std::string damage : {"lost", "emptied", "zeroed", "lost with the snapshots"}) {
+      SCOPED_TRACE(fmt::format("{}, half cleaned: {}", damage, is_half_cleaned));
+      World world;
+      auto log = open_log(world, compacted());
+      append_keyed(*log, {{{"a", "committed"}, {"b", "committed"}}, {}});
+      append_keyed(*log, {{{"a", "aborted"}}, from_producer(7, 0, true)});
+      log->roll().value();
+      append_keyed(*log, {{{"b", "aborted"}}, from_producer(7, 1, true)});
+      if (!is_half_cleaned) log->roll().value();
+      append_marker(*log, 7, true);
+      const io::Path index = log->segment_list()->back()->path_of(".txnindex");
+      if (is_half_cleaned) {
+        clean(*log, world);
+        log->roll().value();
+      }
+      log->close_cleanly().value();
+
+      world.fs->remove_file(index).value();
+      if (!damage.starts_with("lost")) {
+        io::write_file_atomically(*world.fs, index, ByteVector(damage == "zeroed" ? TxnIndex::kEntrySize : 0)).value();
+      }
+      for (const std::string& name : names_in(*world.fs)) {
+        if (damage.ends_with("snapshots") && name.ends_with(".snapshot")) world.fs->remove_file(io::join(kDirectory, name)).value();
+      }
+      log = open_log(world, compacted());
+      log->set_high_watermark(log->log_end_offset());
+      clean(*log, world);
+      EXPECT_EQ(records_of(*log), (std::vector<ReadBack>{{0, "a", "committed"}, {1, "b", "committed"}}));
+    }
+  }
 }
 
 }  // namespace
