@@ -29,8 +29,9 @@ Result<void> PartitionLog::Impl::save_epochs() {
 }
 
 Result<void> PartitionLog::Impl::flush_up_to(Offset offset, FlushScope scope) {
-  if (std::optional<Error> refused = refusal()) return *refused;
   MutexLock flush_lock(flush_mu);
+  // Under the lock: after the fsync that this one waited for has failed, nothing would look unsynced any more.
+  if (std::optional<Error> refused = refusal()) return *refused;
   const Offset point = recovery_point.load(std::memory_order_acquire);
   SegmentList to_sync;
   std::shared_ptr<Segment> active_segment;

@@ -47,6 +47,17 @@ ErrorCode delete_records(Broker& broker, const Exchange& exchange, const TopicPa
   return ErrorCode::NONE;
 }
 
+// Their checkpoint has failed, and taken their directory along: the records are back when that is.
+void refuse_those_offline(Broker& broker, DeleteRecordsResponse& response) {
+  for (auto& topic : response.topics) {
+    for (auto& answer : topic.partitions) {
+      if (answer.error_code != ErrorCode::NONE || broker.logs().find({topic.name, {answer.partition_index}})) continue;
+      answer.error_code = ErrorCode::KAFKA_STORAGE_ERROR;
+      answer.low_watermark = -1;
+    }
+  }
+}
+
 }  // namespace
 
 void handle_delete_records(Broker& broker, Exchange exchange) {
@@ -70,10 +81,11 @@ void handle_delete_records(Broker& broker, Exchange exchange) {
     }
   }
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  broker.background().post([&broker, waiting, response = std::move(response)] {
+  broker.background().post([&broker, waiting, response = std::move(response)]() mutable {
     // The records are gone in any case, and on a full disk that is what makes room.
     if (const Result<void> written = broker.logs().write_checkpoints(); !written) {
       broker.logger().warn("a crash may bring deleted records back: {}", written.error().message());
+      refuse_those_offline(broker, response);
     }
     waiting->answer(response);
   });
