@@ -56,16 +56,17 @@ Result<void> LogManager::Impl::write_directory_offsets(std::size_t directory, bo
   return {};
 }
 
+Result<void> LogManager::Impl::checkpoint(std::size_t directory, bool recovery_points, bool high_watermarks) {
+  Result<void> written = write_directory_offsets(directory, recovery_points, high_watermarks);
+  // On a full disk what is there stays right: at worst more is checked after an unclean stop.
+  if (!written && written.error().code != Errc::no_space) set_offline(directory, written.error());
+  return written;
+}
+
 Result<void> LogManager::Impl::write_offsets(bool recovery_points, bool high_watermarks) {
   Result<void> result;
   for (std::size_t i = 0; i < managed.size(); ++i) {
-    if (managed[i]->offline.load()) continue;
-    Result<void> written = write_directory_offsets(i, recovery_points, high_watermarks);
-    if (written) continue;
-    result = written.error();
-    // What is there stays right: at worst more is checked after an unclean stop.
-    if (written.error().code == Errc::no_space) continue;
-    set_offline(i, written.error());
+    if (Result<void> written = checkpoint(i, recovery_points, high_watermarks); !written) result = written;
   }
   return result;
 }

@@ -142,6 +142,8 @@ struct LogManager::Impl {
   void check_retention_of(const Entry& entry);
   Result<void> write_offsets(bool recovery_points, bool high_watermarks);
   Result<void> write_directory_offsets(std::size_t directory, bool recovery_points, bool high_watermarks);
+  // The same; a failure other than a full disk takes the directory offline.
+  Result<void> checkpoint(std::size_t directory, bool recovery_points, bool high_watermarks);
   void stop_tasks();
 
   LogEnvironment env;

@@ -336,9 +336,7 @@ void LogManager::Impl::flush_in_background(const std::shared_ptr<PartitionLog>& 
   if (log->recovery().segments_recovered == 0 || log->size() < kWorthFlushing) return;
   run_later(DurationMs{0}, [this, weak = std::weak_ptr(log), directory] {
     const std::shared_ptr<PartitionLog> alive = weak.lock();
-    if (!alive || !alive->flush()) return;
-    Result<void> written = write_directory_offsets(directory, true, false);
-    if (!written) set_offline(directory, written.error());
+    if (alive && alive->flush()) checkpoint(directory, true, false).has_value();
   });
 }
 

@@ -42,7 +42,7 @@ Result<void> LogManager::relocate(const TopicPartition& partition, std::size_t t
   const auto move = [&]() -> Result<void> {
     // The checkpoints over there come first: without them deleted records would be back after a crash.
     set_moving(std::pair(partition, to));
-    TRY(impl.write_directory_offsets(to, true, true));
+    TRY(impl.checkpoint(to, true, true));
     return entry.log->move_into(copy, target, old_becomes, kMostLeft);
   };
   Result<void> moved = move();
@@ -58,7 +58,8 @@ Result<void> LogManager::relocate(const TopicPartition& partition, std::size_t t
   if (!moved) return moved;
   impl.env.logger->info("{} has moved to {}", io::join(impl.managed[entry.directory]->path, partition.to_string()), target);
   impl.schedule_removal(old_becomes, entry.log->config().file_delete_delay_ms);
-  return impl.write_offsets(true, true);
+  impl.write_offsets(true, true).has_value();  // it has moved, whether or not its old lines can go
+  return {};
 }
 
 std::vector<LogManager::UnfinishedMove> LogManager::unfinished_moves() const { return impl_->unfinished_moves; }

@@ -153,7 +153,8 @@ Result<ByteCount> PartitionLog::copy_into(LogCopy& copy, ByteCount at_most) cons
     const ByteCount size = is_active ? ByteCount{end.position.value} : part.of->size();
     const ByteCount wanted = std::min(size, part.copied + std::max(at_most, ByteCount{0}));
     at_most = {at_most.value - (wanted.value - part.copied.value)};
-    TRY(extend(fs, part, copy.directory, wanted));
+    // Those whose turn has not come take no descriptor yet.
+    if (wanted > part.copied || wanted == size) TRY(extend(fs, part, copy.directory, wanted));
     missing += {size.value - part.copied.value};
     if (part.copied < size) continue;
     // What a move must still sync, with appends waiting for it, is little.

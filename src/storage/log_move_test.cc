@@ -428,5 +428,15 @@ TEST_F(LogMoverTest, CopyWithoutItsLogIsOnlyTrustedWhenNothingIsMissing) {
   EXPECT_EQ(read_all(*logs_->find(kName), {0}).size(), 30u);
 }
 
+TEST(LogMove, OnlyTheSegmentThatIsBeingCopiedIsOpen) {
+  World world;
+  auto log = filled_log(world, 60);
+  LogCopy copy = copy_to(kFuture);
+  while (log->copy_into(copy, ByteCount{300}).value() > ByteCount{0}) {
+    ASSERT_LE(std::ranges::count_if(copy.parts, [](const auto& part) { return part.file != nullptr; }), 1);
+  }
+  EXPECT_GT(copy.parts.size(), 5u);
+}
+
 }  // namespace
 }  // namespace cordwood::storage::log_move_test

@@ -115,6 +115,10 @@ bool LogMover::advance(Move& move) {
     env_.logger->error("{} cannot be moved to {} and stays where it is: {}", move.partition.to_string(),
                        logs_.directories()[move.directory].path, goes_on.error().message());
   }
+  // An error names its file: one of the copy speaks of the target's disk.
+  if (goes_on.error().code == Errc::io && goes_on.error().what.contains(move.copy.directory)) {
+    logs_.mark_offline(logs_.directories()[move.directory].path, goes_on.error());
+  }
   drop(move);
   return false;
 }
