@@ -121,6 +121,8 @@ Result<void> Broker::open_controller() {
   // The locks are ours by now.
   TRY(metadata::release_start_reserve(*environment_.fs, metadata_dir(config_)));
   controller_ = TRY(metadata::Controller::open(environment_, *logs_, controller_options(config_)));
+  // Before the logs load: they can do without what they would spend it on.
+  metadata::keep_start_reserve(*environment_.fs, metadata_dir(config_));
   partitions_ = std::make_unique<PartitionTable>(
       config_.node_id, *logs_,
       [this](const metadata::Image& image, const std::string& topic) {
@@ -215,6 +217,7 @@ Result<void> Broker::shut_down() {
   auto broker_epoch = controller_->shut_down();
   // The metadata log is closed: what it does not need any more may be needed for checkpoints.
   Result<void> released = metadata::release_start_reserve(*environment_.fs, metadata_dir(config_));
+  metadata::keep_start_reserve(*environment_.fs, metadata_dir(config_), metadata::kKeptOverStop);
   // Without the epoch in it the mark of a clean stop is still true.
   Result<void> logs_closed = logs_->shut_down(broker_epoch ? *broker_epoch : -1);
   background_->stop();

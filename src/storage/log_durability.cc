@@ -140,21 +140,26 @@ Result<void> PartitionLog::flush() { return flush_up_to(log_end_offset()); }
 
 Result<void> PartitionLog::close_cleanly() {
   if (std::optional<Error> refusal = impl_->refusal()) return *refusal;
+  Result<void> trimmed;
   {
     MutexLock lock(impl_->mu);
     if (impl_->closed) return {};
     impl_->closed = true;
-    if (!impl_->is_metadata_log) {
-      if (Result<void> closed = impl_->active().become_inactive(); !closed) {
-        impl_->fail(closed.error());
-        return closed;
-      }
-    }
+    if (!impl_->is_metadata_log) trimmed = impl_->active().become_inactive();
   }
-  TRY(flush());
+  if (!trimmed && trimmed.error().code != Errc::no_space) {
+    impl_->fail(trimmed.error());
+    return trimmed;
+  }
+  // An fsync that finds no room has lost records: no_space is to say that all of them are on the disk.
+  if (const Result<void> flushed = flush(); !flushed) {
+    const Error& why = flushed.error();
+    return Error{why.code == Errc::no_space ? Errc::io : why.code, why.what, why.sys_errno};
+  }
+  if (!trimmed) return trimmed;
   MutexLock lock(impl_->mu);
-  // The metadata log is read as a whole by every start. Any other must not count as clean without its snapshot, or its
-  // producers would be forgotten.
+  // The metadata log is read as a whole by every start. Any other must not count as clean without its snapshot, or Kafka
+  // would forget its producers.
   Result<bool> taken = impl_->is_metadata_log
                            ? impl_->snapshots.take_if_there_is_room(impl_->producers, io::Fsync::yes)
                            : impl_->snapshots.take(impl_->producers, io::Fsync::yes);

@@ -8,6 +8,7 @@
 
 #include "storage/damaged_files.h"
 #include "storage/directory_files.h"
+#include "storage/full_disk.h"
 #include "storage/index_builder.h"
 #include "storage/resuming_scan.h"
 #include "storage/segment_file_name.h"
@@ -205,7 +206,8 @@ class Loader {
       note({.file = segment_file_name(segment.base_offset(), kTimeIndexSuffix), .finding = RecoveryFinding::missing,
             .action = RecoveryAction::rebuilt});
     }
-    return io::write_file_atomically(fs_, segment.path_of(kTimeIndexSuffix), content);
+    TRY(found_room(io::write_file_atomically(fs_, segment.path_of(kTimeIndexSuffix), content)));
+    return {};
   }
 
   Result<void> open_segments(LoadedLog& log, const Inventory& inventory) {

@@ -239,6 +239,7 @@ std::shared_ptr<PartitionLog> LogManager::Impl::add(std::shared_ptr<PartitionLog
     if (!table.emplace(log->partition(), Entry{log, directory}).second) return nullptr;
     ++managed[directory]->logs;
   }
+  log->draw_on(managed[directory]->headroom);
   watch(log);
   return log;
 }

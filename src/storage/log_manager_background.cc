@@ -251,14 +251,21 @@ Result<void> LogManager::shut_down(std::int64_t broker_epoch) {
   Mutex mu;
   std::optional<Error> first_error;
   const auto note = [&](std::size_t directory, const Error& error) {
-    closed_well[directory].store(false);
+    const bool is_first = closed_well[directory].exchange(false);
+    if (error.code == Errc::no_space) {
+      if (!is_first) return;
+      return impl.env.logger->warn("log directory {} has no room for the files of a clean stop: its records are synced, and "
+                                   "the next start checks them ({})", impl.managed[directory]->path, error.message());
+    }
     MutexLock lock(mu);
     if (!first_error) first_error = error;
   };
   impl.sync_all(entries.size(), [&](std::size_t i) {
     Result<void> closed = entries[i].log->close_cleanly();
     if (closed) return;
-    impl.env.logger->error("{} was not closed cleanly: {}", entries[i].log->directory(), closed.error().message());
+    if (closed.error().code != Errc::no_space) {
+      impl.env.logger->error("{} was not closed cleanly: {}", entries[i].log->directory(), closed.error().message());
+    }
     note(entries[i].directory, closed.error());
   });
 

@@ -190,5 +190,44 @@ TEST(LogManagerFaults, ThePowerGoesAtEveryCall) {
                   });
 }
 
+TEST(LogManagerFaults, WithNoByteFreeLogsRecoverExpireAreRemovedAndStop) {
+  World earlier;
+  Acknowledged known;
+  World world;
+  world.memory = earlier_life(earlier, known);
+  io::FaultyFileSystem full(*world.memory);
+  world.fs = &full;
+  full.arm({.counted = io::FileCall::write | io::FileCall::reserve, .fail_at = 1,
+            .repeat = io::Fault::Repeat::from_then_on, .sys_errno = ENOSPC});
+  for (const bool is_last : {false, true}) {
+    auto manager = LogManager::open(world.environment(), one_directory()).value();
+    ASSERT_TRUE(manager->load(callbacks()));
+    const auto log = manager->find(tp("kept"));
+    log->set_high_watermark(log->log_end_offset());
+    EXPECT_EQ(read_all(*log, {0}).size(), 9u);
+    if (is_last) {
+      EXPECT_TRUE(manager->remove(tp("doomed")));
+      world.clock.advance(log->config().retention_ms + log->config().retention_ms);
+      manager->check_retention();
+      EXPECT_EQ(log->log_start_offset(), Offset{9});
+    }
+    EXPECT_FALSE(manager->directories().front().offline);
+    EXPECT_TRUE(manager->shut_down(1));
+  }
+}
+
+TEST(LogManagerFaults, TheFloorHoldsBetweenTwoLooksAtTheDisk) {
+  World world;
+  auto manager = LogManager::open(world.environment(), one_directory()).value();
+  manager->load(callbacks()).value();
+  world.memory->set_space({.total = {1024 * GiB}, .available = one_directory().min_free + ByteCount{500}});
+  manager->check_space();
+  for (const std::string topic : {"first", "second"}) {
+    auto log = manager->get_or_create(tp(topic), Uuid{7, 7}, small_segments().config).value();
+    append(*log, {.value_size = 300});
+    EXPECT_EQ(log->is_short_of_space(), topic == "second");
+  }
+}
+
 }  // namespace
 }  // namespace cordwood::storage::log_manager_faults_test

@@ -16,6 +16,7 @@
 
 #include "base/mutex.h"
 #include "storage/checkpoint_file.h"
+#include "storage/full_disk.h"
 #include "storage/log_manager.h"
 #include "storage/open_files.h"
 
@@ -38,6 +39,7 @@ struct ManagedDirectory {
   std::atomic<std::size_t> not_loaded{1};  // logs still to be opened, and one until they are counted
   std::atomic<bool> offline{false};
   std::atomic<bool> short_of_space{false};
+  const std::shared_ptr<Headroom> headroom = std::make_shared<Headroom>();
   std::size_t logs = 0;            // in the table; guarded by table_mu
   bool is_loaded() const { return not_loaded.load(std::memory_order_acquire) == 0; }
   Mutex checkpoint_mu;             // one writer of its checkpoint files
@@ -70,7 +72,7 @@ struct LogManager::Impl {
   std::vector<std::size_t> directories_for_new_log(std::optional<Uuid> wanted) const;
   void set_offline(std::size_t directory, const Error& why);
   bool any_online() const;
-  bool is_short_of_space(const io::Path& directory) const;
+  ByteCount room_above_floor(const io::Path& directory) const;  // negative below it
   bool has_vanished(std::size_t directory);
   void complain_of_descriptors(const Error& why);
 

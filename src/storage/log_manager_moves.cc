@@ -56,6 +56,7 @@ Result<void> LogManager::relocate(const TopicPartition& partition, std::size_t t
   if (moved) impl.cleaner->moved(partition, entry.directory, to);
   impl.cleaner->resume(partition);
   if (!moved) return moved;
+  entry.log->draw_on(impl.managed[to]->headroom);
   impl.env.logger->info("{} has moved to {}", io::join(impl.managed[entry.directory]->path, partition.to_string()), target);
   impl.schedule_removal(old_becomes, entry.log->config().file_delete_delay_ms);
   impl.write_offsets(true, true).has_value();  // it has moved, whether or not its old lines can go

@@ -14,12 +14,12 @@ constexpr std::int64_t kLargestPart = 20;
 
 }  // namespace
 
-bool LogManager::Impl::is_short_of_space(const io::Path& directory) const {
-  if (options.min_free <= ByteCount{0}) return false;
+ByteCount LogManager::Impl::room_above_floor(const io::Path& directory) const {
+  if (options.min_free <= ByteCount{0}) return Headroom::kPlenty;
   Result<io::DiskSpace> space = env.fs->space(directory);
   // A disk that cannot be asked tells more by failing a write.
-  if (!space) return false;
-  return space->available < std::min(options.min_free, ByteCount{space->total.value / kLargestPart});
+  if (!space) return Headroom::kPlenty;
+  return space->available - std::min(options.min_free, ByteCount{space->total.value / kLargestPart});
 }
 
 // Nothing that the logs have open notices that: what they write goes into files without a name.
@@ -35,7 +35,9 @@ void LogManager::check_space() {
   for (std::size_t i = 0; i < impl.managed.size(); ++i) {
     ManagedDirectory& directory = *impl.managed[i];
     if (directory.offline.load() || impl.has_vanished(i)) continue;
-    const bool is_short = impl.is_short_of_space(directory.path);
+    const ByteCount room = impl.room_above_floor(directory.path);
+    directory.headroom->set(room);
+    const bool is_short = room < ByteCount{0};
     if (directory.short_of_space.exchange(is_short) == is_short) continue;
     if (is_short) {
       impl.env.logger->error("log directory {}: the disk is nearly full, no records are taken until there is room again "

@@ -116,6 +116,11 @@ Offset PartitionLog::settled_end() const {
 void PartitionLog::set_short_of_space(bool is_short) { impl_->short_of_space.store(is_short, std::memory_order_relaxed); }
 bool PartitionLog::is_short_of_space() const { return impl_->short_of_space.load(std::memory_order_relaxed); }
 
+void PartitionLog::draw_on(std::shared_ptr<Headroom> headroom) {
+  MutexLock lock(impl_->mu);
+  impl_->headroom = std::move(headroom);
+}
+
 TimestampMs PartitionLog::last_flush_time() const { return impl_->last_flush.load(std::memory_order_acquire); }
 
 Offset PartitionLog::recovery_point_to_checkpoint() const {
@@ -436,6 +441,7 @@ Result<void> PartitionLog::Impl::write(std::span<const BytesView> pieces, std::s
     kept_open = TRY(active().reserve_aborted(entries));
   }
   TRY(active().append(pieces, infos));
+  if (headroom && !headroom->take(position - infos.front().position)) short_of_space.store(true, std::memory_order_relaxed);
   result.base_offset = batches.front().info.base_offset;
   result.last_offset = batches.back().info.last_offset;
   // At once, whatever happens next: a later append must not use these offsets again.

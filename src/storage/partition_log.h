@@ -32,6 +32,7 @@
 
 namespace cordwood::storage {
 
+class Headroom;
 class LookupTrace;
 class OpenFiles;
 class Segment;
@@ -257,6 +258,8 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // Whether its disk is nearly full: set by LogManager, and by an append that found no room. Leaders refuse records then.
   void set_short_of_space(bool is_short);
   bool is_short_of_space() const;
+  // Appends count against it, and the one that uses it up leaves the log short of space.
+  void draw_on(std::shared_ptr<Headroom> headroom);
   // Renames the directory (for deletion); open descriptors go on.
   Result<void> rename_directory(const io::Path& to);
 

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/full_disk.h"
 #include "storage/log_loader.h"
 #include "storage/partition_log.h"
 #include "storage/producer_snapshots.h"
@@ -176,6 +177,7 @@ struct PartitionLog::Impl {
   ProducerSnapshots snapshots GUARDED_BY(mu);
   LeaderEpochCache epochs GUARDED_BY(mu);
   std::vector<Offset> unsynced_snapshots GUARDED_BY(mu);  // written by rolls
+  std::shared_ptr<Headroom> headroom GUARDED_BY(mu);      // null: nobody counts
   std::function<void(Offset)> roll_callback GUARDED_BY(mu);
   std::function<void(const Error&)> failure_callback GUARDED_BY(mu);
   std::function<void()> repair_callback GUARDED_BY(mu);

@@ -94,13 +94,21 @@ Result<PartitionLog::Impl::Removal> PartitionLog::Impl::take_out(TimestampMs now
   Removal removal;
   MutexLock lock(mu);
   if (closed) return Error{Errc::closed, fmt::format("{} is closed", partition.to_string())};
-  const RetentionFinding finding =
+  RetentionFinding finding =
       TRY(judge(segments, end.load().offset, RetentionLimits::of(config), now, &removal.verdicts));
   if (finding.going == 0) return removal;
   if (finding.going == segments.size()) {
     const Offset log_end = end.load().offset;
-    TRY(roll(log_end));
-    removal.rolled_to = log_end;
+    const Result<void> rolled = roll(log_end);
+    if (rolled) {
+      removal.rolled_to = log_end;
+    } else if (rolled.error().code == Errc::no_space || is_out_of_descriptors(rolled.error())) {
+      // The others make room, and the active one goes with the next check.
+      --finding.going;
+      removal.verdicts.pop_back();
+    } else {
+      return rolled.error();
+    }
   }
   const auto first_kept = segments.begin() + static_cast<std::ptrdiff_t>(finding.going);
   removal.gone.assign(segments.begin(), first_kept);

@@ -6,6 +6,7 @@
 #include <bit>
 
 #include "storage/directory_files.h"
+#include "storage/full_disk.h"
 #include "storage/lookup_trace.h"
 #include "storage/resuming_scan.h"
 #include "storage/segment_file_name.h"
@@ -83,7 +84,8 @@ Result<std::shared_ptr<Segment>> Segment::create(io::FileSystem& fs, const io::P
   }
   segment->note_use();
   segment->data_dirty_.store(true, std::memory_order_relaxed);
-  if (settings.preallocate) TRY(file->reserve(settings.segment_bytes));
+  // Without room for all of it the segment takes what it needs as it grows.
+  if (settings.preallocate && !TRY(found_room(file->reserve(settings.segment_bytes)))) TRY(file->truncate(ByteCount{0}));
   segment->max_timestamp_.store({kNoTimestamp, base_offset});
   segment->max_timestamp_known_.store(true, std::memory_order_release);
   if (index_files == IndexFiles::at_once) TRY(segment->prepare_for_append());
@@ -635,7 +637,8 @@ Result<void> Segment::become_inactive() {
   const MaxTimestamp max = TRY(max_timestamp());
   if (max.timestamp > times->last_or_none().timestamp) {
     TRY(with_room([&] { return times->resize_to_capacity(); }));
-    TRY(offer_time_entry(TimeIndex::Slot::closing));
+    // An index that ends too early would make the segment look older than it is; an empty one says nothing, also to Kafka.
+    if (!TRY(found_room(offer_time_entry(TimeIndex::Slot::closing)))) TRY(times->truncate_to_entries(0));
   }
   TRY(with_room([&] { return offsets->trim(); }));
   TRY(with_room([&] { return times->trim(); }));

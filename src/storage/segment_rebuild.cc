@@ -4,6 +4,7 @@
 
 #include "storage/damaged_files.h"
 #include "storage/directory_files.h"
+#include "storage/full_disk.h"
 #include "storage/index_builder.h"
 #include "storage/segment.h"
 #include "storage/segment_file_name.h"
@@ -38,8 +39,9 @@ void Segment::rebuild_with(const BatchInfo& batch) { rebuilding_->add(batch); }
 Result<void> Segment::end_rebuild(FilePosition valid_end) {
   const std::unique_ptr<const IndexBuilder> builder = std::move(rebuilding_);
   max_timestamp_.store(builder->max_timestamp());
-  TRY(with_room([&] { return offset_index_->fill(builder->offset_index()); }));
-  TRY(with_room([&] { return time_index_->fill(builder->time_index(IndexBuilder::Closing::no)); }));
+  // On a full disk an index stays empty, until a look-up that misses it has it made anew.
+  TRY(found_room(with_room([&] { return offset_index_->fill(builder->offset_index()); })));
+  TRY(found_room(with_room([&] { return time_index_->fill(builder->time_index(IndexBuilder::Closing::no)); })));
   if (valid_end < FilePosition{size().value}) {
     const std::shared_ptr<io::File> log = TRY(file());
     data_dirty_.store(true, std::memory_order_relaxed);

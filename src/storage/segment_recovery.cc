@@ -85,7 +85,7 @@ class SegmentRecovery {
       context_.report.cut_reason = reason;
     }
     TRY(segment_.end_rebuild(reader.position()));
-    TRY(context_.snapshots.take(state_, io::Fsync::yes));
+    TRY(context_.snapshots.take_if_there_is_room(state_, io::Fsync::yes));
     ++context_.report.segments_recovered;
     context_.report.rebuilt_files.push_back(segment_file_name(segment_.base_offset(), kOffsetIndexSuffix));
     context_.report.rebuilt_files.push_back(segment_file_name(segment_.base_offset(), kTimeIndexSuffix));

@@ -6,7 +6,7 @@
 namespace cordwood::broker::metadata {
 namespace {
 
-constexpr ByteCount kLeastReserve{64 * KiB};
+constexpr ByteCount kReserveBlock{4 * KiB};
 
 // The newest segment; null when there is none. Names are base offsets of equal length.
 Result<std::shared_ptr<io::File>> newest_segment(io::FileSystem& fs, const io::Path& metadata_dir) {
@@ -22,13 +22,15 @@ Result<std::shared_ptr<io::File>> newest_segment(io::FileSystem& fs, const io::P
 
 }  // namespace
 
-void keep_start_reserve(io::FileSystem& fs, const io::Path& metadata_dir) {
+void keep_start_reserve(io::FileSystem& fs, const io::Path& metadata_dir, ByteCount wanted) {
   Result<std::shared_ptr<io::File>> file = newest_segment(fs, metadata_dir);
   if (!file || *file == nullptr) return;
   Result<ByteCount> size = (*file)->size();
   if (!size) return;
-  for (ByteCount wanted = kStartReserve; wanted >= kLeastReserve; wanted = {wanted.value / 2}) {
-    if ((*file)->reserve(*size + wanted)) return;
+  // To the block: what is left free on a full disk is soon somebody else's.
+  ByteCount kept{0};
+  for (ByteCount step = wanted; kept < wanted && step >= kReserveBlock; step = {step.value / 2}) {
+    if ((*file)->reserve(*size + kept + step)) kept += step;
   }
 }
 

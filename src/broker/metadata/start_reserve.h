@@ -13,10 +13,12 @@
 namespace cordwood::broker::metadata {
 
 inline constexpr ByteCount kStartReserve{1 * MiB};
+// The part that a stop leaves to the next start, however many logs would like a snapshot.
+inline constexpr ByteCount kKeptOverStop{512 * KiB};
 
 // Allocates the reserve again, or as much of it as there is room for. What fails costs the next start its room and nothing
 // else, so nothing is answered.
-void keep_start_reserve(io::FileSystem& fs, const io::Path& metadata_dir);
+void keep_start_reserve(io::FileSystem& fs, const io::Path& metadata_dir, ByteCount wanted = kStartReserve);
 
 // Gives it back when less than that is free. Absent directories are fine. Errors: io.
 Result<void> release_start_reserve(io::FileSystem& fs, const io::Path& metadata_dir);

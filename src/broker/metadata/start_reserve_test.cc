@@ -38,10 +38,11 @@ TEST_F(StartReserveTest, IsKeptBehindTheNewestSegment) {
 TEST_F(StartReserveTest, IsSmallerWhereThereIsLessRoom) {
   fs_.arm({.counted = io::FileCall::reserve, .fail_at = 1, .sys_errno = 28});
   keep_start_reserve(fs_, "/m");
-  EXPECT_EQ(changes("reserve").size(), 2u);
+  EXPECT_TRUE(changes("reserve").back().ends_with(" 1044490")) << "all but a block";
+  fs_.clear_trace();
   fs_.arm({.counted = io::FileCall::reserve, .fail_at = 1, .repeat = io::Fault::Repeat::from_then_on, .sys_errno = 28});
   keep_start_reserve(fs_, "/m");
-  EXPECT_EQ(changes("reserve").size(), 7u) << "1 MiB down to 64 KiB, and no further";
+  EXPECT_EQ(changes("reserve").size(), 9u) << "1 MiB down to 4 KiB, and no further";
 }
 
 TEST_F(StartReserveTest, IsGivenBackWhenItIsNeeded) {

@@ -1,5 +1,7 @@
 #include "storage/cleaner/cleaner_checkpoints.h"
 
+#include "storage/full_disk.h"
+
 namespace cordwood::storage {
 
 CleanerCheckpoints::CleanerCheckpoints(io::FileSystem& fs, Logger& logger, std::vector<io::Path> directories)
@@ -27,7 +29,12 @@ OffsetsByPartition& CleanerCheckpoints::offsets_of(std::size_t directory) {
 
 Result<void> CleanerCheckpoints::write(std::size_t directory) {
   if (files_[directory].is_gone) return {};
-  return write_offset_checkpoint(fs_, files_[directory].path, files_[directory].offsets);
+  const File& file = files_[directory];
+  if (TRY(found_room(write_offset_checkpoint(fs_, file.path, file.offsets)))) return {};
+  // An old line could call clean what a new log of the same name holds. No line costs a pass, and takes no room.
+  logger_.warn("there is no room for {}: after a restart its logs count as dirty from their start", file.path);
+  const std::shared_ptr<io::File> emptied = TRY(fs_.open(file.path, io::OpenMode::truncate));
+  return emptied->sync();
 }
 
 std::optional<Offset> CleanerCheckpoints::find(std::size_t directory, const TopicPartition& partition) {
