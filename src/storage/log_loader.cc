@@ -6,6 +6,7 @@
 #include <map>
 #include <span>
 
+#include "storage/checkpoint_file.h"
 #include "storage/damaged_files.h"
 #include "storage/directory_files.h"
 #include "storage/full_disk.h"
@@ -246,11 +247,23 @@ class Loader {
     return {};
   }
 
+  // Makes the first `checked` segments durable, as a flush does before it moves the recovery point.
+  Result<void> keep_progress(LoadedLog& log, std::size_t checked) {
+    for (const auto& segment : std::span(log.segments).first(checked)) TRY(segment->sync());
+    // Epochs that were lost must still look so to the next start.
+    const io::Path epochs = io::join(directory_, kLeaderEpochCheckpoint);
+    if (!epochs_lost_ && !TRY(found_room(write_epoch_checkpoint(fs_, epochs, log.epochs.entries())))) return {};
+    TRY(fs_.sync_directory(directory_));
+    options_.watch->stopped_at(log.segments[checked]->base_offset());
+    return {};
+  }
+
   Result<void> recover_unflushed(LoadedLog& log) {
     std::size_t first = floor_segment(log.segments, options_.recovery_point_checkpoint);
     if (first == log.segments.size()) first = 0;
     for (std::size_t i = first; i < log.segments.size(); ++i) {
       if (options_.watch != nullptr && options_.watch->stop_requested()) {
+        if (i > first) TRY(keep_progress(log, i));
         return Error{Errc::closed, fmt::format("the recovery of {} was stopped", directory_)};
       }
       const ByteCount size = log.segments[i]->size();

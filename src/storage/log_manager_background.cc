@@ -26,6 +26,7 @@ Result<void> LogManager::Impl::write_directory_offsets(std::size_t directory, bo
     keep(target.found.recovery_points, now.recovery_points);
     keep(target.found.log_starts, now.log_starts);
     keep(target.found.high_watermarks, now.high_watermarks);
+    if (const Offset point = pending->recovered_to.load(); point > Offset{0}) now.recovery_points[pending->partition] = point;
   }
   for (const Entry& entry : entries()) {
     if (entry.directory != directory && !is_moving_to(entry.log->partition(), directory)) continue;

@@ -83,6 +83,7 @@ struct LogManager::Impl {
     TopicPartition partition;
     std::atomic<bool> removed{false};  // by remove(): it goes as soon as nobody works on it. Set under loading_mu
     std::atomic<bool> failed{false};   // will not be opened; what the checkpoints say of it stays
+    std::atomic<Offset> recovered_to{Offset{0}};  // its recovery point, where a recovery was stopped half way
     bool worked_on = false;            // by a thread of the crew; under loading_mu
   };
   using PendingPtr = std::shared_ptr<PendingLog>;

@@ -20,13 +20,16 @@ constexpr DurationNs kLongLoad = to_ns({1'000});
 // Ends with the crew, or with the one log that was removed meanwhile.
 class PendingWatch final : public LoadWatch {
  public:
-  PendingWatch(LoadWatch& crew, const std::atomic<bool>& removed) : crew_(crew), removed_(removed) {}
+  PendingWatch(LoadWatch& crew, const std::atomic<bool>& removed, std::atomic<Offset>& recovered_to)
+      : crew_(crew), removed_(removed), recovered_to_(recovered_to) {}
   bool stop_requested() const override { return crew_.stop_requested() || removed_.load(); }
   void checked(ByteCount bytes) override { crew_.checked(bytes); }
+  void stopped_at(Offset recovery_point) override { recovered_to_.store(recovery_point); }
 
  private:
   LoadWatch& crew_;
   const std::atomic<bool>& removed_;
+  std::atomic<Offset>& recovered_to_;
 };
 
 }  // namespace
@@ -154,7 +157,7 @@ void LogManager::Impl::load_and_settle(const PendingPtr& pending, LoadWatch& cre
     pending->worked_on = true;
   }
   const auto is_offline = [&] { return managed[pending->directory]->offline.load(); };
-  PendingWatch watch(crew_watch, pending->removed);
+  PendingWatch watch(crew_watch, pending->removed, pending->recovered_to);
   if (!drop) {
     const Error offline{Errc::closed, "its log directory is offline"};
     Result<std::shared_ptr<PartitionLog>> loaded =

@@ -323,5 +323,29 @@ TEST(LogManagerLoading, AFlushAfterARecoverySyncsWhatWasRecovered) {
   test.manager->abandon();
 }
 
+TEST(LogManagerLoading, ARecoveryThatIsStoppedGoesOnAtItsSegment) {
+  struct StopsAfterTwo final : LoadWatch {
+    bool stop_requested() const override { return segments == 2; }
+    void checked(ByteCount) override { ++segments; }
+    void stopped_at(Offset recovery_point) override { reached = recovery_point; }
+    int segments = 0;
+    Offset reached{0};
+  } watch;
+  Loading test;
+  test.fill({"long"});
+  OpenOptions options{.config = config(), .watch = &watch};
+  EXPECT_EQ(PartitionLog::open(test.world.environment(), "/d1/long-0", tp("long"), options).error().code, Errc::closed);
+  EXPECT_EQ(watch.reached, Offset{4});
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    World after;
+    after.memory = test.world.memory->crash_clone(seed);
+    after.fs = after.memory.get();
+    const auto log = open_log(after, {.config = config(), .recovery_point_checkpoint = watch.reached}, "/d1/long-0");
+    EXPECT_LE(log->recovery().segments_recovered, 2);
+    EXPECT_EQ(read_all(*log, {0}).at(3).base_offset, Offset{3}) << "the power cut has taken nothing that was checked";
+    EXPECT_EQ(log->earliest_epoch()->start_offset, Offset{0});
+  }
+}
+
 }  // namespace
 }  // namespace cordwood::storage::log_manager_loading_test

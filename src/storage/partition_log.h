@@ -60,12 +60,14 @@ struct LogEnvironment {
 // Whether the directory was stopped cleanly: then nothing is checked.
 enum class StopKind { clean, unclean };
 
-// Looks on while a log recovers, and may end it: at the next segment, as a crash would.
+// Looks on while a log recovers, and may end it: at the next segment.
 class LoadWatch {
  public:
   virtual ~LoadWatch() = default;
   virtual bool stop_requested() const = 0;
   virtual void checked(ByteCount bytes) = 0;  // of a segment that is through
+  // It was ended, and all below this offset is checked and durable: the next recovery may begin there.
+  virtual void stopped_at(Offset /*recovery_point*/) {}
 };
 
 struct OpenOptions {
