@@ -162,12 +162,38 @@ void LogManager::Impl::schedule_removal(const io::Path& deleted_directory, Durat
   });
 }
 
+namespace {
+
+// Answers in how long the log may be due again. A failure is reported through on_failure.
+DurationMs flush_if_overdue(PartitionLog& log, TimestampMs now) {
+  const DurationMs interval = log.config().flush_ms;
+  const DurationMs waited = std::max(now - log.last_flush_time(), DurationMs{0});
+  if (waited < interval) return interval - waited;
+  if (log.recovery_point() < log.log_end_offset()) log.flush().has_value();
+  return interval;
+}
+
+}  // namespace
+
 void LogManager::Impl::flush_overdue() {
-  const TimestampMs now = env.clock->now();
-  for (const Entry& entry : entries()) {
-    if (now - entry.log->last_flush_time() < entry.log->config().flush_ms) continue;
-    if (entry.log->recovery_point() < entry.log->log_end_offset()) entry.log->flush().has_value();
+  for (const Entry& entry : entries()) flush_if_overdue(*entry.log, env.clock->now());
+}
+
+void LogManager::Impl::pace_flushes(std::vector<std::weak_ptr<PartitionLog>> timed, MonotonicNs list_again) {
+  constexpr DurationMs kListEvery{1000};
+  constexpr DurationMs kShortestWait{10};
+  if (env.clock->monotonic() >= list_again) {
+    list_again = env.clock->monotonic() + to_ns(kListEvery);
+    timed.clear();
+    for (const Entry& entry : entries()) {
+      if (entry.log->config().flush_ms != DurationMs{INT64_MAX}) timed.push_back(entry.log);
+    }
   }
+  DurationMs wait = kListEvery;
+  for (const auto& weak : timed) {
+    if (const auto log = weak.lock()) wait = std::min(wait, flush_if_overdue(*log, env.clock->now()));
+  }
+  run_later(std::max(wait, kShortestWait), [this, timed = std::move(timed), list_again] { pace_flushes(timed, list_again); });
 }
 
 void LogManager::Impl::check_retention_of(const Entry& entry) {
@@ -220,7 +246,11 @@ void LogManager::start_background(Executor& executor) {
   impl.repeat(expiry, expiry, [&impl] {
     for (const Impl::Entry& entry : impl.entries()) entry.log->expire_producers();
   });
-  impl.repeat(first, impl.options.flush_scheduler_interval, [&impl] { impl.flush_overdue(); });
+  if (impl.options.flush_scheduler_interval == DurationMs{INT64_MAX}) {
+    impl.run_later(DurationMs{0}, [&impl] { impl.pace_flushes({}, impl.env.clock->monotonic()); });
+  } else {
+    impl.repeat(first, impl.options.flush_scheduler_interval, [&impl] { impl.flush_overdue(); });
+  }
   constexpr DurationMs kSpaceInterval{1000};
   impl.repeat(DurationMs{0}, kSpaceInterval, [this] { check_space(); });
   impl.repeat(kIdleCheckInterval, kIdleCheckInterval, [&impl] { impl.env.open_files->close_idle(kIdleSyncs); });

@@ -142,6 +142,8 @@ struct LogManager::Impl {
   void run_later(DurationMs delay, std::function<void()> work);
   void schedule_removal(const io::Path& deleted_directory, DurationMs delay);
   void flush_overdue();
+  // Without a scheduler interval: comes again when the next of `timed`, the logs that have a flush.ms, is due.
+  void pace_flushes(std::vector<std::weak_ptr<PartitionLog>> timed, MonotonicNs list_again);
   void check_retention_of(const Entry& entry);
   Result<void> write_offsets(bool recovery_points, bool high_watermarks);
   Result<void> write_directory_offsets(std::size_t directory, bool recovery_points, bool high_watermarks);

@@ -510,5 +510,25 @@ TEST(LogManager, AbandoningWritesNothing) {
   EXPECT_EQ(started(world)->find(tp("a"))->log_end_offset(), Offset{1});
 }
 
+TEST(LogManager, FlushesByTimeWithoutASchedulerInterval) {
+  World world;
+  ManualExecutor executor(world.clock);
+  auto manager = started(world);
+  manager->start_background(executor);
+  auto log = create(*manager, tp("a"));
+  LogConfig config = log->config();
+  config.flush_ms = {200};
+  log->update_config(config);
+  for (std::int64_t flushed = 0; flushed < 8; ++flushed) {
+    append(*log, {});
+    world.clock.advance({150});
+    executor.run_ready();
+    EXPECT_EQ(log->recovery_point(), Offset{flushed});
+    world.clock.advance({50});
+    executor.run_ready();
+    EXPECT_EQ(log->recovery_point(), Offset{flushed + 1});
+  }
+}
+
 }  // namespace
 }  // namespace cordwood::storage::log_manager_test
