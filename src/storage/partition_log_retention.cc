@@ -68,7 +68,8 @@ Result<bool> PartitionLog::retention_due(TimestampMs now) {
       TRY(impl_->judge(*list, log_end, impl_->retention_limits(), now, nullptr));
   if (finding.first_to_stay && finding.going == 0) {
     const RetentionHold hold = finding.first_to_stay->hold;
-    if (hold == RetentionHold::future_timestamp || hold == RetentionHold::above_high_watermark) {
+    if (hold == RetentionHold::future_timestamp || hold == RetentionHold::above_high_watermark ||
+        finding.first_to_stay->awaits_roll()) {
       impl_->complain(*finding.first_to_stay);
     }
   }

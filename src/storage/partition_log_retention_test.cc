@@ -353,5 +353,17 @@ TEST(TeachingExample, HasItsNumbers) {
   EXPECT_EQ(log->segments()[2].size, ByteCount{1400});
 }
 
+TEST(PartitionLogOverItsLimit, SaysOnceThatItsActiveSegmentMustRoll) {
+  World world;
+  OpenOptions options = small_segments();
+  options.config.retention_bytes = {100};
+  auto log = open_log(world, options);
+  append(*log, {.timestamp = world.clock.now(), .value_size = 500});
+  for (int check = 0; check < 2; ++check) EXPECT_FALSE(log->retention_due(world.clock.now()).value());
+  ASSERT_EQ(world.logger.lines().size(), 1u);
+  EXPECT_TRUE(world.logger.lines()[0].contains("though it holds more than retention.bytes=100"));
+  EXPECT_TRUE(world.logger.lines()[0].contains("once it has rolled and 100 bytes more were written"));
+}
+
 }  // namespace
 }  // namespace cordwood::storage::partition_log_retention_test

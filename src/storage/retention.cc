@@ -223,7 +223,12 @@ std::string describe(const RetentionVerdict& verdict) {
   std::string when;
   if (verdict.goes_at) when += fmt::format("; by time it goes at {}", describe_time(*verdict.goes_at));
   if (verdict.goes_after && *verdict.goes_after > ByteCount{0}) {
-    when += fmt::format("; by size it goes once {} bytes more were written", *verdict.goes_after);
+    when += fmt::format("; by size it goes once {}{} bytes more were written", segment.active ? "it has rolled and " : "",
+                        *verdict.goes_after);
+  }
+  if (verdict.awaits_roll()) {
+    return fmt::format("{} stays, though it holds more than {}: segment.bytes and segment.ms have not rolled it yet{}", what,
+                       by_size, when);
   }
   switch (verdict.hold) {
     case RetentionHold::unlimited:

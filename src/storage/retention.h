@@ -67,12 +67,17 @@ struct RetentionVerdict {
   TimestampUnit unit = TimestampUnit::milliseconds;  // of its largest timestamp, as it looks
   // Of one that stays: when the time rule takes it, should nothing else change. Absent: never, or not known.
   std::optional<TimestampMs> goes_at;
-  // Of one that stays: once so many bytes more were appended, the size rule takes it. Absent: never.
+  // Of one that stays: once so many bytes more were appended behind it, the size rule takes it. Absent: never.
   std::optional<ByteCount> goes_after;
   ByteCount log_size_left;  // by the size rule: what the log holds without this one and the older ones
   RetentionLimits limits;   // in force
   Offset log_start;
   Offset high_watermark;
+
+  // The active segment alone holds more than retention.bytes, and only a roll can help.
+  bool awaits_roll() const {
+    return hold == RetentionHold::within_limits && segment.active && goes_after && segment.size > limits.retention_bytes;
+  }
 };
 
 // One sentence: the segment, its offsets and bytes, the rule, its setting and where that comes from.
