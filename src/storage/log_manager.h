@@ -140,6 +140,7 @@ class LogManager {
   LogCleaner& cleaner();
   Result<void> write_checkpoints();  // recovery points, log starts and high watermarks, of every directory
   // Stops background work, closes every log cleanly, writes checkpoints, then .kafka_cleanshutdown. Idempotent.
+  // A full disk is no error: it gets a warning instead of the mark.
   Result<void> shut_down(std::int64_t broker_epoch);
   // Lets go of locks and handles without writing anything (after a fault, or a test's crash).
   void abandon();

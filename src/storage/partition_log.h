@@ -254,6 +254,7 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   Result<void> truncate_to(Offset offset);
   Result<void> truncate_fully_and_start_at(Offset offset);
   // Closing entry, trim, flush, producer snapshot: the broker's clean stop. The log takes no appends afterwards.
+  // Errors: io; no_space: all records are synced, but the log must not be marked as stopped cleanly.
   Result<void> close_cleanly();
   // Drops handles without flushing: the directory failed.
   void close_abruptly();
@@ -297,8 +298,8 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // a segment only where the settings ask for it.
   Result<CleanableFacts> cleanable_facts(std::optional<Offset> checkpoint) const;
   CleaningView view_for_cleaning() const;
-  // Compares the transaction indexes below `end` with the batches where that was not done yet: what a lost one does not tell
-  // as aborted would outlive what it must not replace. Errors: io, no_space.
+  // Compares the transaction indexes that may speak of records below `end` with the batches, once: what a lost one does not
+  // tell as aborted would outlive what it must not replace. Errors: io, no_space.
   Result<void> trust_txn_indexes(const CleaningView& view, Offset end) const;
   // Puts `fresh`, complete and synced under .cleaned names, in the place of the neighbours `old`, which are retired. The
   // append lock is held for the swap of the list only, never over a call to the disk. A crash at any instant leaves one

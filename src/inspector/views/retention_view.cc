@@ -79,7 +79,8 @@ std::string when_words(const storage::RetentionVerdict& verdict, TimestampMs now
     text += fmt::format("; it goes in {}, at {}", duration_words(*verdict.goes_at - now), storage::describe_time(*verdict.goes_at));
   }
   if (verdict.goes_after && *verdict.goes_after > ByteCount{0}) {
-    text += fmt::format("; it goes once {} more were written", offline::human_size(*verdict.goes_after));
+    text += fmt::format("; it goes once {}{} more were written", verdict.segment.active ? "it has rolled and " : "",
+                        offline::human_size(*verdict.goes_after));
   }
   return text;
 }
