@@ -163,6 +163,13 @@ Result<bool> has_marker(const SegmentList& list, const AbortedEntry& entry) {
          entry.first_offset <= entry.last_offset && entry.last_stable_offset <= next(entry.last_offset);
 }
 
+void take_lower_stable_offsets(std::vector<AbortedEntry>& entries, const std::vector<AbortedEntry>& others) {
+  for (AbortedEntry& entry : entries) {
+    const auto same = std::ranges::find(others, entry.last_offset, &AbortedEntry::last_offset);
+    if (same != others.end()) entry.last_stable_offset = std::min(entry.last_stable_offset, same->last_stable_offset);
+  }
+}
+
 }  // namespace
 
 Result<void> PartitionLog::Impl::compare_txn_index(const SegmentList& list, std::size_t index, bool has_markers,
@@ -219,7 +226,9 @@ Result<void> PartitionLog::Impl::compare_txn_index(const SegmentList& list, std:
   if (right != found && index > 0) {
     // It may be the snapshot that is wrong, and would spoil what is right: an older one is asked, too.
     state = ProducerState(producer_expiration);
-    right = TRY(told_with_snapshots_to(index - 1, state));
+    const std::vector<AbortedEntry> first_told = std::exchange(right, TRY(told_with_snapshots_to(index - 1, state)));
+    // Where neither agrees with the file, the lower stable offset counts: it only has a reader look further.
+    if (right != found) take_lower_stable_offsets(right, first_told);
   }
   if (wrong || right != found) {
     env.logger->warn("{}: {}", *directory.load(),

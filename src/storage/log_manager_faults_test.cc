@@ -7,10 +7,12 @@
 #include <cstdlib>
 #include <map>
 #include <set>
+#include <thread>
 
 #include "base/executor.h"
 #include "io/faulty_file_system.h"
 #include "storage/log_manager.h"
+#include "storage/log_mover.h"
 #include "storage/log_testing.h"
 
 namespace cordwood::storage::log_manager_faults_test {
@@ -227,6 +229,44 @@ TEST(LogManagerFaults, TheFloorHoldsBetweenTwoLooksAtTheDisk) {
     append(*log, {.value_size = 300});
     EXPECT_EQ(log->is_short_of_space(), topic == "second");
   }
+}
+
+TEST(LogManagerFaults, TheTargetOfAMoveGoesOfflineWhenItFails) {
+  World world;
+  io::FaultyFileSystem faulty(*world.memory);
+  world.fs = &faulty;
+  LogManagerOptions options;
+  options.log_dirs = {"/from", "/to"};
+  auto manager = LogManager::open(world.environment(), options).value();
+  manager->format("cluster", NodeId{1}).value();
+  manager->load(callbacks()).value();
+  auto log = manager->get_or_create(tp("t"), Uuid{7, 7}, LogConfig(), manager->directories()[0].id).value();
+  append(*log, {});
+  faulty.arm({.counted = io::FileCall::sync, .fail_at = 1});
+  LogMover mover(world.environment(), *manager, [](const TopicPartition&, Uuid) { ADD_FAILURE() << "it has moved"; });
+  mover.move(tp("t"), 1).value();
+  while (!mover.moves().empty()) std::this_thread::yield();
+  EXPECT_TRUE(manager->directories()[1].offline);
+  EXPECT_EQ(append(*log, {}).fault, AppendFault::none);
+}
+
+TEST(LogManagerFaults, AFlushThatWaitedForAFailingOneFailsToo) {
+  World world;
+  io::FaultyFileSystem faulty(*world.memory);
+  world.fs = &faulty;
+  auto log = open_log(world, small_segments());
+  append(*log, {});
+  std::thread second;
+  std::atomic<bool> has_begun{false};
+  faulty.arm({.counted = io::FileCall::sync, .fail_at = 1});
+  faulty.before_each_call([&](io::FileCall call, const std::string&) {
+    if (call != io::FileCall::sync || has_begun.exchange(true)) return;
+    second = std::thread([&] { EXPECT_FALSE(log->flush_records()); });
+    for (int i = 0; i < 10'000; ++i) std::this_thread::yield();  // lets it come up to the lock
+  });
+  EXPECT_FALSE(log->flush());
+  second.join();
+  EXPECT_EQ(log->recovery_point(), Offset{0});
 }
 
 }  // namespace

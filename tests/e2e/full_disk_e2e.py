@@ -132,6 +132,26 @@ def run(folder, disk, what):
     print(f"{what}: {end} records, refused when it was full, read, started, stopped and mended")
 
 
+def run_many(folder, disk, what, partitions=300):
+    """More logs than the reserve has blocks: their snapshots and index entries must not take the room of the next start."""
+    shutil.rmtree(os.path.join(disk, "data"))
+    with harness.Cordwood(folder, [os.path.join(disk, "many")], {}, name=f"{what}-many") as broker:
+        broker.start()
+        with Connection(broker.port) as c:
+            wire.create_topic(c, "many", partitions=partitions, configs={"retention.ms": "-1"})
+            for partition in range(partitions):
+                check_equal(produce(c, "many", partition, batch([(b"k", b"v")], base_timestamp=T))[0], 0, "produce")
+        for _ in range(3):
+            take_the_rest(disk)
+            check_equal(broker.stop(), 0, f"exit code of a stop on the full disk:\n{broker.output()[-2000:]}")
+            take_the_rest(disk)
+            broker.start()
+            with Connection(broker.port) as c:
+                for partition in range(partitions):
+                    check_equal(wire.list_offset(c, "many", partition, T)[2], 0, "the record, found by its time")
+    print(f"{what}: {partitions} partitions stopped and started with no byte free")
+
+
 def mounted(folder, what):
     disk = os.path.join(folder, what)
     os.mkdir(disk)
@@ -159,6 +179,7 @@ def main():
                 continue
             try:
                 run(folder, disk, what)
+                run_many(folder, disk, what)
             finally:
                 subprocess.run(["umount", "-l", disk], capture_output=True, check=False)
 

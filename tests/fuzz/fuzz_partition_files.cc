@@ -1,4 +1,4 @@
-// Fuzz entry point: a partition directory as verify and repair may find one. Whatever lies there is told and never harms, and what
+// Fuzz entry point: a partition directory as a broker, verify and repair may find one. Whatever lies there is told and never harms, and what
 // repair leaves is a log in which the checker finds nothing, of batches that were there.
 //
 // Input: for each file a byte that picks its name, two bytes for its length (big endian), and so many bytes.
@@ -12,6 +12,7 @@
 #include "base/random.h"
 #include "io/memory_file_system.h"
 #include "offline/partition_repair.h"
+#include "storage/cleaner/cleaning_pass.h"
 
 using namespace cordwood;
 
@@ -35,6 +36,30 @@ void put_files(io::FileSystem& fs, BytesView input) {
   }
 }
 
+// What a broker does with the log. Each step may fail, and none may crash or hang.
+void serve(const storage::LogEnvironment& environment, storage::StopKind stop) {
+  storage::OpenOptions options{.last_stop = stop};
+  options.config.segment_index_bytes = {1 * KiB};
+  options.config.cleanup_compact = true;
+  const auto opened = storage::PartitionLog::open(environment, kDirectory, {"t", PartitionId{0}}, options);
+  if (!opened) return;
+  storage::PartitionLog& log = **opened;
+  const TimestampMs now = environment.clock->now();
+  log.set_high_watermark(log.log_end_offset());
+  for (const std::int64_t from : {0, 7, 20, 40}) log.read({{from}, {500}, true, storage::ReadLimit::last_stable}).has_value();
+  log.find_by_timestamp(now).has_value();
+  log.find_max_timestamp().has_value();
+  log.repair_indexes().has_value();
+  if (const auto facts = log.cleanable_facts({})) {
+    const storage::CleaningVerdict verdict = storage::judge(*facts, log.config(), now);
+    storage::OffsetMap map(ByteCount{16 * KiB}, 0.9, *environment.random);
+    const storage::PassSettings settings{.between = [](ByteCount) { return Result<void>(); }};
+    if (verdict.is_due()) storage::clean_log(log, environment, verdict, map, settings).has_value();
+  }
+  log.apply_retention(now).has_value();
+  log.close_cleanly().has_value();
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -44,6 +69,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   MemoryLogger logger;
   put_files(fs, std::as_bytes(std::span(data, size)));
   for (const storage::StopKind stop : {storage::StopKind::clean, storage::StopKind::unclean}) {
+    serve({fs.process_crash_clone().get(), &clock, &random, &logger}, stop);
     storage::CheckContext context;
     context.last_stop = stop;
     context.depth = storage::CheckDepth::records;

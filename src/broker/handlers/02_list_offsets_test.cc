@@ -245,5 +245,10 @@ TEST_F(LookUpTest, DeletedRecordsStayDeletedAfterARestart) {
   EXPECT_EQ(std::get<1>(find("log", -2)), 3);
 }
 
+TEST_F(LookUpTest, DeleteRecordsWhoseCheckpointFailsSaysSo) {
+  broker_.faults().arm({.counted = io::FileCall::rename, .fail_at = 1});
+  EXPECT_EQ(delete_records("log", 3).first, ErrorCode::KAFKA_STORAGE_ERROR);
+}
+
 }  // namespace
 }  // namespace cordwood::broker::list_offsets_test
