@@ -231,23 +231,54 @@ TEST(LogManagerFaults, TheFloorHoldsBetweenTwoLooksAtTheDisk) {
   }
 }
 
-TEST(LogManagerFaults, TheTargetOfAMoveGoesOfflineWhenItFails) {
+// A log of one record in the first of two directories.
+struct TwoDirectories {
   World world;
-  io::FaultyFileSystem faulty(*world.memory);
-  world.fs = &faulty;
-  LogManagerOptions options;
-  options.log_dirs = {"/from", "/to"};
-  auto manager = LogManager::open(world.environment(), options).value();
-  manager->format("cluster", NodeId{1}).value();
-  manager->load(callbacks()).value();
-  auto log = manager->get_or_create(tp("t"), Uuid{7, 7}, LogConfig(), manager->directories()[0].id).value();
-  append(*log, {});
-  faulty.arm({.counted = io::FileCall::sync, .fail_at = 1});
-  LogMover mover(world.environment(), *manager, [](const TopicPartition&, Uuid) { ADD_FAILURE() << "it has moved"; });
-  mover.move(tp("t"), 1).value();
-  while (!mover.moves().empty()) std::this_thread::yield();
-  EXPECT_TRUE(manager->directories()[1].offline);
-  EXPECT_EQ(append(*log, {}).fault, AppendFault::none);
+  io::FaultyFileSystem faulty{*world.memory};
+  std::unique_ptr<LogManager> manager;
+
+  TwoDirectories() {
+    world.fs = &faulty;
+    restart();
+    append(*create(), {});
+  }
+  std::shared_ptr<PartitionLog> create() {
+    return manager->get_or_create(tp("t"), Uuid{7, 7}, LogConfig(), manager->directories()[0].id).value();
+  }
+  // As after a kill, on disks that are well.
+  void restart() {
+    faulty.before_each_call({});
+    faulty.disarm();
+    manager.reset();
+    manager = LogManager::open(world.environment(), {.log_dirs = {"/from", "/to"}}).value();
+    manager->format("cluster", NodeId{1}).value();
+    manager->load(callbacks()).value();
+  }
+  void move() {
+    LogMover mover(world.environment(), *manager, [](const TopicPartition&, Uuid) {});
+    mover.move(tp("t"), 1).value();
+    while (!mover.moves().empty()) std::this_thread::yield();
+  }
+};
+
+TEST(LogManagerFaults, TheTargetOfAMoveGoesOfflineWhenItFails) {
+  TwoDirectories test;
+  test.faulty.arm({.counted = io::FileCall::sync, .fail_at = 1});
+  test.move();
+  EXPECT_TRUE(test.manager->directories()[1].offline);
+  EXPECT_EQ(append(*test.manager->find(tp("t")), {}).fault, AppendFault::none);
+}
+
+TEST(LogManagerFaults, AMoveWhoseRenamesFailLeavesTheLogOrItsCopy) {
+  for (std::int64_t n = 1;; ++n) {
+    TwoDirectories test;
+    test.faulty.arm({.counted = io::FileCall::rename, .fail_at = n, .repeat = io::Fault::Repeat::from_then_on});
+    test.move();
+    const bool failed = test.faulty.has_failed();
+    test.restart();
+    EXPECT_EQ(test.create()->log_end_offset(), Offset{1}) << n;
+    if (!failed) break;
+  }
 }
 
 TEST(LogManagerFaults, AFlushThatWaitedForAFailingOneFailsToo) {

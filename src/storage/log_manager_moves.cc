@@ -48,9 +48,12 @@ Result<void> LogManager::relocate(const TopicPartition& partition, std::size_t t
   Result<void> moved = move();
   if (moved) {
     std::unique_lock lock(impl.table_mu);
-    impl.table[partition].directory = to;
-    --impl.managed[entry.directory]->logs;
-    ++impl.managed[to]->logs;
+    // Not there when its old directory has gone offline meanwhile.
+    if (const auto it = impl.table.find(partition); it != impl.table.end()) {
+      it->second.directory = to;
+      --impl.managed[entry.directory]->logs;
+      ++impl.managed[to]->logs;
+    }
   }
   set_moving({});
   if (moved) impl.cleaner->moved(partition, entry.directory, to);

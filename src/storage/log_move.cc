@@ -218,17 +218,19 @@ Result<void> PartitionLog::move_into(LogCopy& copy, const io::Path& directory, c
   TRY(moved.back()->prepare_for_append());
 
   const io::Path from = this->directory();
-  TRY(fs.rename(from, old_becomes));
   const auto take_the_name = [&]() -> Result<void> {
+    TRY(fs.rename(from, old_becomes));
     TRY(fs.sync_directory(io::Path(io::parent_of(from))));
     TRY(fs.rename(copy.directory, directory));
     return fs.sync_directory(io::Path(io::parent_of(directory)));
   };
   if (Result<void> named = take_the_name(); !named) {
-    // The old one is whole, and the one that counts: it gets its name back, and never are there two under that name. Where
-    // this fails as well, the log is at an end, and a start finds the one that is left.
-    Result<void> back = fs.rename(directory, copy.directory);
-    if (back || back.error().code == Errc::not_found) back = fs.rename(old_becomes, from);
+    // The old one is whole, and the one that counts: it gets its name back whatever the target's disk does, for a start
+    // refuses two of one name but removes a -delete. Where that fails the log is at an end, and the copy is what is left.
+    fs.rename(directory, copy.directory).has_value();
+    Result<void> back = fs.rename(old_becomes, from);
+    if (back || back.error().code == Errc::not_found) back = fs.sync_directory(io::Path(io::parent_of(from)));
+    copy.must_stay = !back;
     if (!back) impl.fail(back.error());
     return named;
   }

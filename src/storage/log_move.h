@@ -31,6 +31,7 @@ struct LogCopy {
   std::vector<Part> parts;        // as the segments of the log stand
   std::uint64_t truncations = 0;  // what the log had seen of them when the parts were copied
   bool has_begun = false;
+  bool must_stay = false;  // the move failed, and the log may have lost its name: the next start needs the copy
 };
 
 // Takes away what makes the copy count as complete. Before anything else of it is removed.

@@ -109,9 +109,12 @@ bool LogMover::advance(Move& move) {
     moved_(move.partition, logs_.directories()[move.directory].id);
     return false;
   };
+  const auto segments = log->segment_list();
   Result<bool> goes_on = step();
   if (goes_on) return *goes_on;
-  if (goes_on.error().code != Errc::closed && goes_on.error().code != Errc::not_found) {
+  // Retention or the cleaner has taken a segment away meanwhile.
+  if (goes_on.error().code == Errc::not_found && log->segment_list() != segments) return true;
+  if (goes_on.error().code != Errc::closed && logs_.find(move.partition) == log) {
     env_.logger->error("{} cannot be moved to {} and stays where it is: {}", move.partition.to_string(),
                        logs_.directories()[move.directory].path, goes_on.error().message());
   }
@@ -148,6 +151,7 @@ void LogMover::log_loaded(const TopicPartition& partition) {
 
 void LogMover::drop(Move& move) {
   move.copy.parts.clear();
+  if (move.copy.must_stay) return;
   // What cannot be removed is found, and begun anew, by the next start.
   Result<void> removed = mark_unfinished(*env_.fs, move.copy.directory);
   if (removed) removed = env_.fs->remove_directory_tree(move.copy.directory);
