@@ -71,24 +71,17 @@ void PartitionLog::Impl::tell_damage(Offset from, std::string_view what) const {
 
 Result<ReadResult> PartitionLog::read(const ReadOptions& options, LookupTrace* trace) const {
   if (const std::optional<Error> refusal = impl_->refusal()) return *refusal;
-  while (true) {
-    std::shared_ptr<const SegmentList> list;
-    Result<ReadResult> result = impl_->read_once(options, list, trace);
-    // A segment that nobody had opened may leave the log and the disk between the look at the list and the opening.
-    const bool gone = !result && result.error().code == Errc::not_found && impl_->segments_view.load() != list;
-    if (gone) continue;
-    if (!result && result.error().code == Errc::corrupt) impl_->tell_damage(options.from, result.error().what);
-    return result;
-  }
+  Result<ReadResult> result = impl_->despite_renames([&] { return impl_->read_once(options, trace); });
+  if (!result && result.error().code == Errc::corrupt) impl_->tell_damage(options.from, result.error().what);
+  return result;
 }
 
-Result<ReadResult> PartitionLog::Impl::read_once(const ReadOptions& wanted, std::shared_ptr<const SegmentList>& list,
-                                                 LookupTrace* trace) const {
+Result<ReadResult> PartitionLog::Impl::read_once(const ReadOptions& wanted, LookupTrace* trace) const {
   ReadResult result;
   result.high_watermark = high_watermark.load(std::memory_order_acquire);
   result.last_stable_offset = last_stable(result.high_watermark);
   const LogEnd log_end = end.load();
-  list = segments_view.load();
+  const auto list = segments_view.load();
   result.log_start_offset = log_start.load(std::memory_order_acquire);
   result.log_end_offset = log_end.offset;
   // A truncation may have come between.

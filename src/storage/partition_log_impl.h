@@ -78,7 +78,22 @@ struct PartitionLog::Impl {
   AppendResult storage_failure(const Error& why);
 
   // --- reading (log_reader.cc, time_lookup.cc) ---
-  Result<ReadResult> read_once(const ReadOptions& wanted, std::shared_ptr<const SegmentList>& list, LookupTrace* trace) const;
+  // Answers look(), which takes no lock and may so miss a file that is just being renamed or removed by the log itself.
+  // That is no fault of the disk: look() is asked again until it has failed twice on one list of segments.
+  template <class Look>
+  auto despite_renames(Look look) const EXCLUDES(mu) {
+    for (std::shared_ptr<const SegmentList> failed_on;;) {
+      auto result = look();
+      if (result || result.error().code != Errc::not_found) return result;
+      MutexLock lock(mu);  // waits for who renames the directory
+      if (closed) return decltype(result)(Error{Errc::closed, partition.to_string() + " is closed"});
+      const auto list = segments_view.load();
+      if (std::exchange(failed_on, list) == list) return result;
+    }
+  }
+  Result<ReadResult> read_once(const ReadOptions& wanted, LookupTrace* trace) const;
+  Result<std::optional<FoundRecord>> find_by_timestamp(TimestampMs target, const LogConfig& settings, LookupTrace* trace) const;
+  Result<std::optional<FoundRecord>> find_max_timestamp(const LogConfig& settings) const;
   void tell_damage(Offset from, std::string_view what) const;  // once
   Offset last_stable(Offset high_watermark_now) const;
   // Where a read that may see offsets below `limit` must stop in segment `index`, as of `end`.

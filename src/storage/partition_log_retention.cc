@@ -62,10 +62,11 @@ Result<PartitionLog::Impl::RetentionFinding> PartitionLog::Impl::judge(const Seg
 
 Result<bool> PartitionLog::retention_due(TimestampMs now) {
   if (const std::optional<Error> refusal = impl_->refusal()) return *refusal;
-  const Offset log_end = impl_->end.load().offset;
-  const auto list = impl_->segments_view.load();
-  const Impl::RetentionFinding finding =
-      TRY(impl_->judge(*list, log_end, impl_->retention_limits(), now, nullptr));
+  const Impl::RetentionFinding finding = TRY(impl_->despite_renames([&] {
+    const Offset log_end = impl_->end.load().offset;
+    const auto list = impl_->segments_view.load();
+    return impl_->judge(*list, log_end, impl_->retention_limits(), now, nullptr);
+  }));
   if (finding.first_to_stay && finding.going == 0) {
     const RetentionHold hold = finding.first_to_stay->hold;
     if (hold == RetentionHold::future_timestamp || hold == RetentionHold::above_high_watermark ||

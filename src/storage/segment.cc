@@ -117,7 +117,7 @@ Result<std::shared_ptr<Segment>> Segment::open(io::FileSystem& fs, const io::Pat
 
 io::Path Segment::path_locked(std::string_view suffix) const {
   io::Path path = io::join(directory_, segment_file_name(base_offset_, suffix));
-  path += name_suffix_;
+  if (suffix != kLogSuffix || !log_is_swapped_in_) path += name_suffix_;
   return path;
 }
 
@@ -142,9 +142,12 @@ Result<void> Segment::change_suffix(std::string_view suffix) {
   std::array<io::Path, kSegmentSuffixes.size()> old_names;
   for (std::size_t i = 0; i < old_names.size(); ++i) old_names[i] = path_locked(kSegmentSuffixes[i]);
   name_suffix_ = suffix;
+  log_is_swapped_in_ = false;
   Result<void> result;
   for (std::size_t i = 0; i < old_names.size(); ++i) {
-    Result<void> renamed = fs_.rename(old_names[i], path_locked(kSegmentSuffixes[i]));
+    const io::Path name = path_locked(kSegmentSuffixes[i]);
+    if (name == old_names[i]) continue;
+    Result<void> renamed = fs_.rename(old_names[i], name);
     if (!renamed && renamed.error().code != Errc::not_found && result) result = renamed;
   }
   // A look-up that comes between finds no index file and scans instead.
@@ -153,16 +156,14 @@ Result<void> Segment::change_suffix(std::string_view suffix) {
 }
 
 Result<void> Segment::drop_swap_suffix() {
-  io::Path from;
   io::Path directory;
   {
     MutexLock lock(mu_);
-    from = path_locked(kLogSuffix);
     directory = directory_;
+    TRY(fs_.rename(path_locked(kLogSuffix), io::join(directory, segment_file_name(base_offset_, kLogSuffix))));
+    log_is_swapped_in_ = true;
   }
-  TRY(fs_.rename(from, io::join(directory, segment_file_name(base_offset_, kLogSuffix))));
   TRY(fs_.sync_directory(directory));
-  // The .log is no longer where its old name says, which is fine.
   TRY(change_suffix({}));
   return fs_.sync_directory(directory);
 }
@@ -409,9 +410,11 @@ std::optional<Offset> Segment::indexed_offset_at_or_after(FilePosition position)
 }
 
 Result<MaxTimestamp> Segment::max_timestamp() const {
-  if (!max_timestamp_known_.load(std::memory_order_acquire)) {
-    const CheckedMaxTimestamp checked = TRY(check_max_timestamp(
-        fs_, {path_of(kLogSuffix), path_of(kOffsetIndexSuffix), path_of(kTimeIndexSuffix)}, base_offset_, valid_end()));
+  while (!max_timestamp_known_.load(std::memory_order_acquire)) {
+    const SegmentPaths paths{path_of(kLogSuffix), path_of(kOffsetIndexSuffix), path_of(kTimeIndexSuffix)};
+    const Result<CheckedMaxTimestamp> read = check_max_timestamp(fs_, paths, base_offset_, valid_end());
+    if (path_of(kLogSuffix) != paths.log) continue;  // renamed meanwhile: these were nobody's files, or another's
+    const CheckedMaxTimestamp checked = TRY(read);
     if (!checked.index_fits) suspect_index();
     MutexLock lock(mu_);
     if (!max_timestamp_known_.load(std::memory_order_relaxed)) {
@@ -428,7 +431,10 @@ Result<TimestampMs> Segment::largest_timestamp() const {
   return file_time();
 }
 
-Result<TimestampMs> Segment::file_time() const { return TRY(fs_.status(path_of(kLogSuffix))).modified; }
+Result<TimestampMs> Segment::file_time() const {
+  MutexLock lock(mu_);
+  return TRY(fs_.status(path_locked(kLogSuffix))).modified;
+}
 
 Result<TimestampMs> Segment::first_batch_timestamp() const {
   const std::int64_t known = first_batch_timestamp_.load(std::memory_order_relaxed);

@@ -231,10 +231,11 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   mutable std::atomic<bool> max_timestamp_known_{false};
   const Settings settings_;
 
-  // Guards what is opened on demand. Held over open(2) and close(2) only, which a reader may have to wait for.
+  // Guards what is opened on demand. Held over calls that use or change the names, which a reader may have to wait for.
   mutable Mutex mu_;
   io::Path directory_ GUARDED_BY(mu_);
   std::string name_suffix_ GUARDED_BY(mu_);
+  bool log_is_swapped_in_ GUARDED_BY(mu_) = false;  // the .log has lost that suffix, the others not yet
   mutable std::shared_ptr<io::File> file_ GUARDED_BY(mu_);
   mutable std::shared_ptr<TxnIndex> txn_index_ GUARDED_BY(mu_);
   std::unique_ptr<const Error> close_error_ GUARDED_BY(mu_);  // of an fsync before a close: what sync() answers from then on

@@ -81,21 +81,31 @@ Result<std::optional<FoundRecord>> first_at_or_after(const ByteSource& log, File
 
 Result<std::optional<FoundRecord>> PartitionLog::find_by_timestamp(TimestampMs target, LookupTrace* trace) const {
   if (const std::optional<Error> refusal = impl_->refusal()) return *refusal;
-  const LogEnd log_end = impl_->end.load();
-  const std::shared_ptr<const SegmentList> list = impl_->segments_view.load();
-  const Offset log_start = log_start_offset();
-  const record::DecompressionLimits limits = limits_of(config());
+  return impl_->despite_renames([&] { return impl_->find_by_timestamp(target, config(), trace); });
+}
+
+Result<std::optional<FoundRecord>> PartitionLog::find_max_timestamp() const {
+  if (const std::optional<Error> refusal = impl_->refusal()) return *refusal;
+  return impl_->despite_renames([&] { return impl_->find_max_timestamp(config()); });
+}
+
+Result<std::optional<FoundRecord>> PartitionLog::Impl::find_by_timestamp(TimestampMs target, const LogConfig& settings,
+                                                                         LookupTrace* trace) const {
+  const LogEnd log_end = end.load();
+  const std::shared_ptr<const SegmentList> list = segments_view.load();
+  const Offset from = log_start.load(std::memory_order_acquire);
+  const record::DecompressionLimits limits = limits_of(settings);
   if (trace != nullptr) {
     LookupStep& step = trace->add(LookupStepKind::bounds);
     step.timestamp = target;
-    step.log_start = log_start;
+    step.log_start = from;
     step.log_end = log_end.offset;
     step.hit = true;
   }
   std::int64_t passed_over = 0;
   for (const auto& segment : *list) {
     const TimestampMs largest = TRY(segment->largest_timestamp());
-    if (segment->index_is_suspect()) impl_->ask_for_repair();
+    if (segment->index_is_suspect()) ask_for_repair();
     if (largest < target) {
       ++passed_over;
       continue;
@@ -107,14 +117,14 @@ Result<std::optional<FoundRecord>> PartitionLog::find_by_timestamp(TimestampMs t
       step.hit = true;
     }
     // Only this one is searched: as Kafka, also when what made it a candidate lies below the log start.
-    const FilePosition end = impl_->segment_end(*segment, log_end);
-    const FilePosition start = TRY(segment->search_start(target, log_start, trace));
-    if (segment->index_is_suspect()) impl_->ask_for_repair();
+    const FilePosition upper = segment_end(*segment, log_end);
+    const FilePosition start = TRY(segment->search_start(target, from, trace));
+    if (segment->index_is_suspect()) ask_for_repair();
     const std::shared_ptr<io::File> log = TRY(segment->file());
-    if (trace == nullptr) return first_at_or_after(*log, start, end, target, log_start, limits, segment->base_offset(), nullptr);
+    if (trace == nullptr) return first_at_or_after(*log, start, upper, target, from, limits, segment->base_offset(), nullptr);
     const CountedSource counted(*log);
     Result<std::optional<FoundRecord>> found =
-        first_at_or_after(counted, start, end, target, log_start, limits, segment->base_offset(), trace);
+        first_at_or_after(counted, start, upper, target, from, limits, segment->base_offset(), trace);
     trace->note_reads(counted);
     if (found) trace_answer(*trace, segment->base_offset(), *found);
     return found;
@@ -128,10 +138,9 @@ Result<std::optional<FoundRecord>> PartitionLog::find_by_timestamp(TimestampMs t
   return std::optional<FoundRecord>();
 }
 
-Result<std::optional<FoundRecord>> PartitionLog::find_max_timestamp() const {
-  if (const std::optional<Error> refusal = impl_->refusal()) return *refusal;
-  const LogEnd log_end = impl_->end.load();
-  const std::shared_ptr<const SegmentList> list = impl_->segments_view.load();
+Result<std::optional<FoundRecord>> PartitionLog::Impl::find_max_timestamp(const LogConfig& settings) const {
+  const LogEnd log_end = end.load();
+  const std::shared_ptr<const SegmentList> list = segments_view.load();
   std::shared_ptr<Segment> newest;
   MaxTimestamp max{kNoTimestamp, Offset{0}};
   for (const auto& segment : *list) {
@@ -141,15 +150,15 @@ Result<std::optional<FoundRecord>> PartitionLog::find_max_timestamp() const {
     max = candidate;
   }
   if (!newest) return std::optional<FoundRecord>();
-  const FilePosition end = impl_->segment_end(*newest, log_end);
-  const std::optional<BatchInfo> start = TRY(newest->find_batch(max.offset, end));
+  const FilePosition upper = segment_end(*newest, log_end);
+  const std::optional<BatchInfo> start = TRY(newest->find_batch(max.offset, upper));
   if (!start) return std::optional<FoundRecord>();
   const std::shared_ptr<io::File> log = TRY(newest->file());
-  BatchScan scan(*log, start->position, end);
+  BatchScan scan(*log, start->position, upper);
   while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
     if (batch->max_timestamp != max.timestamp) continue;
     if (batch->magic == 0) return std::optional<FoundRecord>();  // carries no time
-    return first_record(*log, *batch, Offset{INT64_MIN}, limits_of(config()),
+    return first_record(*log, *batch, Offset{INT64_MIN}, limits_of(settings),
                         [&](TimestampMs timestamp) { return timestamp == max.timestamp; });
   }
   return std::optional<FoundRecord>();

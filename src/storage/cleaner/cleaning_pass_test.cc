@@ -457,5 +457,25 @@ TEST(CleaningPass, AbortedRecordsSupersedeNothingWhateverBecameOfTheirIndex) {
   }
 }
 
+// A segment that was emptied has no time but that of its file, which changes its name twice.
+TEST(CleaningPass, ALookUpByTimeIsAnsweredAtEachStepOfASwap) {
+  World world;
+  io::FaultyFileSystem faulty(*world.memory);
+  world.fs = &faulty;
+  auto log = open_log(world, compacted());
+  for (int i = 0; i < 2; ++i) {
+    append_keyed(*log, {{{"key", std::string(600, 'v')}}, {}});
+    log->roll().value();
+  }
+  int steps = 0;
+  faulty.before_each_call([&](io::FileCall call, const std::string&) {
+    if (call != io::FileCall::sync_directory) return;
+    EXPECT_TRUE(log->find_by_timestamp({0})) << steps;
+    ++steps;
+  });
+  clean(*log, world);
+  EXPECT_GE(steps, 10);
+}
+
 }  // namespace
 }  // namespace cordwood::storage::cleaning_pass_test
