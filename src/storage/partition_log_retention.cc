@@ -128,11 +128,15 @@ Result<std::vector<RetentionVerdict>> PartitionLog::apply_retention(TimestampMs 
   const auto act = [&]() -> Result<Impl::Removal> {
     MutexLock flush_lock(impl_->flush_mu);
     Impl::Removal removal = TRY(impl_->take_out(now));
+    if (removal.gone.empty()) return removal;
+    // The name of the first segment is all that tells where the log starts, and of an empty one where it ends.
+    if (removal.rolled_to) TRY(impl_->env.fs->sync_directory(directory()));
     TRY(impl_->retire(removal.gone, removal.snapshots, removal.delay));
+    TRY(impl_->env.fs->sync_directory(directory()));
     return removal;
   };
   Result<Impl::Removal> removal = act();
-  if (!removal && removal.error().code == Errc::closed) return removal.error();
+  if (!removal && (removal.error().code == Errc::closed || is_out_of_descriptors(removal.error()))) return removal.error();
   std::function<void(Offset)> on_rolled;
   std::function<void(const Error&)> on_failed;
   if (!removal) impl_->fail(removal.error());

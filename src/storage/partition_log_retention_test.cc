@@ -365,5 +365,19 @@ TEST(PartitionLogOverItsLimit, SaysOnceThatItsActiveSegmentMustRoll) {
   EXPECT_TRUE(world.logger.lines()[0].contains("once it has rolled and 100 bytes more were written"));
 }
 
+TEST(PartitionLogThatExpired, KeepsItsOffsetsOverAPowerCut) {
+  World world;
+  auto log = open_log(world, small_segments());
+  append(*log, {.records = 3, .timestamp = {1}});
+  world.memory->sync_everything();
+  ASSERT_EQ(log->apply_retention(world.clock.now()).value().size(), 1u);
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    World after;
+    after.memory = world.memory->crash_clone(seed);
+    after.fs = after.memory.get();
+    EXPECT_EQ(open_log(after, small_segments(StopKind::unclean))->log_start_offset(), Offset{3}) << seed;
+  }
+}
+
 }  // namespace
 }  // namespace cordwood::storage::partition_log_retention_test

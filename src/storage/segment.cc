@@ -226,11 +226,8 @@ Result<std::shared_ptr<TxnIndex>> Segment::txn_index() const {
 // Runs beside the writer and readers. A writer that has taken its file just before goes on with that, and marks the
 // segment as unsynced after the write, as always.
 bool Segment::close_files() {
-  if (Result<void> synced = sync_records(); !synced) {
-    MutexLock lock(mu_);
-    if (!close_error_ && !is_out_of_descriptors(synced.error())) close_error_ = std::make_unique<const Error>(synced.error());
-    return false;
-  }
+  // A sync that is under way may be the very one that asks for a descriptor.
+  if (syncs_under_way_.load() > 0 || !sync_records()) return false;
   MutexLock lock(mu_);
   // Whoever holds the transaction index is about to append to it: there must not be a second one of it meanwhile.
   if (has_unsynced() || txn_index_.use_count() > 1) return false;
@@ -712,16 +709,22 @@ Result<void> Segment::sync_records() {
   MutexLock one_at_a_time(syncing_);
   {
     MutexLock lock(mu_);
-    if (close_error_) return *close_error_;
+    if (sync_error_) return *sync_error_;
   }
+  // Before the next caller comes in, who would find nothing left to do.
+  const auto remembered = [this](Result<void> synced) {
+    MutexLock lock(mu_);
+    if (!synced) sync_error_ = std::make_unique<const Error>(synced.error());
+    return synced;
+  };
   // Opened before the mark goes: where that fails, all is still to be done.
   if (data_dirty_.load(std::memory_order_acquire)) {
     const std::shared_ptr<io::File> log = TRY(file());
-    if (data_dirty_.exchange(false, std::memory_order_acq_rel)) TRY(log->sync_data());
+    if (data_dirty_.exchange(false, std::memory_order_acq_rel)) TRY(remembered(log->sync_data()));
   }
   if (txn_dirty_.load(std::memory_order_acquire)) {
     const std::shared_ptr<TxnIndex> index = TRY(txn_index());
-    if (txn_dirty_.exchange(false, std::memory_order_acq_rel)) TRY(index->sync());
+    if (txn_dirty_.exchange(false, std::memory_order_acq_rel)) TRY(remembered(index->sync()));
   }
   return {};
 }

@@ -238,7 +238,7 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   bool log_is_swapped_in_ GUARDED_BY(mu_) = false;  // the .log has lost that suffix, the others not yet
   mutable std::shared_ptr<io::File> file_ GUARDED_BY(mu_);
   mutable std::shared_ptr<TxnIndex> txn_index_ GUARDED_BY(mu_);
-  std::unique_ptr<const Error> close_error_ GUARDED_BY(mu_);  // of an fsync before a close: what sync() answers from then on
+  std::unique_ptr<const Error> sync_error_ GUARDED_BY(mu_);  // of an fsync of records: what sync() answers from then on
   // Each is set once, under mu_, and then constant: `..._open_` is its release flag. They open and map by themselves.
   mutable std::unique_ptr<OffsetIndex> offset_index_;
   mutable std::atomic<OffsetIndex*> offset_index_open_{nullptr};
