@@ -50,6 +50,12 @@ Offset offset_of(const record::BatchHeader& header, const record::RecordShape& s
   return {record::add_wrapping(header.base_offset.value, shape.offset_delta)};
 }
 
+// The longest delete.retention.ms means never, and not a time that has wrapped into the past.
+TimestampMs new_delete_horizon(const FilterSettings& settings) {
+  std::int64_t horizon = 0;
+  return {__builtin_add_overflow(settings.now.value, settings.delete_retention_ms.value, &horizon) ? INT64_MAX : horizon};
+}
+
 bool is_tombstone(const record::RecordShape& shape) { return shape.value_size < 0; }
 
 ByteCount size_of(BytesView bytes) { return {static_cast<std::int64_t>(bytes.size())}; }
@@ -204,7 +210,7 @@ Result<FilteredBatch> BatchFilter::filter(BytesView entry, ByteVector& out) {
     if (result.records_kept == result.records_read && !new_horizon) return copy();
     std::optional<TimestampMs> horizon;
     if (new_horizon) {
-      horizon = TimestampMs{record::add_wrapping(settings.now.value, settings.delete_retention_ms.value)};
+      horizon = new_delete_horizon(settings);
     } else if (header.has_delete_horizon()) {
       horizon = header.base_timestamp;
     }
@@ -242,8 +248,7 @@ Result<FilteredBatch> BatchFilter::filter_legacy(BytesView entry, ByteVector& ou
         if (!keeps_legacy(record)) return record::Walk::go_on;
         if (result.records_kept++ == 0) options.base_offset = record.offset;
         if (!record.value) {
-          options.delete_horizon =
-              TimestampMs{record::add_wrapping(settings.now.value, settings.delete_retention_ms.value)};
+          options.delete_horizon = new_delete_horizon(settings);
         }
         writable = writable && record.offset > last && record.timestamp >= kNoTimestamp &&
                    (record.offset - options.base_offset).value <= INT32_MAX;

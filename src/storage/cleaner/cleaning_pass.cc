@@ -41,11 +41,26 @@ class CleaningPass {
     if (result.end <= verdict_.first_dirty) {
       return Error{Errc::limit, fmt::format("{}: the offset map has no room for a single key", log_.directory())};
     }
+    // A value must not go before what supersedes it is on the disk. As a rule the flush of its roll has seen to that.
+    for (const auto& segment : *view_.segments) {
+      if (segment->base_offset() < result.end) TRY(segment->sync_records());
+    }
+    TRY(remove_leftovers());
     TRY(rewrite_up_to(result.end));
     return result;
   }
 
  private:
+  // Of a pass that failed. A load after a crash would take them for this one's, and drop its .swap files.
+  Result<void> remove_leftovers() {
+    for (const io::DirectoryEntry& entry : TRY(env_.fs->list(log_.directory()))) {
+      const SegmentFileName name = parse_segment_file_name(entry.name);
+      if (entry.kind != io::DirectoryEntry::Kind::file || is_odd(name) || name.state != SegmentFileState::cleaned) continue;
+      TRY(env_.fs->remove_file(io::join(log_.directory(), entry.name)));
+    }
+    return {};
+  }
+
   Result<void> build_map() {
     map_.start((verdict_.first_uncleanable - verdict_.first_dirty).value, verdict_.first_dirty);
     OffsetMapBuilder builder(map_, view_.segments, {verdict_.first_dirty, verdict_.first_uncleanable}, window_,

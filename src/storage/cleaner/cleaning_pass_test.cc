@@ -477,5 +477,33 @@ TEST(CleaningPass, ALookUpByTimeIsAnsweredAtEachStepOfASwap) {
   EXPECT_GE(steps, 10);
 }
 
+TEST(CleaningPass, TheLongestDeleteRetentionKeepsATombstone) {
+  World world;
+  OpenOptions options = compacted();
+  options.config.delete_retention_ms = {INT64_MAX};
+  auto log = open_log(world, options);
+  append_keyed(*log, {{{"key", std::nullopt}}, {}});
+  log->roll().value();
+  for (int pass = 0; pass < 2; ++pass) clean(*log, world);
+  EXPECT_EQ(records_of(*log), (std::vector<ReadBack>{{0, "key", std::nullopt}}));
+}
+
+TEST(CleaningPass, BeforeASwapNewValuesAreSyncedAndLeftoversAreGone) {
+  World world;
+  io::FaultyFileSystem faulty(*world.memory);
+  world.fs = &faulty;
+  auto log = open_log(world, compacted());
+  fill(*log, 3, 1, world.clock.now());
+  const io::Path leftover = io::join(kDirectory, "00000000000000000001.log.cleaned");
+  world.fs->open(leftover, io::OpenMode::create).value();
+  const std::shared_ptr<Segment> newest = log->segment_list()->at(1);
+  faulty.before_each_call([&](io::FileCall call, const std::string&) {
+    if (call != io::FileCall::rename) return;
+    EXPECT_FALSE(newest->has_unsynced());
+    EXPECT_FALSE(world.memory->exists(leftover).value());
+  });
+  EXPECT_EQ(clean(*log, world).statistics.segments_before, 2);
+}
+
 }  // namespace
 }  // namespace cordwood::storage::cleaning_pass_test

@@ -183,7 +183,15 @@ bool LogCleaner::round(OffsetMap& map) {
     // Another thread may have taken it meanwhile, or it was paused.
     const std::shared_ptr<Claim> claimed = claim(candidate.managed.log->partition());
     if (!claimed) continue;
-    cleaned = clean(candidate, claimed, map);
+    // Before the claim it may also have been cleaned, truncated, or deleted and its name given to another.
+    const ManagedLog& managed = candidate.managed;
+    const auto facts = managed.log->cleanable_facts(checkpoints_.find(managed.directory, managed.log->partition()));
+    const auto verdict = facts ? std::optional(judge(*facts, managed.log->config(), env_.clock->now())) : std::nullopt;
+    if (!verdict || !verdict->is_due()) {
+      release(managed.log->partition());
+      continue;
+    }
+    cleaned = clean({managed, *verdict}, claimed, map);
     break;
   }
   if (!stopping_.load()) delete_from_compacted();
@@ -239,7 +247,10 @@ std::optional<CleaningVerdict> LogCleaner::look_at(const ManagedLog& managed) {
       env_.logger->warn("{}: the cleaner's checkpoint {} is not in the log, which holds offsets {} to {}; it is cleaned from {}",
                         partition.to_string(), *checkpoint, facts->log_start, facts->log_end, verdict.first_dirty);
     }
-    write_checkpoint(managed, verdict.first_dirty);
+    if (!claim(partition)) return std::nullopt;
+    // A log that is closed by now has no segments, and the line may be its successor's.
+    if (managed.log->first_segment_base()) write_checkpoint(managed, verdict.first_dirty);
+    release(partition);
   }
   note_verdict(partition, verdict, now);
   return verdict;
