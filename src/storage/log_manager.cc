@@ -285,12 +285,17 @@ Result<std::shared_ptr<PartitionLog>> LogManager::get_or_create(const TopicParti
                                            pending->failed.load() ? "could not be opened" : "is still loading")};
   }
   if (impl_->stale_checkpoints.contains(partition)) {
+    // The lines of a stray are written again for as long as it counts as loading.
+    std::set<TopicPartition> staying = impl_->stale_checkpoints;
+    std::erase_if(staying, [&](const TopicPartition& name) { return impl_->pending_log(name) == nullptr; });
     TRY(impl_->write_offsets(true, true));
-    impl_->stale_checkpoints.clear();
+    impl_->stale_checkpoints = std::move(staying);
   }
   Error last_error{Errc::closed, "every log directory is offline"};
   for (std::size_t index : impl_->directories_for_new_log(directory_id)) {
     if (impl_->has_vanished(index)) continue;  // it must not come back empty
+    impl_->cleaner->truncated(partition, index, Offset{0});  // a line that an earlier log of this name has left
+    if (impl_->managed[index]->offline.load()) continue;
     OpenOptions options;
     options.config = config;
     options.producer = impl_->options.producer;

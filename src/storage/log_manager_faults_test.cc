@@ -300,5 +300,26 @@ TEST(LogManagerFaults, AFlushThatWaitedForAFailingOneFailsToo) {
   EXPECT_EQ(log->recovery_point(), Offset{0});
 }
 
+TEST(LogManagerFaults, ANewLogDoesNotInheritTheStartOfOneRemovedBeforeAKill) {
+  TwoDirectories test;
+  test.create()->advance_log_start({1}).value();
+  test.manager->write_checkpoints().value();
+  test.manager->remove(tp("t")).value();
+  test.restart();
+  append(*test.create(), {.records = 3});
+  test.restart();
+  EXPECT_EQ(test.create()->log_start_offset(), Offset{0});
+  EXPECT_EQ(test.create()->log_end_offset(), Offset{3});
+}
+
+TEST(LogManagerFaults, WhatAFailedCreationLeftIsNoSecondLog) {
+  TwoDirectories test;
+  test.faulty.arm({.counted = io::FileCall::write, .fail_at = 1, .sys_errno = ENOSPC});
+  append(*test.manager->get_or_create(tp("new"), Uuid{8, 8}, LogConfig()).value(), {});
+  ASSERT_TRUE(test.faulty.exists("/from/new-0").value() && test.faulty.exists("/to/new-0").value());
+  test.restart();
+  EXPECT_EQ(test.manager->find(tp("new"))->log_end_offset(), Offset{1});
+}
+
 }  // namespace
 }  // namespace cordwood::storage::log_manager_faults_test

@@ -94,6 +94,8 @@ struct LogManager::Impl {
   LoadCrew::Survey survey(const PendingLog& pending) const;
   // Whether the cluster does not know this directory's partition under its topic id.
   Result<bool> is_stray(const PendingLog& pending) const;
+  // Whether it has neither a topic id nor a record: what a creation that failed has left.
+  Result<bool> is_half_made(const PendingLog& pending) const;
   // Gives it another name, under which it is kept.
   Result<void> set_aside(const PendingLog& pending);
   // The log, or null for a stray, which has another name then.
@@ -104,6 +106,7 @@ struct LogManager::Impl {
   // Calls `sync` with each number below `count`, on several threads, and returns when all is done.
   static void sync_all(std::size_t count, const std::function<void(std::size_t)>& sync);
   Result<std::vector<PendingPtr>> find_logs();
+  void note_stale_checkpoints() EXCLUDES(create_mu, loading_mu);
   Result<void> settle_moves(std::vector<PendingPtr>& found) REQUIRES(loading_mu);
   // Two directories with the name of one partition: strays make way. Errors: invalid when both are ours.
   Result<void> settle_duplicate(const PendingPtr& earlier, const PendingPtr& later, std::vector<PendingPtr>& found)

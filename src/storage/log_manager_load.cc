@@ -143,6 +143,15 @@ Result<bool> LogManager::Impl::is_stray(const PendingLog& pending) const {
   return load_callbacks.claim(pending.partition, topic_id ? *topic_id : std::nullopt, directory_id) == DirectoryClaim::stray;
 }
 
+Result<bool> LogManager::Impl::is_half_made(const PendingLog& pending) const {
+  const io::Path path = io::join(managed[pending.directory]->path, pending.name);
+  for (const io::DirectoryEntry& entry : TRY(env.fs->list(path))) {
+    if (entry.name == kPartitionMetadata) return false;
+    if (entry.name.contains(kLogSuffix) && TRY(env.fs->status(io::join(path, entry.name))).size > ByteCount{0}) return false;
+  }
+  return true;
+}
+
 Result<void> LogManager::Impl::set_aside(const PendingLog& pending) {
   const io::Path& parent = managed[pending.directory]->path;
   const io::Path path = io::join(parent, pending.name);
@@ -157,6 +166,8 @@ Result<std::shared_ptr<PartitionLog>> LogManager::Impl::load_one(const PendingLo
   const io::Path path = io::join(directory.path, pending.name);
   if (TRY(is_stray(pending))) {
     TRY(set_aside(pending));
+    MutexLock lock(create_mu);
+    stale_checkpoints.insert(pending.partition);
     return std::shared_ptr<PartitionLog>();
   }
   OpenOptions open_options;

@@ -114,15 +114,29 @@ Result<std::vector<LogManager::Impl::PendingPtr>> LogManager::Impl::find_logs() 
   return found;
 }
 
-// A topic was deleted and made again while one of the directories was not there.
+// Lines of logs that an earlier life removed. A new log of that name would have its first records taken for deleted.
+void LogManager::Impl::note_stale_checkpoints() {
+  MutexLock create_lock(create_mu);
+  MutexLock lock(loading_mu);
+  for (const auto& directory : managed) {
+    const CheckpointContents& found = directory->found;
+    for (const OffsetsByPartition* lines : {&found.recovery_points, &found.log_starts, &found.high_watermarks}) {
+      for (const auto& [partition, offset] : *lines) {
+        if (!loading.contains(partition)) stale_checkpoints.insert(partition);
+      }
+    }
+  }
+}
+
+// A topic was deleted and made again while one of the directories was not there, or was made elsewhere when one failed.
 Result<void> LogManager::Impl::settle_duplicate(const PendingPtr& earlier, const PendingPtr& later,
                                                 std::vector<PendingPtr>& found) {
   const auto leaves = [&](const PendingLog& stray) -> Result<void> {
     managed[stray.directory]->not_loaded.fetch_sub(1, std::memory_order_release);
     return set_aside(stray);
   };
-  if (TRY(is_stray(*later))) return leaves(*later);
-  if (TRY(is_stray(*earlier))) {
+  if (TRY(is_stray(*later)) || TRY(is_half_made(*later))) return leaves(*later);
+  if (TRY(is_stray(*earlier)) || TRY(is_half_made(*earlier))) {
     const PendingPtr stray = earlier;  // a reference into `loading`, which changes now
     std::erase(found, stray);
     loading[later->partition] = later;
@@ -247,6 +261,7 @@ Result<void> LogManager::load(LoadCallbacks callbacks) {
   Impl& impl = *impl_;
   impl.load_callbacks = std::move(callbacks);
   impl.load_queue = TRY(impl.find_logs());
+  impl.note_stale_checkpoints();
   LoadCrew::Work work;
   work.survey = [&impl](std::size_t i) { return impl.survey(*impl.load_queue[i]); };
   work.load = [&impl](std::size_t i, LoadWatch& watch) { impl.load_and_settle(impl.load_queue[i], watch); };
