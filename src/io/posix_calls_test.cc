@@ -180,5 +180,15 @@ TEST(PosixCalls, EachRefusalNamesItsCallAndItsFile) {
   EXPECT_TRUE(file->reserve({1}));
 }
 
+TEST(PosixCalls, ADirectoryIsSyncedWithoutADescriptorToo) {
+  PosixFileSystem fs;
+  TemporaryDirectory dir;
+  for (const int failure : {EMFILE, EIO}) {
+    DisturbedCalls disturbed({.fail_from = 1, .sys_errno = failure, .only = "open"});
+    EXPECT_EQ(fs.sync_directory(dir.path()).has_value(), failure == EMFILE);
+    EXPECT_EQ(disturbed.calls().contains("sync"), failure == EMFILE);
+  }
+}
+
 }  // namespace
 }  // namespace cordwood::io::posix_calls_test

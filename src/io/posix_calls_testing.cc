@@ -145,6 +145,9 @@ int fdatasync(int fd) { return is_disturbed("fdatasync") ? -1 : static_cast<int>
 
 int fsync(int fd) { return is_disturbed("fsync") ? -1 : static_cast<int>(::syscall(SYS_fsync, fd)); }
 
+// Only counted: a test must not wait for all disks of the machine.
+void sync() noexcept { is_disturbed("sync"); }
+
 int close(int fd) {
   const bool disturbed = is_disturbed("close");
   const int failure = errno;

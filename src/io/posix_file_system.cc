@@ -184,8 +184,13 @@ Result<void> PosixFileSystem::remove_directory_tree(const Path& directory) {
 }
 
 Result<void> PosixFileSystem::sync_directory(const Path& directory) {
-  UniqueFd fd = TRY(open_fd(directory, O_RDONLY | O_DIRECTORY));
-  PosixFile file(std::move(fd), directory);
+  Result<UniqueFd> fd = open_fd(directory, O_RDONLY | O_DIRECTORY);
+  if (!fd && (fd.error().sys_errno == EMFILE || fd.error().sys_errno == ENFILE)) {
+    // The caller is between two renames and cannot go back. sync(2) is slow, but it needs no descriptor and waits as well.
+    ::sync();
+    return {};
+  }
+  PosixFile file(TRY(std::move(fd)), directory);
   return file.sync();
 }
 
