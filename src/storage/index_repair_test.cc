@@ -325,7 +325,9 @@ TEST(IndexRepair, WithoutMarkersNoTransactionIndexAppears) {
 // Three batches of one producer in a closed segment; the length of the second becomes `length`.
 void leave_log_with_second_length(World& world, const std::string& length) {
   auto log = open_log(world, options());
-  for (int sequence = 0; sequence < 3; ++sequence) append(*log, {.producer_id = 7, .sequence = sequence});
+  for (int sequence = 0; sequence < 3; ++sequence) {
+    append(*log, {.timestamp = world.clock.now() + DurationMs{sequence}, .producer_id = 7, .sequence = sequence});
+  }
   const auto second = static_cast<std::size_t>(log->size().value / 3);
   log->roll().value();
   append(*log, {});
@@ -340,6 +342,9 @@ TEST(IndexRepair, AReaderGoesOnBehindALengthThatReachesBeyondTheFile) {
   auto log = open_log(world, options());
   const ReadResult read = log->read({{1}, ByteCount{10'000}, true, ReadLimit::log_end}).value();
   EXPECT_EQ(batches_in(read.range).at(0).base_offset, Offset{2});
+  EXPECT_EQ(log->find_by_timestamp(world.clock.now() + DurationMs{1}).value().value().offset, Offset{2});
+  log->set_high_watermark({2});
+  EXPECT_EQ(log->read({{1}, ByteCount{10'000}, true, ReadLimit::high_watermark}).value().range.size, ByteCount{0});
 }
 
 TEST(IndexRepair, ProducersAreFoundBehindAHoleWhenTheirSnapshotsAreLost) {

@@ -211,7 +211,7 @@ Result<void> PartitionLog::Impl::truncate_within(Offset offset) {
     TRY(retire(gone, forget_snapshots(gone), config.file_delete_delay_ms));
   }
   const std::optional<BatchInfo> first_gone =
-      TRY(active().find_batch(offset, FilePosition{active().size().value}));
+      TRY(active().find_readable_batch(offset, FilePosition{active().size().value}));
   end.store({offset, active().base_offset(),
              first_gone ? first_gone->position : FilePosition{active().size().value}});
   TRY(active().truncate_to(offset, env.clock->now()));

@@ -28,7 +28,7 @@ Result<FilePosition> PartitionLog::Impl::upper_position(const SegmentList& list,
   const FilePosition whole = segment_end(segment, log_end);
   if (limit >= log_end.offset) return whole;
   if (index + 1 < list.size() && list[index + 1]->base_offset() <= limit) return whole;
-  const std::optional<BatchInfo> first_hidden = TRY(segment.find_batch(limit, whole));
+  const std::optional<BatchInfo> first_hidden = TRY(segment.find_readable_batch(limit, whole));
   return first_hidden ? first_hidden->position : whole;
 }
 

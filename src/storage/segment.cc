@@ -670,7 +670,7 @@ Result<MaxTimestamp> Segment::recompute_max_timestamp() const {
 
 Result<ByteCount> Segment::truncate_to(Offset target, TimestampMs now) {
   TRY(prepare_for_append());
-  const std::optional<BatchInfo> first_gone = TRY(find_batch(target, FilePosition{size().value}));
+  const std::optional<BatchInfo> first_gone = TRY(find_readable_batch(target, FilePosition{size().value}));
   const ByteCount old_size = size();
   const ByteCount new_size = first_gone ? first_gone->position - kStart : old_size;
   size_.store(new_size.value, std::memory_order_release);

@@ -7,6 +7,7 @@
 #include "storage/directory_files.h"
 #include "storage/lookup_trace.h"
 #include "storage/partition_log_impl.h"
+#include "storage/resuming_scan.h"
 #include "storage/segment_file_name.h"
 
 namespace cordwood::storage {
@@ -54,7 +55,7 @@ void trace_answer(LookupTrace& trace, std::optional<Offset> segment, const std::
 Result<std::optional<FoundRecord>> first_at_or_after(const ByteSource& log, FilePosition start, FilePosition end, TimestampMs target,
                                                      Offset log_start, const record::DecompressionLimits& limits, Offset segment,
                                                      LookupTrace* trace) {
-  BatchScan scan(log, start, end);
+  ResumingScan scan(log, start, end, segment);
   while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
     const bool is_candidate = batch->max_timestamp >= target;
     if (trace != nullptr) trace->scanned(segment, batch, is_candidate);
@@ -151,7 +152,7 @@ Result<std::optional<FoundRecord>> PartitionLog::Impl::find_max_timestamp(const 
   }
   if (!newest) return std::optional<FoundRecord>();
   const FilePosition upper = segment_end(*newest, log_end);
-  const std::optional<BatchInfo> start = TRY(newest->find_batch(max.offset, upper));
+  const std::optional<BatchInfo> start = TRY(newest->find_readable_batch(max.offset, upper));
   if (!start) return std::optional<FoundRecord>();
   const std::shared_ptr<io::File> log = TRY(newest->file());
   BatchScan scan(*log, start->position, upper);
