@@ -97,7 +97,9 @@ Result<void> BatchFilter::choose(const record::BatchHeader& header, BytesView pl
         ++result.records_without_key;
         return record::Walk::go_on;
       }
-      const LastOffsets::Standing standing = map_.standing(offset_of(header, shape));
+      // An offset outside of its batch is another record's.
+      const bool is_own = shape.offset_delta >= 0 && shape.offset_delta <= header.last_offset_delta;
+      const auto standing = is_own ? map_.standing(offset_of(header, shape)) : LastOffsets::Standing::unknown;
       if (standing == LastOffsets::Standing::superseded) return record::Walk::go_on;
       if (standing == LastOffsets::Standing::unknown) keys_.emplace_back() = shape.key_bytes();
     }

@@ -420,6 +420,11 @@ TEST(CleaningPass, ARecordWithTheOffsetOfTheNextBatchDoesNotTakeThatAlong) {
   log->roll().value();
   clean(*log, world);
   EXPECT_EQ(records_of(*log), (std::vector<ReadBack>{{2, "only", "first"}, {2, "superseded", "second"}}));
+  // Nor is it the other way round, once the record lies in the clean part.
+  append_keyed(*log, {{{"superseded", "third"}}, {}});
+  log->roll().value();
+  clean(*log, world, Offset{2});
+  EXPECT_EQ(records_of(*log), (std::vector<ReadBack>{{2, "only", "first"}, {3, "superseded", "third"}}));
 }
 
 // One transaction over three segments, aborted in the active one, overwrites two committed values.
