@@ -3,7 +3,8 @@
 // An offset or time index is a hint: look-ups find out by themselves and go on without it, and it is made anew in the
 // background. A transaction index is none: what it lacks is served as committed. So before a reader of committed records
 // is answered from one that was found on the disk, it is compared with the markers in its segment, once. That reads the
-// headers of the segment's batches; not where the producer snapshot at the segment's end knows of no marker.
+// headers of the segment's batches; not where the producer snapshot at the segment's end knows of no marker and
+// was taken before any producer of the segment can have expired.
 
 #include <fmt/format.h>
 
@@ -36,13 +37,15 @@ bool any_marker(const std::vector<ProducerEntry>& producers) {
   });
 }
 
-// A producer that ended its transactions and expired before the segment did is in no snapshot of its end.
-Result<bool> spans_less_than(DurationMs duration, const Segment& segment) {
-  const MaxTimestamp newest = TRY(segment.max_timestamp());
-  const TimestampMs first = TRY(segment.first_batch_timestamp());
+// Whether a producer that wrote into the segment may have expired by `moment`: a state of then would not know its markers.
+Result<bool> may_have_expired(const Segment& segment, TimestampMs moment, DurationMs expiration) {
+  if (segment.empty()) return false;
+  const TimestampMs last = std::max(TRY(segment.max_timestamp()).timestamp, moment);
+  const Result<TimestampMs> first = segment.first_batch_timestamp();
+  if (!first && first.error().code != Errc::corrupt) return first.error();
   // Timestamps are the clients': any number is possible.
-  return static_cast<std::uint64_t>(newest.timestamp.value) - static_cast<std::uint64_t>(first.value) <
-         static_cast<std::uint64_t>(duration.value);
+  return !first || static_cast<std::uint64_t>(last.value) - static_cast<std::uint64_t>(first->value) >=
+                       static_cast<std::uint64_t>(expiration.value);
 }
 
 // A snapshot that is missing or does not parse says nothing.
@@ -130,13 +133,12 @@ Result<std::optional<record::BatchHeader>> header_at(const SegmentList& list, Of
   return std::optional(record::BatchView(raw).header());
 }
 
-bool is_data_of(const AbortedEntry& entry, const record::BatchHeader& header) {
-  return header.producer_id == entry.producer_id && header.is_transactional() && !header.is_control();
-}
+enum class Markers { count, do_not_count };
 
 // Base offset of the transaction's first batch that reaches the log start. None where all its data lies below that, or went
 // with compaction: then there is nothing to hide.
-Result<std::optional<Offset>> first_readable(const SegmentList& list, const AbortedEntry& entry, Offset log_start) {
+Result<std::optional<Offset>> first_readable(const SegmentList& list, const AbortedEntry& entry, Offset log_start,
+                                             Markers markers = Markers::do_not_count) {
   const Offset from = std::max(entry.first_offset, log_start);
   for (std::size_t i = floor_segment(list, from); i < list.size() && from < entry.last_offset; ++i) {
     const Segment& segment = *list[i];
@@ -146,15 +148,20 @@ Result<std::optional<Offset>> first_readable(const SegmentList& list, const Abor
     ResumingScan scan(*log, start->position, segment.valid_end(), segment.base_offset());
     while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
       if (batch->last_offset >= entry.last_offset) return std::nullopt;
-      if (batch->magic >= 2 && is_data_of(entry, scan.header())) return batch->base_offset;
+      if (batch->magic < 2) continue;
+      const record::BatchHeader header = scan.header();
+      if (header.producer_id != entry.producer_id || !header.is_transactional()) continue;
+      if (!header.is_control() || markers == Markers::count) return batch->base_offset;
     }
   }
   return std::nullopt;
 }
 
-// In a compacted log the batches tell no more of an entry than what it must hide: all from `readable` on, nothing before.
-Result<bool> hides_the_same(const SegmentList& list, const AbortedEntry& found, Offset readable, Offset log_start) {
-  return found.last_stable_offset <= next(found.last_offset) && TRY(first_readable(list, found, log_start)) == readable;
+// Whether the cleaner may have taken the first batches of `found`: there is a gap where it begins, and from there up to
+// `readable` nothing of its producer.
+Result<bool> begins_in_a_gap(const SegmentList& list, const AbortedEntry& found, Offset readable, Offset log_start) {
+  if (TRY(header_at(list, found.first_offset))) return false;
+  return TRY(first_readable(list, found, log_start, Markers::count)) == readable;
 }
 
 Result<bool> has_marker(const SegmentList& list, const AbortedEntry& entry) {
@@ -199,11 +206,10 @@ Result<void> PartitionLog::Impl::compare_txn_index(const SegmentList& list, std:
         right.push_back(entry);
       } else if (const std::optional<Offset> readable = TRY(first_readable(list, entry, readable_from))) {
         bool stays = false;
-        if (same != found.end() && was_compacted) {
-          stays = TRY(hides_the_same(list, *same, *readable, readable_from));
-        } else if (same != found.end()) {
-          const bool began_below = may_begin_below && same->first_offset < list.front()->base_offset();
-          stays = fits(*same, {entry, *readable, began_below}, readable_from);
+        if (same != found.end()) {
+          const bool may_be_gone = same->first_offset >= list.front()->base_offset() || may_begin_below || was_compacted;
+          const bool began_earlier = may_be_gone && TRY(begins_in_a_gap(list, *same, *readable, readable_from));
+          stays = fits(*same, {entry, *readable, began_earlier}, readable_from);
         }
         right.push_back(stays ? *same : entry);
       }
@@ -211,7 +217,7 @@ Result<void> PartitionLog::Impl::compare_txn_index(const SegmentList& list, std:
     // Those that hide nothing stay as long as their markers do.
     for (const AbortedEntry& entry : found) {
       if (std::ranges::find(right, entry.last_offset, &AbortedEntry::last_offset) != right.end()) continue;
-      if (TRY(has_marker(list, entry))) right.push_back(entry);
+      if (TRY(has_marker(list, entry)) && !TRY(first_readable(list, entry, readable_from))) right.push_back(entry);
     }
     std::ranges::sort(right, {}, &AbortedEntry::last_offset);
     return right;
@@ -219,11 +225,13 @@ Result<void> PartitionLog::Impl::compare_txn_index(const SegmentList& list, std:
   ProducerState state(producer_expiration);
   std::vector<AbortedEntry> right = TRY(told_with_snapshots_to(index, state));
   if (right != found && !wrong && !found.empty() && TRY(has_hole(segment))) {
-    // Markers may have lain in the hole: the index knows more than the batches.
-    segment.trust_txn_index(open_at_end);
-    return {};
-  }
-  if (right != found && index > 0) {
+    // Markers may have lain in the hole: of those that it names the index knows more than the batches.
+    std::erase_if(right, [&](const AbortedEntry& entry) {
+      return std::ranges::find(found, entry.last_offset, &AbortedEntry::last_offset) != found.end();
+    });
+    right.insert(right.end(), found.begin(), found.end());
+    std::ranges::sort(right, {}, &AbortedEntry::last_offset);
+  } else if (right != found && index > 0) {
     // It may be the snapshot that is wrong, and would spoil what is right: an older one is asked, too.
     state = ProducerState(producer_expiration);
     const std::vector<AbortedEntry> first_told = std::exchange(right, TRY(told_with_snapshots_to(index - 1, state)));
@@ -269,7 +277,9 @@ Result<void> PartitionLog::Impl::trust_txn_index(const SegmentList& list, std::s
   bool has_markers = true;
   Offset open_at_end = Offset{INT64_MIN};
   if (const auto entries = TRY(snapshot_at(*env.fs, *directory.load(), next_base))) {
-    has_markers = any_marker(*entries) || !TRY(spans_less_than(producer_expiration, segment));
+    const io::Path snapshot = io::join(*directory.load(), segment_file_name(next_base, kSnapshotSuffix));
+    const TimestampMs taken = TRY(env.fs->status(snapshot)).modified;
+    has_markers = any_marker(*entries) || TRY(may_have_expired(segment, taken, producer_expiration));
     open_at_end = first_open(*entries);
   }
   return compare_txn_index(list, index, has_markers, open_at_end);
@@ -280,7 +290,7 @@ Result<void> PartitionLog::Impl::trust_active_txn_index() const {
   std::vector<ProducerEntry> entries;
   for (const auto& [id, entry] : producers.producers()) entries.push_back(entry);
   const bool has_markers =
-      any_marker(entries) || !TRY(spans_less_than(producer_expiration, *segments.back()));
+      any_marker(entries) || TRY(may_have_expired(*segments.back(), env.clock->now(), producer_expiration));
   return compare_txn_index(segments, segments.size() - 1, has_markers, Offset{INT64_MIN});
 }
 

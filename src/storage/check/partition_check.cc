@@ -159,6 +159,7 @@ class TransactionFollower {
     aborted_.clear();
     entries_.clear();
     markers_.clear();
+    marker_before_.clear();
     is_torn_ = false;
     const auto snapshot = read_producer_snapshot(fs, io::join(directory, segment_file_name(base, kSnapshotSuffix)));
     if (snapshot) {
@@ -182,8 +183,10 @@ class TransactionFollower {
     // The data of some transactions went with compaction, or lies below the log start: then there is nothing to hide.
     const CompletedTransaction& ended = **completed;
     const auto readable = first_readable_.extract(ended.producer_id);
-    const bool has_data = readable && (readable.mapped() == ended.first_offset || ended.first_offset < log_start_);
-    if (!ended.aborted || !has_data) return;
+    const auto before = last_markers_.extract(ended.producer_id);
+    if (last_markers_.size() < kMostRemembered) last_markers_[ended.producer_id] = ended.last_offset;
+    if (!ended.aborted || !readable) return;
+    marker_before_[ended.last_offset] = before && before.mapped() >= log_start_ ? before.mapped() : Offset{-1};
     aborted_.push_back({{ended.producer_id, ended.first_offset, ended.last_offset, state_.last_stable_offset_after(ended)}, readable.mapped()});
   }
   void skip_damage() { is_torn_ = true; }
@@ -200,7 +203,9 @@ class TransactionFollower {
       const auto first = firsts_.find(transaction.producer_id);
       const bool may_begin_below = entry != entries_.end() && entry->first_offset < first_base_ && first != firsts_.end() &&
                                    first->second == transaction.first_offset;
-      aborted.may_begin_earlier = has_gaps_ || may_begin_below;
+      const bool may_begin_in_gap =
+          has_gaps_ && entry != entries_.end() && entry->first_offset > marker_before_.at(transaction.last_offset);
+      aborted.may_begin_earlier = may_begin_in_gap || may_begin_below;
       if (entry != entries_.end() && fits(*entry, aborted, log_start_)) continue;
       refuse(static_cast<std::size_t>(entry - entries_.begin()),
              fmt::format("the transaction of producer {}, offsets {} to {}, was aborted, and the file does not say so", transaction.producer_id,
@@ -251,6 +256,8 @@ class TransactionFollower {
   std::vector<AbortedEntry> entries_;         // of the segment's file
   std::vector<AbortedByBatches> aborted_;     // by its batches
   std::map<Offset, std::int64_t> markers_;    // of the segment, with their producers
+  std::map<Offset, Offset> marker_before_;    // by the marker of each of aborted_: the one before of its producer, or -1
+  std::map<std::int64_t, Offset> last_markers_;  // by producer
   bool has_gaps_ = false;                     // offsets are missing: it was compacted, or repaired
   bool is_torn_ = false;
   std::optional<IndexFault> fault_;

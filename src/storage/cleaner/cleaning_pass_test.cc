@@ -430,7 +430,7 @@ TEST(CleaningPass, ARecordWithTheOffsetOfTheNextBatchDoesNotTakeThatAlong) {
 // One transaction over three segments, aborted in the active one, overwrites two committed values.
 TEST(CleaningPass, AbortedRecordsSupersedeNothingWhateverBecameOfTheirIndex) {
   for (const bool is_half_cleaned : {false, true}) {
-    for (const std::string damage : {"lost", "emptied", "zeroed", "lost with the snapshots"}) {
+    for (const std::string damage : {"lost", "emptied", "zeroed", "lost, and its producer expired", "lost with the snapshots"}) {
       SCOPED_TRACE(fmt::format("{}, half cleaned: {}", damage, is_half_cleaned));
       World world;
       auto log = open_log(world, compacted());
@@ -454,6 +454,7 @@ TEST(CleaningPass, AbortedRecordsSupersedeNothingWhateverBecameOfTheirIndex) {
       for (const std::string& name : names_in(*world.fs)) {
         if (damage.ends_with("snapshots") && name.ends_with(".snapshot")) world.fs->remove_file(io::join(kDirectory, name)).value();
       }
+      if (damage.ends_with("expired")) world.clock.advance({2 * ProducerStateConfig().expiration_ms.value});
       log = open_log(world, compacted());
       log->set_high_watermark(log->log_end_offset());
       clean(*log, world);
