@@ -140,7 +140,7 @@ class LogManager {
   LogCleaner& cleaner();
   Result<void> write_checkpoints();  // recovery points, log starts and high watermarks, of every directory
   // Stops background work, closes every log cleanly, writes checkpoints, then .kafka_cleanshutdown. Idempotent.
-  // A full disk is no error: it gets a warning instead of the mark.
+  // A full disk gets a warning instead of the mark; it is an error only where a log start could not be saved.
   Result<void> shut_down(std::int64_t broker_epoch);
   // Lets go of locks and handles without writing anything (after a fault, or a test's crash).
   void abandon();

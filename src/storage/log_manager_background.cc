@@ -50,8 +50,9 @@ Result<void> LogManager::Impl::write_directory_offsets(std::size_t directory, bo
     return {};
   };
   if (recovery_points) {
-    TRY(write(kRecoveryPointCheckpoint, now.recovery_points));
+    // First the one whose lines the logs cannot tell again.
     TRY(write(kLogStartCheckpoint, now.log_starts));
+    TRY(write(kRecoveryPointCheckpoint, now.recovery_points));
   }
   if (high_watermarks) TRY(write(kReplicationCheckpoint, now.high_watermarks));
   return {};
@@ -104,16 +105,18 @@ void LogManager::Impl::watch(const std::shared_ptr<PartitionLog>& watched) {
     if (ended.load()) return;
     if (const std::optional<std::size_t> index = directory_index(log->directory())) set_offline(*index, why);
   });
-  log->on_index_damage([this, log] {
-    run_later(DurationMs{0}, [this, weak = log->weak_from_this()] {
-      const std::shared_ptr<PartitionLog> alive = weak.lock();
-      if (!alive) return;
-      const Result<void> repaired = alive->repair_indexes();
-      if (repaired || repaired.error().code == Errc::closed) return;
-      env.logger->warn("{}: an index cannot be made anew: {}", alive->directory(), repaired.error().message());
-    });
-  });
+  log->on_index_damage([this, log] { repair_later(log->weak_from_this()); });
   remove_retired_later(watched);
+}
+
+void LogManager::Impl::repair_later(std::weak_ptr<PartitionLog> log) {
+  run_later(DurationMs{0}, [this, weak = std::move(log)] {
+    const std::shared_ptr<PartitionLog> alive = weak.lock();
+    if (!alive) return;
+    const Result<void> repaired = alive->repair_indexes();
+    if (repaired || repaired.error().code == Errc::closed) return;
+    env.logger->warn("{}: an index cannot be made anew: {}", alive->directory(), repaired.error().message());
+  });
 }
 
 void LogManager::Impl::remove_retired_later(const std::shared_ptr<PartitionLog>& watched) {
@@ -267,6 +270,15 @@ void LogManager::Impl::stop_tasks() {
 
 // --- the end ---
 
+bool LogManager::Impl::has_unsaved_log_starts(std::size_t directory) const {
+  const auto saved = read_offset_checkpoint(*env.fs, io::join(managed[directory]->path, kLogStartCheckpoint));
+  return std::ranges::any_of(entries(), [&](const Entry& entry) {
+    const Offset start = entry.log->log_start_offset();
+    if (entry.directory != directory || start <= entry.log->first_segment_base().value_or(start)) return false;
+    return !saved || !saved->contains(entry.log->partition()) || saved->at(entry.log->partition()) < start;
+  });
+}
+
 Result<void> LogManager::shut_down(std::int64_t broker_epoch) {
   Impl& impl = *impl_;
   if (impl.cleaner) impl.cleaner->stop();
@@ -291,6 +303,13 @@ Result<void> LogManager::shut_down(std::int64_t broker_epoch) {
     MutexLock lock(mu);
     if (!first_error) first_error = error;
   };
+  // Before snapshots take what room there is.
+  for (std::size_t i = 0; i < impl.managed.size(); ++i) {
+    if (impl.managed[i]->offline.load() || !impl.has_unsaved_log_starts(i)) continue;
+    const Result<void> written = impl.write_directory_offsets(i, true, false);
+    if (written || !impl.has_unsaved_log_starts(i)) continue;
+    note(i, Error{Errc::io, fmt::format("deleted records may be back at the next start: {}", written.error().message())});
+  }
   impl.sync_all(entries.size(), [&](std::size_t i) {
     Result<void> closed = entries[i].log->close_cleanly();
     if (closed) return;

@@ -321,5 +321,17 @@ TEST(LogManagerFaults, WhatAFailedCreationLeftIsNoSecondLog) {
   EXPECT_EQ(test.manager->find(tp("new"))->log_end_offset(), Offset{1});
 }
 
+TEST(LogManagerFaults, AStopSpendsTheLastRoomOnLogStartsOrSaysThatItHadNone) {
+  for (const std::int64_t writes : {0, 1}) {
+    TwoDirectories test;
+    test.create()->advance_log_start({1}).value();
+    test.faulty.arm({.counted = io::FileCall::write, .fail_at = writes + 1, .repeat = io::Fault::Repeat::from_then_on,
+                     .sys_errno = ENOSPC});
+    EXPECT_EQ(test.manager->shut_down(1).has_value(), writes == 1);
+    test.restart();
+    EXPECT_EQ(test.create()->log_start_offset(), Offset{writes});
+  }
+}
+
 }  // namespace
 }  // namespace cordwood::storage::log_manager_faults_test

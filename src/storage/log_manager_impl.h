@@ -140,6 +140,7 @@ struct LogManager::Impl {
 
   // --- log_manager_background.cc ---
   void watch(const std::shared_ptr<PartitionLog>& log);
+  void repair_later(std::weak_ptr<PartitionLog> log);
   void remove_retired_later(const std::shared_ptr<PartitionLog>& log);
   void repeat(DurationMs first, DurationMs every, std::function<void()> work);
   void run_later(DurationMs delay, std::function<void()> work);
@@ -152,6 +153,7 @@ struct LogManager::Impl {
   Result<void> write_directory_offsets(std::size_t directory, bool recovery_points, bool high_watermarks);
   // The same; a failure other than a full disk takes the directory offline.
   Result<void> checkpoint(std::size_t directory, bool recovery_points, bool high_watermarks);
+  bool has_unsaved_log_starts(std::size_t directory) const;
   void stop_tasks();
 
   LogEnvironment env;

@@ -49,7 +49,9 @@ void LogManager::check_space() {
   // Each time: a log may be new, and one that hit a full disk has noticed it by itself.
   for (const Impl::Entry& entry : impl.entries()) {
     const bool is_short = impl.managed[entry.directory]->short_of_space.load();
-    if (entry.log->is_short_of_space() != is_short) entry.log->set_short_of_space(is_short);
+    if (entry.log->is_short_of_space() == is_short) continue;
+    entry.log->set_short_of_space(is_short);
+    if (!is_short) impl.repair_later(entry.log);  // the indexes that found no room
   }
 }
 

@@ -640,8 +640,11 @@ Result<void> Segment::become_inactive() {
   const MaxTimestamp max = TRY(max_timestamp());
   if (max.timestamp > times->last_or_none().timestamp) {
     TRY(with_room([&] { return times->resize_to_capacity(); }));
-    // An index that ends too early would make the segment look older than it is; an empty one says nothing, also to Kafka.
-    if (!TRY(found_room(offer_time_entry(TimeIndex::Slot::closing)))) TRY(times->truncate_to_entries(0));
+    if (!TRY(found_room(offer_time_entry(TimeIndex::Slot::closing)))) {
+      // One that ends too early would make the segment look older than it is. With an empty one Kafka goes by the file's date.
+      TRY(times->truncate_to_entries(0));
+      suspect_index();
+    }
   }
   TRY(with_room([&] { return offsets->trim(); }));
   TRY(with_room([&] { return times->trim(); }));

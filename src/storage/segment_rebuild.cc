@@ -39,9 +39,11 @@ void Segment::rebuild_with(const BatchInfo& batch) { rebuilding_->add(batch); }
 Result<void> Segment::end_rebuild(FilePosition valid_end) {
   const std::unique_ptr<const IndexBuilder> builder = std::move(rebuilding_);
   max_timestamp_.store(builder->max_timestamp());
-  // On a full disk an index stays empty, until a look-up that misses it has it made anew.
-  TRY(found_room(with_room([&] { return offset_index_->fill(builder->offset_index()); })));
-  TRY(found_room(with_room([&] { return time_index_->fill(builder->time_index(IndexBuilder::Closing::no)); })));
+  const Result<void> offsets = with_room([&] { return offset_index_->fill(builder->offset_index()); });
+  const Result<void> times = with_room([&] { return time_index_->fill(builder->time_index(IndexBuilder::Closing::no)); });
+  // On a full disk an index stays empty until there is room again.
+  if (!TRY(found_room(offsets))) suspect_index();
+  if (!TRY(found_room(times))) suspect_index();
   if (valid_end < FilePosition{size().value}) {
     const std::shared_ptr<io::File> log = TRY(file());
     data_dirty_.store(true, std::memory_order_relaxed);
