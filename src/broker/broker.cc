@@ -187,7 +187,7 @@ Result<void> Broker::lead() {
   TRY(controller_->unfence());
   TRY(groups_->start());
   groups_follow_ = true;
-  logs_->start_background(*background_);
+  logs_->start_background(*background_, group_commit_.get());
   log_mover_->go_on(logs_->unfinished_moves());
   keep_start_reserve();
   logs_->cleaner().reconfigure(configs::make_cleaner_options(config_, *image()));

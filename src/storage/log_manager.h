@@ -22,6 +22,8 @@
 
 namespace cordwood::storage {
 
+class GroupCommit;
+
 struct LogManagerOptions {
   std::vector<io::Path> log_dirs;
   int recovery_threads_per_dir = 2;                        // num.recovery.threads.per.data.dir; see load_threads()
@@ -131,7 +133,8 @@ class LogManager {
   std::size_t open_segments() const;
   static constexpr DurationMs kIdleCheckInterval{60'000};
 
-  void start_background(Executor& executor);
+  // With `group_commit`, which must be there until shut_down() or abandon(), the executor does not wait for flush.ms.
+  void start_background(Executor& executor, GroupCommit* group_commit = nullptr);
   // What log.retention.check.interval.ms repeats: one log after the other, without the compacted ones while the cleaner is
   // enabled, which sees to them. A log that fails takes its directory offline and the others go on.
   void check_retention();

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "storage/group_commit.h"
 #include "storage/log_manager_impl.h"
 
 namespace cordwood::storage {
@@ -165,21 +166,22 @@ void LogManager::Impl::schedule_removal(const io::Path& deleted_directory, Durat
   });
 }
 
-namespace {
-
-// Answers in how long the log may be due again. A failure is reported through on_failure.
-DurationMs flush_if_overdue(PartitionLog& log, TimestampMs now) {
-  const DurationMs interval = log.config().flush_ms;
-  const DurationMs waited = std::max(now - log.last_flush_time(), DurationMs{0});
+DurationMs LogManager::Impl::flush_if_overdue(const std::shared_ptr<PartitionLog>& log) {
+  const DurationMs interval = log->config().flush_ms;
+  const DurationMs waited = std::max(env.clock->now() - log->last_flush_time(), DurationMs{0});
   if (waited < interval) return interval - waited;
-  if (log.recovery_point() < log.log_end_offset()) log.flush().has_value();
+  if (log->recovery_point() >= log->log_end_offset()) return interval;
+  // A failure is reported through on_failure.
+  if (group_commit != nullptr) {
+    group_commit->when_flushed(log, [](const Result<void>&) {});
+  } else {
+    log->flush().has_value();
+  }
   return interval;
 }
 
-}  // namespace
-
 void LogManager::Impl::flush_overdue() {
-  for (const Entry& entry : entries()) flush_if_overdue(*entry.log, env.clock->now());
+  for (const Entry& entry : entries()) flush_if_overdue(entry.log);
 }
 
 void LogManager::Impl::pace_flushes(std::vector<std::weak_ptr<PartitionLog>> timed, MonotonicNs list_again) {
@@ -194,7 +196,7 @@ void LogManager::Impl::pace_flushes(std::vector<std::weak_ptr<PartitionLog>> tim
   }
   DurationMs wait = kListEvery;
   for (const auto& weak : timed) {
-    if (const auto log = weak.lock()) wait = std::min(wait, flush_if_overdue(*log, env.clock->now()));
+    if (const auto log = weak.lock()) wait = std::min(wait, flush_if_overdue(log));
   }
   run_later(std::max(wait, kShortestWait), [this, timed = std::move(timed), list_again] { pace_flushes(timed, list_again); });
 }
@@ -224,8 +226,9 @@ void LogManager::check_retention() {
   }
 }
 
-void LogManager::start_background(Executor& executor) {
+void LogManager::start_background(Executor& executor, GroupCommit* group_commit) {
   Impl& impl = *impl_;
+  impl.group_commit = group_commit;
   std::vector<std::pair<io::Path, DurationMs>> removals;
   {
     MutexLock lock(impl.executor_mu);

@@ -145,6 +145,7 @@ struct LogManager::Impl {
   void repeat(DurationMs first, DurationMs every, std::function<void()> work);
   void run_later(DurationMs delay, std::function<void()> work);
   void schedule_removal(const io::Path& deleted_directory, DurationMs delay);
+  DurationMs flush_if_overdue(const std::shared_ptr<PartitionLog>& log);  // answers in how long it may be due again
   void flush_overdue();
   // Without a scheduler interval: comes again when the next of `timed`, the logs that have a flush.ms, is due.
   void pace_flushes(std::vector<std::weak_ptr<PartitionLog>> timed, MonotonicNs list_again);
@@ -184,6 +185,7 @@ struct LogManager::Impl {
   // Removed since the checkpoint files were written: their old lines must be gone before the name is used again.
   std::set<TopicPartition> stale_checkpoints GUARDED_BY(create_mu);
 
+  GroupCommit* group_commit = nullptr;  // set before any background work
   Mutex executor_mu;
   Executor* executor GUARDED_BY(executor_mu) = nullptr;
   std::vector<std::pair<io::Path, DurationMs>> pending_removals GUARDED_BY(executor_mu);
