@@ -50,10 +50,10 @@ Offset offset_of(const record::BatchHeader& header, const record::RecordShape& s
   return {record::add_wrapping(header.base_offset.value, shape.offset_delta)};
 }
 
-// The longest delete.retention.ms means never, and not a time that has wrapped into the past.
-TimestampMs new_delete_horizon(const FilterSettings& settings) {
-  std::int64_t horizon = 0;
-  return {__builtin_add_overflow(settings.now.value, settings.delete_retention_ms.value, &horizon) ? INT64_MAX : horizon};
+// None where the sum wraps: with the longest delete.retention.ms a tombstone stays for ever (seen on Kafka 4.4.0).
+std::optional<TimestampMs> new_delete_horizon(const FilterSettings& settings) {
+  const TimestampMs horizon{record::add_wrapping(settings.now.value, settings.delete_retention_ms.value)};
+  return horizon >= TimestampMs{0} ? std::optional(horizon) : std::nullopt;
 }
 
 bool is_tombstone(const record::RecordShape& shape) { return shape.value_size < 0; }
