@@ -44,6 +44,7 @@ bool OpenFiles::close(const std::shared_ptr<Holder>& holder) {
   if (holder->close_files()) return true;
   MutexLock lock(mu_);
   ring_.push_back(holder);
+  ++hand_;  // which may stand at the end, and would pick it again
   return false;
 }
 

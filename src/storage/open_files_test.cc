@@ -240,5 +240,12 @@ TEST(OpenFilesOfLogs, RunningOutOfDescriptorsIsSurvived) {
   manager->shut_down(1).value();
 }
 
+TEST(OpenFiles, OneThatCannotBeClosedDoesNotKeepTheOthersOpen) {
+  Toys toys(3);
+  for (int i = 0; i < 3; ++i) toys.add(true);
+  toys.add(false, false, false);
+  EXPECT_EQ(toys.files.count(), 3u);
+}
+
 }  // namespace
 }  // namespace cordwood::storage::open_files_test

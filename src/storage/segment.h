@@ -189,7 +189,8 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   // --- OpenFiles::Holder ---
   bool take_used() override { return used_.exchange(false, std::memory_order_relaxed); }
   bool has_unsynced() const override {
-    return data_dirty_.load(std::memory_order_acquire) || txn_dirty_.load(std::memory_order_acquire);
+    return data_dirty_.load(std::memory_order_acquire) || txn_dirty_.load(std::memory_order_acquire) ||
+           syncs_under_way_.load(std::memory_order_acquire) > 0;
   }
   bool close_files() override;
 
