@@ -333,5 +333,20 @@ TEST(LogManagerFaults, AStopSpendsTheLastRoomOnLogStartsOrSaysThatItHadNone) {
   }
 }
 
+TEST(LogManagerFaults, ALogStartStaysInItsCheckpointUntilTheSegmentsBelowAreRenamed) {
+  TwoDirectories test;
+  const auto log = test.create();
+  log->roll().value();
+  log->advance_log_start({1}).value();
+  std::optional<Offset> base_meanwhile;
+  test.faulty.before_each_call([&](io::FileCall call, const std::string&) {
+    if (call == io::FileCall::rename) base_meanwhile = log->first_segment_base();
+  });
+  test.manager->check_retention();
+  test.faulty.before_each_call({});
+  EXPECT_EQ(base_meanwhile, Offset{0});
+  EXPECT_EQ(log->first_segment_base(), Offset{1});
+}
+
 }  // namespace
 }  // namespace cordwood::storage::log_manager_faults_test

@@ -43,6 +43,7 @@ Result<void> LogManager::relocate(const TopicPartition& partition, std::size_t t
     // The checkpoints over there come first: without them deleted records would be back after a crash.
     set_moving(std::pair(partition, to));
     TRY(impl.checkpoint(to, true, true));
+    impl.cleaner->truncated(partition, to, Offset{0});  // a line that an earlier log of this name has left there
     return entry.log->move_into(copy, target, old_becomes, kMostLeft);
   };
   Result<void> moved = move();

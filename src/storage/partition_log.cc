@@ -192,7 +192,8 @@ ByteCount PartitionLog::size() const {
 std::optional<Offset> PartitionLog::first_segment_base() const {
   const auto list = impl_->segments_view.load();
   if (list->empty()) return std::nullopt;
-  return list->front()->base_offset();
+  // As a restart would find it: checkpoints leave out a log start that this tells.
+  return std::min(list->front()->base_offset(), impl_->retiring_from.load());
 }
 
 std::shared_ptr<const SegmentList> PartitionLog::segment_list() const { return impl_->segments_view.load(); }

@@ -213,6 +213,8 @@ struct PartitionLog::Impl {
   // All records below are on the disk. Ahead of the recovery point only where a full disk did not let the epochs be written.
   std::atomic<Offset> synced_to{Offset{0}};
   std::atomic<Offset> flush_due{Offset{0}};  // the end of the last append that made a flush due
+  // The base of the first segment that retention has taken out of the list, until its new name is durable.
+  std::atomic<Offset> retiring_from{Offset{INT64_MAX}};
   std::atomic<bool> short_of_space{false};
   std::atomic<bool> closed_cleanly{false};
   std::atomic<TimestampMs> last_flush;

@@ -114,6 +114,7 @@ Result<PartitionLog::Impl::Removal> PartitionLog::Impl::take_out(TimestampMs now
   }
   const auto first_kept = segments.begin() + static_cast<std::ptrdiff_t>(finding.going);
   removal.gone.assign(segments.begin(), first_kept);
+  if (!removal.gone.empty()) retiring_from.store(removal.gone.front()->base_offset());
   // Readers see the start before the segments go, so that none of them looks for what is no longer there.
   TRY(move_log_start((*first_kept)->base_offset()));
   segments.erase(segments.begin(), first_kept);
@@ -133,6 +134,7 @@ Result<std::vector<RetentionVerdict>> PartitionLog::apply_retention(TimestampMs 
     if (removal.rolled_to) TRY(impl_->env.fs->sync_directory(directory()));
     TRY(impl_->retire(removal.gone, removal.snapshots, removal.delay));
     TRY(impl_->env.fs->sync_directory(directory()));
+    impl_->retiring_from.store(Offset{INT64_MAX});
     return removal;
   };
   Result<Impl::Removal> removal = act();
