@@ -90,6 +90,15 @@ Result<bool> has_hole(const Segment& segment) {
   return false;
 }
 
+Result<bool> has_control_batch(const Segment& segment) {
+  const std::shared_ptr<io::File> log = TRY(segment.file());
+  ResumingScan scan(*log, FilePosition{0}, segment.valid_end(), segment.base_offset());
+  while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
+    if (batch->magic >= 2 && scan.header().is_control()) return true;
+  }
+  return false;
+}
+
 struct ReplayedAbort {
   AbortedEntry entry;
   bool may_begin_below = false;  // the log begins inside the transaction, for all that is known
@@ -256,6 +265,14 @@ Result<void> PartitionLog::Impl::compare_txn_index(const SegmentList& list, std:
 
 Result<void> PartitionLog::Impl::trust_txn_index(const SegmentList& list, std::size_t index) const {
   Segment& segment = *list[index];
+  // Most logs have no transactions, and their appends shall not wait while that is found out. A marker that comes
+  // meanwhile has the index compared by itself.
+  const bool is_old_and_active =
+      index + 1 == list.size() && TRY(may_have_expired(segment, env.clock->now(), producer_expiration));
+  if (is_old_and_active && !segment.has_txn_index() && !TRY(has_control_batch(segment))) {
+    segment.trust_txn_index(Offset{INT64_MIN});
+    return {};
+  }
   {
     MutexLock lock(mu);
     if (segments.back().get() == &segment) return trust_active_txn_index();

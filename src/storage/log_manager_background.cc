@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <thread>
 
 #include "storage/group_commit.h"
@@ -161,6 +162,8 @@ void LogManager::Impl::schedule_removal(const io::Path& deleted_directory, Durat
   }
   run_later(delay, [this, deleted_directory] {
     Result<void> removed = env.fs->remove_directory_tree(deleted_directory);
+    // A look-up that was still under way has made an index file anew.
+    if (!removed && removed.error().sys_errno == ENOTEMPTY) removed = env.fs->remove_directory_tree(deleted_directory);
     if (removed) return;
     if (const std::optional<std::size_t> index = directory_index(deleted_directory)) set_offline(*index, removed.error());
   });

@@ -218,7 +218,9 @@ Result<std::shared_ptr<TxnIndex>> Segment::txn_index() const {
   note_use();
   return with_room([&]() -> Result<std::shared_ptr<TxnIndex>> {
     MutexLock lock(mu_);
-    if (!txn_index_) txn_index_ = TRY(TxnIndex::open(fs_, path_locked(kTxnIndexSuffix)));
+    // One that is gone with its segment must not come back empty, for a reader that still holds the segment.
+    const io::OpenMode mode = has_txn_index() ? io::OpenMode::read_write : io::OpenMode::create;
+    if (!txn_index_) txn_index_ = TRY(TxnIndex::open(fs_, path_locked(kTxnIndexSuffix), mode));
     return txn_index_;
   });
 }

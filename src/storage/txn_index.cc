@@ -26,8 +26,8 @@ ByteVector encode_txn_index(std::span<const AbortedEntry> entries) {
   return to_vector(writer.view());
 }
 
-Result<std::unique_ptr<TxnIndex>> TxnIndex::open(io::FileSystem& fs, const io::Path& path) {
-  std::shared_ptr<io::File> file = TRY(fs.open(path, io::OpenMode::create));
+Result<std::unique_ptr<TxnIndex>> TxnIndex::open(io::FileSystem& fs, const io::Path& path, io::OpenMode mode) {
+  std::shared_ptr<io::File> file = TRY(fs.open(path, mode));
   const ByteCount size = TRY(file->size());
   return std::unique_ptr<TxnIndex>(new TxnIndex(std::move(file), size.value / kEntrySize));
 }

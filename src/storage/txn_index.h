@@ -38,8 +38,8 @@ class TxnIndex {
  public:
   static constexpr std::int64_t kEntrySize = 34;
 
-  // Opens or creates.
-  static Result<std::unique_ptr<TxnIndex>> open(io::FileSystem& fs, const io::Path& path);
+  static Result<std::unique_ptr<TxnIndex>> open(io::FileSystem& fs, const io::Path& path,
+                                                io::OpenMode mode = io::OpenMode::create);
 
   // Has the disk keep room for so many further entries, so that the next appends cannot meet a full one. Errors: io, no_space.
   Result<void> reserve(std::int64_t entries);
