@@ -144,7 +144,11 @@ class Verify {
       if (entry.kind == io::DirectoryEntry::Kind::file || entry.kind == io::DirectoryEntry::Kind::other) continue;
       const auto name = storage::parse_partition_directory(entry.name);
       // What was deleted is not closed in order, and no start reads it.
-      if (name && !entry.name.ends_with("-delete")) add_partition(io::join(place, entry.name), facts, "");
+      if (!name || entry.name.ends_with("-delete")) continue;
+      const io::Path directory = io::join(place, entry.name);
+      // Nor half a copy of a log that moves (storage/log_move.h).
+      if (entry.name.ends_with("-future") && !session_.files.status(io::join(directory, storage::kPartitionMetadata))) continue;
+      add_partition(directory, facts, "");
     }
   }
 

@@ -4,6 +4,7 @@ script_test(e2e.hostile COMMAND ${Python3_EXECUTABLE} tests/e2e/hostile_e2e.py T
 set_tests_properties(e2e.hostile PROPERTIES ENVIRONMENT "CORDWOOD_BINARY=${CMAKE_SOURCE_DIR}/build/release/cordwood")
 script_test(e2e.full_disk COMMAND ${Python3_EXECUTABLE} tests/e2e/full_disk_e2e.py TIMEOUT 600 SERIAL)
 script_test(e2e.moves COMMAND ${Python3_EXECUTABLE} tests/e2e/moves_e2e.py TIMEOUT 900 SERIAL)
+script_test(e2e.churn COMMAND ${Python3_EXECUTABLE} tests/e2e/churn_e2e.py TIMEOUT 600)
 script_test(e2e.reassign COMMAND ${Python3_EXECUTABLE} tests/e2e/reassign_e2e.py TIMEOUT 600)
 script_test(e2e.closed_streams COMMAND ${Python3_EXECUTABLE} tests/e2e/closed_streams_e2e.py TIMEOUT 120)
 script_test(e2e.json COMMAND ${Python3_EXECUTABLE} tests/e2e/json_e2e.py TIMEOUT 600)
