@@ -214,8 +214,7 @@ TEST(LogManager, PutsNewLogsWhereTheyAreWantedOrFewest) {
 
 TEST(LogManager, TheSamePartitionInTwoDirectoriesIsRefused) {
   World world;
-  world.fs->create_directories("/d1/a-0").value();
-  world.fs->create_directories("/d2/a-0").value();
+  for (const char* directory : {"/d1/a-0", "/d2/a-0"}) append(*open_log(world, small_segments(), directory), {});
   auto manager = LogManager::open(world.environment(), options_for({"/d1", "/d2"})).value();
   const auto loaded = manager->load(plain_callbacks());
   ASSERT_FALSE(loaded);

@@ -137,12 +137,12 @@ TEST(ProducerSnapshots, ExpiredProducersAreForgottenOpenTransactionsAreNot) {
   EXPECT_EQ(log->expire_producers(), 0u);
 }
 
-TEST(ProducerSnapshots, ALogWithoutAnyIsTakenToHaveNoProducers) {
-  // The upgrade path: nothing is replayed, empty snapshots appear at the last two bases and at the end.
+TEST(ProducerSnapshots, ALogWithoutAnyGetsItsProducersFromItsBatches) {
+  // Snapshots appear where Kafka writes its empty ones: at the last two bases and at the end.
   ProducerLog log(StopKind::clean);
   for (const std::string& name : log.snapshots()) log.world.fs->remove_file(io::join(kDirectory, name)).value();
   auto reopened = open_log(log.world, small_segments());
-  EXPECT_TRUE(reopened->active_producers().empty());
+  EXPECT_FALSE(reopened->active_producers().empty());
   const auto segments = reopened->segments();
   EXPECT_EQ(log.snapshots(),
             (std::vector<std::string>{fmt::format("{:020}.snapshot", segments[segments.size() - 2].base_offset.value),

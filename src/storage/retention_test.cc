@@ -169,7 +169,7 @@ TEST(RetentionRule, IsToldInOneSentence) {
             "segment 0 (offsets 0 to 9, 100 bytes) goes: it lies below the log start offset 12");
   EXPECT_EQ(told({limits(10'000, 150), {0, 0}, two}, 1),
             "active segment 10 (offsets 10 to 19, 100 bytes) stays: an older segment does; by time it goes at "
-            "2023-11-14T22:15:10.001Z; by size it goes once 150 bytes more were written");
+            "2023-11-14T22:15:10.001Z; by size it goes once it has rolled and 150 bytes more were written");
   EXPECT_EQ(told({limits(1000, -1, false), {5000, 0}, two}),
             "segment 0 (offsets 0 to 9, 100 bytes) stays: cleanup.policy (server.properties) has no delete");
   EXPECT_EQ(told({limits(1000, -1), {5000, 0}, two, 0, 9}),

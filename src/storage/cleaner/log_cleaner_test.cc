@@ -39,6 +39,11 @@ struct Cleaning {
       append_keyed(made, {{{"key", std::string(200, 'v'), world.clock.now()}}, {}});
     }
   }
+  void restart_with_checkpoint(const std::string& text) {
+    manager->shut_down(1).value();
+    put(*world.fs, "/d1/cleaner-offset-checkpoint", text);
+    start();
+  }
   LogCleaner& cleaner() { return manager->cleaner(); }
   std::string checkpoint() { return content_of(*world.fs, "/d1/cleaner-offset-checkpoint"); }
 };
@@ -88,15 +93,16 @@ TEST(LogCleaner, TheCheckpointOutlivesARestart) {
 TEST(LogCleaner, ADamagedCheckpointCostsAPass) {
   Cleaning c;
   c.log(kA);
-  put(*c.world.fs, "/d1/cleaner-offset-checkpoint", "0\nno number\n");
+  c.restart_with_checkpoint("0\nno number\n");
   EXPECT_TRUE(c.cleaner().clean_once());
   EXPECT_TRUE(c.world.logger.contains("dirty from their start"));
 }
 
 TEST(LogCleaner, ACheckpointAboveTheLogIsCorrected) {
   Cleaning c;
-  auto a = c.log(kA);
-  put(*c.world.fs, "/d1/cleaner-offset-checkpoint", "0\n1\na 0 9999\n");
+  c.log(kA);
+  c.restart_with_checkpoint("0\n1\na 0 9999\n");
+  auto a = c.manager->find(kA);
   EXPECT_TRUE(c.cleaner().clean_once());
   EXPECT_EQ(c.checkpoint(), fmt::format("0\n1\na 0 {}\n", a->segments().back().base_offset));
   EXPECT_TRUE(c.world.logger.contains("checkpoint 9999 is not in the log"));
@@ -327,6 +333,13 @@ TEST(LogCleaner, WaitsForItsTurnAtTheDisk) {
   // Read twice and written once, at 1000 bytes a second.
   EXPECT_GT(waited.value, size.value * 5 / 2 * 1'000'000);
   EXPECT_LT(waited.value, size.value * 4 * 1'000'000);
+}
+
+TEST(LogCleaner, ANewLogInheritsNoLine) {
+  Cleaning c;
+  c.restart_with_checkpoint("0\n1\na 0 5\n");
+  c.log(kA);
+  EXPECT_EQ(c.checkpoint(), "0\n1\na 0 0\n");
 }
 
 }  // namespace
