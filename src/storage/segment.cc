@@ -180,7 +180,13 @@ void Segment::note_use() const {
 Result<std::shared_ptr<io::File>> Segment::file() const {
   Result<std::shared_ptr<io::File>> file = with_room([&]() -> Result<std::shared_ptr<io::File>> {
     MutexLock lock(mu_);
-    if (!file_) file_ = TRY(fs_.open(path_locked(kLogSuffix), io::OpenMode::read_write));
+    if (file_) return file_;
+    std::shared_ptr<io::File> opened = TRY(fs_.open(path_locked(kLogSuffix), io::OpenMode::read_write));
+    // Its successor of the same base may have been retired too, over this name.
+    if (name_suffix_ == kDeletedSuffix && TRY(opened->size()) != size()) {
+      return Error{Errc::not_found, fmt::format("{} is another segment's by now", opened->path())};
+    }
+    file_ = std::move(opened);
     return file_;
   });
   note_use();

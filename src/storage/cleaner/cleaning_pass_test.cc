@@ -511,5 +511,17 @@ TEST(CleaningPass, BeforeASwapNewValuesAreSyncedAndLeftoversAreGone) {
   EXPECT_EQ(clean(*log, world).statistics.segments_before, 2);
 }
 
+TEST(CleaningPass, AReplacedSegmentDoesNotOpenTheFileOfItsSuccessor) {
+  World world;
+  auto log = open_log(world, compacted());
+  fill(*log, 3, 1, world.clock.now());
+  const std::shared_ptr<Segment> first = log->segment_list()->front();
+  for (const bool is_its_own : {true, false}) {
+    clean(*log, world);
+    ASSERT_TRUE(first->close_files());
+    EXPECT_EQ(first->file().has_value(), is_its_own);
+  }
+}
+
 }  // namespace
 }  // namespace cordwood::storage::cleaning_pass_test
