@@ -142,12 +142,12 @@ Result<std::optional<record::BatchHeader>> header_at(const SegmentList& list, Of
   return std::optional(record::BatchView(raw).header());
 }
 
-enum class Markers { count, do_not_count };
+enum class BatchKind { data, marker };
 
 // Base offset of the transaction's first batch that reaches the log start. None where all its data lies below that, or went
 // with compaction: then there is nothing to hide.
 Result<std::optional<Offset>> first_readable(const SegmentList& list, const AbortedEntry& entry, Offset log_start,
-                                             Markers markers = Markers::do_not_count) {
+                                             BatchKind kind = BatchKind::data) {
   const Offset from = std::max(entry.first_offset, log_start);
   for (std::size_t i = floor_segment(list, from); i < list.size() && from < entry.last_offset; ++i) {
     const Segment& segment = *list[i];
@@ -160,17 +160,22 @@ Result<std::optional<Offset>> first_readable(const SegmentList& list, const Abor
       if (batch->magic < 2) continue;
       const record::BatchHeader header = scan.header();
       if (header.producer_id != entry.producer_id || !header.is_transactional()) continue;
-      if (!header.is_control() || markers == Markers::count) return batch->base_offset;
+      if (header.is_control() == (kind == BatchKind::marker)) return batch->base_offset;
     }
   }
   return std::nullopt;
 }
 
+// Whether the entry begins in an earlier transaction of its producer.
+Result<bool> reaches_over_a_marker(const SegmentList& list, const AbortedEntry& entry, Offset log_start) {
+  return TRY(first_readable(list, entry, log_start, BatchKind::marker)).has_value();
+}
+
 // Whether the cleaner may have taken the first batches of `found`: there is a gap where it begins, and from there up to
 // `readable` nothing of its producer.
 Result<bool> begins_in_a_gap(const SegmentList& list, const AbortedEntry& found, Offset readable, Offset log_start) {
-  if (TRY(header_at(list, found.first_offset))) return false;
-  return TRY(first_readable(list, found, log_start, Markers::count)) == readable;
+  if (TRY(header_at(list, found.first_offset)) || TRY(reaches_over_a_marker(list, found, log_start))) return false;
+  return TRY(first_readable(list, found, log_start)) == readable;
 }
 
 Result<bool> has_marker(const SegmentList& list, const AbortedEntry& entry) {
@@ -223,10 +228,10 @@ Result<void> PartitionLog::Impl::compare_txn_index(const SegmentList& list, std:
         right.push_back(stays ? *same : entry);
       }
     }
-    // Those that hide nothing stay as long as their markers do.
+    // Those whose data is gone, or whose marker does not parse, stay as long as their markers do.
     for (const AbortedEntry& entry : found) {
       if (std::ranges::find(right, entry.last_offset, &AbortedEntry::last_offset) != right.end()) continue;
-      if (TRY(has_marker(list, entry)) && !TRY(first_readable(list, entry, readable_from))) right.push_back(entry);
+      if (TRY(has_marker(list, entry)) && !TRY(reaches_over_a_marker(list, entry, readable_from))) right.push_back(entry);
     }
     std::ranges::sort(right, {}, &AbortedEntry::last_offset);
     return right;

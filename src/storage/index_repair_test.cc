@@ -371,5 +371,22 @@ TEST(IndexRepair, ATransactionStaysOpenThoughTheOnlySnapshotIsLost) {
   EXPECT_EQ(log->last_stable_offset(), Offset{1});
 }
 
+TEST(IndexRepair, ATransactionStaysAbortedThoughItsMarkerDoesNotParse) {
+  World world;
+  auto log = open_log(world, options());
+  append(*log, {.producer_id = 7, .sequence = 0, .transactional = true});
+  const auto record_at = static_cast<std::size_t>(log->size().value) + record::kHeaderSize;
+  append_marker(*log, 7, true);
+  log->roll().value();
+  log->close_cleanly().value();
+  const io::Path path = io::join(kDirectory, "00000000000000000000.log");
+  put(*world.fs, path, content_of(*world.fs, path).replace(record_at, 4, "junk"));
+
+  log = open_log(world, options());
+  log->set_high_watermark(log->log_end_offset());
+  EXPECT_EQ(log->read({{0}, ByteCount{1}, true, ReadLimit::last_stable}).value().aborted,
+            (std::vector<AbortedTransaction>{{7, {0}}}));
+}
+
 }  // namespace
 }  // namespace cordwood::storage::index_repair_test
