@@ -185,7 +185,8 @@ class TransactionFollower {
     const auto readable = first_readable_.extract(ended.producer_id);
     const auto before = last_markers_.extract(ended.producer_id);
     if (last_markers_.size() < kMostRemembered) last_markers_[ended.producer_id] = ended.last_offset;
-    if (!ended.aborted || !readable) return;
+    // A batch below its beginning is of an earlier transaction, whose marker is lost.
+    if (!ended.aborted || !readable || readable.mapped() < ended.first_offset) return;
     marker_before_[ended.last_offset] = before && before.mapped() >= log_start_ ? before.mapped() : Offset{-1};
     aborted_.push_back({{ended.producer_id, ended.first_offset, ended.last_offset, state_.last_stable_offset_after(ended)}, readable.mapped()});
   }
