@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/cpus.h"
 #include "net/address.h"
 
 namespace cordwood::net {
@@ -41,7 +42,7 @@ Result<void> Server::start() {
 
 Result<void> Server::start_loops_and_listeners() {
   std::int32_t count = options_.loops;
-  if (count <= 0) count = std::max<std::int32_t>(1, static_cast<std::int32_t>(std::thread::hardware_concurrency()));
+  if (count <= 0) count = available_cpus();
   for (std::int32_t i = 0; i < count; ++i) {
     auto loop = std::make_unique<Loop>();
     loop->events = TRY(EventLoop::open(clock_));

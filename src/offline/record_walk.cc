@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/cpus.h"
 #include "record/legacy.h"
 #include "record/record_walk.h"
 #include "storage/batch_scan.h"
@@ -236,6 +237,6 @@ std::optional<Piece> PiecePlan::next() {
   return piece;
 }
 
-int walking_threads() { return static_cast<int>(std::max(1U, std::thread::hardware_concurrency())); }
+int walking_threads() { return available_cpus(); }
 
 }  // namespace cordwood::offline

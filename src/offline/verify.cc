@@ -11,6 +11,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/cpus.h"
 #include "cli/help.h"
 #include "offline/data_directory.h"
 #include "offline/dump/java_text.h"
@@ -93,7 +94,7 @@ class Verify {
     if (!threads) return Error{Errc::invalid, threads.mistake().message};
     if (threads->has_value() && **threads < 1) return Error{Errc::invalid, "--threads must be 1 or more"};
     for (const io::Path& place : places) add_place(place);
-    const auto cores = static_cast<std::int32_t>(std::max(1u, std::thread::hardware_concurrency()));
+    const auto cores = available_cpus();
     look(threads->value_or(cores));
     if (!is_json_) {
       std::string outcome = damages_ > 0 ? counted(damages_, "damaged place") : could_not_look_ ? "" : "no damage";

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "base/cpus.h"
 #include "storage/log_manager_impl.h"
 
 namespace cordwood::storage {
@@ -38,7 +39,7 @@ class PendingWatch final : public LoadWatch {
 // directories together, and there are never fewer than cores: one large directory must not leave cores idle.
 std::size_t LogManager::Impl::load_threads() const {
   const auto asked = static_cast<std::size_t>(std::max(options.recovery_threads_per_dir, 1)) * managed.size();
-  return std::max<std::size_t>(asked, std::thread::hardware_concurrency());
+  return std::max<std::size_t>(asked, static_cast<std::size_t>(available_cpus()));
 }
 
 // Not one a core: these threads wait, and a journal writes what many of them wait for at once. 2,000 new logs of an ext4 were

@@ -5,6 +5,7 @@
 #include <set>
 #include <thread>
 
+#include "base/cpus.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/log_manager.h"
@@ -258,7 +259,7 @@ TEST(LogManagerLoading, ALogMayBeRemovedBeforeItIsOpen) {
 
 TEST(LogManagerLoading, ALogMayBeRemovedBeforeAnybodyComesToIt) {
   // More than there are threads.
-  const int count = static_cast<int>(std::max(2u, std::thread::hardware_concurrency())) + 2;
+  const int count = std::max(2, available_cpus()) + 2;
   Loading test;
   std::vector<std::string> names;
   for (int i = 0; i < count; ++i) names.push_back("t" + std::to_string(i));
