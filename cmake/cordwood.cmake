@@ -4,7 +4,8 @@ add_library(cordwood_settings INTERFACE)
 set(options -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers -Werror -fno-omit-frame-pointer)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # The headers of libstdc++ 12 use what they call deprecated (std::stable_sort does), and clang says so.
-  list(APPEND options -Wthread-safety -Wno-gnu-statement-expression -Wno-deprecated-declarations)
+  list(APPEND options -Wthread-safety -Wno-gnu-statement-expression -Wno-deprecated-declarations
+       -Wno-missing-braces)
 else()
   # g++ 12.2 reports these inside libstdc++ for code that is sound.
   list(APPEND options -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds -Wno-maybe-uninitialized -Wno-dangling-pointer
@@ -26,11 +27,45 @@ if(CORDWOOD_MOLD)
   target_link_options(cordwood_settings INTERFACE $<BUILD_INTERFACE:-fuse-ld=mold>)
 endif()
 
-# cordwood_join_sources(<target>): with CORDWOOD_UNITY its files are compiled in groups, since most of a single file's time goes
-# into headers and templates that its neighbours have too. So file-local names differ within a folder, and each x_test.cc has a
-# namespace x_test.
+# cordwood_join_sources(<target>): with CORDWOOD_UNITY, compiles the target's files in groups. Most of the time for a single
+# file goes into headers and templates that its neighbours use too. File-local names must therefore be unique within a folder,
+# and each x_test.cc has a namespace x_test.
+#
+# A group is one folder, or a part of a large folder chosen by the first word of the file name. Adding a file thus leaves the
+# other groups, and their entries in the compiler cache, as they are. Sources added after this call are compiled alone.
 function(cordwood_join_sources target)
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${CORDWOOD_UNITY} UNITY_BUILD_BATCH_SIZE 16)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${CORDWOOD_UNITY} UNITY_BUILD_MODE GROUP)
+  get_target_property(sources ${target} SOURCES)
+  foreach(source IN LISTS sources)
+    cmake_path(GET source PARENT_PATH folder)
+    string(MD5 key "${folder}")
+    list(APPEND files_in_${key} ${source})
+  endforeach()
+  foreach(source IN LISTS sources)
+    cmake_path(GET source PARENT_PATH folder)
+    string(MD5 key "${folder}")
+    list(LENGTH files_in_${key} count)
+    math(EXPR groups "(${count} + 23) / 24")
+    cmake_path(GET source STEM stem)
+    string(REGEX REPLACE "_.*" "" word ${stem})
+    string(MD5 hash ${word})
+    string(SUBSTRING ${hash} 0 6 hash)
+    math(EXPR group "0x${hash} % ${groups}")
+    cmake_path(GET folder FILENAME name)
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP "${name}_${group}")
+  endforeach()
+endfunction()
+
+# cordwood_hot_code(<target>): the tests spend their run time in this library, so test builds optimize it. Everything else
+# in those builds is compiled with -O0, which saves more build time than it costs.
+function(cordwood_hot_code target)
+  target_compile_options(${target} PRIVATE ${CORDWOOD_HOT_CODE_FLAGS})
+endfunction()
+
+# cordwood_cold_code(<target>): this library is on no path that bench/ measures per record or request, so release builds
+# optimize it less and compile sooner.
+function(cordwood_cold_code target)
+  target_compile_options(${target} PRIVATE ${CORDWOOD_COLD_CODE_FLAGS})
 endfunction()
 
 # cordwood_library(<folder> DEPS <targets...>): library cordwood_<folder> from every .cc under the current folder, and
@@ -56,7 +91,8 @@ function(cordwood_library folder)
   endif()
 endfunction()
 
-# cordwood_test(<name> SOURCES ... DEPS ... [LABELS ...] [TIMEOUT seconds]): a GoogleTest program, one ctest entry per case.
+# cordwood_test(<name> SOURCES ... DEPS ... [LABELS ...] [TIMEOUT seconds]): a GoogleTest program. ctest runs it in shards,
+# one for every eight source files, because starting a sanitized process for each case takes longer than most cases do.
 function(cordwood_test name)
   cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
   if(NOT ARG_TIMEOUT)
@@ -65,14 +101,19 @@ function(cordwood_test name)
   if(NOT ARG_LABELS)
     set(ARG_LABELS quick)
   endif()
-  if(CORDWOOD_SANITIZE MATCHES "thread")
-    # ./dev test builds one program there (tests/threads) and runs it; what was not built has no label.
-    set(ARG_LABELS threads)
+  if(CORDWOOD_SANITIZE MATCHES "thread" AND NOT ARG_LABELS STREQUAL "threads")
+    # ./dev test builds only the programs of tests/threads here.
+    set(ARG_LABELS unbuilt)
   endif()
   add_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE cordwood_settings ${ARG_DEPS} cordwood_source_path GTest::gtest GTest::gmock GTest::gtest_main)
   cordwood_join_sources(${name})
-  # Listing the tests of a sanitized program takes a second, and more than the default's five on a busy machine.
-  gtest_discover_tests(${name} TEST_PREFIX "${name}." DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 120
-                       PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
+  list(LENGTH ARG_SOURCES count)
+  math(EXPR shards "(${count} + 7) / 8")
+  foreach(shard RANGE 1 ${shards})
+    math(EXPR index "${shard} - 1")
+    add_test(NAME ${name}.${shard} COMMAND ${name} --gtest_brief=1)
+    set_tests_properties(${name}.${shard} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}"
+                         ENVIRONMENT "GTEST_TOTAL_SHARDS=${shards};GTEST_SHARD_INDEX=${index}")
+  endforeach()
 endfunction()

@@ -83,7 +83,7 @@ def release_binary(monkeypatch):
 
 @pytest.fixture
 def golden(tmp_path):
-    """golden(name, to="data"): copies a data directory that Apache Kafka 4.4.0 wrote into tmp_path; returns the copy."""
+    """golden(name, to="data"): returns a copy, in tmp_path, of a data directory that Apache Kafka 4.4.0 wrote."""
 
     def copy(name, to="data"):
         return Path(shutil.copytree(GOLDEN / name / "data", tmp_path / to, copy_function=shutil.copyfile))

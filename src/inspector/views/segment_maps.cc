@@ -55,6 +55,9 @@ class SegmentMaps::Reading {
   Reading(const PartitionAt& at, const OpenSegment& open, const Clock& clock, Segment& segment)
       : at_(at), open_(open), source_(*open.file), clock_(clock), segment_(segment), began_(clock.monotonic()) {}
 
+  // The thread-safety analysis cannot see that segment_ is the segment whose lock the caller took.
+  void assert_locked() const ASSERT_CAPABILITY(segment_.mu) {}
+
   Result<Window> run(FilePosition from, FilePosition to, const std::function<void(const MappedBatch&)>& visit) REQUIRES(segment_.mu) {
     TRY(forget_what_changed());
     const FilePosition end = open_.end;
@@ -373,6 +376,7 @@ Result<SegmentMaps::Window> SegmentMaps::read(const PartitionAt& at, const OpenS
   {
     MutexLock lock(segment->mu);
     Reading reading(at, open, clock_, *segment);
+    reading.assert_locked();
     window = reading.run(from, to, visit);
     reading.finish();
     bytes = segment->batches * sizeof(MappedBatch);

@@ -887,7 +887,7 @@ TEST(HostileViews, RandomBytesAsFiles) {
     put(fs, "/d/recovery-point-offset-checkpoint", noise(40));
     put(fs, "/d/t-0/09223372036854775807.log", seed % 3 == 0 ? good : noise(100));
     const PartitionAt at = files_only(fs, "/d/t-0");
-    std::int64_t records = 0;
+    [[maybe_unused]] std::int64_t records = 0;
     SegmentMaps maps(clock);
     const auto partition = partition_of(at, {});
     ASSERT_TRUE(partition) << partition.error().message();
