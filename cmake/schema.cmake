@@ -5,7 +5,7 @@
 # <build>/generated/<PREFIX>/, all functions in UNITS translation units. random_<NAME>s_testing.cc, which fills them with
 # random contents, becomes library cordwood_<folder>_<NAME>_testing; link it to the tests that want it.
 
-set(CORDWOOD_SCHEMA_COMPILER schema_compiler.py schema_language.py schema_cpp.py schema_cpp_testing.py)
+file(GLOB CORDWOOD_SCHEMA_COMPILER RELATIVE ${CMAKE_SOURCE_DIR}/tools ${CMAKE_SOURCE_DIR}/tools/schema_*.py)
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 
 function(cordwood_schema folder)

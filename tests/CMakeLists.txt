@@ -32,11 +32,20 @@ endfunction()
 script_test(lint.rules COMMAND ${Python3_EXECUTABLE} tools/lint.py --self-test LABELS quick)
 script_test(lint.layers COMMAND ${Python3_EXECUTABLE} tools/lint.py LABELS quick)
 script_test(lint.headers_alone COMMAND ${Python3_EXECUTABLE} tools/lint.py --headers --build ${CMAKE_BINARY_DIR} TIMEOUT 1200)
+script_test(lint.new_code COMMAND tests/with_clients.sh tools/lint_new_code.py --build ${CMAKE_BINARY_DIR} TIMEOUT 1800)
 
 script_test(dev.machines COMMAND ${Python3_EXECUTABLE} tests/dev_script.py LABELS quick)
 
 add_subdirectory(differential)
 add_subdirectory(e2e)
+
+# One entry for each pytest file, so that ctest runs them in parallel.
+file(GLOB scenarios CONFIGURE_DEPENDS scenarios/test_*.py)
+foreach(file IN LISTS scenarios)
+  cmake_path(GET file STEM stem)
+  string(REGEX REPLACE "^test_" "scenarios." name ${stem})
+  script_test(${name} COMMAND tests/with_clients.sh -m pytest -q ${file} TIMEOUT 1500)
+endforeach()
 
 # The harness itself: a test that must fail, so that a green suite means something.
 add_executable(must_fail_test must_fail_test.cc)

@@ -13,7 +13,8 @@ script_test(e2e.maintenance COMMAND ${Python3_EXECUTABLE} tests/e2e/maintenance_
 script_test(e2e.restart COMMAND ${Python3_EXECUTABLE} tests/e2e/restart_e2e.py TIMEOUT 600)
 script_test(e2e.offline COMMAND ${Python3_EXECUTABLE} tests/e2e/offline_e2e.py TIMEOUT 600)
 script_test(e2e.tools_doc COMMAND ${Python3_EXECUTABLE} tests/e2e/tools_doc.py TIMEOUT 600)
-script_test(e2e.embed COMMAND ${Python3_EXECUTABLE} tests/e2e/embed_e2e.py ${CMAKE_BINARY_DIR} TIMEOUT 600)
+# The libraries as users install them: built by g++, without sanitizers.
+script_test(e2e.embed COMMAND ${Python3_EXECUTABLE} tests/e2e/embed_e2e.py ${CMAKE_SOURCE_DIR}/build/release TIMEOUT 600)
 script_test(e2e.golden COMMAND ${Python3_EXECUTABLE} tests/e2e/golden_e2e.py TIMEOUT 600)
 script_test(e2e.kill COMMAND tests/with_clients.sh tests/e2e/kill_e2e.py TIMEOUT 600 SERIAL)
 script_test(e2e.loading COMMAND tests/with_clients.sh tests/e2e/loading_e2e.py TIMEOUT 600 SERIAL)
