@@ -14,6 +14,7 @@
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/start_reserve.h"
 #include "broker/producer_ids.h"
+#include "broker/producer_ids_in_use.h"
 #include "broker/storage_errors.h"
 #include "protocol/header.h"
 
@@ -158,10 +159,12 @@ Result<void> Broker::load_logs(StartOptions options) {
   callbacks.progress = std::move(options.progress);
   callbacks.stop_requested = std::move(options.stop_requested);
   callbacks.loaded_late = [this](const TopicPartition& partition) {
+    skip_producer_ids_of(*this, partition);
     log_mover_->log_loaded(partition);
     log_loaded(partition);
   };
   TRY(logs_->load(std::move(callbacks)));
+  skip_producer_ids_in_use(*this);
   // On the controller's thread, which is told of what loads late as well: one comes after the other.
   std::promise<void> applied;
   controller_->submit([&](const metadata::Image&) {

@@ -1,5 +1,6 @@
 #include "broker/producer_ids.h"
 
+#include <algorithm>
 #include <deque>
 #include <optional>
 #include <utility>
@@ -21,14 +22,16 @@ struct ProducerIdAllocator::State {
   std::int64_t next GUARDED_BY(mu) = 0;
   std::int64_t end GUARDED_BY(mu) = 0;
   std::int64_t prefetch_at GUARDED_BY(mu) = 0;  // ids left at which the next block is asked for
+  std::int64_t first_usable GUARDED_BY(mu) = 0;
   std::optional<Block> following GUARDED_BY(mu);
   bool asked GUARDED_BY(mu) = false;
   std::deque<Done> waiting GUARDED_BY(mu);
 
   std::optional<std::int64_t> take() REQUIRES(mu) {
+    next = std::clamp(first_usable, next, end);
     if (next == end && following) {
-      next = following->first;
       end = following->first + following->size;
+      next = std::clamp(first_usable, following->first, end);
       prefetch_at = following->size / kPrefetchFraction;
       following.reset();
     }
@@ -59,6 +62,11 @@ void ProducerIdAllocator::allocate(Done done) {
   }
   if (wants_block) ask(state_);
   if (id) done(*id);
+}
+
+void ProducerIdAllocator::skip_to(std::int64_t first_usable) {
+  MutexLock lock(state_->mu);
+  state_->first_usable = std::max(state_->first_usable, first_usable);
 }
 
 void ProducerIdAllocator::ask(const std::shared_ptr<State>& state) {

@@ -29,6 +29,9 @@ class ProducerIdAllocator {
   // the allocator goes first.
   void allocate(Done done);
 
+  // Ids below `first_usable` are not handed out from now on, even if they belong to a block that was already received.
+  void skip_to(std::int64_t first_usable);
+
  private:
   struct State;
   static void ask(const std::shared_ptr<State>& state);

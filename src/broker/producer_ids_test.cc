@@ -28,6 +28,24 @@ class ProducerIdTest : public ::testing::Test {
   void bring(std::size_t which, ProducerIdAllocator::Block block) { asked_.at(which)(block); }
 };
 
+TEST_F(ProducerIdTest, SkipsIdsInsideABlockThatItAlreadyHas) {
+  allocate(1);
+  bring(0, {0, 1000});
+  allocator_.skip_to(40);
+  allocator_.skip_to(7);
+  allocate(1);
+  EXPECT_EQ(ids_, (std::vector<std::int64_t>{0, 40}));
+}
+
+TEST_F(ProducerIdTest, DiscardsABlockThatWasRequestedBeforeTheSkip) {
+  allocate(1);
+  allocator_.skip_to(2500);
+  bring(0, {0, 1000});
+  EXPECT_TRUE(ids_.empty());
+  bring(1, {3000, 1000});
+  EXPECT_EQ(ids_, (std::vector<std::int64_t>{3000}));
+}
+
 TEST_F(ProducerIdTest, WaitsForTheFirstBlockAndCountsUp) {
   allocate(3);
   EXPECT_TRUE(ids_.empty());

@@ -5,85 +5,149 @@
 #include <algorithm>
 #include <map>
 
+#include "broker/metadata/adoption_survey.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/metadata_log.h"
+#include "broker/metadata/topic_name.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 
 namespace cordwood::broker::metadata {
 namespace {
 
-struct FoundPartition {
-  io::Path path;
-  Uuid directory;
-  std::int32_t leader_epoch = 0;
-};
+bool is_coordinator_topic(const std::string& name) { return name == kConsumerOffsets || name == kTransactionState; }
 
-struct FoundTopic {
-  Uuid id;
-  std::map<std::int32_t, FoundPartition> partitions;
-};
+std::vector<std::pair<std::string, std::string>> configs_of_adopted_topic(const std::string& name) {
+  if (is_coordinator_topic(name)) {
+    return {{"cleanup.policy", "compact"},
+            {"segment.bytes", "104857600"},
+            {"compression.type", name == kConsumerOffsets ? "producer" : "uncompressed"}};
+  }
+  // The files do not say what the topic was meant to keep. These override each default that could remove a record.
+  return {{"retention.ms", "-1"}, {"retention.bytes", "-1"}, {"cleanup.policy", "delete"}};
+}
+
+// Opening the log rebuilds a corrupt partition.metadata or leader-epoch-checkpoint, so it counts as an absent one.
+template <class T>
+Result<T> empty_if_corrupt(Result<T> read) {
+  if (!read && (read.error().code == Errc::corrupt || read.error().code == Errc::limit)) return T();
+  return read;
+}
+
+Result<void> add_adopted_partition(io::FileSystem& fs, AdoptedTopic& topic, PartitionId index, const io::Path& path,
+                                   Uuid directory_id) {
+  if (const std::optional<Uuid> id = TRY(empty_if_corrupt(storage::read_partition_metadata(fs, path)))) {
+    if (!topic.id.is_zero() && topic.id != *id) {
+      return Error{Errc::invalid, fmt::format("{} belongs to topic id {}, another partition of {} to {}", path,
+                                              id->to_string(), topic.name, topic.id.to_string())};
+    }
+    topic.id = *id;
+  }
+  const PartitionSurvey survey = TRY(survey_partition(fs, path));
+  topic.next_producer_id = std::max(topic.next_producer_id, survey.next_producer_id);
+  const auto epochs =
+      TRY(empty_if_corrupt(storage::read_epoch_checkpoint(fs, io::join(path, storage::kLeaderEpochCheckpoint))));
+  const std::int32_t leader_epoch = epochs.empty() ? survey.highest_leader_epoch : epochs.back().epoch.value;
+  const auto [at, is_first] = topic.partitions.try_emplace(index.value, AdoptedPartition{path, directory_id, leader_epoch});
+  if (!is_first) return Error{Errc::invalid, fmt::format("{} and {} are the same partition", at->second.path, path)};
+  return {};
+}
+
+Result<std::int32_t> partition_count_of_adopted_topic(io::FileSystem& fs, const AdoptedTopic& topic) {
+  if (!is_coordinator_topic(topic.name)) return topic.partitions.rbegin()->first + 1;
+  std::map<std::int32_t, io::Path> directories;
+  for (const auto& [index, partition] : topic.partitions) directories.emplace(index, partition.path);
+  return infer_coordinator_partition_count(fs, directories);
+}
+
+// Without `random`, a topic that has no id is an error.
+Result<std::vector<MetadataRecord>> adopt_all_topics(io::FileSystem& fs, const storage::LogManager& logs, NodeId node_id,
+                                                     Random* random) {
+  std::vector<MetadataRecord> records;
+  std::int64_t next_producer_id = 0;
+  std::vector<AdoptedTopic> topics = TRY(find_topics_to_adopt(fs, logs, [](const std::string&) { return true; }));
+  for (AdoptedTopic& topic : topics) {
+    if (topic.id.is_zero() && random == nullptr) {
+      return Error{Errc::invalid, fmt::format("{} has no {}, so its topic has no id",
+                                              topic.partitions.begin()->second.path, storage::kPartitionMetadata)};
+    }
+    if (topic.id.is_zero()) topic.id = Uuid::random(*random);
+    std::ranges::move(records_of_adopted_topic(topic, node_id, kDefaultMetadataVersion), std::back_inserter(records));
+    next_producer_id = std::max(next_producer_id, topic.next_producer_id);
+  }
+  if (next_producer_id > 0) {
+    records.push_back(next_producer_id_record(producer_id_block_start(next_producer_id), node_id, kDefaultMetadataVersion));
+  }
+  return records;
+}
 
 }  // namespace
 
-Result<std::vector<MetadataRecord>> adopted_records(io::FileSystem& fs, const storage::LogManager& logs, NodeId node_id) {
-  std::map<std::string, FoundTopic> topics;
+Result<std::vector<AdoptedTopic>> find_topics_to_adopt(io::FileSystem& fs, const storage::LogManager& logs,
+                                                       const std::function<bool(const std::string&)>& is_wanted) {
+  std::map<std::string, AdoptedTopic> found;
   for (const storage::LogDirectory& directory : logs.directories()) {
     if (directory.offline) continue;
     for (const auto& entry : TRY(fs.list(directory.path))) {
-      // The metadata log of a directory that was only formatted has no topic id yet, and is none of the topics.
-      if (entry.kind != io::DirectoryEntry::Kind::directory || entry.name == kMetadataPartition) continue;
-      auto name = storage::parse_partition_directory(entry.name);
+      const bool is_directory = entry.kind == io::DirectoryEntry::Kind::directory ||
+                                entry.kind == io::DirectoryEntry::Kind::symlink_to_directory;
+      if (!is_directory || entry.name == kMetadataPartition) continue;
+      const auto name = storage::parse_partition_directory(entry.name);
       if (!name || name->kind != storage::PartitionDirectoryName::Kind::current) continue;
-      io::Path path = io::join(directory.path, entry.name);
-      std::optional<Uuid> id = TRY(storage::read_partition_metadata(fs, path));
-      if (!id) return Error{Errc::invalid, fmt::format("{} has no {}, so its topic has no id", path, storage::kPartitionMetadata)};
-      auto [topic, fresh] = topics.try_emplace(name->partition.topic);
-      if (fresh) topic->second.id = *id;
-      if (topic->second.id != *id) {
-        return Error{Errc::invalid, fmt::format("{} belongs to topic id {}, another partition of {} to {}", path, id->to_string(),
-                                                name->partition.topic, topic->second.id.to_string())};
-      }
-      FoundPartition found{path, directory.id, 0};
-      auto epochs = TRY(storage::read_epoch_checkpoint(fs, io::join(path, storage::kLeaderEpochCheckpoint)));
-      if (!epochs.empty()) found.leader_epoch = epochs.back().epoch.value;
-      auto [at, first] = topic->second.partitions.try_emplace(name->partition.partition.value, found);
-      if (!first) return Error{Errc::invalid, fmt::format("{} and {} are the same partition", at->second.path, path)};
+      if (!is_wanted(name->partition.topic)) continue;
+      AdoptedTopic& topic = found[name->partition.topic];
+      topic.name = name->partition.topic;
+      TRY(add_adopted_partition(fs, topic, name->partition.partition, io::join(directory.path, entry.name), directory.id));
     }
   }
+  std::vector<AdoptedTopic> topics;
+  for (auto& [name, topic] : found) {
+    topic.partition_count = TRY(partition_count_of_adopted_topic(fs, topic));
+    topic.configs = configs_of_adopted_topic(name);
+    topics.push_back(std::move(topic));
+  }
+  return topics;
+}
 
+std::vector<MetadataRecord> records_of_adopted_topic(const AdoptedTopic& topic, NodeId node_id,
+                                                     std::int16_t metadata_version) {
   std::vector<MetadataRecord> records;
-  for (const auto& [name, topic] : topics) {
-    auto add = [&](RecordBody body) { records.push_back(record_for(kDefaultMetadataVersion, std::move(body))); };
-    auto config = [&](const char* key, const char* value) {
-      add(ConfigRecord{static_cast<std::int8_t>(ResourceType::topic), name, key, value});
-    };
-    add(TopicRecord{name, topic.id});
-    if (name == "__consumer_offsets" || name == "__transaction_state") {
-      config("cleanup.policy", "compact");
-      config("segment.bytes", "104857600");
-      config("compression.type", name == "__consumer_offsets" ? "producer" : "uncompressed");
-    } else {
-      // Nobody knows what the topic was told to keep, so nothing of it is removed by age until somebody says so.
-      config("retention.ms", "-1");
-    }
-    const std::int32_t count = topic.partitions.rbegin()->first + 1;
-    for (std::int32_t index = 0; index < count; ++index) {
-      auto found = topic.partitions.find(index);
-      PartitionRecord partition;
-      partition.partition_id = index;
-      partition.topic_id = topic.id;
-      partition.replicas = {node_id.value};
-      partition.isr = {node_id.value};
-      partition.leader = -1;  // elected when the broker is unfenced, as after a clean stop
-      partition.leader_epoch = found == topic.partitions.end() ? 0 : found->second.leader_epoch;
-      partition.partition_epoch = 0;
-      partition.directories = {found == topic.partitions.end() ? kUnassignedDirectory : found->second.directory};
-      add(std::move(partition));
-    }
+  const auto add = [&](RecordBody body) { records.push_back(record_for(metadata_version, std::move(body))); };
+  add(TopicRecord{topic.name, topic.id});
+  for (const auto& [key, value] : topic.configs) {
+    add(ConfigRecord{static_cast<std::int8_t>(ResourceType::topic), topic.name, key, value});
+  }
+  for (std::int32_t index = 0; index < topic.partition_count; ++index) {
+    const auto found = topic.partitions.find(index);
+    PartitionRecord partition;
+    partition.partition_id = index;
+    partition.topic_id = topic.id;
+    partition.replicas = {node_id.value};
+    partition.isr = {node_id.value};
+    partition.leader = -1;  // elected when the broker is unfenced, as after a clean stop
+    partition.leader_epoch = found == topic.partitions.end() ? 0 : found->second.leader_epoch;
+    partition.partition_epoch = 0;
+    partition.directories = {found == topic.partitions.end() ? kUnassignedDirectory : found->second.directory_id};
+    add(std::move(partition));
   }
   return records;
+}
+
+MetadataRecord next_producer_id_record(std::int64_t next_producer_id, NodeId node_id, std::int16_t metadata_version) {
+  ProducerIdsRecord record;
+  record.broker_id = node_id.value;
+  record.next_producer_id = next_producer_id;
+  return record_for(metadata_version, record);
+}
+
+Result<std::vector<MetadataRecord>> adopted_records(const storage::LogEnvironment& environment,
+                                                    const storage::LogManager& logs, NodeId node_id) {
+  return adopt_all_topics(*environment.fs, logs, node_id, environment.random);
+}
+
+Result<std::vector<MetadataRecord>> adopted_records(io::FileSystem& fs, const storage::LogManager& logs, NodeId node_id) {
+  return adopt_all_topics(fs, logs, node_id, nullptr);
 }
 
 }  // namespace cordwood::broker::metadata

@@ -3,7 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/groups/coordinator.h"
+#include "broker/groups/record_codec.h"
 #include "broker/metadata/controller_testing.h"
+#include "record/builder.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 
@@ -37,6 +40,12 @@ class Directories {
       ASSERT_TRUE(storage::write_epoch_checkpoint(fs, io::join(path, storage::kLeaderEpochCheckpoint),
                                                   {{{0}, Offset{0}}, {{*epoch}, Offset{5}}}));
     }
+  }
+
+  void write_segment(const std::string& path, const std::vector<ByteVector>& batches) {
+    ByteVector log;
+    for (const ByteVector& batch : batches) log.insert(log.end(), batch.begin(), batch.end());
+    ASSERT_TRUE(io::write_file_atomically(fs, io::join(path, storage::segment_file_name(Offset{0}, ".log")), log));
   }
 
   Result<std::vector<MetadataRecord>> adopt() {
@@ -98,6 +107,7 @@ TEST(Adoption, TakesIdsEpochsAndPlacesFromTheDirectories) {
   ASSERT_TRUE(records) << records.error().message();
   EXPECT_THAT(lines_of(*records),
               ElementsAre("topic orders " + kOrders.to_string(), "config orders retention.ms=-1",
+                          "config orders retention.bytes=-1", "config orders cleanup.policy=delete",
                           "partition 0 epoch 7 leader -1 in " + directories.directory_id(0).to_string(),
                           "partition 1 epoch 0 leader -1 in " + kUnassignedDirectory.to_string(),
                           "partition 2 epoch 0 leader -1 in " + directories.directory_id(1).to_string()));
@@ -113,6 +123,55 @@ TEST(Adoption, TopicsOfTheBrokerKeepWhatTheyAreMadeWith) {
                           "config __consumer_offsets segment.bytes=104857600",
                           "config __consumer_offsets compression.type=producer",
                           "partition 0 epoch 0 leader -1 in " + directories.directory_id(0).to_string()));
+}
+
+ByteVector batch_of_producer(std::int64_t producer_id) {
+  record::BatchBuilder builder({.producer_id = producer_id, .producer_epoch = 0, .base_sequence = 0});
+  builder.add(TimestampMs{1}, std::nullopt, as_bytes("value"));
+  return builder.build();
+}
+
+TEST(Adoption, HandsOutNoProducerIdThatABatchHas) {
+  const struct {
+    std::vector<std::int64_t> used;
+    std::int64_t next;
+  } kCases[] = {{{0}, 1000}, {{999}, 1000}, {{1000}, 2000}, {{7, 123'456, 8}, 124'000}, {{3, INT64_MAX}, 1000}};
+  for (const auto& c : kCases) {
+    Directories directories({"/a"});
+    directories.add_partition("/a/orders-0", kOrders);
+    std::vector<ByteVector> batches;
+    for (const std::int64_t id : c.used) batches.push_back(batch_of_producer(id));
+    directories.write_segment("/a/orders-0", batches);
+    const std::vector<MetadataRecord> records = directories.adopt().value();
+    const auto* ids = std::get_if<ProducerIdsRecord>(&records.back().body);
+    ASSERT_NE(ids, nullptr) << c.next;
+    EXPECT_EQ(ids->next_producer_id, c.next);
+  }
+}
+
+// The broker had only the partitions up to `highest` of `count`.
+TEST(Adoption, GroupsAreLookedUpWhereTheyAreStored) {
+  for (const auto& [count, highest] : {std::pair(50, 48), {50, 9}, {7, 5}, {3, 2}, {200, 120}}) {
+    Directories directories({"/a"});
+    std::map<std::int32_t, std::vector<ByteVector>> stored;
+    for (int i = 0; i < 100; ++i) {
+      const std::string group = fmt::format("group-{}", i);
+      const PartitionId partition = groups::partition_of(group, count);
+      if (partition.value > highest) continue;
+      const groups::EncodedRecord tombstone = groups::encode(groups::GroupRecordOf{group, std::nullopt}, 3);
+      record::BatchBuilder builder({.base_sequence = 0});
+      builder.add(TimestampMs{1}, BytesView(tombstone.key), std::nullopt);
+      stored[partition.value].push_back(builder.build());
+    }
+    ASSERT_FALSE(stored.empty());
+    for (const auto& [index, batches] : stored) {
+      const std::string path = fmt::format("/a/__consumer_offsets-{}", index);
+      directories.add_partition(path, kOffsets);
+      directories.write_segment(path, batches);
+    }
+    const auto is_partition = [](const MetadataRecord& r) { return std::holds_alternative<PartitionRecord>(r.body); };
+    EXPECT_EQ(std::ranges::count_if(directories.adopt().value(), is_partition), count);
+  }
 }
 
 TEST(Adoption, LeavesOutWhatIsNoPartition) {

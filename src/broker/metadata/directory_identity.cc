@@ -129,10 +129,11 @@ Result<DirectoryIdentity> identify_directories(const storage::LogEnvironment& en
   if (!cluster_id) return refused("no log directory is online");
   // Also when only the bootstrap files are there: a take-over that was cut short goes on.
   if (!with_partitions.empty() && !TRY(has_records(fs, metadata_dir->path))) {
-    adopted = TRY(adopted_records(fs, logs, options.node_id));
+    adopted = TRY(adopted_records(environment, logs, options.node_id));
     environment.logger->warn(
         "{} holds partitions, but {} holds no metadata that would name them: they are taken over by a stand-alone broker, "
-        "under the names and ids of their directories and with the broker's default settings",
+        "under the names and ids of their directories. They keep all their records until you set their retention.ms, "
+        "retention.bytes or cleanup.policy",
         with_partitions, metadata_dir->path);
     for (const MetadataRecord& record : adopted) {
       if (const auto* topic = std::get_if<TopicRecord>(&record.body)) {
