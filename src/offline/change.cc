@@ -3,9 +3,13 @@
 //
 // On a directory all take the .lock, open the logs as a start does (an unclean stop is recovered from), change the logs that are named,
 // and close them cleanly. With --dry-run the changes stay in memory (io/overlay_file_system.h).
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <set>
 
 #include "broker/configs/cleaner_options.h"
+#include "broker/directory_claim.h"
 #include "cli/command.h"
 #include "cli/help.h"
 #include "cli/inspector_client.h"
@@ -71,18 +75,41 @@ Result<void> roll_log(const Changing& c, storage::PartitionLog& log, const Parti
   return {};
 }
 
-// The directory does not hold server.properties, which may keep records longer than the default does.
+// The directory does not hold server.properties, which may keep records that the defaults would delete. A setting from
+// the metadata log takes precedence over that file, so only a default value is in doubt.
 Result<void> expect_known_retention(const storage::PartitionLog& log, TimestampMs now) {
-  if (log.config().retention_ms_source != storage::SettingSource::default_value) return {};
-  const auto is_too_old = [](const storage::RetentionVerdict& verdict) { return verdict.goes && verdict.rule == storage::RetentionRule::time; };
-  if (std::ranges::none_of(TRY(log.explain_retention(now)), is_too_old)) return {};
-  return Error{Errc::invalid, "segments would go by the default retention.ms, and the broker may have another: name its server.properties "
-                              "with --config (an empty file where it has none)"};
+  constexpr storage::SettingSource kUnknown = storage::SettingSource::default_value;
+  std::set<std::string_view> unknown;
+  for (const storage::RetentionVerdict& verdict : TRY(log.explain_retention(now))) {
+    const bool by_time = verdict.rule == storage::RetentionRule::time;
+    const bool by_size = verdict.rule == storage::RetentionRule::size;
+    if (!verdict.goes || (!by_time && !by_size)) continue;
+    if (verdict.limits.cleanup_policy_source == kUnknown) unknown.insert("cleanup.policy");
+    if (by_time && verdict.limits.retention_ms_source == kUnknown) unknown.insert("retention.ms");
+    if (by_size && verdict.limits.retention_bytes_source == kUnknown) unknown.insert("retention.bytes");
+  }
+  if (unknown.empty()) return {};
+  return Error{Errc::invalid, fmt::format("segments would be deleted under the default {}, but the broker may be "
+                                          "configured differently. Name its server.properties with --config (an empty "
+                                          "file if it has none).",
+                                          fmt::join(unknown, " and "))};
 }
 
-Result<void> retain_log(const Changing& c, storage::PartitionLog& log, const PartitionOnDisk&) {
-  if (!c.has_broker_settings) TRY(expect_known_retention(log, c.session.clock.now()));
-  const auto gone = TRY(log.apply_retention(c.session.clock.now()));
+// A start keeps a partition that the metadata does not name as a stray. Its settings are unknown, so it is not cleaned.
+Result<void> expect_known_partition(const DataDirectory& data, const PartitionOnDisk& on_disk) {
+  const storage::DirectoryClaim claim =
+      broker::claim_of(*data.image, data.config.node_id, on_disk.partition, on_disk.topic_id);
+  if (claim == storage::DirectoryClaim::ours) return {};
+  return Error{Errc::invalid, fmt::format("the metadata log does not assign {} to this broker, so its settings are "
+                                          "unknown and nothing is removed. Move it away and use cordwood import.",
+                                          on_disk.directory)};
+}
+
+Result<void> retain_log(const Changing& c, storage::PartitionLog& log, const PartitionOnDisk& on_disk) {
+  TRY(expect_known_partition(c.data, on_disk));
+  const TimestampMs now = c.session.clock.now();
+  if (!c.has_broker_settings) TRY(expect_known_retention(log, now));
+  const auto gone = TRY(log.apply_retention(now));
   if (gone.empty()) ++c.untouched;
   TRY(log.remove_retired_files());
   for (const storage::RetentionVerdict& verdict : gone) {
@@ -95,6 +122,7 @@ Result<void> retain_log(const Changing& c, storage::PartitionLog& log, const Par
 }
 
 Result<void> compact_log(const Changing& c, storage::PartitionLog& log, const PartitionOnDisk& on_disk) {
+  TRY(expect_known_partition(c.data, on_disk));
   const storage::LogEnvironment& environment = c.logs.environment();
   std::vector<io::Path> directories;
   for (const LogDirOnDisk& log_dir : c.data.log_dirs) directories.push_back(log_dir.path);

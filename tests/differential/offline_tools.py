@@ -22,7 +22,7 @@ SMALL = {"segment.bytes": "1048576", "index.interval.bytes": "512"}
 TOPICS = {
     "plain": SMALL,
     "compacted": {**SMALL, "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.9"},
-    "old": {**SMALL, "retention.ms": "3600000"}}
+    "old": {**SMALL, "cleanup.policy": "delete", "retention.ms": "3600000"}}
 COUNT = 6000
 OLD = 1_600_000_000_000
 
