@@ -1,4 +1,4 @@
-// backup DIR TO, backup --verify TO, restore BACKUP DIR [TOPIC…]: log directories copied with a manifest, checked, and put back.
+// backup DIR TO, backup --verify TO: log directories copied with a manifest, and checked. restore.cc puts them back.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -6,18 +6,17 @@
 #include <map>
 #include <mutex>
 #include <set>
-#include <thread>
 
 #include "cli/command.h"
 #include "cli/help.h"
 #include "offline/backup_manifest.h"
 #include "offline/data_directory.h"
 #include "offline/file_copy.h"
+#include "offline/file_modes.h"
 #include "offline/named_paths.h"
 #include "offline/record_walk.h"
 #include "offline/rendering.h"
 #include "storage/batch_scan.h"
-#include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/segment_file_name.h"
 
@@ -38,61 +37,6 @@ constexpr cli::Positional kBackupPositionals[] = {
     {.name = "TO", .help = "where the backup is made: absent or empty", .required = false},
 };
 constexpr cli::Grammar kBackupGrammar{.habit = cli::Habit::own, .options = kBackupOptions, .positionals = kBackupPositionals};
-
-constexpr cli::OptionSpec kRestoreOptions[] = {
-    {.name = "with-groups", .help = "with topics: the positions of all groups too"},
-    {.name = "json", .help = "JSON lines"},
-    {.name = "help", .help = "this text", .letter = 'h'},
-};
-constexpr cli::Positional kRestorePositionals[] = {
-    {.name = "BACKUP", .help = "what backup has made"},
-    {.name = "DIR", .help = "where it goes: absent or empty; as many, with commas, as were backed up"},
-    {.name = "TOPIC", .help = "only these; without the metadata, so that the broker takes them over", .required = false, .repeatable = true},
-};
-constexpr cli::Grammar kRestoreGrammar{.habit = cli::Habit::own, .options = kRestoreOptions, .positionals = kRestorePositionals};
-
-Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path) {
-  if (!TRY(fs.exists(path))) return {};
-  const auto entries = TRY(fs.list(path));
-  if (entries.empty()) return {};
-  return Error{Errc::exists, fmt::format("{} is not empty", path)};
-}
-
-// Takes away what did not become whole, so that it neither fills the disk nor is started on. It was absent or empty before. Answers `why`,
-// and that it is gone.
-Error undo(io::FileSystem& fs, const std::vector<io::Path>& made, const Error& why) {
-  for (const io::Path& path : made) {
-    const Result<io::FileStatus> status = fs.status(path);
-    const Result<void> removed = status && !status->is_directory ? fs.remove_file(path) : fs.remove_directory_tree(path);
-    if (!removed) {
-      return Error{why.code, fmt::format("{}; {} is not complete: remove it", why.message(), path)};
-    }
-  }
-  return Error{why.code, why.message() + "; what was copied is removed again"};
-}
-
-// Runs `work(i)` for 0 … count-1 on all cores until one fails; answers the first failure.
-template <class Work>
-Result<void> on_all_cores(std::size_t count, Work work) {
-  std::atomic<std::size_t> next{0};
-  std::mutex mu;
-  std::optional<Error> failure;
-  const auto run = [&] {
-    for (std::size_t i = next++; i < count; i = next++) {
-      if (Result<void> done = work(i); !done) {
-        const std::lock_guard lock(mu);
-        if (!failure) failure = done.error();
-        next = count;
-      }
-    }
-  };
-  std::vector<std::thread> crew;
-  for (int i = 1; i < walking_threads(); ++i) crew.emplace_back(run);
-  run();
-  for (std::thread& thread : crew) thread.join();
-  if (failure) return *failure;
-  return {};
-}
 
 // What a start after a crash checks, and cuts in place where it finds damage: a link to it would be cut too.
 std::set<io::Path> segments_to_recover(const DataDirectory& data) {
@@ -143,6 +87,8 @@ class Backup {
 
   Result<int> run(bool json) {
     TRY(expect_nothing_at(session_.files, to_));
+    const io::Path& first_log_dir = data_.log_dirs.front().path;
+    if (!TRY(session_.files.exists(to_))) TRY(create_directory_like(session_.files, first_log_dir, to_));
     std::vector<io::Path> made;
     for (std::size_t i = 0; i < data_.log_dirs.size(); ++i) {
       made.push_back(io::join(to_, fmt::format("{}", i)));
@@ -187,6 +133,10 @@ class Backup {
     TRY(note_offsets(session_.files, to_, manifest.files));
     TRY(sync_names());
     TRY(io::write_file_atomically(session_.files, io::join(to_, kManifest), as_bytes(to_text(manifest))));
+    // The manifest lists the topics, so it is as private as the listing of the log directory.
+    if (const auto mode = mode_for_copy(session_.files, first_log_dir, CopyUse::backup)) {
+      TRY(set_mode(io::join(to_, kManifest), FileMode{mode->bits & 0666}));
+    }
     const auto files = static_cast<std::int64_t>(manifest.files.size());
     if (json) {
       std::string out;
@@ -214,7 +164,7 @@ class Backup {
   };
 
   Result<void> list(const io::Path& directory, const std::string& name, std::size_t log_dir, int depth) {
-    TRY(session_.files.create_directories(io::join(to_, name)));
+    TRY(create_directory_like(session_.files, directory, io::join(to_, name)));
     const auto files = current_files(session_.files, directory);
     if (!files && files.error().code == Errc::not_found && depth > 0) return {};
     if (!files) return files.error();
@@ -377,134 +327,7 @@ Result<int> backup_directory(const Options& options, Session& session) {
   return Backup(session, data, words[1], may_link).run(options.has("json"));
 }
 
-// What of the backup is wanted, and where it goes.
-struct Restoring {
-  std::vector<io::Path> to;
-  std::vector<PartitionChoice> topics;  // none: everything
-  bool with_groups = false;
-
-  // Nothing: it stays away.
-  std::optional<io::Path> place_of(const std::string& name) const {
-    const std::size_t slash = name.find('/');
-    std::size_t log_dir = 0;
-    for (std::size_t i = 0; i < slash && i < name.size(); ++i) {
-      if (name[i] < '0' || name[i] > '9') return {};
-      log_dir = log_dir * 10 + static_cast<std::size_t>(name[i] - '0');
-    }
-    if (slash == std::string::npos || log_dir >= to.size()) return {};
-    const std::string rest = name.substr(slash + 1);
-    if (!topics.empty() && !is_wanted(rest)) return {};
-    return io::join(to[log_dir], rest);
-  }
-
- private:
-  bool is_wanted(const std::string& rest) const {
-    const std::size_t slash = rest.find('/');
-    if (slash == std::string::npos) return rest == storage::kMetaProperties || rest == storage::kCleanShutdown;
-    const auto partition = storage::parse_partition_directory(rest.substr(0, slash));
-    if (!partition) return false;
-    if (with_groups && partition->partition.topic == "__consumer_offsets") return true;
-    return std::ranges::any_of(topics, [&](const PartitionChoice& choice) { return choice.matches(partition->partition); });
-  }
-};
-
-// The lines of the partitions that are here, of the checkpoints that matter to them: without its log start a log would give back
-// records that were deleted.
-Result<void> restore_checkpoints(io::FileSystem& fs, const io::Path& backup, const Restoring& restoring) {
-  for (std::size_t i = 0; i < restoring.to.size(); ++i) {
-    for (const char* name : {storage::kLogStartCheckpoint, storage::kRecoveryPointCheckpoint, storage::kReplicationCheckpoint}) {
-      const auto all = storage::read_offset_checkpoint(fs, io::join(io::join(backup, fmt::format("{}", i)), name));
-      if (!all) return all.error();
-      storage::OffsetsByPartition kept;
-      for (const auto& [partition, offset] : *all) {
-        if (TRY(fs.exists(io::join(restoring.to[i], partition.to_string())))) kept.emplace(partition, offset);
-      }
-      TRY(storage::write_offset_checkpoint(fs, io::join(restoring.to[i], name), kept));
-    }
-  }
-  return {};
-}
-
-// Topics of a broker in ZooKeeper mode are taken over by one that knows no such file any more.
-Result<void> renew_meta_properties(Session& session, const io::Path& log_dir) {
-  const auto old = read_zookeeper_meta_properties(session.files, log_dir);
-  if (!old) return {};
-  return storage::write_meta_properties(session.files, log_dir, *old, session.clock.now());
-}
-
-Result<int> restore_backup(const Options& options, Session& session) {
-  const std::vector<std::string>& words = options.words();
-  if (words.size() < 2) return Error{Errc::invalid, "it takes two words: the backup, and where it goes"};
-  const io::Path& backup = words[0];
-  const BackupManifest manifest = TRY(read_manifest(session.files, backup));
-  Restoring restoring;
-  restoring.with_groups = options.has("with-groups");
-  restoring.to = named_paths(session.files, words[1]);
-  if (restoring.to.size() != static_cast<std::size_t>(manifest.log_dirs)) {
-    return Error{Errc::invalid, fmt::format("the backup is of {} log directories, and {} are named", manifest.log_dirs, restoring.to.size())};
-  }
-  std::vector<TopicPartition> backed_up;
-  for (const BackupFile& file : manifest.files) {
-    if (const auto name = storage::parse_partition_directory(io::file_name(io::parent_of(file.name)))) backed_up.push_back(name->partition);
-  }
-  restoring.topics = TRY(parse_choices({words.begin() + 2, words.end()}, backed_up));
-  for (const io::Path& path : restoring.to) TRY(expect_nothing_at(session.files, path));
-
-  std::vector<std::pair<const BackupFile*, io::Path>> tasks;
-  std::set<io::Path> directories(restoring.to.begin(), restoring.to.end());
-  ByteCount total{0};
-  for (const BackupFile& file : manifest.files) {
-    const auto place = restoring.place_of(file.name);
-    if (!place) continue;
-    directories.insert(io::Path(io::parent_of(*place)));
-    tasks.emplace_back(&file, *place);
-    total += file.size;
-  }
-  for (const io::Path& directory : directories) TRY(session.files.create_directories(directory));
-  Progress progress(session, "restore", total);
-  std::mutex mu;
-  const auto put_back = [&](std::size_t i) -> Result<void> {
-    const auto& [file, place] = tasks[i];
-    const CopiedFile copied = TRY(copy_file(session.files, io::join(backup, file->name), place, file->size));
-    if (copied.size != file->size || copied.crc != file->crc) {
-      return Error{Errc::corrupt, fmt::format("{} is not what was backed up", file->name)};
-    }
-    const std::lock_guard lock(mu);
-    progress.advance(file->size);
-    if (session.interrupted) return Error{Errc::closed, "interrupted"};
-    return {};
-  };
-  const Result<void> restored = on_all_cores(tasks.size(), put_back);
-  progress.clear();
-  if (!restored) {
-    // The directories themselves may have been there, with an owner of their own.
-    std::vector<io::Path> made;
-    for (const io::Path& log_dir : restoring.to) {
-      for (const io::DirectoryEntry& entry : TRY(session.files.list(log_dir))) made.push_back(io::join(log_dir, entry.name));
-    }
-    return undo(session.files, made, restored.error());
-  }
-  if (!restoring.topics.empty()) {
-    TRY(restore_checkpoints(session.files, backup, restoring));
-    for (const io::Path& log_dir : restoring.to) TRY(renew_meta_properties(session, log_dir));
-  }
-  for (const io::Path& directory : directories) TRY(session.files.sync_directory(directory));
-  if (options.has("json")) {
-    std::string out;
-    JsonLine line(out);
-    line.text("restored", words[1]).number("files", static_cast<std::int64_t>(tasks.size())).number("bytes", total.value);
-    line.end();
-    session.out.write(out);
-  } else {
-    const auto meta = storage::read_meta_properties(session.files, restoring.to.front());
-    session.out.print("{}, {} in {}{}\n", counted(static_cast<std::int64_t>(tasks.size()), "file"), human_size(total), words[1],
-                      meta && *meta ? fmt::format(", for a broker with node.id={}", (*meta)->node_id) : std::string());
-  }
-  return 0;
-}
-
 int run_backup(const cli::Command& self, const cli::Words& words, Session& session) { return cli::run_own(self, words, session, backup_directory); }
-int run_restore(const cli::Command& self, const cli::Words& words, Session& session) { return cli::run_own(self, words, session, restore_backup); }
 
 }  // namespace
 
@@ -515,15 +338,6 @@ extern const cli::Command backup_command{
                "A copy of a running broker's directory is what a crash at that time would leave; logs that are cleaned meanwhile are copied again.",
     .grammar = &kBackupGrammar,
     .run = run_backup,
-};
-
-extern const cli::Command restore_command{
-    .name = "restore",
-    .summary = "put a backup back, whole or some topics of it",
-    .details = "Every file is compared with its checksum while it is copied. With topics, the metadata log stays away: Cordwood takes the "
-               "partitions over when it starts, with the ids that they have, and keeps all records (retention.ms=-1).",
-    .grammar = &kRestoreGrammar,
-    .run = run_restore,
 };
 
 }  // namespace cordwood::offline

@@ -1,9 +1,15 @@
 #include "offline/file_copy.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <atomic>
 #include <cstring>
+#include <mutex>
+#include <thread>
 
 #include "base/crc32c.h"
+#include "offline/record_walk.h"
 
 namespace cordwood::offline {
 namespace {
@@ -16,10 +22,12 @@ bool is_all_zeros(BytesView bytes) {
 
 }  // namespace
 
-Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io::Path& to, ByteCount size) {
+Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io::Path& to, ByteCount size, CopyUse use) {
+  const std::optional<FileMode> mode = to.empty() ? std::nullopt : mode_for_copy(fs, from, use);
   const auto source = TRY(fs.open(from, io::OpenMode::read));
   std::shared_ptr<io::File> target;
   if (!to.empty()) target = TRY(fs.open(to, io::OpenMode::create_new));
+  TRY(set_mode(to, mode));
   CopiedFile copied;
   ByteVector window(static_cast<std::size_t>(std::min(size, kCopyWindow).value));
   while (copied.size < size) {
@@ -39,6 +47,45 @@ Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io:
     TRY(target->close());
   }
   return copied;
+}
+
+Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path) {
+  if (!TRY(fs.exists(path))) return {};
+  const auto entries = TRY(fs.list(path));
+  if (entries.empty()) return {};
+  return Error{Errc::exists, fmt::format("{} is not empty", path)};
+}
+
+Error undo(io::FileSystem& fs, const std::vector<io::Path>& made, const Error& why) {
+  for (const io::Path& path : made) {
+    const Result<io::FileStatus> status = fs.status(path);
+    const Result<void> removed = status && !status->is_directory ? fs.remove_file(path) : fs.remove_directory_tree(path);
+    if (!removed) {
+      return Error{why.code, fmt::format("{}; {} is not complete: remove it", why.message(), path)};
+    }
+  }
+  return Error{why.code, why.message() + "; what was copied is removed again"};
+}
+
+Result<void> on_all_cores(std::size_t count, const std::function<Result<void>(std::size_t)>& work) {
+  std::atomic<std::size_t> next{0};
+  std::mutex mu;
+  std::optional<Error> failure;
+  const auto run = [&] {
+    for (std::size_t i = next++; i < count; i = next++) {
+      if (Result<void> done = work(i); !done) {
+        const std::lock_guard lock(mu);
+        if (!failure) failure = done.error();
+        next = count;
+      }
+    }
+  };
+  std::vector<std::thread> crew;
+  for (int i = 1; i < walking_threads(); ++i) crew.emplace_back(run);
+  run();
+  for (std::thread& thread : crew) thread.join();
+  if (failure) return *failure;
+  return {};
 }
 
 }  // namespace cordwood::offline

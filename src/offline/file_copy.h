@@ -1,12 +1,14 @@
-// offline/file_copy.h — a file copied as it is, with its checksum on the way.
+// offline/file_copy.h — a file copied as it is, with its checksum on the way; the steps that backup and restore share.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <vector>
 
 #include "base/result.h"
 #include "base/types.h"
 #include "io/file_system.h"
+#include "offline/file_modes.h"
 
 namespace cordwood::offline {
 
@@ -17,6 +19,17 @@ struct CopiedFile {
 
 // Copies the first `size` bytes, or as many as there are, and answers how many and their checksum. With an empty `to` it only
 // reads. Durable when it returns, but for the name. Errors: exists; io, no_space.
-Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io::Path& to, ByteCount size);
+// The copy has the source's mode before its first byte is written.
+Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io::Path& to, ByteCount size,
+                             CopyUse use = CopyUse::backup);
+
+// Fails with Errc::exists unless `path` is absent or an empty directory.
+Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path);
+
+// Removes an incomplete copy, so that it neither fills the disk nor is started on. Returns `why`, extended by the outcome.
+Error undo(io::FileSystem& fs, const std::vector<io::Path>& made, const Error& why);
+
+// Runs `work(i)` for each i in [0, count) on all cores until one call fails. Returns the first failure.
+Result<void> on_all_cores(std::size_t count, const std::function<Result<void>(std::size_t)>& work);
 
 }  // namespace cordwood::offline

@@ -3,17 +3,17 @@
 // Copied first, then named in the metadata log by the controller itself: a crash between the two leaves directories that nobody
 // knows, which the next start keeps as strays. The logs are recovered from their first batch on before the command ends.
 #include <algorithm>
-#include <future>
 #include <map>
 #include <set>
 
-#include "broker/metadata/adoption.h"
-#include "broker/metadata/controller.h"
 #include "cli/command.h"
 #include "cli/help.h"
 #include "offline/data_directory.h"
+#include "offline/file_copy.h"
+#include "offline/file_modes.h"
 #include "offline/opened_logs.h"
 #include "offline/rendering.h"
+#include "offline/topic_takeover.h"
 #include "storage/checkpoint_file.h"
 #include "storage/damaged_files.h"
 #include "storage/directory_files.h"
@@ -27,6 +27,7 @@ using cli::Options;
 using cli::Session;
 
 constexpr cli::OptionSpec kImportOptions[] = {
+    {.name = "keep-all", .help = "drop the topics' own retention and cleanup.policy, so that no record is removed"},
     {.name = "json", .help = "JSON lines"},
     {.name = "help", .help = "this text", .letter = 'h'},
 };
@@ -72,96 +73,97 @@ Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirec
   return sources;
 }
 
-Result<void> import_file(io::FileSystem& fs, const io::Path& from, const io::Path& to) {
-  const auto source = TRY(fs.open(from, io::OpenMode::read));
-  const auto target = TRY(fs.open(to, io::OpenMode::create_new));
-  ByteVector window(static_cast<std::size_t>(1 * MiB));
-  for (FilePosition at{0};;) {
-    const std::size_t count = TRY(source->read_at(at, window));
-    if (count == 0) break;
-    TRY(target->write_at(at, BytesView(window).first(count)));
-    at += ByteCount{static_cast<std::int64_t>(count)};
-  }
-  TRY(target->sync());
-  return target->close();
-}
-
-// Batches, leader epochs and producers; indexes are made anew.
+// Batches and leader epochs. Recovery rebuilds the indexes and producer snapshots, which may name renumbered producers.
 bool is_imported(std::string_view name) {
   const storage::SegmentFileName parsed = storage::parse_segment_file_name(name);
   if (parsed.state != storage::SegmentFileState::current) return false;
-  if (parsed.kind == storage::SegmentFileKind::log || parsed.kind == storage::SegmentFileKind::snapshot) return parsed.offset.has_value();
+  if (parsed.kind == storage::SegmentFileKind::log) return parsed.offset.has_value();
   return name == storage::kLeaderEpochCheckpoint;
 }
 
-Result<void> copy_partitions(io::FileSystem& fs, const io::Path& log_dir, std::vector<Imported>& sources, Random& random) {
-  std::map<std::string, Uuid> ids;
+Result<void> copy_partitions(io::FileSystem& fs, const io::Path& log_dir, const std::vector<Imported>& sources,
+                             Random& random) {
+  std::map<TopicPartition, io::Path> copies;
   for (const Imported& source : sources) {
-    if (source.topic_id) ids.emplace(source.partition.topic, *source.topic_id);
-  }
-  for (Imported& source : sources) {
     const io::Path target = io::join(log_dir, source.partition.to_string());
-    TRY(fs.create_directories(target));
+    TRY(create_directory_like(fs, source.from, target));
     const CurrentFiles files = TRY(current_files(fs, source.from));
     for (const io::DirectoryEntry& entry : files.entries) {
-      if (entry.kind == io::DirectoryEntry::Kind::file && is_imported(entry.name)) {
-        TRY(import_file(fs, files.path_of(source.from, entry.name), io::join(target, entry.name)));
-      }
+      if (entry.kind != io::DirectoryEntry::Kind::file || !is_imported(entry.name)) continue;
+      const io::Path from = files.path_of(source.from, entry.name);
+      const ByteCount size = TRY(fs.status(from)).size;
+      TRY(copy_file(fs, from, io::join(target, entry.name), size, CopyUse::broker));
     }
-    if (!source.topic_id) source.topic_id = ids.try_emplace(source.partition.topic, Uuid::random(random)).first->second;
-    TRY(storage::write_partition_metadata(fs, target, *source.topic_id));
+    if (source.topic_id) TRY(storage::write_partition_metadata(fs, target, *source.topic_id));
     TRY(fs.sync_directory(target));
+    copies.emplace(source.partition, target);
   }
+  TRY(write_missing_topic_ids(fs, copies, nullptr, random));
   return fs.sync_directory(log_dir);
 }
 
-// Of what adoption would write for all directories, the part about these topics, in the versions of this cluster.
-std::vector<metadata::MetadataRecord> records_about(const std::vector<metadata::MetadataRecord>& all, const std::vector<Imported>& sources,
-                                                    std::int16_t metadata_version) {
-  std::set<std::string> names;
-  std::set<Uuid> ids;
-  for (const Imported& source : sources) {
-    names.insert(source.partition.topic);
-    ids.insert(*source.topic_id);
+// A deleted topic of the same name may have left entries. Its log start would hide imported records, and its recovery
+// point would leave them unchecked.
+Result<void> remove_checkpoint_entries(io::FileSystem& fs, const io::Path& log_dir,
+                                       const std::vector<Imported>& sources) {
+  for (const char* name : {storage::kLogStartCheckpoint, storage::kRecoveryPointCheckpoint,
+                           storage::kReplicationCheckpoint, storage::kCleanerCheckpoint}) {
+    const io::Path path = io::join(log_dir, name);
+    Result<storage::OffsetsByPartition> offsets = storage::read_offset_checkpoint(fs, path);
+    if (!offsets) continue;  // Loading the logs reports this, and uses none of the entries.
+    std::size_t removed = 0;
+    for (const Imported& source : sources) removed += offsets->erase(source.partition);
+    if (removed > 0) TRY(storage::write_offset_checkpoint(fs, path, *offsets));
   }
-  std::vector<metadata::MetadataRecord> records;
-  for (const metadata::MetadataRecord& record : all) {
-    bool ours = false;
-    if (const auto* topic = std::get_if<metadata::TopicRecord>(&record.body)) ours = names.contains(topic->name);
-    if (const auto* config = std::get_if<metadata::ConfigRecord>(&record.body)) ours = names.contains(config->resource_name);
-    if (const auto* partition = std::get_if<metadata::PartitionRecord>(&record.body)) ours = ids.contains(partition->topic_id);
-    if (ours) records.push_back(metadata::record_for(metadata_version, record.body));
-  }
-  return records;
+  return {};
 }
 
-// `is_submitted`: from then on the metadata may name the topics, whatever is answered.
-Result<void> commit_import(const storage::LogEnvironment& environment, storage::LogManager& manager, const DataDirectory& data,
-                           const std::vector<Imported>& sources, bool& is_submitted) {
-  const auto adopted = TRY(metadata::adopted_records(*environment.fs, manager, data.config.node_id));
-  metadata::ControllerOptions options;
-  options.node_id = data.config.node_id;
-  for (const LogDirOnDisk& log_dir : data.log_dirs) {
-    const bool has_it = TRY(environment.fs->exists(io::join(log_dir.path, kMetadataPartition)));
-    if (has_it && options.metadata_dir.empty()) options.metadata_dir = log_dir.path;
+// Returns the metadata of the log directories that the partitions are in, if they are still in one.
+std::vector<std::shared_ptr<const metadata::Image>> origins_of(Session& session, const std::vector<Imported>& sources) {
+  std::set<io::Path> log_dirs;
+  for (const Imported& source : sources) log_dirs.emplace(io::parent_of(source.from));
+  std::vector<std::shared_ptr<const metadata::Image>> origins;
+  for (const io::Path& log_dir : log_dirs) {
+    const auto image = read_origin_metadata(session.files, log_dir);
+    if (image && *image) origins.push_back(*image);
+    if (image) continue;
+    session.err.print("cordwood import: the metadata log in {} is not used: {}\n", log_dir, image.error().message());
   }
-  const auto controller = TRY(metadata::Controller::open(environment, manager, std::move(options)));
-  std::promise<Result<void>> committed;
-  is_submitted = true;
-  controller->submit([&](const metadata::Image& image) {
-    metadata::Controller::Decision decision;
-    // A first start on a formatted directory has taken them over by itself.
-    std::vector<Imported> unknown;
-    std::ranges::copy_if(sources, std::back_inserter(unknown), [&](const Imported& source) { return image.topic(*source.topic_id) == nullptr; });
-    decision.records = records_about(adopted, unknown, image.metadata_version());
-    decision.done = [&](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
-      committed.set_value(outcome ? Result<void>() : Result<void>(outcome.error()));
-    };
-    return decision;
-  });
-  TRY(committed.get_future().get());
-  TRY(controller->shut_down());
+  return origins;
+}
+
+Result<void> take_over_sources(Session& session, TopicTakeover& takeover, const io::Path& log_dir,
+                               const std::vector<Imported>& sources, OwnRetention retention) {
+  io::FileSystem& fs = session.files;
+  const auto prepare = [&]() -> Result<std::vector<std::string>> {
+    TRY(copy_partitions(fs, log_dir, sources, session.random));
+    TRY(remove_checkpoint_entries(fs, log_dir, sources));
+    // Without the mark every log is checked from its recovery point on, and the imported ones from their first batch.
+    TRY(storage::remove_clean_shutdown(fs, log_dir));
+    std::set<std::string> topics;
+    for (const Imported& source : sources) topics.insert(source.partition.topic);
+    return takeover.prepare(topics, origins_of(session, sources), retention);
+  };
+  const Result<std::vector<std::string>> notes = prepare();
+  if (!notes) {
+    // A copy that the metadata does not name would block the next attempt.
+    for (const Imported& source : sources) {
+      TRY(fs.remove_directory_tree(io::join(log_dir, source.partition.to_string())));
+    }
+    return notes.error();
+  }
+  TRY(takeover.commit());
+  for (const std::string& note : *notes) session.err.print("cordwood import: {}\n", note);
   return {};
+}
+
+void warn_of_open_transactions(Session& session, const storage::PartitionLog& log) {
+  for (const storage::ProducerEntry& producer : log.active_producers()) {
+    if (!producer.current_txn_first_offset) continue;
+    session.err.print("cordwood import: {}: producer {} has an open transaction at offset {}. Consumers with "
+                      "isolation.level=read_committed stop there.\n",
+                      log.partition().to_string(), producer.producer_id, *producer.current_txn_first_offset);
+  }
 }
 
 // Records that were deleted stay deleted. Only the log directory that the partition lies in knows of them, if it still lies in one.
@@ -183,20 +185,18 @@ Result<int> import_directories(const Options& options, Session& session) {
     return Error{Errc::invalid, "there is no metadata log here: format the directory first (cordwood storage format)"};
   }
   if (data.in_use()) return Error{Errc::locked, fmt::format("{} is in use by another process", data.log_dirs.front().path)};
-  auto sources = TRY(import_sources(fs, data, {options.words().begin() + 1, options.words().end()}));
+  const auto sources = TRY(import_sources(fs, data, {options.words().begin() + 1, options.words().end()}));
   const io::Path& log_dir = data.log_dirs.front().path;
-  // Nothing is trusted of what comes from elsewhere: without the mark every log is checked from its recovery point on, these from
-  // the first batch on.
-  TRY(storage::remove_clean_shutdown(fs, log_dir));
+  io::Path metadata_dir;
+  for (const LogDirOnDisk& candidate : data.log_dirs) {
+    const bool has_it = TRY(fs.exists(io::join(candidate.path, kMetadataPartition)));
+    if (has_it && metadata_dir.empty()) metadata_dir = candidate.path;
+  }
+  const OwnRetention retention = options.has("keep-all") ? OwnRetention::drop : OwnRetention::carry_over;
   OpenedLogs::Wish wish;
   wish.before_load = [&](storage::LogManager& manager, const storage::LogEnvironment& environment) -> Result<void> {
-    bool is_submitted = false;
-    Result<void> imported = copy_partitions(fs, log_dir, sources, session.random);
-    if (imported) imported = commit_import(environment, manager, data, sources, is_submitted);
-    if (imported || is_submitted) return imported;
-    // Nothing of a copy that nobody knows may stand in the way of the next try.
-    for (const Imported& source : sources) TRY(fs.remove_directory_tree(io::join(log_dir, source.partition.to_string())));
-    return imported;
+    TopicTakeover takeover = TRY(TopicTakeover::open(environment, manager, data.config.node_id, metadata_dir));
+    return take_over_sources(session, takeover, log_dir, sources, retention);
   };
   const auto logs = TRY(OpenedLogs::open(fs, session, data, std::move(wish)));
   for (const std::string& line : logs->complaints()) {
@@ -213,20 +213,25 @@ Result<int> import_directories(const Options& options, Session& session) {
     if (const Result<void> kept = keep_log_start(fs, source, *log); !kept) {
       session.err.print("cordwood import: {}: deleted records may be back: {}\n", source.partition.to_string(), kept.error().message());
     }
+    warn_of_open_transactions(session, *log);
+    const std::string topic_id = log->topic_id().value_or(kZeroUuid).to_string();
     if (options.has("json")) {
       std::string out;
       JsonLine line(out);
       line.text("topic", source.partition.topic).number("partition", source.partition.partition.value);
-      line.text("topic_id", source.topic_id->to_string()).number("log_start_offset", log->log_start_offset().value);
+      line.text("topic_id", topic_id).number("log_start_offset", log->log_start_offset().value);
       line.number("log_end_offset", log->log_end_offset().value).number("size_bytes", log->size().value);
       line.end();
       session.out.write(out);
     } else {
       session.out.print("{}: offsets {} to {}, {}, topic id {}\n", source.partition.to_string(), log->log_start_offset(),
-                        log->log_end_offset(), human_size(log->size()), source.topic_id->to_string());
+                        log->log_end_offset(), human_size(log->size()), topic_id);
     }
   }
   TRY(logs->close());
+  for (const Imported& source : sources) {
+    TRY(copy_file_modes(fs, source.from, io::join(log_dir, source.partition.to_string())));
+  }
   return code;
 }
 
@@ -237,8 +242,11 @@ int run_import(const cli::Command& self, const cli::Words& words, Session& sessi
 extern const cli::Command import_command{
     .name = "import",
     .summary = "make topics of partition directories from elsewhere",
-    .details = "The directories are copied into the first log directory. The topics keep their ids, and all of their records until "
-               "somebody sets a retention (retention.ms=-1). A topic of that name or id must not be there.",
+    .details = "The directories are copied into the first log directory and keep their modes. The topics keep their ids; "
+               "no topic of that name or id may exist. If a metadata log lies beside the directories, the topics also "
+               "keep their partition count and their own settings. No default of the broker removes their records: "
+               "unless a topic has its own values, it gets retention.ms=-1, retention.bytes=-1 and "
+               "cleanup.policy=delete. Producer ids that this broker has already handed out are replaced in the copy.",
     .grammar = &kImportGrammar,
     .run = run_import,
 };
