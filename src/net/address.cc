@@ -5,6 +5,7 @@
 #include <netdb.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstring>
 
 namespace cordwood::net {
@@ -34,8 +35,13 @@ std::uint16_t SocketAddress::port() const {
   return family() == AF_INET || family() == AF_INET6 ? ntohs(v4.sin_port) : 0;
 }
 
+bool SocketAddress::is_wildcard() const {
+  const std::string text = host();
+  return text == "0.0.0.0" || text == "::";
+}
+
 namespace {
-Result<SocketAddress> look_up(const std::string& host, std::uint16_t port, int flags) {
+Result<std::vector<SocketAddress>> look_up(const std::string& host, std::uint16_t port, int flags) {
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;
@@ -43,18 +49,16 @@ Result<SocketAddress> look_up(const std::string& host, std::uint16_t port, int f
   addrinfo* found = nullptr;
   int code = ::getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &found);
   if (code != 0) return Error{Errc::not_found, fmt::format("host '{}': {}", host, ::gai_strerror(code))};
-  const addrinfo* chosen = found;
+  std::vector<SocketAddress> addresses;
   for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
-    if (each->ai_family == AF_INET) {
-      chosen = each;
-      break;
-    }
+    SocketAddress address;
+    std::memcpy(&address.storage, each->ai_addr, each->ai_addrlen);
+    address.length = each->ai_addrlen;
+    if (std::ranges::count(addresses, address.host(), &SocketAddress::host) == 0) addresses.push_back(address);
   }
-  SocketAddress address;
-  std::memcpy(&address.storage, chosen->ai_addr, chosen->ai_addrlen);
-  address.length = chosen->ai_addrlen;
   ::freeaddrinfo(found);
-  return address;
+  std::ranges::stable_partition(addresses, [](const SocketAddress& address) { return address.family() == AF_INET; });
+  return addresses;
 }
 
 bool machine_has_ipv6() {
@@ -69,9 +73,14 @@ bool machine_has_ipv6() {
 }  // namespace
 
 Result<SocketAddress> resolve(const std::string& host, std::uint16_t port) {
+  const std::vector<SocketAddress> addresses = TRY(resolve_all(host, port));
+  return addresses.front();
+}
+
+Result<std::vector<SocketAddress>> resolve_all(const std::string& host, std::uint16_t port) {
   if (host.empty()) return look_up(machine_has_ipv6() ? "::" : "0.0.0.0", port, AI_NUMERICHOST);
   if (auto literal = look_up(host, port, AI_NUMERICHOST)) return literal;
-  Result<SocketAddress> found = look_up(host, port, 0);
+  Result<std::vector<SocketAddress>> found = look_up(host, port, 0);
   // A machine without /etc/hosts; the name means this machine whatever a resolver says (RFC 6761).
   if (!found && host == "localhost") return look_up("127.0.0.1", port, AI_NUMERICHOST);
   return found;

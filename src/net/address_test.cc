@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 namespace cordwood::net::address_test {
 namespace {
 
@@ -25,6 +27,21 @@ TEST(Address, NamesTheHostThatHasNone) {
   ASSERT_FALSE(none);
   EXPECT_EQ(none.error().code, Errc::not_found);
   EXPECT_NE(none.error().what.find("no-such-host.invalid"), std::string::npos);
+}
+
+TEST(Address, ListsAllAddressesWithThePreferredOneFirst) {
+  const std::vector<SocketAddress> all = resolve_all("localhost", 7).value();
+  EXPECT_EQ(all.front().host(), "127.0.0.1");
+  for (const SocketAddress& address : all) {
+    EXPECT_EQ(address.port(), 7);
+    EXPECT_EQ(std::ranges::count(all, address.host(), &SocketAddress::host), 1);
+  }
+  EXPECT_EQ(resolve_all("::1", 7).value().size(), 1u);
+}
+
+TEST(Address, RecognizesWildcards) {
+  for (const char* host : {"", "0.0.0.0", "::", "0:0:0:0:0:0:0:0"}) EXPECT_TRUE(resolve(host, 1)->is_wildcard()) << host;
+  for (const char* host : {"127.0.0.1", "::1"}) EXPECT_FALSE(resolve(host, 1)->is_wildcard()) << host;
 }
 
 TEST(Address, PutsBracketsAroundIpv6) {
