@@ -13,6 +13,7 @@
 #include "broker/handlers/parked_fetches.h"
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/start_reserve.h"
+#include "broker/preflight/preflight.h"
 #include "broker/producer_ids.h"
 #include "broker/producer_ids_in_use.h"
 #include "broker/storage_errors.h"
@@ -94,6 +95,7 @@ Broker::~Broker() {
 Result<std::unique_ptr<Broker>> Broker::start(storage::LogEnvironment environment, Config config,
                                               StartOptions options) {
   if (config.log_dirs.empty()) return Error{Errc::invalid, "log.dirs names no directory"};
+  TRY(preflight::require_safe_start(environment, config));
   std::unique_ptr<Broker> broker(new Broker(environment, std::move(config)));
   TRY(broker->open_directories(options));
   TRY(broker->open_controller());

@@ -10,6 +10,7 @@
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/config_bindings.h"
 #include "broker/configs/listeners.h"
+#include "broker/configs/placeholders.h"
 #include "broker/metadata/image.h"
 
 namespace cordwood::broker {
@@ -90,7 +91,8 @@ Result<void> join_node_id_and_broker_id(Given& given) {
 Result<void> check_values(const Given& given) {
   for (const BrokerKey& key : configs::broker_keys()) {
     auto at = given.find(std::string(key.name));
-    if (at == given.end()) continue;
+    // Only keys without effect can still hold a placeholder here, and Kafka checks their values after resolving it.
+    if (at == given.end() || configs::has_placeholder(given, at->second)) continue;
     TRY(configs::read_config_value(key, at->second));
   }
   return {};
@@ -152,6 +154,7 @@ Result<Config> make_config(const std::vector<Property>& properties, std::string_
   TRY(check_names(properties, file_name, logger));
   Config config;
   for (const Property& property : properties) config.given[property.key] = property.value;
+  TRY(configs::reject_placeholders(config.given));
   TRY(join_node_id_and_broker_id(config.given));
   TRY(check_values(config.given));
   TRY(check_that_it_stands_alone(config.given));
@@ -166,6 +169,12 @@ Result<Config> make_config(const std::vector<Property>& properties, std::string_
   for (const std::string& directory : config.log_dirs) {
     if (!directory.starts_with('~')) continue;
     logger.warn("log directory {}: '~' is taken as it is, for a directory of that name; only a shell makes a home of it", directory);
+  }
+  for (const char* key : {"log.dirs", "log.dir", "metadata.log.dir"}) {
+    const auto value = value_of(config.given, key);
+    if (!value || !(value->text.starts_with('"') || value->text.starts_with('\''))) continue;
+    logger.warn("{}={}: properties files do not use quotes, so they become part of the directory name; remove them", key,
+                value->text);
   }
   TRY(configs::read_listeners(config.given, config));
   TRY(check_together(config));

@@ -104,7 +104,7 @@ TEST(Config, EveryKeyThatIsActedOnIsReadSomewhere) {
   const std::string_view elsewhere[] = {
       "broker.id", "log.dir", "log.dirs", "listeners", "advertised.listeners", "listener.security.protocol.map",
       "controller.listener.names", "log.roll.hours", "log.roll.jitter.hours",
-      "log.retention.minutes", "log.retention.hours"};
+      "log.retention.minutes", "log.retention.hours", "max.connections.per.ip.overrides"};
   for (const configs::BrokerKey& key : configs::broker_keys()) {
     bool bound = std::ranges::count(configs::config_bindings(), key.name, &configs::Binding::key) > 0;
     bool inherited = std::ranges::any_of(configs::topic_keys(), [&](const configs::TopicKey& topic) {
@@ -219,6 +219,10 @@ TEST(Config, OnlyWarnsOfKeysThatNobodyKnows) {
 TEST(Config, SaysThatATildeIsNoHome) {
   EXPECT_EQ(warnings_of({{"log.dirs", "/a,~/b"}}).size(), 1u);
   EXPECT_EQ(warnings_of({{"log.dirs", "/a~"}}), std::vector<std::string>{});
+}
+
+TEST(Config, WarnsOfQuotesAroundADirectory) {
+  EXPECT_EQ(warnings_of({{"log.dirs", "\"/a\""}, {"metadata.log.dir", "'/m'"}}).size(), 2u);
 }
 
 TEST(Config, NamesABadFile) {

@@ -9,6 +9,7 @@
 #include "base/properties.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/metadata_log.h"
+#include "offline/broker_directories.h"
 #include "offline/named_paths.h"
 #include "storage/checkpoint_file.h"
 #include "storage/damaged_files.h"
@@ -25,20 +26,10 @@ bool concerns_logs(std::string_view key) {
     if (key.starts_with(prefix)) return true;
   }
   for (std::string_view name : {"node.id", "broker.id", "compression.type", "compression.gzip.level", "compression.lz4.level",
-                                "compression.zstd.level", "min.insync.replicas", "num.partitions"}) {
+                                "compression.zstd.level", "min.insync.replicas", "num.partitions", "config.providers"}) {
     if (key == name) return true;
   }
   return false;
-}
-
-Result<broker::Config> read_config(io::FileSystem& fs, const std::string& path) {
-  const ByteVector bytes = TRY(io::read_file(fs, path));
-  std::vector<std::pair<std::string, std::string>> kept;
-  for (auto& [key, value] : TRY(parse_properties(as_text(bytes)))) {
-    if (concerns_logs(key)) kept.emplace_back(key, value);
-  }
-  MemoryLogger quiet;
-  return broker::Config::from_properties(kept, quiet);
 }
 
 class DirectoryReading {
@@ -170,6 +161,20 @@ io::Path PartitionOnDisk::log_file(const SegmentOnDisk& segment) const {
   return io::join(directory, storage::segment_file_name(segment.base_offset, storage::kLogSuffix)) + segment.name_suffix;
 }
 
+Result<broker::Config> read_log_settings(io::FileSystem& fs, const std::string& path) {
+  const ByteVector bytes = TRY(io::read_file(fs, path));
+  std::vector<std::pair<std::string, std::string>> kept;
+  const auto properties = parse_properties(as_text(bytes));
+  if (!properties) return Error{Errc::invalid, fmt::format("{} {}", path, properties.error().what)};
+  for (const auto& [key, value] : *properties) {
+    // The command line names the log directories, so a placeholder in their place does no harm.
+    const bool is_replaced = (key == "log.dirs" || key == "log.dir") && value.contains("${");
+    if (concerns_logs(key) && !is_replaced) kept.emplace_back(key, value);
+  }
+  MemoryLogger quiet;
+  return broker::Config::from_properties(kept, quiet);
+}
+
 Result<storage::MetaProperties> read_zookeeper_meta_properties(io::FileSystem& fs, const io::Path& log_dir) {
   const io::Path path = io::join(log_dir, storage::kMetaProperties);
   const ByteVector text = TRY(io::read_file(fs, path, ByteCount{64 * KiB}));
@@ -205,6 +210,16 @@ Result<CurrentFiles> current_files(io::FileSystem& fs, const io::Path& directory
 
 bool DataDirectory::in_use() const { return std::ranges::any_of(log_dirs, &LogDirOnDisk::in_use); }
 
+std::vector<io::Path> DataDirectory::paths() const {
+  std::vector<io::Path> all;
+  for (const LogDirOnDisk& log_dir : log_dirs) all.push_back(log_dir.path);
+  return all;
+}
+
+const io::Path& DataDirectory::first_partition_dir() const {
+  return std::ranges::find(log_dirs, false, &LogDirOnDisk::is_metadata_only)->path;
+}
+
 storage::LogConfig DataDirectory::config_of(const std::string& topic) const {
   return broker::configs::make_log_config(config, *image, topic);
 }
@@ -213,7 +228,7 @@ Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view d
                                           const std::optional<std::string>& config_file) {
   DataDirectory data;
   data.image = std::make_shared<const broker::metadata::Image>();
-  if (config_file) data.config = TRY(read_config(fs, *config_file));
+  if (config_file) data.config = TRY(read_log_settings(fs, *config_file));
   DirectoryReading reading(fs, data);
   std::vector<io::Path> with_metadata;
   for (const std::string& path : named_paths(fs, dirs)) {
@@ -235,7 +250,16 @@ Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view d
     if (TRY(fs.exists(io::join(path, kMetadataPartition)))) with_metadata.push_back(path);
   }
   if (data.log_dirs.empty()) return Error{Errc::invalid, "no directory is named"};
-  if (!with_metadata.empty()) reading.metadata(with_metadata.front());
+  if (std::ranges::all_of(data.log_dirs, &LogDirOnDisk::is_whole)) {
+    const broker::Config placed = config_for_directories(fs, data.paths(), data.config);
+    data.metadata_dir = placed.metadata_log_dir;
+    for (LogDirOnDisk& log_dir : data.log_dirs) {
+      log_dir.is_metadata_only = std::ranges::count(placed.log_dirs, log_dir.path) == 0;
+    }
+  } else if (!with_metadata.empty()) {
+    data.metadata_dir = with_metadata.front();
+  }
+  if (!data.metadata_dir.empty()) reading.metadata(data.metadata_dir);
   if (with_metadata.size() > 1) {
     data.warnings.push_back(fmt::format("there is more than one metadata log: that of {} is used", with_metadata.front()));
   }

@@ -57,6 +57,7 @@ struct LogDirOnDisk {
   bool in_use = false;  // a broker holds its .lock
   bool clean = false;   // .kafka_cleanshutdown is there
   bool is_whole = true;  // all of it was looked at, not one partition of it
+  bool is_metadata_only = false;  // A metadata.log.dir outside of log.dirs. It must not get partitions.
 };
 
 struct DataDirectory {
@@ -66,8 +67,14 @@ struct DataDirectory {
   bool has_metadata = false;
   broker::Config config;  // of the file given, else the defaults; with the node id of the directories
   std::vector<std::string> warnings;
+  // The directory that holds __cluster_metadata-0, or empty. It is not among `log_dirs` if only the config file names it.
+  io::Path metadata_dir;
 
   bool in_use() const;
+  // The paths of `log_dirs`.
+  std::vector<io::Path> paths() const;
+  // The first of `log_dirs` that may hold partitions.
+  const io::Path& first_partition_dir() const;
   // The settings of a topic's logs, with their origins.
   storage::LogConfig config_of(const std::string& topic) const;
 };
@@ -78,6 +85,10 @@ struct DataDirectory {
 // which nothing of Kafka's lies; invalid for the settings; io.
 Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view dirs,
                                           const std::optional<std::string>& config_file = {});
+
+// Reads the settings that govern logs from a server.properties and drops the rest, such as listeners and security.
+// Errors: io, not_found; invalid for a bad value; unsupported for a placeholder of a config provider.
+Result<broker::Config> read_log_settings(io::FileSystem& fs, const std::string& path);
 
 // meta.properties of a broker in ZooKeeper mode, which storage/directory_files.h refuses. Errors: corrupt, not_found, io.
 Result<storage::MetaProperties> read_zookeeper_meta_properties(io::FileSystem& fs, const io::Path& log_dir);

@@ -6,13 +6,16 @@
 #include <algorithm>
 #include <array>
 
-#include "broker/metadata/directory_identity.h"
+#include "broker/broker.h"
 #include "cli/command.h"
 #include "cli/help.h"
 #include "io/overlay_file_system.h"
+#include "offline/broker_directories.h"
 #include "offline/data_directory.h"
 #include "offline/opened_logs.h"
 #include "offline/rendering.h"
+#include "offline/start_forecast.h"
+#include "offline/trial_start.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/directory_files.h"
 #include "storage/lookup_trace.h"
@@ -55,7 +58,6 @@ class ExplainClock final : public Clock {
 struct Explaining {
   Session& session;
   const DataDirectory& data;
-  OpenedLogs& logs;
   TimestampMs now;
   bool json = false;
 };
@@ -256,29 +258,67 @@ Result<void> explain_lookup_of(const Explaining& e, const storage::PartitionLog&
   return {};
 }
 
-// What the metadata makes of the directories as a whole: whether a start is refused, what is adopted.
-void explain_identity(const Explaining& e) {
-  broker::metadata::ControllerOptions options;
-  options.node_id = e.data.config.node_id;
-  options.metadata_dir = e.data.config.metadata_log_dir.empty() ? e.data.log_dirs.front().path : e.data.config.metadata_log_dir;
-  const auto identity = broker::metadata::identify_directories(e.logs.environment(), e.logs.manager(), options);
+// The first line of `explain start`: whether the start is rejected, and if not, where its metadata comes from.
+void explain_outcome(const Explaining& e, const broker::preflight::Findings& findings, TrialStart& trial) {
+  const auto rejection = std::ranges::find_if(findings, &broker::preflight::Finding::rejects_start);
+  const bool is_rejected = rejection != findings.end();
+  const auto is_of_topic = [](const PartitionOnDisk& on_disk) { return on_disk.partition.topic != kClusterMetadata; };
   std::string text;
-  if (!identity) {
-    text = fmt::format("a start is refused: {}", identity.error().message());
-  } else if (!identity->adopted.empty()) {
+  if (is_rejected) {
+    text = fmt::format("a start is refused: {}", rejection->text());
+  } else if (!e.data.has_metadata && std::ranges::any_of(e.data.partitions, is_of_topic)) {
     text = "there is no metadata log: topics and partitions are taken over from their directories";
   } else {
-    text = fmt::format("node {} of cluster {}, metadata in {}", options.node_id, identity->cluster_id, identity->metadata_dir);
+    text = fmt::format("node {} of cluster {}, metadata in {}", trial.broker()->config().node_id,
+                       trial.broker()->controller().cluster_id(),
+                       e.data.metadata_dir.empty() ? e.data.log_dirs.front().path : e.data.metadata_dir);
   }
   if (e.json) {
     std::string out;
     JsonLine line(out);
-    line.text("explains", "start").boolean("refused", !identity.has_value()).text("says", text);
+    line.text("explains", "start").boolean("refused", is_rejected).text("says", text);
+    std::string list;
+    for (const broker::preflight::Finding& finding : findings) {
+      list += (list.empty() ? "" : ",") + finding_as_json(finding);
+      list.pop_back();
+    }
+    line.raw("findings", "[" + list + "]");
     line.end();
     e.session.out.write(out);
-  } else {
-    e.session.out.print("{}\n", text);
+    return;
   }
+  if (!is_rejected) e.session.out.print("{}\n", text);
+  for (const broker::preflight::Finding& finding : findings) e.session.out.write(finding_as_text(finding));
+}
+
+// A config file that the broker rejects does not hide the partitions: the trial only uses its settings for logs.
+Result<void> explain_start(const Explaining& e, const std::optional<std::string>& config_file,
+                           const std::vector<const PartitionOnDisk*>& partitions) {
+  io::FileSystem& fs = e.session.files;
+  if (!std::ranges::all_of(e.data.log_dirs, &LogDirOnDisk::is_whole)) return expect_formatted_log_dirs(fs, e.data);
+  broker::preflight::Findings findings;
+  if (config_file) findings = TRY(check_config_file(fs, *config_file));
+  TrialStart trial(e.session, config_for_directories(fs, e.data.paths(), e.data.config));
+  std::ranges::copy(trial.findings(), std::back_inserter(findings));
+  explain_outcome(e, findings, trial);
+  if (trial.broker() == nullptr) return expect_formatted_log_dirs(fs, e.data);
+  for (const PartitionOnDisk* partition : partitions) {
+    if (e.session.out.failed() || e.session.interrupted) break;
+    const auto log = trial.broker()->logs().find(partition->partition);
+    const bool is_stray = log == nullptr || (partition->topic_id && log->topic_id() != partition->topic_id);
+    if (is_stray) {
+      e.session.out.print("{}: the cluster does not know it: it becomes a stray\n", partition->partition.to_string());
+    } else {
+      explain_start_of(e, *log, *partition);
+    }
+  }
+  if (e.json) return {};
+  for (const std::string& line : trial.warnings(TrialStart::Phase::whole_start)) {
+    std::string escaped;
+    append_escaped(escaped, as_bytes(line));
+    e.session.out.print("it would log: {}\n", escaped);
+  }
+  return {};
 }
 
 // Logs are logs, whatever broker wrote them, and whether all of its directory is there: what is missing of it to be opened is made up, in
@@ -332,17 +372,16 @@ Result<int> explain_directory(const Options& options, Session& outer) {
     session.err.print("cordwood explain: there is no metadata log here: settings of topics are not known, the broker's are taken\n");
   }
   if (data.in_use()) session.err.print("cordwood explain: a broker is using the directory: this is how it lies on the disk now\n");
-  if (what != "start") TRY(make_openable(overlay, data, clock.now()));
-  const auto logs = TRY(OpenedLogs::open(overlay, session, data, {.before_load = {}, .judge_strays = what == "start"}));
-  const Explaining explaining{session, data, *logs, clock.now(), options.has("json")};
-  if (what == "start") explain_identity(explaining);
+  const Explaining explaining{session, data, clock.now(), options.has("json")};
+  if (what == "start") {
+    TRY(explain_start(explaining, *config, partitions));
+    return 0;
+  }
+  TRY(make_openable(overlay, data, clock.now()));
+  const auto logs = TRY(OpenedLogs::open(overlay, session, data, {.before_load = {}, .only_reads = true}));
   for (const PartitionOnDisk* partition : partitions) {
     if (session.out.failed() || session.interrupted) break;
     auto log = logs->find(partition->partition);
-    if (!log && what == "start") {
-      session.out.print("{}\n", fmt::format("{}: the cluster does not know it: it becomes a stray", partition->partition.to_string()));
-      continue;
-    }
     Result<void> explained;
     if (!log) {
       explained = log.error();
@@ -350,15 +389,10 @@ Result<int> explain_directory(const Options& options, Session& outer) {
       explained = explain_retention_of(explaining, **log);
     } else if (what == "lookup") {
       explained = explain_lookup_of(explaining, **log, target);
-    } else if (what == "compaction") {
-      explained = explain_compaction_of(explaining, **log, *partition);
     } else {
-      explain_start_of(explaining, **log, *partition);
+      explained = explain_compaction_of(explaining, **log, *partition);
     }
     if (!explained) session.err.print("cordwood explain: passed over: {}\n", explained.error().message());
-  }
-  if (what == "start" && !explaining.json) {
-    for (const std::string& line : logs->complaints()) session.out.print("it would log: {}\n", line);
   }
   return 0;
 }

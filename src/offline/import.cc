@@ -12,6 +12,7 @@
 #include "offline/file_copy.h"
 #include "offline/file_modes.h"
 #include "offline/opened_logs.h"
+#include "offline/preflight_gate.h"
 #include "offline/rendering.h"
 #include "offline/topic_takeover.h"
 #include "storage/checkpoint_file.h"
@@ -63,7 +64,7 @@ Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirec
       return Error{Errc::exists, fmt::format("the topic id {} of {} belongs to topic {} already", source.topic_id->to_string(), path,
                                              data.image->topic(*source.topic_id)->name)};
     }
-    const io::Path target = io::join(data.log_dirs.front().path, source.partition.to_string());
+    const io::Path target = io::join(data.first_partition_dir(), source.partition.to_string());
     if (TRY(fs.exists(target))) return Error{Errc::exists, fmt::format("{} is there already", target)};
     for (const Imported& other : sources) {
       if (other.partition == source.partition) return Error{Errc::invalid, fmt::format("{} and {} are the same partition", other.from, path)};
@@ -181,21 +182,20 @@ Result<int> import_directories(const Options& options, Session& session) {
   if (options.words().size() < 2) return Error{Errc::invalid, "no partition directory is named"};
   io::FileSystem& fs = session.files;
   const DataDirectory data = TRY(open_data_directory(fs, options.words().front()));
-  if (!TRY(fs.exists(io::join(data.log_dirs.front().path, kMetadataPartition))) && !data.has_metadata) {
+  if (data.metadata_dir.empty()) {
     return Error{Errc::invalid, "there is no metadata log here: format the directory first (cordwood storage format)"};
   }
   if (data.in_use()) return Error{Errc::locked, fmt::format("{} is in use by another process", data.log_dirs.front().path)};
+  TRY(require_safe_metadata_change(session, data));
   const auto sources = TRY(import_sources(fs, data, {options.words().begin() + 1, options.words().end()}));
-  const io::Path& log_dir = data.log_dirs.front().path;
-  io::Path metadata_dir;
-  for (const LogDirOnDisk& candidate : data.log_dirs) {
-    const bool has_it = TRY(fs.exists(io::join(candidate.path, kMetadataPartition)));
-    if (has_it && metadata_dir.empty()) metadata_dir = candidate.path;
-  }
+  std::vector<io::Path> source_dirs;
+  for (const Imported& source : sources) source_dirs.push_back(source.from);
+  TRY(require_complete_partitions(session, source_dirs));
+  const io::Path& log_dir = data.first_partition_dir();
   const OwnRetention retention = options.has("keep-all") ? OwnRetention::drop : OwnRetention::carry_over;
   OpenedLogs::Wish wish;
   wish.before_load = [&](storage::LogManager& manager, const storage::LogEnvironment& environment) -> Result<void> {
-    TopicTakeover takeover = TRY(TopicTakeover::open(environment, manager, data.config.node_id, metadata_dir));
+    TopicTakeover takeover = TRY(TopicTakeover::open(environment, manager, data.config.node_id, data.metadata_dir));
     return take_over_sources(session, takeover, log_dir, sources, retention);
   };
   const auto logs = TRY(OpenedLogs::open(fs, session, data, std::move(wish)));

@@ -5,23 +5,14 @@
 #include <algorithm>
 
 #include "broker/configs/cleaner_options.h"
-#include "broker/directory_claim.h"
+#include "offline/preflight_gate.h"
 
 namespace cordwood::offline {
 
-Result<std::unique_ptr<OpenedLogs>> OpenedLogs::open(io::FileSystem& fs, cli::Session& session, const DataDirectory& data,
-                                                     Wish wish) {
-  std::unique_ptr<OpenedLogs> opened(new OpenedLogs(session, data));
-  opened->environment_ = {.fs = &fs, .clock = &opened->clock_, .random = &session.random, .logger = &opened->logger_};
-  storage::LogManagerOptions options;
+Result<void> expect_formatted_log_dirs(io::FileSystem& fs, const DataDirectory& data) {
   for (const LogDirOnDisk& log_dir : data.log_dirs) {
     if (!log_dir.is_whole) return Error{Errc::invalid, fmt::format("the whole log directory is needed, {}, with the partition behind it", log_dir.path)};
-    options.log_dirs.push_back(log_dir.path);
   }
-  options.producer.expiration_ms = data.config.producer_id_expiration_ms;
-  options.recovery_threads_per_dir = data.config.num_recovery_threads_per_data_dir;
-  options.cleaner = broker::configs::make_cleaner_options(data.config, *data.image);
-  options.min_free = ByteCount{0};
   // Without it, LogManager would write the directory's first files: a mistyped path would look like a new one.
   for (const LogDirOnDisk& log_dir : data.log_dirs) {
     if (log_dir.is_of_zookeeper) {
@@ -34,6 +25,23 @@ Result<std::unique_ptr<OpenedLogs>> OpenedLogs::open(io::FileSystem& fs, cli::Se
     return Error{Errc::invalid, is_there ? fmt::format("{} cannot be opened without a good meta.properties", log_dir.path)
                                          : fmt::format("{} is no formatted log directory: it has no meta.properties", log_dir.path)};
   }
+  return {};
+}
+
+Result<std::unique_ptr<OpenedLogs>> OpenedLogs::open(io::FileSystem& fs, cli::Session& session, const DataDirectory& data,
+                                                     Wish wish) {
+  TRY(expect_formatted_log_dirs(fs, data));
+  if (!wish.only_reads) TRY(require_safe_change(fs, data));
+  std::unique_ptr<OpenedLogs> opened(new OpenedLogs(session, data));
+  opened->environment_ = {.fs = &fs, .clock = &opened->clock_, .random = &session.random, .logger = &opened->logger_};
+  storage::LogManagerOptions options;
+  for (const LogDirOnDisk& log_dir : data.log_dirs) {
+    if (!log_dir.is_metadata_only) options.log_dirs.push_back(log_dir.path);
+  }
+  options.producer.expiration_ms = data.config.producer_id_expiration_ms;
+  options.recovery_threads_per_dir = data.config.num_recovery_threads_per_data_dir;
+  options.cleaner = broker::configs::make_cleaner_options(data.config, *data.image);
+  options.min_free = ByteCount{0};
   opened->manager_ = TRY(storage::LogManager::open(opened->environment_, std::move(options)));
   if (wish.before_load) TRY(wish.before_load(*opened->manager_, opened->environment_));
   storage::LogManager::LoadCallbacks callbacks;
@@ -42,11 +50,6 @@ Result<std::unique_ptr<OpenedLogs>> OpenedLogs::open(io::FileSystem& fs, cli::Se
     // Nobody reads these files any more.
     config.file_delete_delay_ms = DurationMs{0};
     return config;
-  };
-  const bool judges = wish.judge_strays && data.has_metadata;
-  callbacks.claim = [&data, judges](const TopicPartition& partition, std::optional<Uuid> topic_id, Uuid) {
-    if (!judges) return storage::DirectoryClaim::ours;
-    return broker::claim_of(*data.image, data.config.node_id, partition, topic_id);
   };
   callbacks.stop_requested = [&session] { return session.interrupted.load(); };
   TRY(opened->manager_->load(std::move(callbacks)));

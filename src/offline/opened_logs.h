@@ -18,16 +18,20 @@
 
 namespace cordwood::offline {
 
+// Fails unless each of `data.log_dirs` is a whole log directory with a usable meta.properties.
+Result<void> expect_formatted_log_dirs(io::FileSystem& fs, const DataDirectory& data);
+
 class OpenedLogs {
  public:
   struct Wish {
     // Between the taking of the locks and the opening of the first log. May be empty.
     std::function<Result<void>(storage::LogManager&, const storage::LogEnvironment&)> before_load;
-    // Directories of partitions that the metadata does not know become strays, as at a start; else they are opened like the others.
-    bool judge_strays = false;
+    // Skips the preflight check. Only for callers whose file system keeps all changes in memory, and that only read.
+    bool only_reads = false;
   };
   // `data` says what lies there and how it is configured. Both must outlive the logs, like the file system. Errors: locked when a
-  // broker runs; invalid for a partition directory in place of a log directory; those of LogManager.
+  // broker runs; invalid for a partition directory in place of a log directory; those of LogManager and of the preflight check
+  // (preflight_gate.h), which runs before anything is changed.
   static Result<std::unique_ptr<OpenedLogs>> open(io::FileSystem& fs, cli::Session& session, const DataDirectory& data, Wish wish);
   ~OpenedLogs();
 

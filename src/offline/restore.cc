@@ -17,6 +17,7 @@
 #include "offline/file_copy.h"
 #include "offline/file_modes.h"
 #include "offline/named_paths.h"
+#include "offline/preflight_gate.h"
 #include "offline/rendering.h"
 #include "offline/session_clock.h"
 #include "offline/topic_takeover.h"
@@ -102,6 +103,20 @@ class Restore {
       if (const auto partition = topic_partition_of(file)) partitions.insert(*partition);
     }
     return partitions;
+  }
+
+  // Rejects partitions of tiered topics, whose remote records are not in the backup.
+  Result<void> require_complete(const std::set<TopicPartition>& partitions) const {
+    std::vector<io::Path> log_dirs;
+    std::vector<io::Path> partition_dirs;
+    for (std::size_t i = 0; i < targets_.size(); ++i) {
+      log_dirs.push_back(source(i));
+      for (const TopicPartition& partition : partitions) {
+        io::Path directory = io::join(source(i), partition.to_string());
+        if (TRY(fs_.exists(directory))) partition_dirs.push_back(std::move(directory));
+      }
+    }
+    return require_complete_partitions(session_, partition_dirs, log_dirs);
   }
 
   Result<void> restore_everything() {
@@ -333,6 +348,7 @@ Result<int> restore_backup(const cli::Options& options, cli::Session& session) {
     }
   }
   for (const io::Path& target : targets) TRY(expect_nothing_at(session.files, target));
+  if (!topics.empty()) TRY(restore.require_complete(partitions));
 
   const OwnRetention retention = options.has("keep-all") ? OwnRetention::drop : OwnRetention::carry_over;
   const Result<void> restored =

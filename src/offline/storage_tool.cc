@@ -8,6 +8,7 @@
 
 #include <boost/json.hpp>
 
+#include "broker/configs/placeholders.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/snapshot.h"
 #include "cli/argparse.h"
@@ -186,6 +187,14 @@ Result<StorageConfig> read_storage_config(const cli::Options& options, cli::Sess
   if (!bytes) return thrown("java.io.IOException: " + bytes.error().message());
   StorageConfig config;
   config.all = TRY(storage::parse_java_properties(as_text(*bytes)));
+  // Unresolved, a placeholder would become the name of a directory or the address of a voter.
+  std::map<std::string, std::string> used = config.all;
+  std::erase_if(used, [](const auto& setting) {
+    const std::string& key = setting.first;
+    return key != "config.providers" && !key.contains("log.dir") && !key.contains("listener") &&
+           !key.starts_with("controller.quorum.");
+  });
+  if (const Result<void> plain = broker::configs::reject_placeholders(used); !plain) return terse(plain.error().what);
   const std::string node = config.value("node.id").empty() ? config.value("broker.id") : config.value("node.id");
   const auto id = parse_java_long(node);
   if (node.empty()) {

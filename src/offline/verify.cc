@@ -1,6 +1,6 @@
 // cordwood verify: whether log directories, partition directories or single files are what they should be. Reads only.
 //
-// Exit code 0: nothing is damaged. 1: something is. 2: something could not be looked at.
+// Exit code 0: nothing is damaged. 1: something is, or a start would be rejected. 2: something could not be looked at.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -15,8 +15,11 @@
 #include "cli/help.h"
 #include "offline/data_directory.h"
 #include "offline/dump/java_text.h"
+#include "offline/missing_records.h"
 #include "offline/named_paths.h"
 #include "offline/rendering.h"
+#include "offline/start_forecast.h"
+#include "offline/trial_start.h"
 #include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
@@ -28,6 +31,7 @@ namespace {
 using storage::CheckFinding;
 
 constexpr cli::OptionSpec kVerifyOptions[] = {
+    {.name = "config", .argument = "FILE", .help = "server.properties of the broker, to check it too", .letter = 'c'},
     {.name = "deep", .help = "look at every record too; compressed batches are inflated"},
     {.name = "help", .help = "this text", .letter = 'h'},
     {.name = "json", .help = "a JSON object a line: one for each thing found, one for each partition"},
@@ -40,6 +44,7 @@ struct VerifyTask {
   io::Path directory;
   std::string only_file;  // empty: all
   storage::CheckContext context;
+  std::shared_ptr<const Checkpoints> checkpoints = nullptr;  // of its log directory
 };
 
 struct VerifyOutcome {
@@ -50,9 +55,7 @@ struct VerifyOutcome {
 // What one log directory tells of all its partitions.
 struct DirectoryFacts {
   bool is_in_use = false;
-  storage::StopKind last_stop = storage::StopKind::unclean;
-  storage::OffsetsByPartition recovery_points;
-  storage::OffsetsByPartition log_starts;
+  std::shared_ptr<const Checkpoints> checkpoints;
 };
 
 std::string json_of(const io::Path& directory, const CheckFinding& finding) {
@@ -93,21 +96,62 @@ class Verify {
     auto threads = options_.int_value("threads");
     if (!threads) return Error{Errc::invalid, threads.mistake().message};
     if (threads->has_value() && **threads < 1) return Error{Errc::invalid, "--threads must be 1 or more"};
+    const auto config_file = options_.value("config");
+    if (!config_file) return Error{Errc::invalid, config_file.mistake().message};
     for (const io::Path& place : places) add_place(place);
+    TRY(look_at_start(*config_file));
     const auto cores = available_cpus();
     look(threads->value_or(cores));
     if (!is_json_) {
-      std::string outcome = damages_ > 0 ? counted(damages_, "damaged place") : could_not_look_ ? "" : "no damage";
+      std::string outcome = damages_ > 0 ? counted(damages_, "damaged place") : "";
+      if (is_start_rejected_) outcome += outcome.empty() ? "a start is refused" : "; a start is refused";
+      if (outcome.empty() && !could_not_look_) outcome = "no damage";
       if (could_not_look_) outcome += outcome.empty() ? "not all could be looked at" : "; not all could be looked at";
       session_.out.print("{}, {}, {}: {}\n", counted(static_cast<std::int64_t>(tasks_.size()), "partition"), counted(batches_, "batch", "batches"),
                          human_size(ByteCount{bytes_}), outcome);
     }
     if (damages_ > 0 && !is_json_) session_.err.print("cordwood verify: `cordwood repair --dry-run` says what of it can be kept\n");
     if (could_not_look_) return 2;
-    return damages_ > 0 ? 1 : 0;
+    return damages_ > 0 || is_start_rejected_ ? 1 : 0;
   }
 
  private:
+  Result<void> look_at_start(const std::optional<std::string>& config_file) {
+    broker::Config settings;
+    if (config_file) {
+      for (const auto& finding : TRY(check_config_file(session_.files, *config_file))) found(finding);
+      // If even the settings for logs are unusable, that was just reported, and the defaults serve for the rest.
+      if (auto read = read_log_settings(session_.files, *config_file)) settings = *std::move(read);
+    }
+    forecast_ = forecast_start(session_, log_dirs_, settings);
+    for (const auto& finding : forecast_.findings) found(finding);
+    for (const MissingRecords& missing : forecast_.missing_partitions) found(missing.log_dir, missing.finding);
+    return {};
+  }
+
+  // Reports what the files of a log cannot show by themselves: missing segments and open transactions.
+  void look_at_whole_log(const VerifyTask& task, const storage::PartitionCheck& check) {
+    const auto name = storage::parse_partition_directory(io::file_name(task.directory));
+    const bool is_current = name && name->kind == storage::PartitionDirectoryName::Kind::current;
+    if (!is_current || task.context.is_in_use || !task.only_file.empty()) return;
+    const MayHaveGaps may_have_gaps{!forecast_.gapless_logs.contains(task.directory)};
+    for (const auto& finding : find_missing_segments(name->partition, check, *task.checkpoints, may_have_gaps)) {
+      found(io::Path(io::parent_of(task.directory)), finding);
+    }
+    const auto known = forecast_.open_transactions.find(task.directory);
+    const auto transactions = known != forecast_.open_transactions.end()
+                                  ? known->second
+                                  : find_open_transactions(session_, task.directory, task.context);
+    for (const auto& finding : transactions) found(finding);
+  }
+
+  void found(const broker::preflight::Finding& finding) {
+    // An I/O error or an interruption leaves open whether the start would succeed.
+    const bool is_inconclusive = finding.code == Errc::io || finding.code == Errc::closed;
+    if (finding.rejects_start()) (is_inconclusive ? could_not_look_ : is_start_rejected_) = true;
+    session_.out.write(is_json_ ? finding_as_json(finding) : finding_as_text(finding));
+  }
+
   void fail(const io::Path& place, const Error& error) {
     session_.err.print("cordwood verify: {}: {}\n", place, error.message());
     could_not_look_ = true;
@@ -141,6 +185,8 @@ class Verify {
       return fail(place, Error{Errc::not_found, "no log directory: it has neither meta.properties nor a partition with files of a log"});
     }
     const DirectoryFacts facts = facts_of(place, Say::yes);
+    // No start is expected on a directory of a broker in ZooKeeper mode; it gets a note instead.
+    if (!read_zookeeper_meta_properties(session_.files, place)) log_dirs_.push_back(place);
     for (const io::DirectoryEntry& entry : *entries) {
       if (entry.kind == io::DirectoryEntry::Kind::file || entry.kind == io::DirectoryEntry::Kind::other) continue;
       const auto name = storage::parse_partition_directory(entry.name);
@@ -162,15 +208,17 @@ class Verify {
   void add_partition(const io::Path& directory, const DirectoryFacts& facts, std::string only_file) {
     VerifyTask task{directory, std::move(only_file), {}};
     task.context.is_in_use = facts.is_in_use;
-    task.context.last_stop = facts.last_stop;
+    task.checkpoints = facts.checkpoints;
+    const Checkpoints& checkpoints = *facts.checkpoints;
+    task.context.last_stop = checkpoints.has_clean_shutdown ? storage::StopKind::clean : storage::StopKind::unclean;
     task.context.depth = options_.has("deep") ? storage::CheckDepth::records : storage::CheckDepth::batches;
     task.context.bytes_done = &bytes_done_;
     task.context.interrupted = &session_.interrupted;
     if (const auto name = storage::parse_partition_directory(io::file_name(directory))) {
-      if (const auto point = facts.recovery_points.find(name->partition); point != facts.recovery_points.end()) {
+      if (const auto point = checkpoints.recovery_points.find(name->partition); point != checkpoints.recovery_points.end()) {
         task.context.recovery_point = point->second;
       }
-      if (const auto start = facts.log_starts.find(name->partition); start != facts.log_starts.end()) task.context.log_start = start->second;
+      if (const auto start = checkpoints.log_starts.find(name->partition); start != checkpoints.log_starts.end()) task.context.log_start = start->second;
     }
     tasks_.push_back(std::move(task));
   }
@@ -184,12 +232,7 @@ class Verify {
     if (facts.is_in_use && say == Say::yes) {
       session_.err.print("cordwood verify: {} is in use: what is being written may look unfinished\n", directory);
     }
-    const auto mark = storage::read_clean_shutdown(session_.files, directory);
-    if (mark && mark->has_value()) facts.last_stop = storage::StopKind::clean;
-    auto points = storage::read_offset_checkpoint(session_.files, io::join(directory, storage::kRecoveryPointCheckpoint));
-    if (points) facts.recovery_points = *std::move(points);
-    auto starts = storage::read_offset_checkpoint(session_.files, io::join(directory, storage::kLogStartCheckpoint));
-    if (starts) facts.log_starts = *std::move(starts);
+    facts.checkpoints = std::make_shared<const Checkpoints>(Checkpoints::read(session_.files, directory));
     if (say == Say::no) return facts;
     for (const char* name : kFilesOfALogDir) look_at_file_of_log_dir(directory, name);
     return facts;
@@ -270,6 +313,7 @@ class Verify {
         found(task.directory, finding);
       }
     }
+    look_at_whole_log(task, check);
     if (!is_json_) return;
     std::string line = "{\"directory\":";
     append_json_string(line, task.directory);
@@ -297,6 +341,9 @@ class Verify {
   std::int64_t bytes_ = 0;
   std::int64_t damages_ = 0;
   bool could_not_look_ = false;
+  std::vector<io::Path> log_dirs_;  // those that were named as a whole
+  StartForecast forecast_;
+  bool is_start_rejected_ = false;
 };
 
 Result<int> verify(const cli::Options& options, cli::Session& session) { return Verify(options, session).run(); }
@@ -312,7 +359,9 @@ const cli::Command verify_command{
     .name = "verify",
     .summary = "look for damage in log directories, partition directories or files",
     .details = "Reads only. Every batch's checksum and offsets, both indexes, producer snapshots, epochs and checkpoints; for each thing found "
-               "it says what the next start would do about it. Exit code 0: no damage, 1: damage, 2: something could not be looked at.",
+               "it says what the next start would do about it. Log directories are also compared with their checkpoints "
+               "and metadata log, and a start is tried in memory; name a separate metadata directory too. Exit code 0: "
+               "no damage, 1: damage, or a start is refused, 2: something could not be looked at.",
     .grammar = &kVerifyGrammar,
     .run = run_verify,
 };

@@ -75,12 +75,14 @@ std::vector<std::string> split_plain(const std::string& text) {
 // A list with the elements of `change` added that it does not have, or taken out.
 std::string changed_list(const std::string& present, const ConfigChange& change) {
   std::vector<std::string> parts = present.empty() ? std::vector<std::string>{} : split_plain(present);
-  for (const std::string& part : split_plain(*change.value)) {
-    bool has = std::ranges::count(parts, part) > 0;
-    if (change.operation == static_cast<std::int8_t>(ConfigOperation::subtract)) {
-      std::erase(parts, part);
-    } else if (!has) {
-      parts.push_back(part);
+  const std::vector<std::string> changed = split_plain(*change.value);
+  if (change.operation == static_cast<std::int8_t>(ConfigOperation::subtract)) {
+    const std::set<std::string_view> removed(changed.begin(), changed.end());
+    std::erase_if(parts, [&](const std::string& part) { return removed.contains(part); });
+  } else {
+    std::set<std::string> seen(parts.begin(), parts.end());
+    for (const std::string& part : changed) {
+      if (seen.insert(part).second) parts.push_back(part);
     }
   }
   return fmt::format("{}", fmt::join(parts, ","));

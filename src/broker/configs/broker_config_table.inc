@@ -4,7 +4,8 @@
 //
 // Rules: config_value.h. Scope: who may change it while the broker runs; read_only means server.properties alone.
 // Hidden keys are taken from server.properties, but described only when they are given there.
-// Effect here: acted (we do what it says), quiet (true for a single node whatever is given), ignored (one warning).
+// Effect here: acted (we do what it says), quiet (true for a single node whatever is given), ignored (one warning),
+// rejected (the preflight check stops the start unless the value is empty).
 BROKER_CONFIG("remote.log.storage.system.enable", boolean, "false", anything(), read_only, shown, ignored)
 BROKER_CONFIG("remote.log.storage.manager.impl.prefix", string, "rsm.config.", non_empty_text(), read_only, shown, ignored)
 BROKER_CONFIG("remote.log.metadata.manager.impl.prefix", string, "rlmm.config.", non_empty_text(), read_only, shown, ignored)
@@ -48,7 +49,7 @@ BROKER_CONFIG("request.timeout.ms", int32, "30000", anything(), read_only, shown
 BROKER_CONFIG("socket.connection.setup.timeout.ms", int64, "10000", anything(), read_only, shown, ignored)
 BROKER_CONFIG("socket.connection.setup.timeout.max.ms", int64, "30000", anything(), read_only, shown, ignored)
 BROKER_CONFIG("config.providers", list, "", any_list(), cluster_wide, shown, ignored)
-BROKER_CONFIG("authorizer.class.name", string, "", anything(), read_only, shown, ignored)
+BROKER_CONFIG("authorizer.class.name", string, "", anything(), read_only, shown, rejected)
 BROKER_CONFIG("early.start.listeners", list, kNoDefault, any_list(), read_only, shown, ignored)
 BROKER_CONFIG("broker.rack", string, kNoDefault, anything(), read_only, shown, acted)
 BROKER_CONFIG("controlled.shutdown.enable", boolean, "true", anything(), read_only, shown, ignored)
@@ -91,7 +92,7 @@ BROKER_CONFIG("socket.receive.buffer.bytes", int32, "102400", anything(), read_o
 BROKER_CONFIG("socket.request.max.bytes", int32, "104857600", at_least(1), read_only, shown, acted)
 BROKER_CONFIG("socket.listen.backlog.size", int32, "50", at_least(1), read_only, shown, ignored)
 BROKER_CONFIG("max.connections.per.ip", int32, "2147483647", at_least(0), cluster_wide, shown, acted)
-BROKER_CONFIG("max.connections.per.ip.overrides", string, "", anything(), cluster_wide, shown, ignored)
+BROKER_CONFIG("max.connections.per.ip.overrides", string, "", anything(), cluster_wide, shown, acted)
 BROKER_CONFIG("max.connections", int32, "2147483647", at_least(0), cluster_wide, shown, acted)
 BROKER_CONFIG("max.connection.creation.rate", int32, "2147483647", at_least(0), cluster_wide, shown, ignored)
 BROKER_CONFIG("connections.max.idle.ms", int64, "600000", anything(), read_only, shown, acted)
@@ -232,8 +233,8 @@ BROKER_CONFIG("min.insync.replicas", int32, "1", at_least(1), cluster_wide, show
 BROKER_CONFIG("log.message.timestamp.type", string, "CreateTime", one_of("CreateTime, LogAppendTime"), cluster_wide, shown, acted)
 BROKER_CONFIG("log.message.timestamp.before.max.ms", int64, "9223372036854775807", at_least(0), cluster_wide, shown, acted)
 BROKER_CONFIG("log.message.timestamp.after.max.ms", int64, "3600000", at_least(0), cluster_wide, shown, acted)
-BROKER_CONFIG("create.topic.policy.class.name", class_name, kNoDefault, anything(), read_only, shown, ignored)
-BROKER_CONFIG("alter.config.policy.class.name", class_name, kNoDefault, anything(), read_only, shown, ignored)
+BROKER_CONFIG("create.topic.policy.class.name", class_name, kNoDefault, anything(), read_only, shown, rejected)
+BROKER_CONFIG("alter.config.policy.class.name", class_name, kNoDefault, anything(), read_only, shown, rejected)
 BROKER_CONFIG("log.dir.failure.timeout.ms", int64, "30000", at_least(1), read_only, shown, ignored)
 BROKER_CONFIG("log.initial.task.delay.ms", int64, "30000", at_least(0), read_only, hidden, acted)
 BROKER_CONFIG("group.share.delivery.count.limit", int32, "5", between(2, 10), read_only, shown, ignored)

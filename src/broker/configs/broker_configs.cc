@@ -270,11 +270,13 @@ std::optional<std::string> validate_dynamic_broker_configs(const Config& config,
     return "These security configs can be dynamically updated only per-listener using the listener prefix: " +
            in_brackets(in_hash_order(std::move(unprefixed_security)));
   }
-  for (const BrokerKey& key : kBrokerTable) {
-    for (const auto& [name, text] : values) {
-      if (find_broker_key_of_any_listener(name) != &key) continue;
-      if (auto value = read_config_value(key, text); !value) return value.error().what;
-    }
+  // Values are checked in the order of the table, which decides the error that is reported.
+  std::multimap<const BrokerKey*, const std::string*> by_key;
+  for (const auto& [name, text] : values) {
+    if (const BrokerKey* key = find_broker_key_of_any_listener(name)) by_key.emplace(key, &text);
+  }
+  for (const auto& [key, text] : by_key) {
+    if (auto value = read_config_value(*key, *text); !value) return value.error().what;
   }
   if (cluster_wide && !per_broker.empty()) {
     return "Cannot update these configs at default cluster level, broker id must be specified: " +

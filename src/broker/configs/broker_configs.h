@@ -20,7 +20,13 @@ namespace cordwood::broker::configs {
 
 enum class Scope : std::uint8_t { read_only, per_broker, cluster_wide };
 enum class Visibility : std::uint8_t { shown, hidden };
-enum class Effect : std::uint8_t { acted, quiet, ignored };
+// What Cordwood does with a broker, topic or group key that is set.
+enum class Effect : std::uint8_t {
+  acted,     // Cordwood does what the key says.
+  quiet,     // Any value holds for a single node.
+  ignored,   // The value is preserved and described but has no effect. The start warns once.
+  rejected,  // Ignoring it would lose data or weaken protection, so the preflight check stops if it is enabled.
+};
 
 struct BrokerKey : KeyDefinition {
   Scope scope = Scope::read_only;

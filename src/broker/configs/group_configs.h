@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/config.h"
+#include "broker/configs/broker_configs.h"
 #include "broker/configs/config_entry.h"
 #include "broker/configs/config_value.h"
 #include "broker/metadata/image.h"
@@ -22,6 +23,7 @@ namespace cordwood::broker::configs {
 struct GroupKey : KeyDefinition {
   const char* broker_key = nullptr;  // the broker's default for it; null: there is none
   bool shown = true;                 // false: described only when a group has it
+  Effect effect = Effect::ignored;
 };
 
 std::span<const GroupKey> group_keys();           // in the order of the table

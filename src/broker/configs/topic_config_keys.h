@@ -4,6 +4,7 @@
 #include <span>
 #include <string_view>
 
+#include "broker/configs/broker_configs.h"
 #include "broker/configs/config_value.h"
 
 namespace cordwood::broker::configs {
@@ -11,6 +12,7 @@ namespace cordwood::broker::configs {
 struct TopicKey : KeyDefinition {
   const char* broker_key = nullptr;  // the broker's default for it; null: there is none
   bool shown = true;                 // false: described only when a topic has it
+  Effect effect = Effect::ignored;
 };
 
 std::span<const TopicKey> topic_keys();                   // in the order of the table

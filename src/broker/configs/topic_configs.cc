@@ -15,7 +15,7 @@ using metadata::ConfigValues;
 using metadata::Image;
 
 constexpr TopicKey make_topic_key(std::string_view name, ConfigType type, const char* default_value, ValueRule rule,
-                            const char* broker_key, bool shown) {
+                            const char* broker_key, bool shown, Effect effect) {
   TopicKey key;
   key.name = name;
   key.type = type;
@@ -23,12 +23,14 @@ constexpr TopicKey make_topic_key(std::string_view name, ConfigType type, const 
   key.rule = rule;
   key.broker_key = broker_key;
   key.shown = shown;
+  key.effect = effect;
   return key;
 }
 
 namespace topic_table {
 using namespace rules;
 using enum ConfigType;
+using enum Effect;
 constexpr const char* kNoDefault = nullptr;
 constexpr bool shown = true;
 constexpr bool hidden = false;

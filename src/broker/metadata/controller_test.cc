@@ -496,9 +496,9 @@ TEST(Controller, RefusesWhatWouldEndInDataBeingHidden) {
          ASSERT_TRUE(fs.create_directories("/data/orders-0"));
        },
        Errc::invalid, "/data/orders-0 has no partition.metadata, so its topic has no id"},
-      {"a broken quorum-state",
-       [](auto& fs, auto&) { replace(fs, "/data/__cluster_metadata-0/quorum-state", "{", "["); }, Errc::corrupt,
-       "/data/__cluster_metadata-0/quorum-state: not a JSON object"},
+      {"a quorum-state of a later version",
+       [](auto& fs, auto&) { replace(fs, "/data/__cluster_metadata-0/quorum-state", "version\":1", "version\":2"); },
+       Errc::unsupported, "/data/__cluster_metadata-0/quorum-state: data_version 2"},
   };
   for (const Refused& c : cases) {
     SCOPED_TRACE(c.what);

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cerrno>
 
 #include "broker/metadata/apply.h"
 #include "broker/metadata/metadata_log.h"
@@ -73,6 +74,17 @@ Result<void> read_bootstrap(io::FileSystem& fs, const io::Path& log_dir, LoadedM
   return {};
 }
 
+// The log holds the epoch and the voters too, so an unreadable file counts as a missing one. The start replaces it.
+Result<std::optional<QuorumState>> read_quorum_state_if_intact(io::FileSystem& fs, const io::Path& directory,
+                                                               Logger& logger) {
+  Result<std::optional<QuorumState>> state = read_quorum_state(fs, directory);
+  if (state) return state;
+  const Error& error = state.error();
+  if (error.code != Errc::corrupt && error.code != Errc::limit && error.sys_errno != EACCES) return state;
+  logger.warn("{}; the file is treated as missing, and a start rewrites it from the metadata log", error.message());
+  return std::optional<QuorumState>();
+}
+
 std::string list_nodes(const std::vector<NodeId>& nodes) {
   std::string text;
   for (NodeId node : nodes) text += fmt::format("{}{}", text.empty() ? "" : ", ", node);
@@ -113,7 +125,7 @@ Result<LoadedMetadata> load_metadata(io::FileSystem& fs, const io::Path& log_dir
                                "elsewhere, or the log was cut",
                                io::join(loaded.directory, snapshot_file_name(*loaded.snapshot)), from, loaded.walk.end)};
     }
-    loaded.quorum_state = TRY(read_quorum_state(fs, loaded.directory));
+    loaded.quorum_state = TRY(read_quorum_state_if_intact(fs, loaded.directory, logger));
   }
   loaded.epoch = std::max(loaded.walk.last_epoch, loaded.image.epoch);
   if (loaded.quorum_state) loaded.epoch = std::max(loaded.epoch, loaded.quorum_state->leader_epoch);

@@ -1,0 +1,171 @@
+#include "broker/preflight/metadata_check.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "broker/metadata/features.h"
+
+namespace cordwood::broker::preflight {
+namespace {
+
+constexpr const char* kUseMatchingKafka =
+    "Cordwood supports the metadata of Apache Kafka 3.3 to 4.4. Run the Kafka version that wrote this directory, or "
+    "copy topics out of it with `cordwood backup` and `cordwood restore BACKUP DIR TOPIC`.";
+constexpr const char* kCopyTopicsOut =
+    "Keep this directory in its Kafka cluster. To serve its topics from a single node, copy them with "
+    "`cordwood backup` and `cordwood restore BACKUP DIR TOPIC`.";
+
+// Turns the warnings of the replay into notes. The start logs them when it replays the log itself.
+class NoteCollector final : public Logger {
+ public:
+  NoteCollector(io::Path path, Findings& findings) : path_(std::move(path)), findings_(findings) {}
+
+  void write(Severity severity, std::string_view line) override {
+    if (severity >= Severity::warn) findings_.push_back({Impact::note, "metadata_file", path_, std::string(line)});
+  }
+
+ private:
+  io::Path path_;
+  Findings& findings_;
+};
+
+Finding unreadable_metadata(const io::Path& metadata_dir, const Error& error) {
+  const io::Path log = io::join(metadata_dir, kMetadataPartition);
+  Finding finding{Impact::stops_broker, "metadata_log", log, error.message(), {}, error.code};
+  // Errors of the replay name their file. These three files hold nothing that a broker cannot do without.
+  for (const io::Path& file :
+       {io::join(log, metadata::kQuorumStateFile), io::join(log, metadata::snapshot_file_name({})),
+        io::join(metadata_dir, metadata::kBootstrapCheckpoint)}) {
+    if (error.what.contains(file)) finding.path = file;
+  }
+  if (error.code == Errc::unsupported) {
+    finding.impact = Impact::stops_all;
+    finding.kind = "unknown_record";
+    finding.way_out = kUseMatchingKafka;
+    if (io::file_name(finding.path) == metadata::kQuorumStateFile) {
+      finding.way_out += " If no newer Kafka has run here, the file is corrupt: delete it.";
+    }
+  } else if (error.code != Errc::corrupt) {
+    finding.way_out = "Check the disk and the permissions, then try again.";
+  } else if (finding.path != log) {
+    finding.way_out =
+        "Restore this file from a backup or move it away. It only matters for the first start, which "
+        "uses default feature levels without it.";
+  } else {
+    finding.way_out = fmt::format(
+        "Restore {} from a backup, or move it out of {}. A start without it takes over all partitions with their "
+        "records, but topic settings, ACLs and users are lost.",
+        log, metadata_dir);
+  }
+  return finding;
+}
+
+Result<std::optional<metadata::LoadedMetadata>> replay(io::FileSystem& fs, const SurveyedDirectory& directory,
+                                                       Findings& findings) {
+  if (directory.read_error) return *directory.read_error;
+  NoteCollector notes(io::join(directory.path, kMetadataPartition), findings);
+  metadata::LoadedMetadata loaded = TRY(metadata::load_metadata(fs, directory.path, notes));
+  if (!loaded.has_records) {
+    if (loaded.bootstrap.empty()) return std::optional<metadata::LoadedMetadata>();
+    const metadata::SnapshotContent first{loaded.image.kraft_version, loaded.image.voters, loaded.bootstrap};
+    loaded.image = TRY(metadata::image_of(first, {}));
+  }
+  return std::optional(std::move(loaded));
+}
+
+// A missing or unparsable file is rewritten by the start, but a valid file with another id is not.
+void check_metadata_topic_id(io::FileSystem& fs, const io::Path& log, Findings& findings) {
+  const Result<std::optional<Uuid>> id = storage::read_partition_metadata(fs, log);
+  if (!id || !*id || **id == kMetadataTopicId) return;
+  const io::Path file = io::join(log, storage::kPartitionMetadata);
+  findings.push_back({Impact::stops_broker, "metadata_log", file,
+                      fmt::format("{} has the topic id {}, but the id of every metadata log is {}", file,
+                                  (*id)->to_string(), kMetadataTopicId.to_string()),
+                      "Delete the file; the start writes a new one.", Errc::corrupt});
+}
+
+// Partitions that this node would take over from a leader on another broker. That leader may hold acknowledged
+// records which were not replicated here yet; it would truncate them when it rejoins.
+std::vector<std::string> partitions_led_elsewhere(const metadata::Image& image, NodeId us) {
+  std::vector<std::string> names;
+  for (const auto& [name, topic] : image.topics) {
+    for (const auto& [id, partition] : topic->partitions) {
+      if (partition.leader && partition.leader != us && std::ranges::count(partition.isr, us) > 0) {
+        names.push_back(TopicPartition{name, id}.to_string());
+      }
+    }
+  }
+  return names;
+}
+
+std::size_t count_partitions_with_other_replicas(const metadata::Image& image, NodeId us) {
+  std::size_t count = 0;
+  for (const auto& [name, topic] : image.topics) {
+    for (const auto& [id, partition] : topic->partitions) {
+      if (std::ranges::any_of(partition.replicas, [&](NodeId replica) { return replica != us; })) ++count;
+    }
+  }
+  return count;
+}
+
+}  // namespace
+
+std::optional<metadata::LoadedMetadata> read_metadata(io::FileSystem& fs, const SurveyedDirectory& directory,
+                                                      Findings& findings) {
+  if (directory.has_metadata_log) check_metadata_topic_id(fs, io::join(directory.path, kMetadataPartition), findings);
+  auto loaded = replay(fs, directory, findings);
+  if (loaded) return *std::move(loaded);
+  findings.push_back(unreadable_metadata(directory.path, loaded.error()));
+  return std::nullopt;
+}
+
+void check_features(const metadata::LoadedMetadata& loaded, Findings& findings) {
+  std::map<std::string, std::int16_t> features = loaded.image.features;
+  if (loaded.image.kraft_version > 0) features[std::string(metadata::kKRaftVersion)] = loaded.image.kraft_version;
+  const Result<void> checked = metadata::check_finalized_features(features, loaded.directory);
+  if (checked) return;
+  if (checked.error().code == Errc::unsupported) {
+    findings.push_back({Impact::stops_all, "feature_level", loaded.directory, checked.error().what, kUseMatchingKafka});
+  } else {
+    findings.push_back(unreadable_metadata(io::Path(io::parent_of(loaded.directory)), checked.error()));
+  }
+}
+
+void check_sole_node(const metadata::LoadedMetadata& loaded, const storage::MetaProperties& meta, Findings& findings) {
+  const NodeId us = meta.node_id;
+  const metadata::Image& image = loaded.image;
+  if (const auto alone = metadata::check_sole_voter(loaded, us, meta.directory_id.value_or(kZeroUuid)); !alone) {
+    Finding finding{Impact::stops_broker, "other_voters", loaded.directory,
+                    alone.error().what,   kCopyTopicsOut, alone.error().code};
+    if (image.voters.size() == 1 && image.voters.front().id == us) {
+      finding.kind = "meta_properties";
+      finding.path = io::join(io::parent_of(loaded.directory), storage::kMetaProperties);
+      finding.way_out = fmt::format("If the metadata log belongs in this directory, set directory.id={} in {}.",
+                                    image.voters.front().directory_id.to_string(), finding.path);
+    } else if (image.kraft_version == 0 && loaded.leader_change_voters == std::vector{us}) {
+      finding.path = io::join(loaded.directory, metadata::kQuorumStateFile);
+      finding.way_out +=
+          fmt::format(" Only {} names other voters: delete it if this node always ran alone.", finding.path);
+    }
+    findings.push_back(std::move(finding));
+    return;
+  }
+  if (const std::vector<std::string> led_elsewhere = partitions_led_elsewhere(image, us); !led_elsewhere.empty()) {
+    findings.push_back(
+        {Impact::stops_broker, "other_leaders", loaded.directory,
+         fmt::format("{}: other brokers lead {} ({}) and may hold acknowledged records that node {} lacks; they would "
+                     "discard those records if this node took over",
+                     loaded.directory, count_of(led_elsewhere.size(), "partition"), list_of(led_elsewhere), us),
+         "Start the cluster with Kafka and stop the other brokers before this one. To serve only the local records, "
+         "copy the topics with `cordwood backup` and `cordwood restore BACKUP DIR TOPIC`."});
+  } else if (const std::size_t count = count_partitions_with_other_replicas(image, us); count > 0) {
+    findings.push_back({Impact::warning, "other_replicas", loaded.directory,
+                        fmt::format("the metadata assigns replicas of {} to other brokers. Cordwood does not "
+                                    "replicate, and serves only the partitions that are in sync on node {}",
+                                    count_of(count, "partition"), us)});
+  }
+}
+
+}  // namespace cordwood::broker::preflight

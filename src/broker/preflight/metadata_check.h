@@ -1,0 +1,24 @@
+// Checks that Cordwood understands the metadata log completely and may lead it alone.
+#pragma once
+
+#include <optional>
+
+#include "broker/metadata/metadata_log.h"
+#include "broker/preflight/directory_survey.h"
+#include "broker/preflight/finding.h"
+
+namespace cordwood::broker::preflight {
+
+// Replays the metadata log in `directory`. If the log has no records yet, the image holds the bootstrap records that
+// the first start will write. Returns nothing if there are neither, or if they are unreadable, which adds a finding.
+std::optional<metadata::LoadedMetadata> read_metadata(io::FileSystem& fs, const SurveyedDirectory& directory,
+                                                      Findings& findings);
+
+// Rejects features and feature levels that Kafka 4.4.0 does not have.
+void check_features(const metadata::LoadedMetadata& loaded, Findings& findings);
+
+// Rejects a directory of a larger cluster if leading it alone could lose records, and warns about other brokers
+// otherwise. `meta` identifies the metadata directory.
+void check_sole_node(const metadata::LoadedMetadata& loaded, const storage::MetaProperties& meta, Findings& findings);
+
+}  // namespace cordwood::broker::preflight

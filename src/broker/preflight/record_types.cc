@@ -1,0 +1,80 @@
+#include "broker/preflight/record_types.h"
+
+namespace cordwood::broker::preflight {
+namespace record_table {
+
+using enum Treatment;
+
+constexpr std::string_view kMetadata = "__cluster_metadata";
+constexpr std::string_view kOffsets = "__consumer_offsets";
+constexpr std::string_view kTransactions = "__transaction_state";
+constexpr std::string_view kShareState = "__share_group_state";
+constexpr std::string_view kRemoteLog = "__remote_log_metadata";
+
+// record_types_test.cc compares this table with the types in Kafka's jars and with Cordwood's behaviour.
+constexpr RecordType kTypes[] = {
+    {kMetadata, 0, "RegisterBroker", served},
+    {kMetadata, 1, "UnregisterBroker", served},
+    {kMetadata, 2, "Topic", served},
+    {kMetadata, 3, "Partition", served},
+    {kMetadata, 4, "Config", served},
+    {kMetadata, 5, "PartitionChange", served},
+    {kMetadata, 7, "FenceBroker", served},
+    {kMetadata, 8, "UnfenceBroker", served},
+    {kMetadata, 9, "RemoveTopic", served},
+    {kMetadata, 10, "DelegationToken", preserved, "delegation tokens"},
+    {kMetadata, 11, "UserScramCredential", preserved, "SCRAM"},
+    {kMetadata, 12, "FeatureLevel", served},
+    {kMetadata, 14, "ClientQuota", preserved, "quotas"},
+    {kMetadata, 15, "ProducerIds", served},
+    {kMetadata, 17, "BrokerRegistrationChange", served},
+    {kMetadata, 18, "AccessControlEntry", preserved, "ACLs"},
+    {kMetadata, 19, "RemoveAccessControlEntry", preserved, "ACLs"},
+    {kMetadata, 20, "NoOp", stateless},
+    {kMetadata, 21, "ZkMigrationState", stateless},
+    {kMetadata, 22, "RemoveUserScramCredential", preserved, "SCRAM"},
+    {kMetadata, 23, "BeginTransaction", served},
+    {kMetadata, 24, "EndTransaction", served},
+    {kMetadata, 25, "AbortTransaction", served},
+    {kMetadata, 26, "RemoveDelegationToken", preserved, "delegation tokens"},
+    {kMetadata, 27, "RegisterController", served},
+    {kMetadata, 28, "ClearElr", served},
+    {kMetadata, 29, "UnregisterController", served},
+    {kOffsets, 0, "LegacyOffsetCommit", served},
+    {kOffsets, 1, "OffsetCommit", served},
+    {kOffsets, 2, "GroupMetadata", served},
+    {kOffsets, 3, "ConsumerGroupMetadata", preserved, "consumer groups (KIP-848)"},
+    {kOffsets, 4, "ConsumerGroupPartitionMetadata", preserved, "consumer groups (KIP-848)"},
+    {kOffsets, 5, "ConsumerGroupMemberMetadata", preserved, "consumer groups (KIP-848)"},
+    {kOffsets, 6, "ConsumerGroupTargetAssignmentMetadata", preserved, "consumer groups (KIP-848)"},
+    {kOffsets, 7, "ConsumerGroupTargetAssignmentMember", preserved, "consumer groups (KIP-848)"},
+    {kOffsets, 8, "ConsumerGroupCurrentMemberAssignment", preserved, "consumer groups (KIP-848)"},
+    {kOffsets, 10, "ShareGroupMemberMetadata", preserved, "share groups"},
+    {kOffsets, 11, "ShareGroupMetadata", preserved, "share groups"},
+    {kOffsets, 12, "ShareGroupTargetAssignmentMetadata", preserved, "share groups"},
+    {kOffsets, 13, "ShareGroupTargetAssignmentMember", preserved, "share groups"},
+    {kOffsets, 14, "ShareGroupCurrentMemberAssignment", preserved, "share groups"},
+    {kOffsets, 15, "ShareGroupStatePartitionMetadata", preserved, "share groups"},
+    {kOffsets, 16, "ConsumerGroupRegularExpression", preserved, "consumer groups (KIP-848)"},
+    {kOffsets, 17, "StreamsGroupMetadata", preserved, "streams groups"},
+    {kOffsets, 19, "StreamsGroupMemberMetadata", preserved, "streams groups"},
+    {kOffsets, 20, "StreamsGroupTargetAssignmentMetadata", preserved, "streams groups"},
+    {kOffsets, 21, "StreamsGroupTargetAssignmentMember", preserved, "streams groups"},
+    {kOffsets, 22, "StreamsGroupCurrentMemberAssignment", preserved, "streams groups"},
+    {kOffsets, 23, "StreamsGroupTopology", preserved, "streams groups"},
+    {kTransactions, 0, "TransactionLog", preserved, "transactions"},
+    {kShareState, 0, "ShareSnapshot", preserved, "share groups"},
+    {kShareState, 1, "ShareUpdate", preserved, "share groups"},
+    {kRemoteLog, 0, "RemoteLogSegmentMetadata", preserved, "tiered storage"},
+    {kRemoteLog, 1, "RemoteLogSegmentMetadataUpdate", preserved, "tiered storage"},
+    {kRemoteLog, 2, "RemotePartitionDeleteMetadata", preserved, "tiered storage"},
+    {kRemoteLog, 3, "RemoteLogSegmentMetadataSnapshot", preserved, "tiered storage"},
+};
+
+}  // namespace record_table
+
+std::span<const RecordType> record_types() {
+  return record_table::kTypes;
+}
+
+}  // namespace cordwood::broker::preflight

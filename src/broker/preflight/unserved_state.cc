@@ -1,0 +1,65 @@
+#include "broker/preflight/unserved_state.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "broker/preflight/record_types.h"
+
+namespace cordwood::broker::preflight {
+namespace {
+
+std::size_t count_scram_users(const metadata::Image& image) {
+  std::set<std::string_view> users;
+  for (const auto& [user_and_mechanism, credential] : image.scram) users.insert(user_and_mechanism.first);
+  return users.size();
+}
+
+std::size_t count_quotas(const metadata::Image& image) {
+  std::size_t count = 0;
+  for (const auto& [entity, limits] : image.quotas) count += limits.size();
+  return count;
+}
+
+std::size_t count_configured(const metadata::Image& image, metadata::ResourceType type) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(image.configs, [&](const auto& entry) { return entry.first.type == type; }));
+}
+
+bool is_only_preserved(std::string_view topic) {
+  return std::ranges::all_of(record_types(), [&](const RecordType& type) {
+    return type.topic != topic || type.treatment == Treatment::preserved;
+  });
+}
+
+}  // namespace
+
+void report_unserved_state(const metadata::Image& image, const io::Path& metadata_log, Findings& findings) {
+  const auto report = [&](const char* kind, std::size_t count, std::string_view noun, std::string_view consequence) {
+    if (count == 0) return;
+    findings.push_back(
+        {Impact::warning, kind, metadata_log,
+         fmt::format("the metadata holds {}, preserved for Kafka but {}", count_of(count, noun), consequence)});
+  };
+  report("acls", image.acls.size(), "ACL", "not enforced: every client may read, write and delete everything");
+  report("quotas", count_quotas(image), "client quota", "not enforced: no client is throttled");
+  report("scram_users", count_scram_users(image), "SCRAM user", "not used: clients are not authenticated");
+  report("delegation_tokens", image.tokens.size(), "delegation token", "not used: clients are not authenticated");
+  report("group_settings", count_configured(image, metadata::ResourceType::group), "group configuration",
+         "not applied: classic groups have no settings of their own");
+  report("client_metrics", count_configured(image, metadata::ResourceType::client_metrics),
+         "client metrics subscription", "not applied: Cordwood collects no client metrics");
+
+  std::string_view previous_topic;
+  for (const RecordType& type : record_types()) {
+    if (std::exchange(previous_topic, type.topic) == type.topic) continue;
+    const auto topic = image.topic(std::string(type.topic));
+    if (topic == nullptr || !is_only_preserved(type.topic)) continue;
+    report("internal_topic", topic->partitions.size(), fmt::format("{} partition", type.topic),
+           fmt::format("not used: Cordwood does not support {}", type.feature));
+  }
+}
+
+}  // namespace cordwood::broker::preflight

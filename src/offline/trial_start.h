@@ -1,0 +1,60 @@
+// Runs the preflight check and the real Broker::start() with all changes kept in memory, for `verify` and
+// `explain start`. The broker has no listener, and neither cleans logs nor applies retention.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/log.h"
+#include "broker/config.h"
+#include "broker/preflight/preflight.h"
+#include "cli/session.h"
+#include "io/overlay_file_system.h"
+#include "offline/session_clock.h"
+
+namespace cordwood::broker {
+class Broker;
+}
+
+namespace cordwood::offline {
+
+// Returns what a start would reject or warn about in a server.properties, apart from the directories that it names.
+// Fails if the file cannot be read.
+Result<broker::preflight::Findings> check_config_file(io::FileSystem& fs, const std::string& path);
+
+// Thread safety: use it from one thread.
+class TrialStart {
+ public:
+  // `session` must outlive this object.
+  TrialStart(cli::Session& session, broker::Config config);
+  ~TrialStart();
+
+  // The findings of the preflight check, preceded by one of kind "start_failed" if the start failed after the check.
+  const broker::preflight::Findings& findings() const { return report_.findings; }
+
+  // The metadata before the start. Null if there is no usable metadata log.
+  const broker::metadata::Image* image() const { return report_.image.get(); }
+
+  // The started broker, or null if the start was rejected or failed.
+  broker::Broker* broker() { return broker_.get(); }
+
+  enum class Phase {
+    whole_start,
+    after_loading,  // Leaves out the recovery of logs. What remains concerns partitions, transactions and groups.
+  };
+  // Returns the distinct WARN and ERROR lines that the start logged, except those that repeat findings().
+  std::vector<std::string> warnings(Phase phase) const;
+
+ private:
+  void start(cli::Session& session, broker::Config config);
+
+  SessionClock clock_;
+  io::OverlayFileSystem overlay_;
+  MemoryLogger logger_;
+  broker::preflight::Report report_;
+  std::size_t lines_until_loaded_ = 0;
+  std::unique_ptr<broker::Broker> broker_;  // Last, because it uses the members above.
+};
+
+}  // namespace cordwood::offline

@@ -1,0 +1,138 @@
+"""`cordwood verify` is clean only if a start succeeds, and notices records that are gone as whole files."""
+
+import json
+import re
+import shutil
+
+import harness
+import pytest
+import wire
+
+
+@pytest.fixture
+def data(start_broker, tmp_path):
+    """A cleanly stopped directory with the topic `orders`: three records in partition 0, and an empty partition 1."""
+    broker = start_broker()
+    with wire.Connection(broker.port) as connection:
+        wire.create_topic(connection, "orders", 2, {"retention.ms": "-1", "internal.segment.bytes": "100"})
+        for _ in range(3):
+            assert wire.produce(connection, "orders", 0, wire.batch([(None, b"value")]))[0] == 0
+    assert broker.stop() == 0
+    return tmp_path / "data"
+
+
+def remove_segment(partition, base_offset):
+    for file in partition.glob(f"{base_offset:020}.*"):
+        file.unlink()
+
+
+@pytest.mark.parametrize("content", [bytes(104), b"", b'{"leaderId":1,"leaderEp', b'{"leaderEpoch":"x"}'])
+def test_unreadable_quorum_state_counts_as_missing(content, data, cordwood, start_broker):
+    state = data / "__cluster_metadata-0/quorum-state"
+    state.write_bytes(content)
+    assert "quorum-state" in cordwood("verify", data).stdout
+    assert start_broker(data).output().count("quorum-state") == 1
+    assert json.loads(state.read_text())["leaderEpoch"] == 2
+
+
+def test_lost_meta_properties_is_found_and_the_way_out_works(data, cordwood, start_broker, fingerprint):
+    (data / "meta.properties").unlink()
+    before = fingerprint(data)
+    verified = cordwood("verify", data, check=False)
+    assert verified.returncode == 1 and str(data / "meta.properties") in verified.stdout
+    with pytest.raises(harness.TestFailure) as failure:
+        start_broker(data)
+    assert fingerprint(data) == before
+    lines = re.findall(r"`([\w.]+=[\w-]+)`", str(failure.value))
+    (data / "meta.properties").write_text("\n".join(lines) + "\n")
+    cordwood("verify", data)
+    with wire.Connection(start_broker(data).port) as connection:
+        assert wire.list_offset(connection, "orders", 0, -1)[2] == 3
+
+
+SMALL_FILES = [
+    "meta.properties",
+    "bootstrap.checkpoint",
+    ".kafka_cleanshutdown",
+    "__cluster_metadata-0/00000000000000000000-0000000000.checkpoint",
+    "__cluster_metadata-0/leader-epoch-checkpoint",
+    "__cluster_metadata-0/partition.metadata",
+    "__cluster_metadata-0/quorum-state",
+    "orders-0/partition.metadata",
+]
+
+
+def change_ids(content):
+    return re.sub(rb"(directory.id=|topic_id: )[\w-]+", rb"\1AQEBAQEBAQEBAQEBAQEBAQ", content)
+
+
+@pytest.mark.parametrize("damage", [lambda content: bytes(len(content)), change_ids], ids=["zeros", "other id"])
+def test_verify_foretells_whether_a_start_succeeds(damage, data, cordwood, start_broker, tmp_path):
+    for number, name in enumerate(SMALL_FILES):
+        content = (data / name).read_bytes()
+        if damage(content) == content:
+            continue
+        copy = shutil.copytree(data, tmp_path / f"copy-{number}")
+        (copy / name).write_bytes(damage(content))
+        verified = cordwood("verify", copy, check=False)
+        try:
+            start_broker(copy).kill()
+        except harness.TestFailure:
+            assert verified.returncode == 1, name
+            assert re.search(f"a start is refused: .*{re.escape(name)}", verified.stdout), verified.stdout
+        else:
+            assert "a start is refused" not in verified.stdout, name
+
+
+def test_partition_in_two_directories_is_found_by_the_trial_start(start_broker, cordwood, tmp_path):
+    first, second = tmp_path / "a", tmp_path / "b"
+    broker = start_broker(first, second)
+    with wire.Connection(broker.port) as connection:
+        wire.create_topic(connection, "orders", 2)
+    assert broker.stop() == 0
+    for directories in ([first, second], [first], [second]):
+        cordwood("verify", *directories)
+    (partition,) = first.glob("orders-*")
+    shutil.copytree(partition, second / partition.name)
+    verified = cordwood("verify", first, second, check=False)
+    assert verified.returncode == 1 and f"{partition.name} is found in both" in verified.stdout
+
+
+def test_deleted_last_segment(golden, cordwood):
+    data = golden("rolled-time")
+    remove_segment(data / "g-time-0", 12)
+    for place in (data, data / "g-time-0"):
+        verified = cordwood("verify", place, check=False)
+        assert verified.returncode == 1 and "g-time-0: missing, offsets 12 to 12" in verified.stdout
+
+
+def test_deleted_middle_segment_is_a_note(data, cordwood):
+    remove_segment(data / "orders-0", 1)
+    assert "orders-0: missing, offsets 1 to 1" in cordwood("verify", data).stdout
+
+
+@pytest.mark.parametrize("also_gone", ["nothing", "__cluster_metadata-0", "*-offset-checkpoint"])
+def test_deleted_partition(also_gone, data, cordwood):
+    for path in [data / "orders-0", *data.glob(also_gone)]:
+        shutil.rmtree(path) if path.is_dir() else path.unlink()
+    verified = cordwood("verify", data, "--json", check=False)
+    assert verified.returncode == 1
+    (finding,) = (line for line in map(json.loads, verified.stdout.splitlines()) if line.get("weight") == "damage")
+    assert (finding["file"], finding["finding"]) == ("orders-0", "missing")
+    assert finding.get("end_offset") == (None if "checkpoint" in also_gone else "3")
+
+
+def test_deleted_topic_is_not_missing_after_a_kill(data, cordwood, start_broker):
+    checkpoint = (data / "recovery-point-offset-checkpoint").read_bytes()
+    broker = start_broker(data)
+    cordwood("topics", "--bootstrap-server", f"127.0.0.1:{broker.port}", "--delete", "--topic", "orders")
+    broker.kill()
+    (data / "recovery-point-offset-checkpoint").write_bytes(checkpoint)
+    assert "missing" not in cordwood("verify", data).stdout
+
+
+def test_open_transaction_is_named(golden, cordwood):
+    data = golden("kill-txn-before")
+    for place in (data, data / "g-kill-txn-0"):
+        output = cordwood("verify", place).stdout
+        assert len(re.findall(r"g-kill-txn-0 is held by an open transaction .* from offset 54", output)) == 1, output
