@@ -1,6 +1,7 @@
 // What PosixFileSystem makes of system calls that are interrupted, do less than asked for, or fail half way.
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 
 
 #include <cerrno>
@@ -183,11 +184,27 @@ TEST(PosixCalls, EachRefusalNamesItsCallAndItsFile) {
 TEST(PosixCalls, ADirectoryIsSyncedWithoutADescriptorToo) {
   PosixFileSystem fs;
   TemporaryDirectory dir;
+  const auto lock = fs.lock(dir / ".lock").value();
   for (const int failure : {EMFILE, EIO}) {
     DisturbedCalls disturbed({.fail_from = 1, .sys_errno = failure, .only = "open"});
     EXPECT_EQ(fs.sync_directory(dir.path()).has_value(), failure == EMFILE);
-    EXPECT_EQ(disturbed.calls().contains("sync"), failure == EMFILE);
+    EXPECT_EQ(disturbed.calls().contains("syncfs"), failure == EMFILE);
   }
+}
+
+TEST(PosixCalls, ADiskErrorIsReportedWithoutADescriptorToo) {
+  PosixFileSystem fs;
+  TemporaryDirectory dir;
+  const auto lock = fs.lock(dir / ".lock").value();
+  rlimit limit{};
+  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &limit), 0);
+  const rlimit none{0, limit.rlim_max};
+  DisturbedCalls disturbed({.fail_from = 1, .sys_errno = EIO, .only = "syncfs"});
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
+  const Result<void> synced = fs.sync_directory(dir.path());
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &limit), 0);
+  ASSERT_FALSE(synced);
+  EXPECT_EQ(synced.error().sys_errno, EIO);
 }
 
 }  // namespace

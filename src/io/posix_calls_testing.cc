@@ -147,6 +147,7 @@ int fsync(int fd) { return is_disturbed("fsync") ? -1 : static_cast<int>(::sysca
 
 // Only counted: a test must not wait for all disks of the machine.
 void sync() noexcept { is_disturbed("sync"); }
+int syncfs(int) noexcept { return is_disturbed("syncfs") ? -1 : 0; }
 
 int close(int fd) {
   const bool disturbed = is_disturbed("close");

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -90,6 +91,27 @@ bool make_directory(NewOwner owner, const Path& path) {
 }
 
 bool same_file(const struct stat& a, const struct stat& b) { return a.st_dev == b.st_dev && a.st_ino == b.st_ino; }
+
+// Syncs the whole file system of `directory` through a descriptor that the process already has on it. A broker always
+// has one for each log directory: its .lock. Unlike sync(2), syncfs(2) reports write errors (since Linux 5.8).
+// Returns `cannot_open` if there is no such descriptor.
+Result<void> sync_through_open_descriptor(const Path& directory, const Error& cannot_open) {
+  constexpr rlim_t kMaxDescriptorsToTry = rlim_t{1} << 20;
+  struct stat wanted;
+  if (::stat(directory.c_str(), &wanted) != 0) return call_failed("stat", directory);
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return cannot_open;
+  const int end = static_cast<int>(std::min(limit.rlim_max, kMaxDescriptorsToTry));
+  for (int fd = 0; fd < end; ++fd) {
+    struct stat before, after;
+    if (::fstat(fd, &before) != 0 || before.st_dev != wanted.st_dev) continue;
+    const int failure = ::syncfs(fd) == 0 ? 0 : errno;
+    if (failure != 0 && failure != EBADF) return system_error(fmt::format("syncfs {}", directory), failure);
+    // The descriptor belongs to other code, which may have closed it meanwhile.
+    if (failure == 0 && ::fstat(fd, &after) == 0 && same_file(before, after)) return {};
+  }
+  return cannot_open;
+}
 
 }  // namespace
 
@@ -186,9 +208,8 @@ Result<void> PosixFileSystem::remove_directory_tree(const Path& directory) {
 Result<void> PosixFileSystem::sync_directory(const Path& directory) {
   Result<UniqueFd> fd = open_fd(directory, O_RDONLY | O_DIRECTORY);
   if (!fd && (fd.error().sys_errno == EMFILE || fd.error().sys_errno == ENFILE)) {
-    // The caller is between two renames and cannot go back. sync(2) is slow, but it needs no descriptor and waits as well.
-    ::sync();
-    return {};
+    // The caller may be between two renames and unable to go back, so a slow sync is better than none.
+    return sync_through_open_descriptor(directory, fd.error());
   }
   PosixFile file(TRY(std::move(fd)), directory);
   return file.sync();
