@@ -117,6 +117,7 @@ class FaultyMapping final : public MappedFile {
   FaultyMapping(std::unique_ptr<MappedFile> inner, std::shared_ptr<Plan> plan, Path path)
       : inner_(std::move(inner)), plan_(std::move(plan)), path_(std::move(path)) {}
   MutableBytesView bytes() override { return inner_->bytes(); }
+  void survive_faults(std::atomic<bool>& faulted) override { inner_->survive_faults(faulted); }
   Result<void> sync() override {
     return plan_->run(FileCall::sync, path_, [&] { return inner_->sync(); });
   }

@@ -4,6 +4,7 @@
 // between the parts. Errors are Errc::io, no_space, not_found, exists, locked; `what` names the call and the path.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,6 +41,10 @@ class MappedFile {
   // Waits until changed pages are on the disk (msync). The file's length is not covered: sync() the File for that,
   // which covers changes made through mappings as well.
   virtual Result<void> sync() = 0;
+  // Touching a page that the file cannot back (it was truncated, or its disk is full or failing) raises SIGBUS. After
+  // this call such an access sets `faulted` instead, and the whole mapping becomes private memory filled with zeros.
+  // `faulted` must outlive the mapping. See io/mapping_guard.h.
+  virtual void survive_faults(std::atomic<bool>& /*faulted*/) {}
 };
 
 // An open file. Reads are safe beside one writer. Closing happens in the destructor, which only logs nothing: use

@@ -12,6 +12,8 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "io/mapping_guard.h"
+
 namespace cordwood::io {
 
 namespace {
@@ -43,6 +45,7 @@ class PosixMapping final : public MappedFile {
  public:
   PosixMapping(void* start, std::size_t size, Path path) : start_(start), size_(size), path_(std::move(path)) {}
   ~PosixMapping() override {
+    guard_.reset();
     if (size_ > 0) ::munmap(start_, size_);
   }
   PosixMapping(const PosixMapping&) = delete;
@@ -53,11 +56,15 @@ class PosixMapping final : public MappedFile {
     if (size_ > 0 && ::msync(start_, size_, MS_SYNC) != 0) return call_failed("msync", path_);
     return {};
   }
+  void survive_faults(std::atomic<bool>& faulted) override {
+    if (size_ > 0) guard_.emplace(bytes(), faulted);
+  }
 
  private:
   void* start_;
   std::size_t size_;
   Path path_;
+  std::optional<MappingGuard> guard_;
 };
 
 }  // namespace

@@ -5,12 +5,13 @@
 #include <algorithm>
 #include <cstring>
 
+#include "io/mapping_guard.h"
+
 namespace cordwood::storage {
 
 namespace {
 // Blocks are asked for in steps that grow with the file: one system call for many entries, and of a small index no more disk
 // than a mapped page takes. What a step is ahead of the entries goes with the trim at the roll.
-constexpr std::int64_t kSmallestStep = 4 * KiB;
 constexpr std::int64_t kLargestStep = 128 * KiB;
 }  // namespace
 
@@ -48,8 +49,28 @@ Result<std::unique_ptr<IndexFile>> IndexFile::open(io::FileSystem& fs, io::Path 
   return index;
 }
 
-Result<void> IndexFile::open_locked() const {
-  if (!file_) file_ = TRY(fs_->open(path_, io::OpenMode::read_write));
+Result<std::shared_ptr<io::File>> IndexFile::open_unchanged() const {
+  Result<std::shared_ptr<io::File>> file = fs_->open(path_, io::OpenMode::read_write);
+  if (!file && file.error().code != Errc::not_found) return file;
+  if (file && TRY((*file)->size()) == length_) return file;
+  detached_ = true;
+  return std::shared_ptr<io::File>();
+}
+
+Result<void> IndexFile::open_for_change_locked() {
+  if (!file_) file_ = TRY(fs_->open(path_, io::OpenMode::create));
+  if (TRY(file_->size()) != length_) detached_ = true;
+  if (!is_detached()) return {};
+  // What is left of the file is dropped too. Padded with zeros, or ending early, it would mislead Kafka's retention.
+  unmap_locked();
+  ready_for_appends_ = false;
+  restarted_ = true;
+  changed_ = true;
+  count_ = 0;
+  reserved_ = {};
+  TRY(file_->truncate({0}));
+  length_ = {0};
+  detached_ = false;
   return {};
 }
 
@@ -61,9 +82,16 @@ void IndexFile::unmap_locked() const {
 
 Result<void> IndexFile::map_locked() const {
   unmap_locked();
-  TRY(open_locked());
+  if (!file_) file_ = TRY(open_unchanged());
+  if (is_detached()) return {};
   ByteCount whole{length_.value - length_.value % entry_size()};
-  map_ = TRY(file_->map(whole));
+  Result<std::unique_ptr<io::MappedFile>> mapping = file_->map(whole);
+  if (!mapping && mapping.error().code == Errc::invalid && TRY(file_->size()) != length_) {
+    detached_ = true;  // truncated since it was opened
+    return {};
+  }
+  map_ = TRY(std::move(mapping));
+  map_->survive_faults(detached_);
   start_ = map_->bytes().data();
   mapped_entries_ = whole.value / entry_size();
   return {};
@@ -72,13 +100,12 @@ Result<void> IndexFile::map_locked() const {
 Result<void> IndexFile::map() const {
   ReadersGate::Closure alone(gate_);
   Descriptor until_the_end{*this};
-  if (mapped_entries_ >= entries()) return {};
+  if (mapped_entries_ >= entries() || is_detached()) return {};
   return map_locked();
 }
 
 Result<void> IndexFile::set_length_locked(ByteCount length) {
   if (length == length_) return {};
-  TRY(open_locked());
   TRY(file_->truncate(length));
   length_ = length;
   reserved_ = std::min(reserved_, length);
@@ -86,7 +113,7 @@ Result<void> IndexFile::set_length_locked(ByteCount length) {
 }
 
 Result<void> IndexFile::grow_locked() {
-  if (!file_) file_ = TRY(fs_->open(path_, io::OpenMode::create));
+  TRY(open_for_change_locked());
   ByteCount length = std::max(capacity_, {entries() * entry_size()});
   TRY(set_length_locked(length));
   max_entries_ = length.value / entry_size();
@@ -98,14 +125,18 @@ Result<void> IndexFile::grow_locked() {
 Result<void> IndexFile::append(BytesView added) {
   CHECK(added.size() % entry_size_ == 0, "entries of {} bytes in {}", entry_size_, added.size());
   if (added.empty()) return {};
-  const std::int64_t count = entries();
-  const std::int64_t new_count = count + static_cast<std::int64_t>(added.size() / entry_size_);
-  if (new_count > max_entries()) return Error{Errc::limit, fmt::format("{} is full: {} entries", path(), count)};
-  for (;;) {
+  const auto added_count = static_cast<std::int64_t>(added.size() / entry_size_);
+  if (entries() + added_count > max_entries()) {
+    return Error{Errc::limit, fmt::format("{} is full: {} entries", path(), entries())};
+  }
+  for (bool has_grown = false;; has_grown = true) {
     {
       ReadersGate::Pass inside(gate_);
-      if (ready_for_appends_) {
+      if (ready_for_appends_ && (has_grown || !is_detached())) {
+        const std::int64_t count = entries();
+        const std::int64_t new_count = count + added_count;
         TRY(reserve({new_count * entry_size()}));
+        if (is_detached()) return {};  // the rebuild will add these entries
         std::memcpy(start_ + count * entry_size(), added.data(), added.size());
         // Marked after the bytes are there: a sync that clears the mark has them, one that came before leaves it standing.
         changed_.store(true, std::memory_order_release);
@@ -122,9 +153,11 @@ Result<void> IndexFile::append(BytesView added) {
 // Inside of the gate.
 Result<void> IndexFile::reserve(ByteCount end) {
   if (end <= reserved_) return {};
-  const std::int64_t step = std::clamp(reserved_.value / kSmallestStep * kSmallestStep, kSmallestStep, kLargestStep);
+  const auto page = static_cast<std::int64_t>(io::page_size());
+  const std::int64_t step = std::clamp(reserved_.value / page * page, page, std::max(page, kLargestStep));
   const ByteCount wanted = std::min<ByteCount>({(end.value + step - 1) / step * step}, length_);
-  const std::shared_ptr<io::File> file = TRY(fs_->open(path_, io::OpenMode::read_write));
+  const std::shared_ptr<io::File> file = TRY(open_unchanged());
+  if (!file) return {};
   TRY(file->reserve(wanted));
   reserved_ = wanted;
   return {};
@@ -168,8 +201,9 @@ Result<void> IndexFile::reset() {
   changed_ = true;
   reserved_ = {};
   ready_for_appends_ = false;
-  if (!file_) file_ = TRY(fs_->open(path_, io::OpenMode::create));
+  TRY(open_for_change_locked());
   TRY(set_length_locked({0}));
+  restarted_ = false;
   TRY(set_length_locked(capacity_));
   max_entries_ = capacity_.value / entry_size();
   return {};
@@ -180,7 +214,7 @@ Result<void> IndexFile::resize_to_capacity() {
   Descriptor until_the_end{*this};
   unmap_locked();
   ready_for_appends_ = false;
-  if (!file_) file_ = TRY(fs_->open(path_, io::OpenMode::create));
+  TRY(open_for_change_locked());
   ByteCount length = std::max(capacity_, {entries() * entry_size()});
   TRY(set_length_locked(length));
   max_entries_ = length.value / entry_size();
@@ -190,6 +224,7 @@ Result<void> IndexFile::resize_to_capacity() {
 Result<void> IndexFile::trim() {
   ReadersGate::Closure alone(gate_);
   Descriptor until_the_end{*this};
+  if (is_detached() || length_ != ByteCount{entries() * entry_size()}) TRY(open_for_change_locked());
   std::int64_t count = entries();
   ByteCount length{count * entry_size()};
   max_entries_ = count;
@@ -223,6 +258,8 @@ Result<void> IndexFile::replaced() {
   reserved_ = {};
   ready_for_appends_ = false;
   changed_ = false;
+  detached_ = false;
+  restarted_ = false;
   count_ = length_.value / entry_size();
   max_entries_ = count_.load();
   return {};
@@ -243,7 +280,11 @@ Result<void> IndexFile::remove() {
 Result<void> IndexFile::sync() {
   std::lock_guard one_at_a_time(sync_);
   if (!changed_.exchange(false, std::memory_order_acq_rel)) return {};
-  Result<std::shared_ptr<io::File>> file = fs_->open(path(), io::OpenMode::read_write);
+  const Result<std::shared_ptr<io::File>> file = [&] {
+    ReadersGate::Pass inside(gate_);
+    return open_unchanged();
+  }();
+  if (file && !*file) return {};  // detached: the rebuild writes a durable file
   // An fsync covers what was written through a mapping, too, also through one that is gone.
   Result<void> synced = file ? (*file)->sync() : Result<void>(file.error());
   if (!synced) changed_ = true;

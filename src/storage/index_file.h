@@ -8,6 +8,10 @@
 // Threads: one writer, and readers beside it. Append and readers never wait for each other; only what shortens, maps or
 // unmaps the file waits for them, because touching a page behind the end of a file is SIGBUS. sync() and close_files() may
 // run on a third thread.
+//
+// Another process may truncate, replace or remove the file, and a disk may fail to back a mapped page. The index then
+// loses its entries: it reads as empty, the next change starts an empty file, and has_lost_entries() tells the owner to
+// rebuild it. None of this is an error.
 #pragma once
 
 #include <algorithm>
@@ -46,7 +50,7 @@ class IndexFile {
     for (bool can_be_mapped = true;;) {
       {
         ReadersGate::Pass inside(gate_);
-        std::int64_t count = entries();
+        std::int64_t count = is_detached() ? 0 : entries();
         if (mapped_entries_ >= count || !can_be_mapped) {
           return use(BytesView(start_, static_cast<std::size_t>(std::min(count, mapped_entries_)) * entry_size_));
         }
@@ -62,6 +66,8 @@ class IndexFile {
 
   std::int64_t entries() const { return count_.load(std::memory_order_acquire); }
   std::int64_t max_entries() const { return max_entries_.load(std::memory_order_relaxed); }
+  // Stays true until reset() or replaced().
+  bool has_lost_entries() const { return is_detached() || restarted_.load(); }
   ByteCount size_on_disk() const;
   io::Path path() const;
 
@@ -94,8 +100,12 @@ class IndexFile {
     ~Descriptor() { owner.file_.reset(); }
   };
   Result<void> reserve(ByteCount end);
+  bool is_detached() const { return detached_.load(); }
+  // Opens the file. Returns null and sets detached_ if it is missing or has another length. The caller is inside the
+  // gate or has closed it.
+  Result<std::shared_ptr<io::File>> open_unchanged() const;
   // These expect the gate to be closed.
-  Result<void> open_locked() const;
+  Result<void> open_for_change_locked();  // a detached index restarts with an empty file
   Result<void> map_locked() const;
   Result<void> set_length_locked(ByteCount length);
   Result<void> grow_locked();
@@ -107,6 +117,9 @@ class IndexFile {
   std::atomic<std::int64_t> count_{0};
   std::atomic<std::int64_t> max_entries_{0};
   std::atomic<bool> changed_{false};  // since the last sync
+  // The file or the mapping does not hold the entries. Also set by the SIGBUS handler, so it must outlive map_.
+  mutable std::atomic<bool> detached_{false};
+  std::atomic<bool> restarted_{false};  // it was detached, and lacks the entries from before that
 
   // Changes only while it is closed:
   mutable ReadersGate gate_;

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "io/faulty_file_system.h"
+#include "io/mapping_guard.h"
 #include "io/memory_file_system.h"
 #include "io/temporary_directory_testing.h"
 
@@ -304,17 +305,19 @@ TEST_F(IndexFileTest, SyncsOnlyWhatChanged) {
 }
 
 TEST_F(IndexFileTest, AsksForBlocksBeforeItWritesToThem) {
-  auto index = IndexFile::open(fs, "/i", kSize, {3 * 4096}, IndexGrowth::full).value();
+  const auto page = static_cast<std::int64_t>(io::page_size());
+  auto index = IndexFile::open(fs, "/i", kSize, {3 * page}, IndexGrowth::full).value();
   fs.clear_trace();
   fill(*index, 1);
-  fill(*index, 512);
-  fill(*index, 513);
-  fill(*index, 3 * 512);
+  fill(*index, page / 8);
+  fill(*index, page / 8 + 1);
+  fill(*index, 3 * page / 8);
   std::vector<std::string> reserved;
   for (const std::string& call : fs.trace()) {
     if (call.starts_with("reserve")) reserved.push_back(call);
   }
-  EXPECT_EQ(reserved, (std::vector<std::string>{"reserve /i 4096", "reserve /i 8192", "reserve /i 12288"}));
+  const auto pages = [&](std::int64_t count) { return "reserve /i " + std::to_string(count * page); };
+  EXPECT_EQ(reserved, (std::vector<std::string>{pages(1), pages(2), pages(3)}));
   fs.arm({.counted = io::FileCall::reserve, .fail_at = 1, .sys_errno = 28});
   index->reset().value();
   EXPECT_EQ(index->append(entry(1)).error().code, Errc::no_space);

@@ -58,6 +58,7 @@ class OffsetIndex {
 
   std::int64_t entries() const { return file_->entries(); }
   std::int64_t max_entries() const { return file_->max_entries(); }
+  bool has_lost_entries() const { return file_->has_lost_entries(); }  // see storage/index_file.h
   bool is_full() const { return entries() >= max_entries(); }
   std::optional<IndexEntry> entry(std::int64_t i) const;  // nothing when i is out of range
   std::optional<IndexEntry> last() const;

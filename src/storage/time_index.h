@@ -50,6 +50,7 @@ class TimeIndex {
 
   std::int64_t entries() const { return file_->entries(); }
   std::int64_t max_entries() const { return file_->max_entries(); }
+  bool has_lost_entries() const { return file_->has_lost_entries(); }  // see storage/index_file.h
   bool is_full() const { return entries() >= max_entries() - 1; }  // one slot is reserved
   std::optional<TimeEntry> entry(std::int64_t i) const;
   // The number of the first entry that lies below base_offset or does not exceed the one before it in both fields.
