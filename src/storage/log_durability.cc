@@ -29,10 +29,20 @@ Result<void> PartitionLog::Impl::save_epochs() {
 }
 
 Result<void> PartitionLog::Impl::flush_up_to(Offset offset, FlushScope scope) {
+  constexpr int kMaxAttempts = 3;
+  for (int attempt = 1;; ++attempt) {
+    Result<void> flushed = flush_once(offset, scope);
+    const bool met_missing_file = !flushed && flushed.error().code == Errc::not_found && !failed.load();
+    if (!met_missing_file || attempt == kMaxAttempts) return flushed;
+  }
+}
+
+Result<void> PartitionLog::Impl::flush_once(Offset offset, FlushScope scope) {
   MutexLock flush_lock(flush_mu);
   // Under the lock: after the fsync that this one waited for has failed, nothing would look unsynced any more.
   if (std::optional<Error> refused = refusal()) return *refused;
   const Offset point = recovery_point.load(std::memory_order_acquire);
+  const auto list = segments_view.load();
   SegmentList to_sync;
   std::shared_ptr<Segment> active_segment;
   std::vector<io::Path> small_files;
@@ -88,6 +98,7 @@ Result<void> PartitionLog::Impl::flush_up_to(Offset offset, FlushScope scope) {
     for (const auto& segment : to_sync) {
       const bool records_only = scope == FlushScope::records && segment == active_segment;
       TRY(records_only ? segment->sync_records() : segment->sync());
+      if (segment->has_lost_index()) ask_for_repair();
     }
     if (new_files || !small_files.empty()) TRY(env.fs->sync_directory(where));
     if (new_directory) TRY(env.fs->sync_directory(io::Path(io::parent_of(where))));
@@ -97,7 +108,7 @@ Result<void> PartitionLog::Impl::flush_up_to(Offset offset, FlushScope scope) {
     {
       MutexLock lock(mu);
       if (renamed) return {};  // deleted meanwhile: a file that is gone is no failure of the disk
-      if (is_out_of_descriptors(synced.error())) {
+      if (is_out_of_descriptors(synced.error()) || survives_missing_file(synced.error(), list)) {
         // No fsync has failed, some did not come to pass: the next flush has it all to do again.
         unsynced_snapshots.insert(unsynced_snapshots.begin(), due_snapshots.begin(), due_snapshots.end());
         directory_unsynced |= new_directory;
@@ -145,7 +156,8 @@ Result<void> PartitionLog::close_cleanly() {
     MutexLock lock(impl_->mu);
     if (impl_->closed) return {};
     impl_->closed = true;
-    if (!impl_->is_metadata_log) trimmed = impl_->active().become_inactive();
+    trimmed = impl_->check_active_file();
+    if (trimmed && !impl_->is_metadata_log) trimmed = impl_->close_active_segment();
   }
   if (!trimmed && trimmed.error().code != Errc::no_space) {
     impl_->fail(trimmed.error());

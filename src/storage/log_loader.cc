@@ -74,6 +74,8 @@ class Loader {
       if (loaded || !overflowed_) return loaded;
       TRY(split_segment(environment_, directory_, options_, *std::exchange(overflowed_, std::nullopt), report_));
       report_.segments_recovered = 0;
+      report_.bytes_checked = {};
+      unsaved_producers_.reset();
     }
   }
 
@@ -104,8 +106,9 @@ class Loader {
     if (epochs_lost_ && options_.log_start_checkpoint < log.log_end) TRY(restore_epochs(log, inventory.epochs));
     TRY(log.epochs.truncate_from_end(log.log_end));
     log.log_start = std::max(options_.log_start_checkpoint, log.segments.front()->base_offset());
-    // Retention may have moved the start further than what was written of it before the process died.
-    TRY(log.epochs.truncate_from_start(log.log_start));
+    // As in Kafka's LogLoader, only the checkpointed start counts here, not the first segment. A tiered log starts
+    // below its local segments, and Kafka deletes the remote segments of epochs that are not in this file.
+    TRY(log.epochs.truncate_from_start(options_.log_start_checkpoint));
     TRY(reload_producers(log));
     if (inventory.damaged) TRY(finish_interrupted(fs_, directory_));
     return log;
@@ -126,6 +129,7 @@ class Loader {
     RecoveryContext context{environment_, options_, log.snapshots, log.epochs, report_, [&](const FoundCut& cut) {
                               return keep_what_a_cut_takes(environment_, directory_, report_, cut, later);
                             }};
+    context.unsaved_producers = &unsaved_producers_;
     Result<ByteCount> cut = recover_segment(context, segment, log.segments);
     if (context.overflowed) overflowed_ = segment.base_offset();
     return cut;
@@ -281,6 +285,12 @@ class Loader {
 
   Result<void> find_log_end(LoadedLog& log) {
     std::optional<Segment::End> end;
+    const Offset known_end = std::max(options_.recovery_point_checkpoint, options_.high_watermark_checkpoint);
+    if (log.segments.empty() && known_end > options_.log_start_checkpoint) {
+      environment_.logger->warn("{} had records up to offset {} according to the checkpoints, but has no segments. It "
+                                "starts again empty at offset {}. If you have a copy, stop the broker and put it back",
+                                directory_, known_end, options_.log_start_checkpoint);
+    }
     if (!log.segments.empty()) {
       end = TRY(log.segments.back()->find_end());
       const bool starts_wrong = end->valid_end == FilePosition{0} && !log.segments.back()->empty();
@@ -355,6 +365,7 @@ class Loader {
   bool directory_is_new_ = false;
   bool epochs_lost_ = false;   // or wrong: to be read from the batches
   bool epochs_wrong_ = false;
+  std::optional<ProducerState> unsaved_producers_;  // see RecoveryContext
   std::optional<Offset> overflowed_;  // the base of a segment that must be split
 };
 

@@ -59,6 +59,9 @@ struct RecoveryContext {
   RecoveryReport& report;
   std::function<Result<void>(const FoundCut&)> before_cut;
   bool overflowed = false;  // why it failed: an offset does not fit the segment; split_segment() helps
+  // Kept from one segment to the next: the producer state at the end of the last one, if its snapshot could not be
+  // written. Without it, each segment would replay the log from the last snapshot that exists.
+  std::optional<ProducerState>* unsaved_producers = nullptr;
 };
 Result<ByteCount> recover_segment(RecoveryContext& context, Segment& segment, const SegmentList& segments);
 

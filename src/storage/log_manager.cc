@@ -191,6 +191,16 @@ void LogManager::Impl::set_offline(std::size_t directory, const Error& why) {
   if (tell) tell(directory);
 }
 
+void LogManager::Impl::log_failed(std::size_t directory, const Error& why) {
+  if (why.code == Errc::not_found) {
+    has_vanished(directory);
+  } else {
+    set_offline(directory, why);
+  }
+}
+
+void LogManager::set_producer_expiration(DurationMs expiration) { impl_->producer_expiration = expiration; }
+
 void LogManager::on_directory_failure(std::function<void(std::size_t directory)> callback) {
   MutexLock lock(impl_->failure_mu);
   impl_->failure_callback = std::move(callback);
@@ -233,10 +243,11 @@ std::optional<Uuid> LogManager::directory_of(const TopicPartition& partition) co
 }
 
 // Null when another log has the name already.
-std::shared_ptr<PartitionLog> LogManager::Impl::add(std::shared_ptr<PartitionLog> log, std::size_t directory) {
+std::shared_ptr<PartitionLog> LogManager::Impl::add(std::shared_ptr<PartitionLog> log, std::size_t directory,
+                                                    std::optional<InheritedStart> inherited_start) {
   {
     std::unique_lock lock(table_mu);
-    if (!table.emplace(log->partition(), Entry{log, directory}).second) return nullptr;
+    if (!table.emplace(log->partition(), Entry{log, directory, inherited_start}).second) return nullptr;
     ++managed[directory]->logs;
   }
   log->draw_on(managed[directory]->headroom);
@@ -269,6 +280,34 @@ std::vector<std::size_t> LogManager::Impl::directories_for_new_log(std::optional
 Result<std::shared_ptr<PartitionLog>> LogManager::get_or_create(const TopicPartition& partition, Uuid topic_id,
                                                                 const LogConfig& config,
                                                                 std::optional<Uuid> directory_id) {
+  Result<std::shared_ptr<PartitionLog>> log = find_or_create(partition, topic_id, config, directory_id);
+  if (log) {
+    impl_->creation_retries.succeeded();
+  } else if (is_shortage(log.error())) {
+    impl_->creation_retries.failed(partition);
+  }
+  return log;
+}
+
+std::optional<LogManager::LostLog> LogManager::take_lost_log(const TopicPartition& partition) {
+  MutexLock create_lock(impl_->create_mu);
+  auto lost = impl_->lost_logs.extract(partition);
+  if (lost.empty()) return std::nullopt;
+  return std::move(lost.mapped());
+}
+
+Result<void> LogManager::Impl::remove_half_created(const TopicPartition& partition) {
+  for (auto it = half_created.find(partition); it != half_created.end(); it = half_created.find(partition)) {
+    const std::optional<std::size_t> index = directory_index(it->second);
+    if (index && !managed[*index]->offline.load()) TRY(env.fs->remove_directory_tree(it->second));
+    half_created.erase(it);
+  }
+  return {};
+}
+
+Result<std::shared_ptr<PartitionLog>> LogManager::find_or_create(const TopicPartition& partition, Uuid topic_id,
+                                                                 const LogConfig& config,
+                                                                 std::optional<Uuid> directory_id) {
   if (std::shared_ptr<PartitionLog> log = find(partition)) {
     TRY(log->set_topic_id(topic_id));
     return log;
@@ -291,6 +330,7 @@ Result<std::shared_ptr<PartitionLog>> LogManager::get_or_create(const TopicParti
     TRY(impl_->write_offsets(true, true));
     impl_->stale_checkpoints = std::move(staying);
   }
+  TRY(impl_->remove_half_created(partition));
   Error last_error{Errc::closed, "every log directory is offline"};
   for (std::size_t index : impl_->directories_for_new_log(directory_id)) {
     if (impl_->has_vanished(index)) continue;  // it must not come back empty
@@ -299,8 +339,10 @@ Result<std::shared_ptr<PartitionLog>> LogManager::get_or_create(const TopicParti
     OpenOptions options;
     options.config = config;
     options.producer = impl_->options.producer;
+    options.producer.expiration_ms = impl_->producer_expiration;
     options.last_stop = StopKind::clean;
     const io::Path path = io::join(impl_->managed[index]->path, partition.to_string());
+    const Result<bool> existed = impl_->env.fs->exists(path);
     Result<std::shared_ptr<PartitionLog>> log = PartitionLog::open(impl_->env, path, partition, options);
     if (log) {
       Result<void> named = (*log)->set_topic_id(topic_id);
@@ -312,13 +354,16 @@ Result<std::shared_ptr<PartitionLog>> LogManager::get_or_create(const TopicParti
     }
     last_error = log.error();
     if (!is_disk_trouble(last_error)) return last_error;
+    if (existed && !*existed) impl_->half_created.emplace(partition, path);
     if (last_error.code != Errc::no_space) impl_->set_offline(index, last_error);
+    if (is_out_of_descriptors(last_error)) break;  // the next directory would fail the same way
   }
   return last_error;
 }
 
 Result<void> LogManager::remove(const TopicPartition& partition) {
   MutexLock create_lock(impl_->create_mu);
+  impl_->remove_half_created(partition).has_value();  // what stays holds no records, and becomes a stray
   if (impl_->remove_pending(partition)) return {};
   Impl::Entry entry;
   {
@@ -338,7 +383,12 @@ Result<void> LogManager::remove(const TopicPartition& partition) {
   const DurationMs delay = entry.log->config().file_delete_delay_ms;
   entry.log->close_abruptly();
   impl_->cleaner->resume(partition);
-  if (!renamed) {
+  if (!renamed && renamed.error().code == Errc::no_space) {
+    // A full disk may lack the space for the longer name. Deleting the files at once frees some.
+    renamed = impl_->remove_log_directory(entry.log->directory());
+  }
+  const bool was_gone = !renamed && renamed.error().code == Errc::not_found && !impl_->has_vanished(entry.directory);
+  if (!renamed && !was_gone) {
     impl_->set_offline(entry.directory, renamed.error());
     return renamed;
   }

@@ -77,6 +77,8 @@ class LogManager {
     std::optional<DurationMs> grace;
     // Of every log that was not open when load() returned: it is now, or never will be (its directory failed, it was
     // removed meanwhile). On a thread of the crew.
+    // With this callback, shortages of descriptors or disk space are retried in the background, and it is called from
+    // there too: after each further attempt to open a log, and when a failed get_or_create() should be repeated.
     std::function<void(const TopicPartition&)> loaded_late;
     // Asked while load() waits; true makes it stop the recoveries, save what they achieved, and answer Errc::closed.
     std::function<bool()> stop_requested;
@@ -98,6 +100,13 @@ class LogManager {
   // fewest logs. Errors: closed while its log is loading, or when that failed; those of PartitionLog::open.
   Result<std::shared_ptr<PartitionLog>> get_or_create(const TopicPartition& partition, Uuid topic_id,
                                                       const LogConfig& config, std::optional<Uuid> directory_id = {});
+  // A partition that had records according to the checkpoints, and for which load() found no directory.
+  struct LostLog {
+    io::Path log_directory;
+    Offset end_offset;
+  };
+  // Returns it once, to the caller that creates an empty log in its place.
+  std::optional<LostLog> take_lost_log(const TopicPartition& partition);
   // Renames to "-delete" at once (a log that is loading: as soon as that has stopped) and removes after
   // file.delete.delay.ms. Absent is fine.
   Result<void> remove(const TopicPartition& partition);
@@ -110,6 +119,9 @@ class LogManager {
   // Takes directories offline that are not there any more, looks how much room the others have, and tells their logs
   // (PartitionLog::set_short_of_space). Every second of the background work.
   void check_space();
+
+  // Changes producer.id.expiration.ms for all logs, open or not. May be called before load().
+  void set_producer_expiration(DurationMs expiration);
 
   // --- moves between log directories (log_mover.h has their pace) ---
   // The log goes on in the directory with the index `to`, of which `copy` has nearly all; its checkpoints and the cleaner's go
@@ -151,6 +163,8 @@ class LogManager {
  private:
   struct Impl;
   explicit LogManager(std::unique_ptr<Impl> impl);
+  Result<std::shared_ptr<PartitionLog>> find_or_create(const TopicPartition& partition, Uuid topic_id,
+                                                       const LogConfig& config, std::optional<Uuid> directory_id);
   std::unique_ptr<Impl> impl_;
 };
 

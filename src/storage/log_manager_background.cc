@@ -1,12 +1,14 @@
 // The part of LogManager that runs beside the requests: checkpoints, expiry, flush, removal; and its end.
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <thread>
 
 #include "storage/group_commit.h"
+#include "storage/linked_directory.h"
 #include "storage/log_manager_impl.h"
 
 namespace cordwood::storage {
@@ -40,13 +42,16 @@ Result<void> LogManager::Impl::write_directory_offsets(std::size_t directory, bo
     const Offset start = entry.log->log_start_offset();
     if (first_base && start > *first_base) {
       now.log_starts[partition] = start;
+    } else if (entry.inherited_start && entry.inherited_start->loaded == start) {
+      now.log_starts[partition] = entry.inherited_start->checkpointed;
     } else {
       now.log_starts.erase(partition);
     }
   }
   const auto write = [&](const char* name, const OffsetsByPartition& offsets) REQUIRES(target.checkpoint_mu) -> Result<void> {
     const auto it = target.written.find(name);
-    if (it != target.written.end() && it->second == offsets) return {};
+    const bool is_unchanged = it != target.written.end() && it->second == offsets;
+    if (is_unchanged && TRY(env.fs->exists(io::join(target.path, name)))) return {};
     TRY(write_offset_checkpoint(*env.fs, io::join(target.path, name), offsets));
     target.written[name] = offsets;
     return {};
@@ -87,6 +92,8 @@ Result<void> LogManager::write_checkpoints() {
 namespace {
 // Of idle segments with unsynced records, a minute: enough to keep up, and little for a disk.
 constexpr std::size_t kIdleSyncs = 100;
+// Between two attempts at background work that lacked descriptors or disk space.
+constexpr DurationMs kShortageRetryDelay{1000};
 }  // namespace
 
 // A roll asks for a flush of what it closed; a failed write takes the directory offline.
@@ -105,7 +112,7 @@ void LogManager::Impl::watch(const std::shared_ptr<PartitionLog>& watched) {
   });
   log->on_failure([this, log](const Error& why) {
     if (ended.load()) return;
-    if (const std::optional<std::size_t> index = directory_index(log->directory())) set_offline(*index, why);
+    if (const std::optional<std::size_t> index = directory_index(log->directory())) log_failed(*index, why);
   });
   log->on_index_damage([this, log] { repair_later(log->weak_from_this()); });
   remove_retired_later(watched);
@@ -117,6 +124,10 @@ void LogManager::Impl::repair_later(std::weak_ptr<PartitionLog> log) {
     if (!alive) return;
     const Result<void> repaired = alive->repair_indexes();
     if (repaired || repaired.error().code == Errc::closed) return;
+    if (repaired.error().code == Errc::not_found) {
+      const Result<bool> replaced = alive->check_files();
+      if (replaced && *replaced) return repair_later(weak);
+    }
     env.logger->warn("{}: an index cannot be made anew: {}", alive->directory(), repaired.error().message());
   });
 }
@@ -161,12 +172,46 @@ void LogManager::Impl::schedule_removal(const io::Path& deleted_directory, Durat
     }
   }
   run_later(delay, [this, deleted_directory] {
-    Result<void> removed = env.fs->remove_directory_tree(deleted_directory);
-    // A look-up that was still under way has made an index file anew.
-    if (!removed && removed.error().sys_errno == ENOTEMPTY) removed = env.fs->remove_directory_tree(deleted_directory);
+    const Result<void> removed = remove_log_directory(deleted_directory);
     if (removed) return;
-    if (const std::optional<std::size_t> index = directory_index(deleted_directory)) set_offline(*index, removed.error());
+    if (is_out_of_descriptors(removed.error())) schedule_removal(deleted_directory, kShortageRetryDelay);
+    if (const std::optional<std::size_t> index = directory_index(deleted_directory)) log_failed(*index, removed.error());
   });
+}
+
+Result<void> LogManager::Impl::remove_log_directory(const io::Path& path) {
+  // Returns why files stay in the target of the link, or an empty text.
+  const auto clear = [&](const io::Path& target) -> Result<std::string> {
+    std::vector<io::Path> in_use;
+    for (std::size_t i = 0; i < managed.size(); ++i) {
+      for (const PendingPtr& pending : pending_in(i)) {
+        if (!pending->removed.load()) in_use.push_back(io::join(managed[i]->path, pending->name));
+      }
+    }
+    for (const Entry& entry : entries()) in_use.push_back(entry.log->directory());
+    for (const io::Path& other : in_use) {
+      const Result<io::Path> resolved = env.fs->canonical(other);
+      if (resolved && *resolved == target) return fmt::format("{} uses the same directory", other);
+    }
+    const std::vector<std::string> others = TRY(remove_log_files(*env.fs, target));
+    if (others.empty()) return std::string();
+    constexpr std::size_t kMaxNames = 10;
+    return fmt::format("the log's files are deleted, but {} other entries are not ({})", others.size(),
+                       fmt::join(std::span(others).first(std::min(kMaxNames, others.size())), ", "));
+  };
+  if (const std::optional<io::Path> target = TRY(link_target(*env.fs, path))) {
+    const Result<std::string> kept = clear(*target);
+    if (!kept && is_out_of_descriptors(kept.error())) return kept.error();
+    // The target lies outside the log directory, so an error there says nothing about this disk.
+    if (!kept || !kept->empty()) {
+      env.logger->warn("{} is a symbolic link, and files stay in its target {}: {}. Delete those that you do not need",
+                       path, *target, kept ? *kept : kept.error().message());
+    }
+  }
+  Result<void> removed = env.fs->remove_directory_tree(path);
+  // A lookup that was still under way has created an index file.
+  if (!removed && removed.error().sys_errno == ENOTEMPTY) removed = env.fs->remove_directory_tree(path);
+  return removed;
 }
 
 DurationMs LogManager::Impl::flush_if_overdue(const std::shared_ptr<PartitionLog>& log) {
@@ -214,7 +259,7 @@ void LogManager::Impl::check_retention_of(const Entry& entry) {
   Result<void> checked = check();
   if (checked || checked.error().code == Errc::closed) return;
   if (checked.error().code == Errc::no_space) return env.logger->warn("{}: {}", entry.log->directory(), checked.error().message());
-  set_offline(entry.directory, checked.error());
+  log_failed(entry.directory, checked.error());
 }
 
 void LogManager::check_retention() {
@@ -253,7 +298,10 @@ void LogManager::start_background(Executor& executor, GroupCommit* group_commit)
   impl.repeat(watermarks, watermarks, [&impl] { impl.write_offsets(false, true).has_value(); });
   const DurationMs expiry = impl.options.producer_expiration_check_interval;
   impl.repeat(expiry, expiry, [&impl] {
-    for (const Impl::Entry& entry : impl.entries()) entry.log->expire_producers();
+    for (const Impl::Entry& entry : impl.entries()) {
+      entry.log->set_producer_expiration(impl.producer_expiration);
+      entry.log->expire_producers();
+    }
   });
   if (impl.options.flush_scheduler_interval == DurationMs{INT64_MAX}) {
     impl.run_later(DurationMs{0}, [&impl] { impl.pace_flushes({}, impl.env.clock->monotonic()); });
@@ -262,6 +310,7 @@ void LogManager::start_background(Executor& executor, GroupCommit* group_commit)
   }
   constexpr DurationMs kSpaceInterval{1000};
   impl.repeat(DurationMs{0}, kSpaceInterval, [this] { check_space(); });
+  impl.repeat(kShortageRetryDelay, kShortageRetryDelay, [&impl] { impl.retry_postponed(); });
   impl.repeat(kIdleCheckInterval, kIdleCheckInterval, [&impl] { impl.env.open_files->close_idle(kIdleSyncs); });
 }
 
@@ -317,8 +366,15 @@ Result<void> LogManager::shut_down(std::int64_t broker_epoch) {
     note(i, Error{Errc::io, fmt::format("deleted records may be back at the next start: {}", written.error().message())});
   }
   impl.sync_all(entries.size(), [&](std::size_t i) {
+    // A directory whose loading was interrupted gets no clean-shutdown mark.
+    if (!impl.managed[entries[i].directory]->is_loaded()) Impl::roll_if_recovered(*entries[i].log).has_value();
     Result<void> closed = entries[i].log->close_cleanly();
     if (closed) return;
+    if (const Result<bool> exists = impl.env.fs->exists(entries[i].log->directory()); exists && !*exists) {
+      // The stop has not failed. But if the directory is put back, its log must be recovered.
+      closed_well[entries[i].directory].store(false);
+      return;
+    }
     if (closed.error().code != Errc::no_space) {
       impl.env.logger->error("{} was not closed cleanly: {}", entries[i].log->directory(), closed.error().message());
     }

@@ -16,6 +16,7 @@
 
 #include "base/mutex.h"
 #include "storage/checkpoint_file.h"
+#include "storage/creation_retries.h"
 #include "storage/full_disk.h"
 #include "storage/log_manager.h"
 #include "storage/open_files.h"
@@ -47,9 +48,16 @@ struct ManagedDirectory {
 };
 
 struct LogManager::Impl {
+  // A line of log-start-offset-checkpoint at or below the first segment. Kafka writes such lines for tiered logs, so it
+  // is kept for as long as the log still starts where it did when it was loaded.
+  struct InheritedStart {
+    Offset checkpointed;
+    Offset loaded;
+  };
   struct Entry {
     std::shared_ptr<PartitionLog> log;
     std::size_t directory = 0;
+    std::optional<InheritedStart> inherited_start = {};
   };
   // Shared with the functions given to the executor, which may outlive the manager.
   struct Tasks {
@@ -60,6 +68,7 @@ struct LogManager::Impl {
   Impl(LogEnvironment log_environment, LogManagerOptions manager_options)
       : env(std::move(log_environment)), options(std::move(manager_options)) {
     env.open_files = std::make_shared<OpenFiles>(options.max_open_segments);
+    producer_expiration = options.producer.expiration_ms;
   }
 
   // --- log_manager.cc ---
@@ -67,10 +76,15 @@ struct LogManager::Impl {
   Result<void> check_identities(const std::vector<LogDirectory>& found) const;
   void change_directories(const std::function<void(std::vector<LogDirectory>&)>& change);
   std::optional<std::size_t> directory_index(const io::Path& path) const;
-  std::shared_ptr<PartitionLog> add(std::shared_ptr<PartitionLog> log, std::size_t directory);
+  std::shared_ptr<PartitionLog> add(std::shared_ptr<PartitionLog> log, std::size_t directory,
+                                    std::optional<InheritedStart> inherited_start = {});
   std::vector<Entry> entries() const;
   std::vector<std::size_t> directories_for_new_log(std::optional<Uuid> wanted) const;
   void set_offline(std::size_t directory, const Error& why);
+  // For an error of one log. A missing file takes the directory offline only if the directory itself is gone.
+  void log_failed(std::size_t directory, const Error& why);
+  // Removes the directories that failed attempts to create this log have left.
+  Result<void> remove_half_created(const TopicPartition& partition) REQUIRES(create_mu);
   bool any_online() const;
   ByteCount room_above_floor(const io::Path& directory) const;  // negative below it
   bool has_vanished(std::size_t directory);
@@ -85,6 +99,10 @@ struct LogManager::Impl {
     std::atomic<bool> failed{false};   // will not be opened; what the checkpoints say of it stays
     std::atomic<Offset> recovered_to{Offset{0}};  // its recovery point, where a recovery was stopped half way
     bool worked_on = false;            // by a thread of the crew; under loading_mu
+    // After an attempt that met a shortage: when to try again, and whether it needs disk space. Under loading_mu.
+    std::optional<MonotonicNs> retry_at;
+    bool needs_space = false;
+    std::atomic<bool> was_attempted{false};  // the attempt may have left files half rebuilt
   };
   using PendingPtr = std::shared_ptr<PendingLog>;
 
@@ -115,12 +133,17 @@ struct LogManager::Impl {
   // Takes it out of `loading`: its log is in the table, or it has left the disk.
   void settle(const PendingPtr& pending) REQUIRES(loading_mu);
   void give_up(const PendingPtr& pending, const Error& why);
+  void postpone(const PendingPtr& pending, const Error& why, DurationNs attempt_took);
+  void retry_postponed();  // loads and creations; every second of the background work
+  std::optional<InheritedStart> inherited_start_of(const PendingLog& pending, const PartitionLog& log) const;
   Result<void> wait_for_logs();
   Error interrupt_load();
   void say_progress(MonotonicNs& last_said);
   void say_loaded();
   void forget_what_was_found();
-  void flush_recovered();
+  // Returns whether the next start can skip all that was recovered.
+  bool flush_recovered();
+  static Result<void> roll_if_recovered(PartitionLog& log);
   void flush_in_background(const std::shared_ptr<PartitionLog>& log, std::size_t directory);
   // Whether it is one that is not loaded; then it goes, now or as soon as nobody works on it.
   bool remove_pending(const TopicPartition& partition) REQUIRES(create_mu) EXCLUDES(loading_mu);
@@ -145,6 +168,8 @@ struct LogManager::Impl {
   void repeat(DurationMs first, DurationMs every, std::function<void()> work);
   void run_later(DurationMs delay, std::function<void()> work);
   void schedule_removal(const io::Path& deleted_directory, DurationMs delay);
+  // Deletes the directory of a log that is closed, including the files behind a symbolic link.
+  Result<void> remove_log_directory(const io::Path& path);
   DurationMs flush_if_overdue(const std::shared_ptr<PartitionLog>& log);  // answers in how long it may be due again
   void flush_overdue();
   // Without a scheduler interval: comes again when the next of `timed`, the logs that have a flush.ms, is due.
@@ -184,6 +209,11 @@ struct LogManager::Impl {
   Mutex create_mu;  // one creation or removal at a time, before table_mu
   // Removed since the checkpoint files were written: their old lines must be gone before the name is used again.
   std::set<TopicPartition> stale_checkpoints GUARDED_BY(create_mu);
+
+  std::map<TopicPartition, LostLog> lost_logs GUARDED_BY(create_mu);
+  std::multimap<TopicPartition, io::Path> half_created GUARDED_BY(create_mu);
+  CreationRetries creation_retries;
+  std::atomic<DurationMs> producer_expiration;
 
   GroupCommit* group_commit = nullptr;  // set before any background work
   Mutex executor_mu;

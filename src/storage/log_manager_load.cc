@@ -161,6 +161,17 @@ Result<void> LogManager::Impl::set_aside(const PendingLog& pending) {
   return env.fs->sync_directory(parent);
 }
 
+std::optional<LogManager::Impl::InheritedStart> LogManager::Impl::inherited_start_of(const PendingLog& pending,
+                                                                                     const PartitionLog& log) const {
+  const OffsetsByPartition& lines = managed[pending.directory]->found.log_starts;
+  const auto line = lines.find(pending.partition);
+  if (line == lines.end() || line->second > log.first_segment_base()) return std::nullopt;
+  // After a kill, an ordinary log has such a line too if retention has run since the last checkpoint. Kafka drops that
+  // one, and kept over a clean stop it would make the log look tiered. Only a tiered log ever gets a line of 0.
+  if (!managed[pending.directory]->clean && line->second != Offset{0}) return std::nullopt;
+  return InheritedStart{line->second, log.log_start_offset()};
+}
+
 Result<std::shared_ptr<PartitionLog>> LogManager::Impl::load_one(const PendingLog& pending, LoadWatch& watch) {
   const ManagedDirectory& directory = *managed[pending.directory];
   const io::Path path = io::join(directory.path, pending.name);
@@ -173,13 +184,14 @@ Result<std::shared_ptr<PartitionLog>> LogManager::Impl::load_one(const PendingLo
   OpenOptions open_options;
   if (load_callbacks.config_of) open_options.config = load_callbacks.config_of(pending.partition.topic);
   open_options.producer = options.producer;
+  open_options.producer.expiration_ms = producer_expiration;
   open_options.log_start_checkpoint = offset_in(directory.found.log_starts, pending.partition);
   open_options.recovery_point_checkpoint = offset_in(directory.found.recovery_points, pending.partition);
   open_options.high_watermark_checkpoint = offset_in(directory.found.high_watermarks, pending.partition);
-  open_options.last_stop = directory.clean ? StopKind::clean : StopKind::unclean;
+  open_options.last_stop = directory.clean && !pending.was_attempted.load() ? StopKind::clean : StopKind::unclean;
   open_options.watch = &watch;
   std::shared_ptr<PartitionLog> log = TRY(PartitionLog::open(env, path, pending.partition, std::move(open_options)));
-  if (log->recovery().segments_recovered > 0) {
+  if (log->recovery().bytes_checked > ByteCount{0}) {
     env.logger->info("{} recovered: {} segments checked, {} bytes cut, log end {}", path,
                      log->recovery().segments_recovered, log->recovery().bytes_cut, log->log_end_offset());
   }

@@ -33,6 +33,17 @@ class PendingWatch final : public LoadWatch {
   std::atomic<Offset>& recovered_to_;
 };
 
+// Ends a repeated attempt to open a log when loading is stopped.
+class RetryWatch final : public LoadWatch {
+ public:
+  explicit RetryWatch(const LoadCrew& crew) : crew_(crew) {}
+  bool stop_requested() const override { return crew_.is_stopping(); }
+  void checked(ByteCount) override {}
+
+ private:
+  const LoadCrew& crew_;
+};
+
 }  // namespace
 
 // Kafka's num.recovery.threads.per.data.dir is how many each directory has for itself. Here the threads belong to all
@@ -97,6 +108,8 @@ Result<std::vector<LogManager::Impl::PendingPtr>> LogManager::Impl::find_logs() 
     };
     Result<std::vector<PendingPtr>> here = find_in();
     if (!here) {
+      // The directory would stay online without its logs, and empty ones would be created over them.
+      if (is_out_of_descriptors(here.error())) return here.error();
       set_offline(i, here.error());
       continue;
     }
@@ -123,7 +136,11 @@ void LogManager::Impl::note_stale_checkpoints() {
     const CheckpointContents& found = directory->found;
     for (const OffsetsByPartition* lines : {&found.recovery_points, &found.log_starts, &found.high_watermarks}) {
       for (const auto& [partition, offset] : *lines) {
-        if (!loading.contains(partition)) stale_checkpoints.insert(partition);
+        if (loading.contains(partition)) continue;
+        stale_checkpoints.insert(partition);
+        if (offset <= Offset{0}) continue;
+        LostLog& lost = lost_logs[partition];
+        if (offset > lost.end_offset) lost = {directory->path, offset};
       }
     }
   }
@@ -163,6 +180,40 @@ void LogManager::Impl::give_up(const PendingPtr& pending, const Error& why) {
   pending->failed.store(true);
 }
 
+void LogManager::Impl::postpone(const PendingPtr& pending, const Error& why, DurationNs attempt_took) {
+  if (!pending->was_attempted.exchange(true)) {
+    env.logger->error("{} cannot be opened yet and is not served: {}. It is tried again until it opens: {}",
+                      io::join(managed[pending->directory]->path, pending->name), why.message(),
+                      why.code == Errc::no_space ? "free some disk space" : "raise ulimit -n or vm.max_map_count");
+  }
+  // Attempts take at most a tenth of the time of the background thread.
+  constexpr std::int64_t kPausePerAttempt = 10;
+  MutexLock lock(loading_mu);
+  pending->retry_at = env.clock->monotonic() + DurationNs{attempt_took.value * kPausePerAttempt};
+  pending->needs_space = why.code == Errc::no_space;
+}
+
+void LogManager::Impl::retry_postponed() {
+  if (!load_callbacks.loaded_late) return;
+  for (const TopicPartition& partition : creation_retries.take_round()) load_callbacks.loaded_late(partition);
+  if (loading_count.load(std::memory_order_acquire) == 0) return;
+  std::vector<PendingPtr> due;
+  {
+    const MonotonicNs now = env.clock->monotonic();
+    MutexLock lock(loading_mu);
+    for (const auto& [partition, pending] : loading) {
+      if (!pending->retry_at || *pending->retry_at > now || pending->worked_on) continue;
+      if (pending->needs_space && managed[pending->directory]->short_of_space.load()) continue;
+      pending->retry_at.reset();
+      due.push_back(pending);
+    }
+  }
+  RetryWatch watch(*crew);
+  for (const PendingPtr& pending : due) {
+    if (!watch.stop_requested()) load_and_settle(pending, watch);
+  }
+}
+
 void LogManager::Impl::load_and_settle(const PendingPtr& pending, LoadWatch& crew_watch) {
   bool drop = false;
   {
@@ -174,18 +225,27 @@ void LogManager::Impl::load_and_settle(const PendingPtr& pending, LoadWatch& cre
   const auto is_offline = [&] { return managed[pending->directory]->offline.load(); };
   PendingWatch watch(crew_watch, pending->removed, pending->recovered_to);
   if (!drop) {
+    const MonotonicNs began = env.clock->monotonic();
     const Error offline{Errc::closed, "its log directory is offline"};
     Result<std::shared_ptr<PartitionLog>> loaded =
         is_offline() ? Result<std::shared_ptr<PartitionLog>>(offline) : load_one(*pending, watch);
     const bool stopped = !loaded && loaded.error().code == Errc::closed && crew_watch.stop_requested();
-    if (!loaded && !stopped && !pending->removed.load()) give_up(pending, loaded.error());
+    if (!loaded && !stopped && !pending->removed.load()) {
+      if (is_shortage(loaded.error()) && load_callbacks.loaded_late) {
+        postpone(pending, loaded.error(), env.clock->monotonic() - began);
+      } else {
+        give_up(pending, loaded.error());
+      }
+    }
     MutexLock lock(loading_mu);
     pending->worked_on = false;
     drop = pending->removed.load() && !crew_watch.stop_requested();
     if (stopped && !drop) return;
     if (loaded && !pending->removed.load()) {
       if (*loaded) {
-        CHECK(add(*loaded, pending->directory) != nullptr, "{} loaded twice", pending->partition.to_string());
+        const bool added = add(*loaded, pending->directory, inherited_start_of(*pending, **loaded)) != nullptr;
+        CHECK(added, "{} loaded twice", pending->partition.to_string());
+        if (pending->was_attempted.load()) env.logger->info("{} is open", (*loaded)->directory());
         flush_in_background(*loaded, pending->directory);
       }
       settle(pending);
@@ -232,6 +292,9 @@ void LogManager::Impl::drop_pending(const PendingPtr& pending) {
     stale_checkpoints.insert(pending->partition);
     const io::Path target = io::join(directory.path, deleted_directory_name(pending->partition, Uuid::random(*env.random)));
     Result<void> renamed = env.fs->rename(io::join(directory.path, pending->name), target);
+    if (!renamed && renamed.error().code == Errc::no_space) {
+      renamed = remove_log_directory(io::join(directory.path, pending->name));
+    }
     if (renamed) renamed = env.fs->sync_directory(directory.path);
     if (renamed) {
       // As for one that an earlier life renamed: its topic's settings are gone.
@@ -306,6 +369,8 @@ Result<void> LogManager::Impl::wait_for_logs() {
   if (load_callbacks.progress) load_callbacks.progress(crew->progress());
   say_loaded();
   forget_what_was_found();
+  MutexLock lock(loading_mu);
+  load_returned = true;
   return {};
 }
 
@@ -334,20 +399,33 @@ void LogManager::Impl::say_loaded() {
 
 Error LogManager::Impl::interrupt_load() {
   crew->stop();
-  flush_recovered();
-  // A failure costs the next start the same recovery again, and was logged.
-  write_offsets(true, true).has_value();
+  const bool is_flushed = flush_recovered();
+  const bool is_checkpointed = write_offsets(true, true).has_value();
   const std::string reached = crew->progress().to_string();
-  env.logger->info("loading stopped at {}; what was recovered is not checked again", reached);
+  env.logger->info("loading stopped at {}; {}", reached,
+                   is_flushed && is_checkpointed ? "what was recovered is not checked again"
+                                                 : "the progress could not be saved, so some logs are checked again");
   return Error{Errc::closed, fmt::format("stopped while the logs were loading ({})", reached)};
 }
 
+// After an unclean stop both Kafka and Cordwood check the active segment, wherever the recovery point is. A roll leaves
+// them an empty one to check.
+Result<void> LogManager::Impl::roll_if_recovered(PartitionLog& log) {
+  return log.recovery().bytes_checked > ByteCount{0} ? log.roll() : Result<void>();
+}
+
 // Makes what recovery found durable, so that recovery points may lie behind it.
-void LogManager::Impl::flush_recovered() {
+bool LogManager::Impl::flush_recovered() {
   std::vector<Entry> recovered = entries();
   std::erase_if(recovered, [](const Entry& entry) { return entry.log->recovery().segments_recovered == 0; });
   // A failure takes the directory offline.
-  sync_all(recovered.size(), [&](std::size_t i) { recovered[i].log->flush().has_value(); });
+  std::atomic<bool> is_complete{true};
+  sync_all(recovered.size(), [&](std::size_t i) {
+    PartitionLog& log = *recovered[i].log;
+    const bool is_rolled = roll_if_recovered(log).has_value();
+    if (!log.flush() || !is_rolled || log.recovery_point() < log.log_end_offset()) is_complete = false;
+  });
+  return is_complete;
 }
 
 // Does nothing before there is an executor: start_background() then calls for all.

@@ -232,7 +232,32 @@ TEST(LogManagerLoading, AnInterruptedLoadKeepsWhatItRecovered) {
   auto log = test.manager->find(tp("done"));
   EXPECT_EQ(log->log_end_offset(), Offset{8});
   EXPECT_EQ(log->recovery().segments_recovered, 1);  // the active one, as after any stop that is not clean
+  EXPECT_EQ(log->recovery().bytes_checked, ByteCount{0}) << "the active segment is empty";
   test.manager->abandon();
+}
+
+TEST(LogManagerLoading, AStopBeforeAllLogsAreOpenKeepsWhatWasRecovered) {
+  Loading test;
+  test.fill({"slow", "done"});
+  // Longer than any segment, so this log never opens and the directory gets no clean-shutdown mark.
+  test.world.fs->open("/d1/slow-0/00000000000000000000.log", io::OpenMode::read_write).value()->truncate({2 * GiB}).value();
+  for (int start = 0; start < 3; ++start) {
+    SlowTopics slow({"slow"});
+    auto callbacks = test.callbacks();
+    callbacks.config_of = [&](const std::string& topic) {
+      slow.wait(topic);
+      return config();
+    };
+    test.open();
+    test.manager->load(callbacks).value();
+    slow.open();
+    test.manager->finish_loading();
+    EXPECT_EQ(test.manager->find(tp("done"))->segments().size(), start == 0 ? 4u : 5u);
+    EXPECT_EQ(read_all(*test.manager->find(tp("done")), {0}).size(), 8u);
+    test.manager->shut_down(1).value();
+  }
+  const auto is_recovery = [](const std::string& line) { return line.contains("done-0 recovered"); };
+  EXPECT_EQ(std::ranges::count_if(test.world.logger.lines(), is_recovery), 1);
 }
 
 TEST(LogManagerLoading, ALogMayBeRemovedBeforeItIsOpen) {

@@ -48,6 +48,7 @@ void LogManager::check_space() {
   }
   // Each time: a log may be new, and one that hit a full disk has noticed it by itself.
   for (const Impl::Entry& entry : impl.entries()) {
+    entry.log->check_recent_appends();
     const bool is_short = impl.managed[entry.directory]->short_of_space.load();
     if (entry.log->is_short_of_space() == is_short) continue;
     entry.log->set_short_of_space(is_short);

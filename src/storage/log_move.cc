@@ -46,6 +46,7 @@ Result<bool> copy_file(io::FileSystem& fs, const io::Path& from, const io::Path&
 constexpr std::string_view kCompanions[] = {kOffsetIndexSuffix, kTimeIndexSuffix, kTxnIndexSuffix};
 
 Result<void> copy_companions(io::FileSystem& fs, const Segment& segment, const io::Path& directory) {
+  if (segment.is_missing()) return {};  // its index files describe records that are gone
   for (std::string_view suffix : kCompanions) {
     TRY(copy_file(fs, segment.path_of(suffix), io::join(directory, segment_file_name(segment.base_offset(), suffix))));
   }

@@ -112,7 +112,8 @@ bool LogMover::advance(Move& move) {
   const auto segments = log->segment_list();
   Result<bool> goes_on = step();
   if (goes_on) return *goes_on;
-  // Retention or the cleaner has taken a segment away meanwhile.
+  if (goes_on.error().code == Errc::not_found) log->check_files().has_value();
+  // Retention or the cleaner has taken a segment away meanwhile, or a stand-in has replaced a missing one.
   if (goes_on.error().code == Errc::not_found && log->segment_list() != segments) return true;
   if (goes_on.error().code != Errc::closed && logs_.find(move.partition) == log) {
     env_.logger->error("{} cannot be moved to {} and stays where it is: {}", move.partition.to_string(),

@@ -56,6 +56,8 @@ class OpenFiles {
 
 // EMFILE, ENFILE and, of a mapping, ENOMEM: no fault of the disk, and over when something is closed.
 bool is_out_of_descriptors(const Error& error);
+// Whether the call lacked descriptors, mappings or disk space, so that it may succeed later.
+inline bool is_shortage(const Error& error) { return error.code == Errc::no_space || is_out_of_descriptors(error); }
 
 // Runs `action`, and once more when it ran out of descriptors and room could be made.
 template <class Action>

@@ -33,6 +33,7 @@ PartitionLog::Impl::Impl(LogEnvironment log_environment, TopicPartition name, co
       was_compacted(options.config.cleanup_compact),
       producer_expiration(options.producer.expiration_ms),
       config(options.config),
+      checked_end(loaded.log_end),
       log_start(loaded.log_start),
       high_watermark(std::clamp(options.high_watermark_checkpoint, loaded.log_start,
                                 std::max(loaded.log_start, loaded.log_end))),
@@ -153,6 +154,12 @@ std::size_t PartitionLog::expire_producers() {
   return impl_->producers.expire(impl_->env.clock->now());
 }
 
+void PartitionLog::set_producer_expiration(DurationMs expiration) {
+  MutexLock lock(impl_->mu);
+  impl_->producers.set_expiration(expiration);
+  impl_->producer_expiration = std::min(impl_->producer_expiration.load(), expiration);
+}
+
 std::vector<ProducerEntry> PartitionLog::active_producers() const {
   MutexLock lock(impl_->mu);
   std::vector<ProducerEntry> entries;
@@ -232,7 +239,12 @@ void PartitionLog::Impl::fail(const Error& why) {
     MutexLock lock(failure_mu);
     if (!failure) failure = std::make_unique<const Error>(why);
   }
-  failed.store(true, std::memory_order_release);
+  const bool failed_before = failed.exchange(true, std::memory_order_acq_rel);
+  // Other errors take the log directory offline, and are logged with that.
+  if (!failed_before && why.code == Errc::not_found) {
+    env.logger->error("{} is offline: {}. Put the files back and restart the broker, or delete the topic",
+                      partition.to_string(), why.message());
+  }
 }
 
 std::optional<Error> PartitionLog::Impl::refusal() const {
@@ -287,6 +299,17 @@ Result<void> PartitionLog::Impl::note_epochs(std::span<const BatchToAppend> batc
   return {};
 }
 
+Result<void> PartitionLog::Impl::close_active_segment() {
+  Segment& segment = active();
+  TRY(segment.become_inactive());
+  if (segment.is_missing() || !segment.has_lost_index()) return {};
+  env.logger->warn("{}: an index of {} was truncated, removed or could not be written; it is rebuilt",
+                   *directory.load(), segment_file_name(segment.base_offset(), kLogSuffix));
+  const Result<void> rebuilt = segment.rebuild_indexes(false);
+  // The lost index is empty by now, which is valid.
+  return rebuilt || is_shortage(rebuilt.error()) ? Result<void>() : rebuilt;
+}
+
 Result<void> PartitionLog::Impl::roll(Offset new_base) {
   Segment& old = active();
   if (new_base < old.base_offset() || (new_base == old.base_offset() && !old.empty())) {
@@ -294,7 +317,10 @@ Result<void> PartitionLog::Impl::roll(Offset new_base) {
                                             new_base, old.base_offset())};
   }
   const bool replaces = new_base == old.base_offset();
-  if (!replaces) TRY(old.become_inactive());
+  if (!replaces) {
+    TRY(restore_active_file());
+    TRY(close_active_segment());
+  }
   std::shared_ptr<Segment> fresh =
       TRY(Segment::create(*env.fs, *directory.load(), new_base,
                           Segment::Settings::from(config, *env.random, env.open_files), env.clock->now(),
@@ -375,7 +401,7 @@ bool PartitionLog::Impl::refused_by_producers(std::span<const BatchToAppend> bat
 AppendResult PartitionLog::Impl::failed_append(const Error& why, bool rolled) {
   if (why.code == Errc::no_space) {
     short_of_space.store(true, std::memory_order_relaxed);
-  } else if (!is_out_of_descriptors(why)) {
+  } else if (!is_out_of_descriptors(why) && !survives_missing_file(why, segments_view.load())) {
     fail(why);
   }
   AppendResult result = storage_failure(why);
@@ -442,6 +468,7 @@ Result<void> PartitionLog::Impl::write(std::span<const BytesView> pieces, std::s
     kept_open = TRY(active().reserve_aborted(entries));
   }
   TRY(active().append(pieces, infos));
+  if (active().has_lost_index() && !repair_asked.exchange(true) && repair_callback) repair_callback();
   if (headroom && !headroom->take(position - infos.front().position)) short_of_space.store(true, std::memory_order_relaxed);
   result.base_offset = batches.front().info.base_offset;
   result.last_offset = batches.back().info.last_offset;
@@ -591,8 +618,13 @@ Result<void> PartitionLog::roll() {
     TRY(impl_->roll(impl_->end.load().offset));
     return std::optional<Offset>(impl_->end.load().offset);
   };
+  const auto list = impl_->segments_view.load();
   const Result<std::optional<Offset>> rolled = act();
-  if (!rolled && rolled.error().code == Errc::closed) return rolled.error();
+  if (!rolled && (rolled.error().code == Errc::closed || is_shortage(rolled.error()))) return rolled.error();
+  if (!rolled) {
+    MutexLock lock(impl_->mu);
+    if (impl_->survives_missing_file(rolled.error(), list)) return rolled.error();
+  }
   if (!rolled) impl_->fail(rolled.error());
   std::function<void(Offset)> on_rolled;
   std::function<void(const Error&)> on_failed;

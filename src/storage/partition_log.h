@@ -91,6 +91,7 @@ struct RecoveryReport {
   std::vector<std::string> removed_files;  // later segments, strays
   std::vector<std::string> rebuilt_files;
   std::vector<RecoveryVerdict> verdicts;  // what was wrong, in the order in which it was found
+  ByteCount bytes_checked;                // in the segments that were recovered
 };
 
 // Who carries out the flush that an append makes due (flush.messages): the append itself, waiting for the disk, or its
@@ -200,7 +201,8 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   AppendResult append_as_follower(BytesView batches);
   // Becoming leader: notes (epoch, log end offset) at once.
   Result<void> begin_leader_epoch(LeaderEpoch epoch);
-  // A new segment at the log end, unless the active one is empty. Errors: io, closed.
+  // A new segment at the log end, unless the active one is empty. Errors: io, closed; no_space, after which the log
+  // goes on in the old segment.
   Result<void> roll();
 
   // --- offsets ---
@@ -251,6 +253,7 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   Result<void> flush_records();
   TimestampMs last_flush_time() const;        // of the opening, when there was none yet
   std::size_t expire_producers();
+  void set_producer_expiration(DurationMs expiration);  // producer.id.expiration.ms, for the next expire_producers()
   Result<void> truncate_to(Offset offset);
   Result<void> truncate_fully_and_start_at(Offset offset);
   // Closing entry, trim, flush, producer snapshot: the broker's clean stop. The log takes no appends afterwards.
@@ -280,7 +283,7 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // disk, as long as nothing but the new records is missing on it.
   void on_failure(std::function<void(const Error& why)> callback);
   // Called once when a look-up met an index that does not fit its batches: LogManager calls repair_indexes() in the background.
-  // Look-ups are right meanwhile, and slower.
+  // Look-ups are right meanwhile, and slower. An append calls it with the log's lock held, so it must not call the log.
   void on_index_damage(std::function<void()> callback);
   // Makes the indexes of every such segment anew. Errors: io, no_space: nothing has changed for that one.
   Result<void> repair_indexes();
@@ -292,6 +295,15 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // Deletes the retired files whose file.delete.delay.ms is over; one that is gone already is fine. Errors: io.
   Result<void> remove_retired_files();
   std::vector<RetiredFiles> retired_files() const;
+
+  // --- files that another process removes (missing_files.cc) ---
+  // Checks the files of every segment, and lets the log go on without those that are gone. Reads, appends, flushes and
+  // retention do this by themselves when they fail with not_found. Returns whether anything changed.
+  // Errors: io, no_space; not_found if the log's directory is gone, which fails this log alone.
+  Result<bool> check_files();
+  // If records were appended since the last call, makes sure that the file they went to still has its name.
+  // LogManager calls it every second. Failures are reported through on_failure().
+  void check_recent_appends();
 
   // --- cleaning (log_replacement.cc) ---
   // What decides whether the log is cleaned. `checkpoint`: where the last pass ended. Reads the first batch or the time of

@@ -1,6 +1,7 @@
 // storage/partition_log_impl.h — the insides of PartitionLog, shared by its parts: append and life (partition_log.cc),
 // appends together (gathered_append.cc), reading (log_reader.cc), times (time_lookup.cc), flush and truncation (log_durability.cc), retention
-// (partition_log_retention.cc), removal (segment_removal.cc), repair (index_repair.cc), moving (log_move.cc).
+// (partition_log_retention.cc), removal (segment_removal.cc), repair (index_repair.cc), moving (log_move.cc),
+// files that another process removes (missing_files.cc).
 // Nobody else includes it.
 //
 // What readers see is three things, stored in this order when all change: the list of segments, the end (offset, segment,
@@ -50,13 +51,15 @@ struct PartitionLog::Impl {
   // other, however they lie in memory. All are in the log afterwards, or none. Completes `result`; errors as above.
   Result<void> write(std::span<const BytesView> pieces, std::span<const BatchToAppend> batches, AppendResult& result)
       REQUIRES(mu);
-  AppendResult failed_append(const Error& why, bool rolled);
+  AppendResult failed_append(const Error& why, bool rolled) REQUIRES(mu);
   Result<void> note_epochs(std::span<const BatchToAppend> batches) REQUIRES(mu);
   std::int64_t aborted_entries_of(std::span<const BatchToAppend> batches) const REQUIRES(mu);
   bool refused_by_producers(std::span<const BatchToAppend> batches, AppendOrigin origin, const TransactionRules& rules,
                             AppendResult& result) REQUIRES(mu);
   Result<bool> roll_when_due(std::span<const BatchToAppend> batches, ByteCount size) REQUIRES(mu);
   Result<void> roll(Offset new_base) REQUIRES(mu);
+  // Leaves the files of the active segment as those of a closed one, for a roll or a clean stop.
+  Result<void> close_active_segment() REQUIRES(mu);
   void finish_append(AppendResult& result, Offset rolled_to, DueFlush due_flush);
   // (gathered_append.cc) The first of `batches` that go into one write.
   std::vector<BatchToAppend> gather(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch, AppendOrigin origin)
@@ -79,16 +82,20 @@ struct PartitionLog::Impl {
 
   // --- reading (log_reader.cc, time_lookup.cc) ---
   // Answers look(), which takes no lock and may so miss a file that is just being renamed or removed by the log itself.
-  // That is no fault of the disk: look() is asked again until it has failed twice on one list of segments.
+  // That is no fault of the disk: look() is asked again until it has failed twice on one list of segments. Then
+  // another process has removed the file, and look() is tried again without it.
   template <class Look>
-  auto despite_renames(Look look) const EXCLUDES(mu) {
+  auto despite_renames(Look look) EXCLUDES(mu) {
     for (std::shared_ptr<const SegmentList> failed_on;;) {
       auto result = look();
       if (result || result.error().code != Errc::not_found) return result;
       MutexLock lock(mu);  // waits for who renames the directory
       if (closed) return decltype(result)(Error{Errc::closed, partition.to_string() + " is closed"});
       const auto list = segments_view.load();
-      if (std::exchange(failed_on, list) == list) return result;
+      if (std::exchange(failed_on, list) != list) continue;
+      const Result<bool> replaced = replace_missing_files();
+      if (!replaced) return decltype(result)(replaced.error());
+      if (!*replaced) return result;
     }
   }
   Result<ReadResult> read_once(const ReadOptions& wanted, LookupTrace* trace) const;
@@ -105,6 +112,7 @@ struct PartitionLog::Impl {
   // --- flush and truncation (log_durability.cc) ---
   enum class FlushScope { everything, records };
   Result<void> flush_up_to(Offset offset, FlushScope scope) EXCLUDES(flush_mu, mu);
+  Result<void> flush_once(Offset offset, FlushScope scope) EXCLUDES(flush_mu, mu);
   void report_failure(const Error& why) EXCLUDES(mu);
   // What needs no flush any more: it was flushed, or deleted.
   Offset flushed_end() const {
@@ -161,6 +169,18 @@ struct PartitionLog::Impl {
   Result<void> trust_active_txn_index() const REQUIRES(mu);
   Result<void> compare_txn_index(const SegmentList& list, std::size_t index, bool has_markers, Offset open_at_end) const;
 
+  // --- files that another process removes (missing_files.cc) ---
+  // As PartitionLog::check_files(). Publishes a new list of segments whenever it returns true.
+  Result<bool> replace_missing_files() REQUIRES(mu);
+  // Whether the log can go on after an operation on the list `tried_on` failed with `why`, because a missing file was
+  // the cause and has been dealt with.
+  bool survives_missing_file(const Error& why, const std::shared_ptr<const SegmentList>& tried_on) REQUIRES(mu);
+  // Writes the active .log back if it is gone but still open. Returns whether it did.
+  Result<bool> restore_active_file() REQUIRES(mu);
+  // Makes sure that the end of the log is on the disk under a name, by restoring the active .log or by a roll.
+  Result<void> check_active_file() REQUIRES(mu);
+  Result<void> replace_with_stand_in(std::size_t index) REQUIRES(mu);
+
   // --- replacement by the cleaner (log_replacement.cc) ---
   Result<std::vector<Offset>> swap_list(const CleaningView& view, const SegmentList& old, const SegmentList& fresh)
       REQUIRES(flush_mu) EXCLUDES(mu);
@@ -170,7 +190,7 @@ struct PartitionLog::Impl {
   // Of the OpenOptions.
   const bool is_metadata_log;
   const bool was_compacted;
-  const DurationMs producer_expiration;
+  std::atomic<DurationMs> producer_expiration;  // the shortest since the log was opened
   std::unique_ptr<const RecoveryReport> report;  // null: nothing was recovered or wrong
 
   // Lock order: flush_mu, then mu. fsync happens under flush_mu alone.
@@ -181,6 +201,7 @@ struct PartitionLog::Impl {
   std::atomic<bool> failed{false};
   PublishedPointer<SegmentList> segments_view;
   PublishedValue<LogEnd> end;
+  std::atomic<Offset> checked_end;  // the log end at the last check_recent_appends()
   std::atomic<Offset> log_start;
   std::atomic<Offset> high_watermark;
 

@@ -36,7 +36,8 @@ Result<void> PartitionLog::Impl::fill_timestamp(RetentionSegment& facts, const S
   facts.largest_timestamp = max.timestamp;
   if (max.timestamp >= TimestampMs{0}) return {};
   facts.timestamp_source = TimestampSource::file;
-  facts.largest_timestamp = TRY(segment.file_time());
+  // A missing segment has no records to keep, and must not hold up the segments after it.
+  facts.largest_timestamp = segment.is_missing() ? TimestampMs{0} : TRY(segment.file_time());
   return {};
 }
 
@@ -137,7 +138,12 @@ Result<std::vector<RetentionVerdict>> PartitionLog::apply_retention(TimestampMs 
     impl_->retiring_from.store(Offset{INT64_MAX});
     return removal;
   };
+  const auto list = impl_->segments_view.load();
   Result<Impl::Removal> removal = act();
+  if (!removal) {
+    MutexLock lock(impl_->mu);
+    if (impl_->survives_missing_file(removal.error(), list)) return removal.error();
+  }
   if (!removal && (removal.error().code == Errc::closed || is_out_of_descriptors(removal.error()))) return removal.error();
   std::function<void(Offset)> on_rolled;
   std::function<void(const Error&)> on_failed;
@@ -160,16 +166,18 @@ Result<std::vector<RetentionVerdict>> PartitionLog::apply_retention(TimestampMs 
 }
 
 Result<std::vector<RetentionVerdict>> PartitionLog::explain_retention(TimestampMs now) const {
-  const Offset log_end = impl_->end.load().offset;
-  const auto list = impl_->segments_view.load();
-  RetentionWalk walk(impl_->retention_limits(), log_start_offset(), high_watermark(), size_of(*list), now);
-  std::vector<RetentionVerdict> verdicts;
-  for (std::size_t i = 0; i < list->size(); ++i) {
-    RetentionSegment facts = facts_of(*list, i, log_end);
-    if (facts.size > ByteCount{0}) TRY(impl_->fill_timestamp(facts, *(*list)[i]));
-    verdicts.push_back(walk.judge(facts));
-  }
-  return verdicts;
+  return impl_->despite_renames([&]() -> Result<std::vector<RetentionVerdict>> {
+    const Offset log_end = impl_->end.load().offset;
+    const auto list = impl_->segments_view.load();
+    RetentionWalk walk(impl_->retention_limits(), log_start_offset(), high_watermark(), size_of(*list), now);
+    std::vector<RetentionVerdict> verdicts;
+    for (std::size_t i = 0; i < list->size(); ++i) {
+      RetentionSegment facts = facts_of(*list, i, log_end);
+      if (facts.size > ByteCount{0} || (*list)[i]->is_missing()) TRY(impl_->fill_timestamp(facts, *(*list)[i]));
+      verdicts.push_back(walk.judge(facts));
+    }
+    return verdicts;
+  });
 }
 
 }  // namespace cordwood::storage

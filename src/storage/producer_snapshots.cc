@@ -33,12 +33,14 @@ Result<bool> ProducerSnapshots::take(const ProducerState& state, io::Fsync fsync
   const auto at = std::ranges::lower_bound(offsets_, offset);
   if (at == offsets_.end() || *at != offset) offsets_.insert(at, offset);
   last_taken_ = offset;
+  warned_of_full_disk_ = false;
   return true;
 }
 
 Result<bool> ProducerSnapshots::take_if_there_is_room(const ProducerState& state, io::Fsync fsync) {
   Result<bool> taken = take(state, fsync);
   if (taken || taken.error().code != Errc::no_space) return taken;
+  if (std::exchange(warned_of_full_disk_, true)) return false;
   logger_.warn("there is no room for producer snapshot {}: a restart reads the batches instead", path_of(state.map_end_offset()));
   return false;
 }
@@ -175,6 +177,17 @@ Result<bool> has_producers(const SegmentList& segments, Offset log_start) {
 }
 
 }  // namespace
+
+Result<void> advance_producer_state(ProducerState& state, const SegmentList& segments, Offset end) {
+  const Offset from = state.map_end_offset();
+  const std::size_t first = floor_segment(segments, from);
+  for (std::size_t i = first == segments.size() ? 0 : first; from < end && i < segments.size(); ++i) {
+    if (segments[i]->base_offset() >= end) break;
+    TRY(replay_segment(state, *segments[i], std::max(from, segments[i]->base_offset()), std::nullopt));
+  }
+  state.set_map_end_offset(end);
+  return {};
+}
 
 Result<void> rebuild_producer_state(ProducerState& state, ProducerSnapshots& snapshots, const SegmentList& segments,
                                     Offset log_start, Offset end, TimestampMs now, Reload reload) {

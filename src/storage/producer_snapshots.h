@@ -63,6 +63,7 @@ class ProducerSnapshots {
   io::Path directory_;
   std::vector<Offset> offsets_;
   Offset last_taken_{0};
+  bool warned_of_full_disk_ = false;  // since the last snapshot that was written
   std::vector<RecoveryVerdict> verdicts_;
 };
 
@@ -71,6 +72,9 @@ class ProducerSnapshots {
 // that does not parse.
 Result<std::optional<CompletedTransaction>> note_batch(ProducerState& state, const record::BatchHeader& header,
                                                        BytesView batch);
+
+// Replays the batches from the state's map end up to `end`, which is the base of a segment. Uses no snapshots.
+Result<void> advance_producer_state(ProducerState& state, const SegmentList& segments, Offset end);
 
 enum class Reload { after_clean_stop, replay };
 

@@ -123,6 +123,7 @@ class ProducerState {
 
   // Removes entries without open transaction whose last timestamp is `expiration` or more before `now`.
   std::size_t expire(TimestampMs now);
+  void set_expiration(DurationMs expiration) { expiration_ = expiration; }
 
   // The next offset after the last batch that the state knows of; a snapshot is named after it.
   Offset map_end_offset() const { return end_offset_; }

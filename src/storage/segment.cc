@@ -147,10 +147,14 @@ Result<void> Segment::change_suffix(std::string_view suffix) {
   for (std::size_t i = 0; i < old_names.size(); ++i) {
     const io::Path name = path_locked(kSegmentSuffixes[i]);
     if (name == old_names[i]) continue;
-    Result<void> renamed = fs_.rename(old_names[i], name);
+    // An open index renames its own file, or a concurrent lookup would take the file for lost.
+    const bool is_offset_index = offset_index_ && kSegmentSuffixes[i] == kOffsetIndexSuffix;
+    const bool is_time_index = time_index_ && kSegmentSuffixes[i] == kTimeIndexSuffix;
+    Result<void> renamed = is_offset_index ? offset_index_->rename_to(name)
+                           : is_time_index ? time_index_->rename_to(name)
+                                           : fs_.rename(old_names[i], name);
     if (!renamed && renamed.error().code != Errc::not_found && result) result = renamed;
   }
-  // A look-up that comes between finds no index file and scans instead.
   follow_names();
   return result;
 }
@@ -181,6 +185,8 @@ Result<std::shared_ptr<io::File>> Segment::file() const {
   Result<std::shared_ptr<io::File>> file = with_room([&]() -> Result<std::shared_ptr<io::File>> {
     MutexLock lock(mu_);
     if (file_) return file_;
+    if (stand_in_file_) return stand_in_file_;
+    if (is_missing()) return Error{Errc::not_found, fmt::format("{} was removed", path_locked(kLogSuffix))};
     std::shared_ptr<io::File> opened = TRY(fs_.open(path_locked(kLogSuffix), io::OpenMode::read_write));
     // Its successor of the same base may have been retired too, over this name.
     if (name_suffix_ == kDeletedSuffix && TRY(opened->size()) != size()) {
@@ -404,6 +410,8 @@ std::optional<Offset> Segment::indexed_offset_at_or_after(FilePosition position)
   if (!index) return std::nullopt;
   const std::optional<IndexEntry> entry = (*index)->first_at_or_after(position);
   if (!entry || entry->position < position) return std::nullopt;
+  // An append adds its index entry before it publishes the new size.
+  if (entry->position >= FilePosition{size().value}) return std::nullopt;
   // Too low an answer would hide aborted transactions.
   const Result<std::shared_ptr<io::File>> log = file();
   if (!log) return std::nullopt;
@@ -432,11 +440,12 @@ Result<MaxTimestamp> Segment::max_timestamp() const {
 
 Result<TimestampMs> Segment::largest_timestamp() const {
   const MaxTimestamp max = TRY(max_timestamp());
-  if (max.timestamp >= TimestampMs{0}) return max.timestamp;
+  if (max.timestamp >= TimestampMs{0} || is_missing()) return max.timestamp;
   return file_time();
 }
 
 Result<TimestampMs> Segment::file_time() const {
+  if (stand_in_file_) return created_;
   MutexLock lock(mu_);
   return TRY(fs_.status(path_locked(kLogSuffix))).modified;
 }
@@ -455,6 +464,7 @@ Result<TimestampMs> Segment::first_batch_timestamp() const {
 
 Result<Segment::IndexSizes> Segment::index_sizes() const {
   IndexSizes sizes;
+  if (is_missing()) return sizes;
   if (has_offset_index_.load(std::memory_order_acquire)) {
     sizes.offset_index = {TRY(offset_index(OffsetIndex::Growth::as_it_is))->entries() * OffsetIndex::kEntrySize};
   }
@@ -616,8 +626,7 @@ Result<void> Segment::append(std::span<const BytesView> pieces, std::span<const 
     if (bytes_since_index_entry_ > settings_.index_interval_bytes.value) {
       Result<void> indexed = index_batch(batch);
       // The next batch tries again: a hint that is missing costs a longer scan and nothing else.
-      const bool may_be_missing =
-          indexed || indexed.error().code == Errc::no_space || is_out_of_descriptors(indexed.error());
+      const bool may_be_missing = indexed || is_shortage(indexed.error()) || indexed.error().code == Errc::not_found;
       if (!may_be_missing) return indexed;
       if (indexed) bytes_since_index_entry_ = 0;
     }
@@ -643,6 +652,7 @@ Result<void> Segment::append_aborted(const AbortedEntry& entry) {
 }
 
 Result<void> Segment::become_inactive() {
+  if (is_missing()) return {};
   OffsetIndex* offsets = TRY(offset_index(OffsetIndex::Growth::as_it_is));
   TimeIndex* times = TRY(time_index(OffsetIndex::Growth::as_it_is));
   const MaxTimestamp max = TRY(max_timestamp());

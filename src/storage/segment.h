@@ -123,7 +123,19 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   Result<std::vector<AbortedEntry>> aborted_entries() const;
   // Whether a search met an entry of an index that does not fit the batches, or far too few of them. What it answered is
   // right all the same; rebuild_indexes() makes the next ones fast again.
-  bool index_is_suspect() const { return index_suspect_.load(std::memory_order_relaxed); }
+  bool index_is_suspect() const { return index_suspect_.load(std::memory_order_relaxed) || has_lost_index(); }
+  // The indexes were compared with all batches and are right. Long scans do not raise the suspicion again.
+  void clear_index_suspicion() {
+    index_rebuilt_.store(true, std::memory_order_relaxed);
+    index_suspect_.store(false, std::memory_order_relaxed);
+  }
+  // Whether an index file was truncated or removed while it was in use (storage/index_file.h). Only
+  // rebuild_indexes() clears this.
+  bool has_lost_index() const {
+    const OffsetIndex* offsets = offset_index_open_.load(std::memory_order_acquire);
+    const TimeIndex* times = time_index_open_.load(std::memory_order_acquire);
+    return (offsets != nullptr && offsets->has_lost_entries()) || (times != nullptr && times->has_lost_entries());
+  }
   // Whether the transaction index is known to be complete: it was made in this life, or compared with the batches.
   bool txn_index_is_trusted() const { return txn_trusted_.load(std::memory_order_acquire); }
   // The first offset of the earliest transaction that is open at the end of the segment, the largest offset for none; the
@@ -185,6 +197,25 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   // Whether sync() has something to do or is at it.
   bool needs_sync() const;
   Result<void> remove_files();
+
+  // --- files that another process has removed (segment_loss.cc); all but the first two need the log's lock ---
+  // Whether the segment's records are lost. That is true of a stand-in, and of the segment that it replaces.
+  bool is_missing() const { return missing_.load(std::memory_order_acquire); }
+  // Whether the .log has lost its name, or an empty file has taken it. Errors: io.
+  Result<bool> is_log_file_gone() const;
+  // Which file the segment needs and cannot get. A file that is still open does not count. Errors: io.
+  enum class Loss { none, log_file, txn_index };
+  Result<Loss> find_loss() const;
+  // Writes a .log that is gone back to the disk from its open descriptor. Returns false if the file is not gone, is not
+  // open, or cannot be read in full. Errors: io, no_space, not_found if the directory is gone.
+  Result<bool> restore_log_file();
+  // Gives up the records: the segment is empty from here on, and file() fails with not_found.
+  void mark_missing();
+  // A closed segment to take the place of this missing one. Its .log exists only in memory and holds `batches`. It
+  // keeps the transaction index, which may hide aborted records of earlier segments. Errors: io.
+  Result<std::shared_ptr<Segment>> make_stand_in(BytesView batches, TimestampMs now) const;
+  // A closed segment on the same .log whose transaction index is rebuilt before it is used.
+  std::shared_ptr<Segment> without_txn_index() const;
 
   // --- OpenFiles::Holder ---
   bool take_used() override { return used_.exchange(false, std::memory_order_relaxed); }
@@ -251,6 +282,9 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   std::atomic<std::int64_t> torn_at_{INT64_MAX};
   static constexpr std::int64_t kNotRead = INT64_MIN;
   mutable std::atomic<std::int64_t> first_batch_timestamp_{kNotRead};
+
+  std::atomic<bool> missing_{false};
+  std::shared_ptr<io::File> stand_in_file_;  // set before a stand-in is shared
 
   std::atomic<bool> has_offset_index_{false};
   std::atomic<bool> has_txn_index_{false};

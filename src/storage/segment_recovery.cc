@@ -52,6 +52,7 @@ class SegmentRecovery {
 
   Result<ByteCount> run(const SegmentList& segments) {
     context_.snapshots.start_over();
+    TRY(resume_unsaved_producers(segments));
     TRY(rebuild_producer_state(state_, context_.snapshots, segments, context_.options.log_start_checkpoint,
                                segment_.base_offset(), context_.environment.clock->now(), Reload::replay));
     TRY(segment_.begin_rebuild());
@@ -86,13 +87,34 @@ class SegmentRecovery {
     }
     TRY(segment_.end_rebuild(reader.position()));
     TRY(context_.snapshots.take_if_there_is_room(state_, io::Fsync::yes));
+    keep_unsaved_producers();
     ++context_.report.segments_recovered;
+    context_.report.bytes_checked += old_size;
     context_.report.rebuilt_files.push_back(segment_file_name(segment_.base_offset(), kOffsetIndexSuffix));
     context_.report.rebuilt_files.push_back(segment_file_name(segment_.base_offset(), kTimeIndexSuffix));
     return cut;
   }
 
  private:
+  Result<void> resume_unsaved_producers(const SegmentList& segments) {
+    if (context_.unsaved_producers == nullptr) return {};
+    std::optional<ProducerState> unsaved = std::exchange(*context_.unsaved_producers, std::nullopt);
+    if (!unsaved || unsaved->map_end_offset() > segment_.base_offset()) return {};
+    state_ = std::move(*unsaved);
+    return advance_producer_state(state_, segments, segment_.base_offset());
+  }
+
+  void keep_unsaved_producers() {
+    const Offset end = state_.map_end_offset();
+    // Producers below the log start are forgotten, and so are their snapshots.
+    const bool is_needed = end > context_.options.log_start_checkpoint && context_.snapshots.latest() != end;
+    if (context_.unsaved_producers == nullptr || !is_needed) return;
+    // A snapshot would have dropped the completed transactions and the expired producers.
+    state_.on_high_watermark(end);
+    state_.expire(context_.environment.clock->now());
+    *context_.unsaved_producers = std::move(state_);
+  }
+
   // Checks one entry and takes it into indexes, epochs and producer state. Nothing is noted of an entry that is refused.
   Result<void> take(BytesView bytes, FilePosition position) {
     const record::EntryInfo entry = TRY(record::check_entry(bytes));

@@ -107,7 +107,7 @@ Result<std::optional<FoundRecord>> PartitionLog::Impl::find_by_timestamp(Timesta
   for (const auto& segment : *list) {
     const TimestampMs largest = TRY(segment->largest_timestamp());
     if (segment->index_is_suspect()) ask_for_repair();
-    if (largest < target) {
+    if (largest < target || segment->is_missing()) {
       ++passed_over;
       continue;
     }

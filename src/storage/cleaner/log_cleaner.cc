@@ -355,6 +355,11 @@ void LogCleaner::finish_run(const Candidate& candidate, const CleanerStatus::Run
 void LogCleaner::finish_fault(const Candidate& candidate, const Error& error, bool was_aborted) {
   // A log that was closed, truncated, or is to be changed by others is no fault.
   if (was_aborted || error.code == Errc::closed) return;
+  if (error.code == Errc::not_found) {
+    // The next round runs without the missing file.
+    const Result<bool> replaced = candidate.managed.log->check_files();
+    if (replaced && *replaced) return;
+  }
   const TopicPartition& partition = candidate.managed.log->partition();
   if (error.code == Errc::io) {
     owner_.directory_failed(candidate.managed.directory, error);

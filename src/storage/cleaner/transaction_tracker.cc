@@ -6,10 +6,16 @@ namespace cordwood::storage {
 
 void TransactionTracker::add(const std::vector<AbortedEntry>& aborted) { later_.insert(aborted.begin(), aborted.end()); }
 
+void TransactionTracker::end_if_marker_was_lost(std::int64_t producer_id, Offset reached) {
+  const auto it = ongoing_aborted_.find(producer_id);
+  if (it != ongoing_aborted_.end() && it->second.entry.last_offset < reached) ongoing_aborted_.erase(it);
+}
+
 void TransactionTracker::begin_up_to(Offset offset) {
   while (!later_.empty() && later_.begin()->first_offset <= offset) {
     const AbortedEntry entry = *later_.begin();
     later_.erase(later_.begin());
+    end_if_marker_was_lost(entry.producer_id, entry.first_offset);
     ongoing_aborted_.try_emplace(entry.producer_id, Ongoing{entry});
   }
 }
@@ -17,6 +23,7 @@ void TransactionTracker::begin_up_to(Offset offset) {
 bool TransactionTracker::is_aborted(const record::BatchHeader& batch) {
   begin_up_to(batch.last_offset());
   if (!batch.is_transactional()) return false;
+  end_if_marker_was_lost(batch.producer_id, batch.base_offset);
   if (const auto it = ongoing_aborted_.find(batch.producer_id); it != ongoing_aborted_.end()) {
     it->second.has_data = true;
     return true;

@@ -40,6 +40,9 @@ class TransactionTracker {
     bool has_data = false;
   };
   void begin_up_to(Offset offset);
+  // An aborted transaction ends at its marker's offset even if the marker is not in the log. Otherwise the producer's
+  // later, committed records would be removed as aborted.
+  void end_if_marker_was_lost(std::int64_t producer_id, Offset reached);
 
   // Those that begin later: (first offset, producer, marker).
   struct Order {
