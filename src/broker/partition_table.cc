@@ -7,6 +7,7 @@
 #include <set>
 
 #include "broker/metadata/broker_lifecycle.h"
+#include "storage/open_files.h"
 
 namespace cordwood::broker {
 namespace {
@@ -30,6 +31,7 @@ PartitionTable::PartitionTable(NodeId this_node, storage::LogManager& logs, Conf
 
 void PartitionTable::begin_with(const std::shared_ptr<const metadata::Image>& image) {
   follow(metadata::Image{}, image, IsNew::no);
+  warnings_.summarize();
 }
 
 void PartitionTable::apply_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
@@ -48,8 +50,11 @@ void PartitionTable::follow(const metadata::Image& before, const std::shared_ptr
       if (kept) continue;
       if (std::shared_ptr<Partition> partition = find(id, partition_id)) {
         remove(partition);
-      } else if (const TopicPartition name{old->name, partition_id}; is_loading(name.topic, partition_id)) {
+      } else if (holds_replica(state, this_node_)) {
+        // Its log is still loading, or could not be opened or created.
+        const TopicPartition name{old->name, partition_id};
         set_loading(name, false);
+        failed_creations_.erase(name);
         remove_log(name);
       }
     }
@@ -95,6 +100,7 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
                          const metadata::Image& image, IsNew is_new) {
   TopicPartition name{topic.name, id};
   if (logs_.is_loading(name)) return set_loading(name, true);
+  if (const auto failed = failed_creations_.find(name); failed != failed_creations_.end()) is_new = failed->second;
   if (is_new == IsNew::no && !logs_.find(name)) {
     if (const std::optional<std::string> why = why_no_log(state)) {
       logger_.error("{} is not served: its log is not here, {}", name.to_string(), *why);
@@ -104,9 +110,15 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
   auto log = logs_.get_or_create(name, topic.id, config_of_(image, topic.name), assigned_directory(state, this_node_));
   if (!log) {
     // Answered as not led by us, like a partition whose directory is offline.
-    logger_.error("cannot make the log of {}: {}", name.to_string(), log.error().message());
+    if (!failed_creations_.emplace(name, is_new).second) return;
+    logger_.error("cannot make the log of {}: {}{}", name.to_string(), log.error().message(),
+                  storage::is_shortage(log.error()) ? "; it is tried again every second" : "");
     return;
   }
+  if (failed_creations_.erase(name) > 0) logger_.info("the log of {} has been created", name.to_string());
+  const std::optional<storage::LogManager::LostLog> lost = logs_.take_lost_log(name);
+  if (lost && is_new == IsNew::no) warnings_.report_lost_log(name, *lost);
+  warnings_.check_open_transactions(**log);
   auto partition = std::make_shared<Partition>(name, topic.id, this_node_, *log);
   if (Result<void> applied = partition->apply(state); !applied) {
     logger_.error("{}: {}", name.to_string(), applied.error().message());
@@ -152,7 +164,7 @@ bool PartitionTable::is_loading(std::string_view topic, PartitionId partition) c
 }
 
 void PartitionTable::log_loaded(const TopicPartition& partition, const metadata::Image& image) {
-  if (!is_loading(partition.topic, partition.partition)) return;
+  if (!is_loading(partition.topic, partition.partition) && !failed_creations_.contains(partition)) return;
   auto topic = image.topic(partition.topic);
   const metadata::PartitionState* state = image.partition(partition);
   if (topic && state != nullptr && holds_replica(*state, this_node_)) {
@@ -163,6 +175,7 @@ void PartitionTable::log_loaded(const TopicPartition& partition, const metadata:
     if (!find(partition) && logs_.is_loading(partition)) return;
   }
   set_loading(partition, false);
+  if (loading() == 0) warnings_.summarize();
 }
 
 void PartitionTable::apply_configs(const metadata::Image& before, const metadata::Image& after) {

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -17,6 +18,7 @@
 #include "base/log.h"
 #include "broker/metadata/image.h"
 #include "broker/partition.h"
+#include "broker/partition_warnings.h"
 #include "storage/log_manager.h"
 
 namespace cordwood::broker {
@@ -33,7 +35,7 @@ class PartitionTable {
   // Makes logs for new partitions, applies leadership, updates configs, deletes logs of removed topics. A partition whose
   // log is still loading comes into the table with log_loaded().
   void apply_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after);
-  // The log of the partition has been opened, or never will be.
+  // The log of the partition has been opened, or never will be, or its creation is due to be tried again.
   void log_loaded(const TopicPartition& partition, const metadata::Image& image);
 
   // Null when this broker holds no such partition.
@@ -82,6 +84,9 @@ class PartitionTable {
   storage::LogManager& logs_;
   ConfigOf config_of_;
   Logger& logger_;
+  // Used by the controller's thread only.
+  PartitionWarnings warnings_{logger_};
+  std::map<TopicPartition, IsNew> failed_creations_;
   mutable std::shared_mutex mu_;
   // Each key's text points into its Partition's name.
   std::unordered_map<ByName, std::shared_ptr<Partition>, Hash> by_name_;

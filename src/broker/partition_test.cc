@@ -155,10 +155,12 @@ TEST(StorageErrors, FaultsHaveTheirCodes) {
     result.fault = row.fault;
     EXPECT_EQ(error_code_of(result), row.code);
   }
-  for (Errc lost : {Errc::io, Errc::not_found, Errc::exists}) {
+  for (Errc lost : {Errc::io, Errc::exists}) {
     EXPECT_EQ(error_code_of(lost), ErrorCode::KAFKA_STORAGE_ERROR);
     EXPECT_TRUE(takes_directory_offline(lost));
   }
+  EXPECT_EQ(error_code_of(Errc::not_found), ErrorCode::KAFKA_STORAGE_ERROR);
+  EXPECT_FALSE(takes_directory_offline(Errc::not_found));
   EXPECT_EQ(error_code_of(Errc::closed), ErrorCode::KAFKA_STORAGE_ERROR);
   EXPECT_EQ(error_code_of(Errc::no_space), ErrorCode::KAFKA_STORAGE_ERROR);
   EXPECT_EQ(error_code_of(Errc::out_of_range), ErrorCode::OFFSET_OUT_OF_RANGE);

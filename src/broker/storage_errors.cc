@@ -71,9 +71,9 @@ ErrorCode error_code_of(record::ProduceFault fault) {
 bool takes_directory_offline(Errc code) {
   switch (code) {
     case Errc::io:
-    case Errc::not_found:
     case Errc::exists:
       return true;
+    case Errc::not_found:
     case Errc::no_space:
     case Errc::closed:
     case Errc::corrupt:

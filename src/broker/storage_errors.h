@@ -14,8 +14,8 @@ protocol::ErrorCode error_code_of(Errc code);
 protocol::ErrorCode error_code_of(const storage::AppendResult& result);
 protocol::ErrorCode error_code_of(record::ProduceFault fault);
 
-// Whether the log directory can no longer be trusted: a system call failed, or a file of ours was not there (or was, and
-// should not be). Not for a request that asked too much.
+// Whether the log directory can no longer be trusted: a system call failed, or a file exists that should not. Not for a
+// request that asked too much, nor for a missing file, which concerns its partition alone.
 bool takes_directory_offline(Errc code);
 
 }  // namespace cordwood::broker
