@@ -21,6 +21,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from schema_cpp import header, unit  # noqa: E402
 from schema_cpp_testing import every_message, randomize_files  # noqa: E402
 from schema_language import NEVER, SchemaError, parse  # noqa: E402
+from schema_layouts import request_layouts  # noqa: E402
 
 
 def table_of(struct):
@@ -88,6 +89,7 @@ def main():
     for number, indexes in enumerate(units):
         outputs[f"{options.prefix}/{options.name}s_{number}.cc"] = unit(
             [headers[i] for i in indexes], [m for i in indexes for m in files[i][1]], options.namespace)
+    outputs[f"{options.prefix}/{options.name}s_0.cc"] += request_layouts(messages, options.namespace)
     outputs[f"{options.prefix}/every_{options.name}.h"] = every_message(headers, messages, options.namespace)
     random = f"{options.prefix}/random_{options.name}s_testing"
     outputs[random + ".h"], outputs[random + ".cc"] = randomize_files(options.prefix, options.name, messages,

@@ -10,6 +10,7 @@
 #include "broker/fetch_session.h"
 #include "broker/groups/coordinator.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/dispatch.h"
 #include "broker/handlers/parked_fetches.h"
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/start_reserve.h"
@@ -83,6 +84,7 @@ Broker::Broker(storage::LogEnvironment environment, Config config)
 
 Broker::~Broker() {
   // Threads first: each calls into what is destroyed after it.
+  if (scratch_) scratch_->worker.stop();
   if (log_mover_) log_mover_->stop();
   if (group_commit_) group_commit_->stop();
   if (logs_) logs_->stop_loading();
@@ -214,6 +216,7 @@ void Broker::keep_start_reserve() {
 
 Result<void> Broker::shut_down() {
   if (shut_down_.exchange(true)) return {};
+  scratch_->worker.stop();
   log_mover_->stop();
   group_commit_->stop();
   logs_->stop_loading();
@@ -245,8 +248,8 @@ void Broker::handle(protocol::Request request) {
   requests_[static_cast<std::size_t>(api->key) % requests_.size()].fetch_add(1, std::memory_order_relaxed);
   // What was produced in this turn of the loop is there for whoever asks behind it.
   if (api->key != protocol::ProduceRequest::kApiKey) scratch_->produce_turns.run(*request.peer->loop);
-  api->handler(*this, Exchange(std::move(request), header->api_key, header->version, header->correlation_id,
-                               std::move(header->client_id).value_or(std::string()), header->body_at));
+  dispatch(*api, *this, Exchange(std::move(request), header->api_key, header->version, header->correlation_id,
+                                 std::move(header->client_id).value_or(std::string()), header->body_at));
 }
 
 bool Broker::joins(const protocol::Peer& peer, BytesView frame) {

@@ -48,7 +48,25 @@ void keep_last_of_equal(std::vector<FetchPartition>& partitions) {
   partitions = std::move(kept);
 }
 
+// A session holds a partition's key twice, in a list node and in a hash node. Each fetch copies it once more.
+std::size_t session_bytes(const FetchKey& key) { return 256 + 3 * key.topic.size(); }
+
+std::uint64_t mix_bits(std::uint64_t value) {
+  value = (value ^ (value >> 32)) * 0x9e3779b97f4a7c15ULL;
+  return value ^ (value >> 32);
+}
+
 }  // namespace
+
+std::size_t FetchKeyHash::operator()(const FetchKey& key) const noexcept {
+  // The seed is an address, which the loader randomizes. Neighbouring partitions keep neighbouring buckets.
+  constexpr std::uint32_t kNeighbours = 1024;
+  const auto partition = static_cast<std::uint32_t>(key.partition.value);
+  std::uint64_t hash = mix_bits(reinterpret_cast<std::uintptr_t>(&kEvictionAge) ^ key.topic_id.high);
+  hash = mix_bits(hash ^ key.topic_id.low);
+  hash = mix_bits(hash ^ std::hash<std::string>{}(key.topic) ^ (partition / kNeighbours));
+  return hash + partition % kNeighbours;
+}
 
 // One client's session. The list is in reading order: a partition that gave records goes to the end, so that none
 // starves.
@@ -68,6 +86,7 @@ class FetchSession {
   std::int32_t expected_epoch GUARDED_BY(mu) = 1;
   std::list<Known> partitions GUARDED_BY(mu);
   std::unordered_map<FetchKey, std::list<Known>::iterator, FetchKeyHash> index GUARDED_BY(mu);
+  std::size_t bytes GUARDED_BY(mu) = 0;  // estimated
 
   Known& add(FetchPartition asked) REQUIRES(mu) {
     auto at = index.find(asked.key);
@@ -75,6 +94,7 @@ class FetchSession {
       at->second->asked = std::move(asked);
       return *at->second;
     }
+    bytes += session_bytes(asked.key);
     partitions.push_back(Known{std::move(asked), -1, -1});
     auto place = std::prev(partitions.end());
     index.emplace(place->asked.key, place);
@@ -83,6 +103,7 @@ class FetchSession {
   void forget(const FetchKey& key) REQUIRES(mu) {
     auto at = index.find(key);
     if (at == index.end()) return;
+    bytes -= session_bytes(key);
     partitions.erase(at->second);
     index.erase(at);
   }
@@ -111,6 +132,7 @@ FetchPlan FetchSessionCache::begin(Request request) {
     return plan;
   }
   std::size_t count = 0;
+  std::size_t bytes = 0;
   {
     MutexLock lock(session->mu);
     if (session->expected_epoch != request.epoch) {
@@ -125,7 +147,8 @@ FetchPlan FetchSessionCache::begin(Request request) {
     for (const FetchKey& key : request.forgotten) session->forget(key);
     session->expected_epoch = epoch_after(session->expected_epoch);
     count = session->partitions.size();
-    if (count > 0) {
+    bytes = session->bytes;
+    if (count > 0 && count <= kMaxSessionPartitions) {
       plan.kind = FetchPlan::Kind::incremental;
       plan.next_epoch = session->expected_epoch;
       plan.partitions.reserve(count);
@@ -136,8 +159,10 @@ FetchPlan FetchSessionCache::begin(Request request) {
   if (count == 0) {
     // Nothing left to fetch: the session is over, and this is answered like a full fetch of nothing.
     remove(request.session_id);
-  } else {
-    touch(request.session_id, count);
+  } else if (count > kMaxSessionPartitions || !touch(request.session_id, count, bytes)) {
+    remove(request.session_id);
+    plan = FetchPlan();
+    plan.error = ErrorCode::FETCH_SESSION_ID_NOT_FOUND;
   }
   return plan;
 }
@@ -199,22 +224,37 @@ void FetchSessionCache::remove(std::int32_t id) {
 void FetchSessionCache::remove_slot(std::int32_t id) {
   auto at = sessions_.find(id);
   if (at == sessions_.end()) return;
+  bytes_ -= at->second.bytes;
   by_use_.erase(at->second.place);
   sessions_.erase(at);
 }
 
-void FetchSessionCache::touch(std::int32_t id, std::size_t partitions) {
+bool FetchSessionCache::touch(std::int32_t id, std::size_t partitions, std::size_t bytes) {
   MutexLock lock(mu_);
   auto at = sessions_.find(id);
-  if (at == sessions_.end()) return;
+  if (at == sessions_.end()) return true;
   at->second.last_used = clock_.monotonic();
   at->second.partitions = partitions;
   by_use_.splice(by_use_.end(), by_use_, at->second.place);
+  bytes_ = bytes_ - at->second.bytes + bytes;
+  at->second.bytes = bytes;
+  return free_bytes(0, at->second.last_used);
+}
+
+bool FetchSessionCache::free_bytes(std::size_t bytes, MonotonicNs now) {
+  while (bytes_ + bytes > kMaxCacheBytes) {
+    if (by_use_.empty() || now - sessions_.at(by_use_.front()).last_used <= to_ns(kEvictionAge)) return false;
+    remove_slot(std::int32_t{by_use_.front()});
+  }
+  return true;
 }
 
 std::int32_t FetchSessionCache::create(const FetchPlan& plan, std::span<const FetchVerdict> verdicts) {
   MonotonicNs now = clock_.monotonic();
+  std::size_t bytes = 0;
+  for (const FetchPartition& partition : plan.partitions) bytes += session_bytes(partition.key);
   MutexLock lock(mu_);
+  if (!free_bytes(bytes, now)) return kNoFetchSession;
   if (sessions_.size() >= slots_ && !make_room(plan.privileged, plan.partitions.size(), now)) return kNoFetchSession;
   std::int32_t id = kNoFetchSession;
   do {
@@ -233,7 +273,8 @@ std::int32_t FetchSessionCache::create(const FetchPlan& plan, std::span<const Fe
   }
   by_use_.push_back(id);
   sessions_.emplace(id, Slot{std::move(session), now, now, plan.partitions.size(), plan.privileged,
-                             std::prev(by_use_.end())});
+                             std::prev(by_use_.end()), bytes});
+  bytes_ += bytes;
   return id;
 }
 

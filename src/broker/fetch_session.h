@@ -44,11 +44,9 @@ struct FetchKey {
   bool same_topic(const FetchKey& other) const { return topic_id == other.topic_id && topic == other.topic; }
 };
 
+// Differs from process to process, so that a client cannot easily choose keys that share a bucket.
 struct FetchKeyHash {
-  std::size_t operator()(const FetchKey& key) const noexcept {
-    return (std::hash<Uuid>{}(key.topic_id) ^ std::hash<std::string>{}(key.topic)) * 31 +
-           static_cast<std::size_t>(key.partition.value);
-  }
+  std::size_t operator()(const FetchKey& key) const noexcept;
 };
 
 // What is asked of one partition; raw wire values, since odd ones have answers of their own.
@@ -86,6 +84,12 @@ struct FetchPlan {
 
 class FetchSessionCache {
  public:
+  // An incremental fetch costs as much as a full fetch of its session, so a session must not outgrow a request. A
+  // session that passes one of these limits is dropped, and its client starts again with a full fetch.
+  static constexpr std::size_t kMaxSessionPartitions = 250'000;
+  // The estimated memory of all sessions. A new session that does not fit is not created.
+  static constexpr std::size_t kMaxCacheBytes = 256 * MiB;
+
   // At most `slots` sessions (max.incremental.fetch.session.cache.slots). Both references must outlive the cache.
   FetchSessionCache(std::size_t slots, Random& random, const Clock& clock);
   ~FetchSessionCache();
@@ -119,11 +123,15 @@ class FetchSessionCache {
     std::size_t partitions = 0;
     bool privileged = false;
     std::list<std::int32_t>::iterator place;  // in by_use_
+    std::size_t bytes = 0;
   };
 
   std::shared_ptr<FetchSession> find(std::int32_t id) const;
   void remove(std::int32_t id);
-  void touch(std::int32_t id, std::size_t partitions);
+  // Returns false if the session has grown too large.
+  bool touch(std::int32_t id, std::size_t partitions, std::size_t bytes);
+  // Evicts idle sessions until `bytes` more fit. Returns false if they do not.
+  bool free_bytes(std::size_t bytes, MonotonicNs now) REQUIRES(mu_);
   std::int32_t create(const FetchPlan& plan, std::span<const FetchVerdict> verdicts);
   bool make_room(bool privileged, std::size_t partitions, MonotonicNs now) REQUIRES(mu_);
   void remove_slot(std::int32_t id) REQUIRES(mu_);
@@ -134,6 +142,7 @@ class FetchSessionCache {
   mutable Mutex mu_;
   std::unordered_map<std::int32_t, Slot> sessions_ GUARDED_BY(mu_);
   std::list<std::int32_t> by_use_ GUARDED_BY(mu_);  // least recently used first
+  std::size_t bytes_ GUARDED_BY(mu_) = 0;           // of all slots
 };
 
 }  // namespace cordwood::broker

@@ -1,5 +1,6 @@
 #include "broker/topic_creation.h"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -81,6 +82,35 @@ void create_topic(Broker& broker, const std::string& name, std::function<void(Er
     decision.done = [done, refused](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
       if (done) done(outcome ? refused : ErrorCode::KAFKA_STORAGE_ERROR);
     };
+    return decision;
+  });
+}
+
+void create_missing_topics(Broker& broker, std::vector<std::string> names, std::size_t max_topics) {
+  // Internal topics have partition counts of their own.
+  std::erase_if(names, [&](const std::string& name) {
+    if (!metadata::is_internal_topic(name)) return false;
+    create_topic(broker, name, {});
+    return true;
+  });
+  if (names.empty()) return;
+  const std::int64_t fitting = metadata::kMostPartitionsPerRequest / std::max(broker.config().num_partitions, 1);
+  names.resize(std::min({names.size(), max_topics, static_cast<std::size_t>(std::max<std::int64_t>(fitting, 1))}));
+  names.shrink_to_fit();
+  // One decision for all of them, because each decision copies the metadata image.
+  broker.controller().submit([&broker, names = std::move(names)](const metadata::Image& image) {
+    std::vector<protocol::CreateTopicsRequest::Topic> topics;
+    for (const std::string& name : names) {
+      if (!image.topics.contains(name)) topics.push_back(automatic_topic(broker.config(), name));
+    }
+    metadata::Controller::Decision decision;
+    if (topics.empty()) return decision;
+    metadata::CreateTopicsDecision created = metadata::decide_create_topics(image, topics, topic_rules(broker));
+    for (const metadata::CreatedTopic& topic : created.topics) {
+      if (topic.refusal.code == ErrorCode::NONE) continue;
+      broker.logger().warn("Topic {} is not created: {}", topic.name, topic.refusal.message.value_or("refused"));
+    }
+    decision.records = std::move(created.records);
     return decision;
   });
 }

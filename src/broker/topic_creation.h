@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "broker/metadata/topic_decisions.h"
 #include "protocol/error_code.h"
@@ -23,6 +24,10 @@ protocol::CreateTopicsRequest::Topic automatic_topic(const Config& config, const
 // Creates the topic unless it is there. `done` runs on the controller's thread, or never when the broker goes first, with
 // NONE when the topic exists now and its partitions are led; else with what kept it from being made.
 void create_topic(Broker& broker, const std::string& name, std::function<void(protocol::ErrorCode)> done);
+
+// Creates the first `max_topics` of `names`, which must be distinct, unless they exist by then. Creates fewer if they
+// would have more partitions than one CreateTopics request may create. Does not wait; failures are logged.
+void create_missing_topics(Broker& broker, std::vector<std::string> names, std::size_t max_topics);
 
 // __consumer_offsets, __transaction_state or __share_group_state, for who looks for a coordinator.
 inline void create_internal_topic(Broker& broker, const std::string& name,

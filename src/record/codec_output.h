@@ -30,7 +30,10 @@ class CodecOutput {
     if (out_.size() - at_ < wanted) {
       // Doubling what was really inflated, so that a small input cannot claim much memory at once.
       std::size_t target = std::max(at_ + wanted, at_ + written());
-      out_.resize(std::max(out_.size(), std::min(target, std::max(largest, at_ + 1))));
+      const std::size_t size = std::max(out_.size(), std::min(target, std::max(largest, at_ + 1)));
+      // Near the cap, allocate the cap itself. The vector's own doubling could take twice as much.
+      if (size > out_.capacity() && size > largest / 4) out_.reserve(std::max(size, largest));
+      out_.resize(size);
     }
     return MutableBytesView(out_).subspan(at_);
   }

@@ -1,6 +1,7 @@
 #include "record/validation.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "record/builder.h"
 #include "record/codecs.h"
@@ -15,6 +16,9 @@ namespace {
   refused.message = std::move(message);
   return refused;
 }
+
+// The error message quotes this many invalid records.
+constexpr std::size_t kShownRecordFaults = 3;
 
 // What the bytes at the start of a buffer are, by the rules for buffers from the network.
 struct NextBatch {
@@ -63,6 +67,7 @@ class RecordChecker {
     const std::int64_t timestamp =
         append_time_batch_ ? batch_max_timestamp_ : add_wrapping(base_timestamp_, shape.timestamp_delta);
     if (shape.offset_delta != index) offsets_in_order_ = false;
+    if (shape.header_count > kMaxHeadersPerRecord) [[unlikely]] has_too_many_headers_ = true;
     if (rules_.compacted && !shape.has_key()) return refuse_key(index);
     if (!append_time_topic_ && timestamp != kNoTimestamp.value) {
       if (is_out_of_range(timestamp)) return refuse_timestamp(index, shape, timestamp);
@@ -74,6 +79,7 @@ class RecordChecker {
 
   bool offsets_in_order() const { return offsets_in_order_; }
   TimestampMs max_timestamp() const { return {max_timestamp_}; }
+  bool has_too_many_headers() const { return has_too_many_headers_; }
   bool refuses() const { return !faults_.empty(); }
 
   ValidatedBatch verdict() && {
@@ -82,16 +88,16 @@ class RecordChecker {
       refused =
           refuse(ProduceFault::invalid_timestamp, "One or more records have been rejected due to invalid timestamp");
     } else {
-      constexpr std::size_t kShown = 3;
       std::string shown;
-      for (std::size_t i = 0; i < std::min(kShown, faults_.size()); ++i)
+      for (std::size_t i = 0; i < std::min(kShownRecordFaults, faults_.size()); ++i)
         shown += fmt::format("{}RecordError(batchIndex={}, message='{}')", i == 0 ? "" : ", ", faults_[i].batch_index,
                              faults_[i].message);
       refused = refuse(ProduceFault::invalid_record,
                        fmt::format("One or more records have been rejected due to {} record errors in total, and only "
                                    "showing the first three errors at most: [{}]",
-                                   faults_.size(), shown));
+                                   fault_count_, shown));
     }
+    if (faults_.size() > rules_.max_record_faults) faults_.resize(rules_.max_record_faults);
     refused.record_faults = std::move(faults_);
     return refused;
   }
@@ -102,12 +108,16 @@ class RecordChecker {
     std::int64_t age = subtract_wrapping(rules_.now.value, timestamp);
     return age > rules_.timestamp_before_max.value || subtract_wrapping(0, age) > rules_.timestamp_after_max.value;
   }
+  // Returns whether the fault also needs a message.
+  bool count_fault() { return ++fault_count_ <= std::max(rules_.max_record_faults, kShownRecordFaults); }
   [[gnu::cold]] void refuse_key(std::int32_t index) {
+    if (!count_fault()) return;
     faults_.push_back({index, fmt::format("Compacted topic cannot accept message without key in topic partition {}",
                                           rules_.topic_partition)});
   }
   [[gnu::cold]] void refuse_timestamp(std::int32_t index, RecordShape shape, std::int64_t timestamp) {
     timestamp_refused_ = true;
+    if (!count_fault()) return;
     faults_.push_back(
         {index, fmt::format("Timestamp {} of message with offset {} is out of range. The timestamp should "
                             "be within [{}, {}]",
@@ -115,6 +125,7 @@ class RecordChecker {
   }
   [[gnu::cold]] void refuse_type(std::int32_t index, RecordShape shape, std::int64_t timestamp) {
     timestamp_refused_ = true;
+    if (!count_fault()) return;
     faults_.push_back(
         {index,
          fmt::format("Invalid timestamp type in message {}(offset={}, timestamp={}, key={} bytes, value={} bytes). "
@@ -134,8 +145,10 @@ class RecordChecker {
   const std::int64_t latest_;
   bool offsets_in_order_ = true;
   bool timestamp_refused_ = false;
+  bool has_too_many_headers_ = false;
   std::int64_t max_timestamp_ = kNoTimestamp.value;
   std::vector<RecordFault> faults_;
+  std::size_t fault_count_ = 0;
 };
 
 // The checks of the header alone; all have the same answer.
@@ -158,6 +171,7 @@ ValidatedBatch rebuild(const BatchHeader& header, BytesView plain, const Compres
   if (header.is_transactional() && header.producer_id == -1) return refuse(ProduceFault::unknown_server_error);
   if (header.producer_id != -1 && (header.producer_epoch == -1 || header.base_sequence < 0))
     return refuse(ProduceFault::unknown_server_error);
+  if (std::cmp_greater(plain.size(), rules.max_rebuilt_bytes.value)) return refuse(ProduceFault::message_too_large);
   BatchOptions options;
   options.partition_leader_epoch = header.partition_leader_epoch;
   options.compression = target;
@@ -191,8 +205,13 @@ ValidatedBatch rebuild(const BatchHeader& header, BytesView plain, const Compres
   return accepted;
 }
 
+struct DecompressionCost {
+  ByteCount bytes{0};
+  bool exceeds_limit = false;
+};
+
 // Steps B and C for a batch whose envelope (length, CRC) is sound.
-ValidatedBatch validate_batch(MutableBytesView bytes, const ValidationRules& rules) {
+ValidatedBatch validate_batch(MutableBytesView bytes, const ValidationRules& rules, DecompressionCost& cost) {
   const BatchView view{bytes};
   const BatchHeader header = view.header();
   std::optional<Codec> source = codec_from_bits(header.codec_bits());
@@ -207,6 +226,7 @@ ValidatedBatch validate_batch(MutableBytesView bytes, const ValidationRules& rul
     largest_record = rules.limits.largest_record.value;
     inflated = decompress_partly(*source, view.payload(), rules.limits.largest_batch, scratch.bytes());
     plain = scratch.bytes();
+    cost = {{static_cast<std::int64_t>(plain.size())}, !inflated && inflated.error().code == Errc::limit};
   }
   const CompressionSettings target = target_of(rules, *source);
   RecordChecker checker(rules, header, target.codec == *source);
@@ -223,6 +243,9 @@ ValidatedBatch validate_batch(MutableBytesView bytes, const ValidationRules& rul
   }
   if (!end.ok()) return refuse(ProduceFault::invalid_record);
   if (checker.refuses()) return std::move(checker).verdict();
+  if (checker.has_too_many_headers()) {
+    return refuse(ProduceFault::invalid_record, fmt::format("A record has more than {} headers", kMaxHeadersPerRecord));
+  }
 
   if (target.codec != *source || (*source != Codec::none && !checker.offsets_in_order()))
     return rebuild(header, plain, target, rules);
@@ -256,7 +279,11 @@ ValidatedBatch validate_produce(MutableBytesView records, const ValidationRules&
   // The analysis reads the last offset delta before it asks whether the batch is long enough for a header.
   if (bytes.size() < kBaseTimestamp) return refuse(ProduceFault::unknown_server_error);
   if (bytes.size() < kHeaderSize || !BatchView(bytes).crc_is_valid()) return refuse(ProduceFault::corrupt_message);
-  return validate_batch(bytes, rules);
+  DecompressionCost cost;
+  ValidatedBatch validated = validate_batch(bytes, rules, cost);
+  validated.decompressed_bytes = cost.bytes;
+  validated.exceeds_decompression_limit = cost.exceeds_limit;
+  return validated;
 }
 
 }  // namespace cordwood::record

@@ -4,6 +4,7 @@
 // seen on Kafka 4.4.0). Runs outside any lock. Pure but for the bytes it may rewrite.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,6 +16,9 @@
 #include "record/record.h"
 
 namespace cordwood::record {
+
+// An empty header takes two bytes in a batch, and twenty times as many in every RecordView that later reads it.
+inline constexpr std::int32_t kMaxHeadersPerRecord = 1'000'000;
 
 // The topic's settings that validation needs, and the request's.
 struct ValidationRules {
@@ -29,6 +33,8 @@ struct ValidationRules {
   DecompressionLimits limits;
   bool zstd_allowed = true;                              // produce v7 and later
   TimestampMs now;
+  std::size_t max_record_faults = SIZE_MAX;              // invalid records beyond this many are counted, not listed
+  ByteCount max_rebuilt_bytes{INT64_MAX};                // uncompressed size of a batch that has to be rebuilt
 };
 
 // The verdict, in the terms of the protocol without knowing it: broker/ maps each to an error code.
@@ -57,6 +63,10 @@ struct ValidatedBatch {
   MutableBytesView batch;
   ByteVector rebuilt;
   BatchHeader header;  // of `batch`
+
+  // The cost of the validation, whatever its verdict.
+  ByteCount decompressed_bytes{0};
+  bool exceeds_decompression_limit = false;  // limits.largest_batch; the records field is then unchanged
 };
 
 // Validates the records field of one partition of a Produce request. `records` is the field as it arrived; it is

@@ -17,6 +17,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/dispatch.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/topic_name.h"
@@ -37,6 +38,8 @@ constexpr std::int16_t kLeaderHintsFrom = 10;
 constexpr std::int16_t kTopicIdsFrom = 13;
 // The client id with which Kafka's own tools may write to internal topics.
 constexpr std::string_view kAdminClientId = "__admin_client";
+// A codec may clear a whole block, up to this size, before it finds that its input is corrupt.
+constexpr std::int64_t kCorruptBatchCost = 4 * MiB;
 
 bool acks_are_valid(std::int16_t acks) { return acks == 0 || acks == 1 || acks == -1; }
 
@@ -46,6 +49,11 @@ std::optional<record::BatchHeader> peek_header(BytesView records) {
   record::BatchHeader header = *record::read_header(records);
   if (header.magic != 2) return {};
   return header;
+}
+
+bool is_compressed(BytesView records) {
+  const std::optional<record::BatchHeader> header = peek_header(records);
+  return header && header->codec_bits() != 0;
 }
 
 // Kafka looks at a request's records twice: for their outer form, before it turns to the partition, and for their
@@ -115,21 +123,22 @@ class ProduceCall final : public StagedProduce {
   ProduceCall(Broker& broker, Exchange exchange, ScratchPool<ProduceScratch>::Lease scratch)
       : broker_(broker), exchange_(std::move(exchange)), lease_(std::move(scratch)), request_(lease_->request),
         response_(lease_->response), scratch_(*lease_) {}
+  ~ProduceCall() override { release_if_large(scratch_); }
 
   bool decode() { return exchange_.decode(request_); }
 
-  // Everything that comes before the log. False when there is nothing to be written.
-  bool stage() {
+  // Gives each entry of the request its place in the response.
+  void begin() {
     bool as_sent = choose_entries();
     now_ = broker_.clock().now();
     whole_request_error_ = check_transactions();
     response_.throttle_time_ms = 0;
     response_.node_endpoints.clear();
 
-    std::size_t topics = 0;
+    std::uint32_t topics = 0;
     std::optional<std::uint32_t> topic;
-    std::size_t partitions = 0;
-    for (const ProduceScratch::Entry& entry : scratch_.entries) {
+    std::uint32_t partitions = 0;
+    for (ProduceScratch::Entry& entry : scratch_.entries) {
       // Sorted, two entries of one topic stand together though the request named the topic twice.
       bool continues = topic && (as_sent ? *topic == entry.topic : same_topic(*topic, entry.topic));
       if (!continues) {
@@ -141,18 +150,36 @@ class ProduceCall final : public StagedProduce {
         partitions = 0;
         ++topics;
       }
-      auto& answers = response_.responses[topics - 1].partition_responses;
-      if (partitions == answers.size()) answers.emplace_back();
-      topic_here_ = topics - 1;
-      index_here_ = partitions;
-      produce(request_.topic_data[entry.topic], request_.topic_data[entry.topic].partition_data[entry.partition],
-              answers[partitions++]);
+      entry.response_topic = topics - 1;
+      entry.response_partition = partitions++;
     }
     if (topics > 0) response_.responses[topics - 1].partition_responses.resize(partitions);
     response_.responses.resize(topics);
-    return !staged_.empty();
   }
 
+  // Validates the entries that are left. Returns false if the rest costs too much for an event loop.
+  bool stage() {
+    for (; next_entry_ < scratch_.entries.size(); ++next_entry_) {
+      const ProduceScratch::Entry& entry = scratch_.entries[next_entry_];
+      topic_here_ = entry.response_topic;
+      index_here_ = entry.response_partition;
+      produce(request_.topic_data[entry.topic], request_.topic_data[entry.topic].partition_data[entry.partition],
+              response_.responses[topic_here_].partition_responses[index_here_]);
+      if (needs_worker_) return false;
+    }
+    return true;
+  }
+
+  // Validates and appends whatever is left, and responds.
+  void complete_on_worker() {
+    is_on_worker_ = true;
+    needs_worker_ = false;
+    stage();
+    write_staged();
+    finish();
+  }
+
+  bool has_appends() const { return !staged_.empty(); }
   bool is_answered() const { return request_.acks != 0; }
   std::shared_ptr<const protocol::Peer> peer() const { return exchange_.peer_ptr(); }
   // What it keeps in memory until it is written.
@@ -258,7 +285,7 @@ class ProduceCall final : public StagedProduce {
     into.base_offset = -1;
     into.log_append_time_ms = -1;
     into.log_start_offset = -1;
-    into.record_errors.clear();
+    into.record_errors = std::vector<ProduceResponse::RecordError>();
     into.error_message.reset();
     into.current_leader = {};
     into.error_code = stage(topic, asked, into);
@@ -305,9 +332,24 @@ class ProduceCall final : public StagedProduce {
       if (leadership.isr_size < std::min(wanted, leadership.replica_count)) return ErrorCode::NOT_ENOUGH_REPLICAS;
     }
 
-    set_rules(partition, config);
     BytesView records = asked.records->bytes;
+    if (decompressed_bytes_ >= kMaxDecompressedBytes && is_compressed(records)) {
+      // Clients retry after this error, and the first batch of a request always has the whole budget.
+      into.error_message = fmt::format("The request decompresses to more than {} MiB. Send this batch again.",
+                                       kMaxDecompressedBytes / MiB);
+      return ErrorCode::REQUEST_TIMED_OUT;
+    }
+    if (config.compression) codec_bytes_ += static_cast<std::int64_t>(records.size());
+    needs_worker_ = !is_on_worker_ && codec_bytes_ > kMaxLoopCodecBytes;
+    if (needs_worker_) return ErrorCode::NONE;
+
+    set_rules(partition, config);
     record::ValidatedBatch validated = record::validate_produce(in_frame(records), scratch_.rules);
+    needs_worker_ = !is_on_worker_ && validated.exceeds_decompression_limit;
+    if (needs_worker_) return ErrorCode::NONE;
+    decompressed_bytes_ += validated.decompressed_bytes.value;
+    codec_bytes_ += validated.decompressed_bytes.value;
+    if (validated.fault == record::ProduceFault::unknown_server_error) codec_bytes_ += kCorruptBatchCost;
     if (validated.fault != record::ProduceFault::none) return refuse(partition, records, validated, into);
 
     Staged& staged = staged_.emplace_back();
@@ -324,7 +366,7 @@ class ProduceCall final : public StagedProduce {
 
   // What was inflated and is larger than its frame does not gather: behind all that is staged on this loop it is written at once.
   void write_staged() {
-    broker_.scratch().produce_turns.run(exchange_.loop());
+    if (!is_on_worker_) broker_.scratch().produce_turns.run(exchange_.loop());
     for (; written_ < staged_.size(); ++written_) {
       Staged& staged = staged_[written_];
       staged.appended = staged.partition->append(staged.batch, storage::AppendOrigin::client, storage::DueFlush::by_caller);
@@ -361,8 +403,11 @@ class ProduceCall final : public StagedProduce {
     rules.max_message_bytes = config.max_message_bytes;
     rules.target_compression = config.compression;
     rules.gzip_level = config.gzip_level;
-    // A loop inflates one batch at a time, so this bounds what bombs can make the process hold.
-    rules.limits = {.largest_batch = {256 * MiB}, .largest_record = config.max_decompressed_message_bytes};
+    // A thread inflates one batch at a time, so this bounds what bombs can make the process hold.
+    rules.limits = {.largest_batch = {is_on_worker_ ? kMaxDecompressedBytes : kMaxLoopCodecBytes},
+                    .largest_record = config.max_decompressed_message_bytes};
+    rules.max_rebuilt_bytes = std::max(ByteCount{kMaxRecompressedBytes}, config.max_message_bytes);
+    rules.max_record_faults = record_errors_left_;
     rules.zstd_allowed = exchange_.version() >= kZstdFrom;
     rules.now = now_;
   }
@@ -381,7 +426,9 @@ class ProduceCall final : public StagedProduce {
       error.batch_index = fault.batch_index;
       error.batch_index_error_message = std::move(fault.message);
     }
-    into.error_message = std::move(validated.message);
+    // The message quotes record errors, so it is left out with them.
+    if (record_errors_left_ > 0) into.error_message = std::move(validated.message);
+    record_errors_left_ -= validated.record_faults.size();
     switch (validated.fault) {
       case record::ProduceFault::none:
       case record::ProduceFault::corrupt_message:
@@ -454,6 +501,12 @@ class ProduceCall final : public StagedProduce {
   std::optional<ErrorCode> failed_;
   std::size_t topic_here_ = 0;  // of the entry that is worked on, in the answer
   std::size_t index_here_ = 0;
+  std::size_t next_entry_ = 0;
+  bool is_on_worker_ = false;
+  bool needs_worker_ = false;  // the entry at next_entry_ has to be validated there
+  std::int64_t codec_bytes_ = 0;  // decompressed, or possibly recompressed
+  std::int64_t decompressed_bytes_ = 0;
+  std::size_t record_errors_left_ = kMaxRecordErrors;
   std::vector<Staged> staged_;
   std::size_t written_ = 0;        // so many of them are in the log already
   std::size_t rebuilt_bytes_ = 0;  // of those that are not
@@ -466,7 +519,11 @@ void handle_produce(Broker& broker, Exchange exchange) {
   Executor& loop = exchange.loop();
   auto call = std::make_unique<ProduceCall>(broker, std::move(exchange), broker.scratch().produce.take(&loop));
   if (!call->decode()) return;
-  if (!call->stage()) return call->finish();
+  call->begin();
+  if (RequestWorker::is_current_thread() || !call->stage()) {
+    return run_on_worker(broker, loop, [rest = std::shared_ptr(std::move(call))] { rest->complete_on_worker(); });
+  }
+  if (!call->has_appends()) return call->finish();
   const bool is_answered = call->is_answered();
   const std::shared_ptr<const protocol::Peer> peer = call->peer();
   const std::size_t held_bytes = call->held_bytes();

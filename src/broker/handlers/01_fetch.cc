@@ -318,6 +318,11 @@ FetchSessionCache::Request session_request(const FetchRequest& request, std::int
   return asked;
 }
 
+struct FetchScratchRelease {
+  ~FetchScratchRelease() { release_if_large(request); }
+  FetchRequest& request;
+};
+
 }  // namespace
 
 void handle_fetch(Broker& broker, Exchange exchange) {
@@ -326,6 +331,7 @@ void handle_fetch(Broker& broker, Exchange exchange) {
   {
     auto scratch = broker.scratch().fetch.take(&exchange.loop());
     FetchRequest& request = *scratch;
+    const FetchScratchRelease release{request};
     if (!exchange.decode(request)) return;
     params.reader.replica_id =
         exchange.version() >= kReplicaStateFrom ? request.replica_state.replica_id : request.replica_id;

@@ -11,6 +11,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/dispatch.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/storage_errors.h"
 #include "protocol/messages/list_offsets.h"
@@ -148,11 +149,23 @@ class ListOffsetsCall {
   std::set<TopicPartition> duplicates_;
 };
 
+// A search reads the log and may decompress a batch; the other lookups read only memory.
+bool searches_a_log(const ListOffsetsRequest& request) {
+  return std::ranges::any_of(request.topics, [](const auto& topic) {
+    return std::ranges::any_of(topic.partitions, [](const auto& partition) {
+      return partition.timestamp >= 0 || partition.timestamp == kMaxTimestamp;
+    });
+  });
+}
+
 }  // namespace
 
 void handle_list_offsets(Broker& broker, Exchange exchange) {
   ListOffsetsRequest request;
   if (!exchange.decode(request)) return;
+  if (!RequestWorker::is_current_thread() && searches_a_log(request)) {
+    return run_on_worker(broker, std::move(exchange), handle_list_offsets);
+  }
   ListOffsetsCall(broker, exchange, request).run();
 }
 

@@ -9,6 +9,8 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/bounded_response.h"
+#include "broker/handlers/dispatch.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/topic_creation.h"
@@ -35,8 +37,22 @@ class MetadataAnswer {
     if (auto failure = failure_of_all()) return failed(*failure);
     brokers();
     topics();
+    create_missing_topics(broker_, std::move(missing_), kMaxAutoCreatedTopics);
     if (request_.include_cluster_authorized_operations) response_.cluster_authorized_operations = kAllClusterOperations;
     return std::move(response_);
+  }
+
+  // Returns whether the response would list too many partitions for an event loop.
+  bool is_large() const {
+    std::size_t partitions = 0;
+    auto add = [&](const TopicPtr& topic) {
+      if (topic) partitions += topic->partitions.size();
+      return partitions > kMaxLoopMetadataPartitions;
+    };
+    if (wants_all()) return std::ranges::any_of(image_->topics, [&](const auto& entry) { return add(entry.second); });
+    return std::ranges::any_of(*request_.topics, [&](const auto& asked) {
+      return add(asked.topic_id.is_zero() && asked.name ? image_->topic(*asked.name) : image_->topic(asked.topic_id));
+    });
   }
 
  private:
@@ -129,7 +145,7 @@ class MetadataAnswer {
     }
     bool allowed = version_ < kFirstWithFlag || request_.allow_auto_topic_creation;
     if (allowed && broker_.config().auto_create_topics_enable && name != kClusterMetadata) {
-      create_topic(broker_, name, {});
+      missing_.push_back(name);
     }
     without_partitions(name, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
   }
@@ -182,6 +198,7 @@ class MetadataAnswer {
   std::int16_t version_;
   std::shared_ptr<const metadata::Image> image_;
   MetadataResponse response_;
+  std::vector<std::string> missing_;  // to be created
 };
 
 }  // namespace
@@ -189,7 +206,11 @@ class MetadataAnswer {
 void handle_metadata(Broker& broker, Exchange exchange) {
   MetadataRequest request;
   if (!exchange.decode(request)) return;
-  exchange.answer(MetadataAnswer(broker, exchange, request).make());
+  MetadataAnswer answer(broker, exchange, request);
+  if (!RequestWorker::is_current_thread() && answer.is_large()) {
+    return run_on_worker(broker, std::move(exchange), handle_metadata);
+  }
+  respond_within_limit(broker, exchange, answer.make());
 }
 
 }  // namespace cordwood::broker

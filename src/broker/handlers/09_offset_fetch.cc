@@ -1,38 +1,108 @@
 // OffsetFetch (key 9), versions 1-10: v2 null topics ask for all, v8 several groups, v10 topic ids.
+#include <algorithm>
+#include <span>
+
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/bounded_response.h"
+#include "broker/handlers/dispatch.h"
 #include "protocol/messages/offset_fetch.h"
 
 namespace cordwood::broker {
+namespace {
+
+using protocol::OffsetFetchRequest;
+using protocol::OffsetFetchResponse;
+
+constexpr std::int16_t kSeveralGroupsFrom = 8;
+// The metadata of this many offsets fits into a response, even if each has the longest string of the protocol.
+constexpr std::size_t kOffsetsPerSlice = kMaxResponseBytes / INT16_MAX;
+
+bool asks_for_all_offsets(const OffsetFetchRequest& request, std::int16_t version) {
+  if (version < kSeveralGroupsFrom) return !request.topics;
+  return std::ranges::any_of(request.groups, [](const auto& group) { return !group.topics; });
+}
+
+// Returns whether the metadata of the named offsets is too large for a response. A request can name an offset with
+// large metadata many times, so this looks at a slice at a time and keeps nothing.
+template <class Topic>
+bool has_too_much_metadata(Broker& broker, const std::string& group_id, const std::optional<std::vector<Topic>>& topics,
+                           groups::Caller caller) {
+  if (!topics) return false;
+  std::size_t offsets = 0;
+  for (const Topic& topic : *topics) offsets += topic.partition_indexes.size();
+  if (offsets <= kOffsetsPerSlice) return false;
+
+  caller.version = std::max(caller.version, kSeveralGroupsFrom);
+  OffsetFetchRequest request;
+  request.groups.emplace_back().group_id = group_id;
+  OffsetFetchRequest::GroupTopic& slice = request.groups.back().topics.emplace().emplace_back();
+  std::size_t bytes = 0;
+  for (const Topic& topic : *topics) {
+    slice.name = topic.name;
+    if constexpr (requires { topic.topic_id; }) slice.topic_id = topic.topic_id;
+    for (std::span<const std::int32_t> rest = topic.partition_indexes; !rest.empty();) {
+      const auto part = rest.first(std::min(rest.size(), kOffsetsPerSlice));
+      rest = rest.subspan(part.size());
+      slice.partition_indexes.assign(part.begin(), part.end());
+      const OffsetFetchResponse response = broker.groups().fetch(request, caller);
+      for (const auto& fetched : response.groups.front().topics) {
+        for (const auto& partition : fetched.partitions) bytes += partition.metadata ? partition.metadata->size() : 0;
+      }
+      if (std::cmp_greater(bytes, kMaxResponseBytes)) return true;
+    }
+  }
+  return false;
+}
+
+void fetch_offsets_of_one_group(Broker& broker, Exchange& exchange, const OffsetFetchRequest& request,
+                                const groups::Caller& caller) {
+  if (authorise(exchange, Operation::describe, Resource::group, request.group_id) == Verdict::denied) {
+    OffsetFetchResponse response;
+    response.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
+    return exchange.answer(response);
+  }
+  if (has_too_much_metadata(broker, request.group_id, request.topics, caller)) {
+    return reject_large_response(broker, exchange);
+  }
+  respond_within_limit(broker, exchange, broker.groups().fetch(request, caller));
+}
+
+void fetch_offsets_of_groups(Broker& broker, Exchange& exchange, OffsetFetchRequest request,
+                             const groups::Caller& caller) {
+  ResponseBuilder<OffsetFetchResponse> builder(broker, exchange);
+  std::vector<OffsetFetchRequest::Group> asked = std::exchange(request.groups, {});
+  for (OffsetFetchRequest::Group& group : asked) {
+    OffsetFetchResponse fetched;
+    if (authorise(exchange, Operation::describe, Resource::group, group.group_id) == Verdict::denied) {
+      auto& denied = fetched.groups.emplace_back();
+      denied.group_id = group.group_id;
+      denied.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
+    } else if (has_too_much_metadata(broker, group.group_id, group.topics, caller)) {
+      return reject_large_response(broker, exchange);
+    } else {
+      request.groups.clear();
+      request.groups.push_back(std::move(group));
+      fetched = broker.groups().fetch(request, caller);
+    }
+    if (!builder.add(fetched)) break;
+  }
+  builder.respond();
+}
+
+}  // namespace
 
 void handle_offset_fetch(Broker& broker, Exchange exchange) {
-  protocol::OffsetFetchRequest request;
+  OffsetFetchRequest request;
   if (!exchange.decode(request)) return;
+  if (!RequestWorker::is_current_thread() && asks_for_all_offsets(request, exchange.version())) {
+    return run_on_worker(broker, std::move(exchange), handle_offset_fetch);
+  }
   const groups::Caller caller{exchange.version(), exchange.client_id(), exchange.peer().remote_host};
-  // Groups that may not be described are answered with the error alone.
-  std::vector<std::string> denied;
-  if (exchange.version() < 8) {
-    if (authorise(exchange, Operation::describe, Resource::group, request.group_id) == Verdict::denied) {
-      protocol::OffsetFetchResponse response;
-      response.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
-      return exchange.answer(response);
-    }
-  } else {
-    std::erase_if(request.groups, [&](const auto& group) {
-      if (authorise(exchange, Operation::describe, Resource::group, group.group_id) == Verdict::allowed) return false;
-      denied.push_back(group.group_id);
-      return true;
-    });
-  }
-  auto response = broker.groups().fetch(request, caller);
-  for (auto& group_id : denied) {
-    auto& group = response.groups.emplace_back();
-    group.group_id = std::move(group_id);
-    group.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
-  }
-  exchange.answer(response);
+  if (exchange.version() < kSeveralGroupsFrom) return fetch_offsets_of_one_group(broker, exchange, request, caller);
+  fetch_offsets_of_groups(broker, exchange, std::move(request), caller);
 }
 
 }  // namespace cordwood::broker

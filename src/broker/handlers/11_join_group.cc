@@ -4,6 +4,7 @@
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/bounded_response.h"
 #include "protocol/messages/join_group.h"
 
 namespace cordwood::broker {
@@ -20,10 +21,10 @@ void handle_join_group(Broker& broker, Exchange exchange) {
   }
   const groups::Caller caller{exchange.version(), exchange.client_id(), exchange.peer().remote_host};
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  broker.groups().join(request, caller, [waiting](protocol::JoinGroupResponse response) {
+  broker.groups().join(request, caller, [&broker, waiting](protocol::JoinGroupResponse response) {
     // Null protocol names came with version 7.
     if (waiting->version() < 7 && !response.protocol_name) response.protocol_name = "";
-    waiting->answer(response);
+    respond_within_limit(broker, *waiting, response);
   });
 }
 

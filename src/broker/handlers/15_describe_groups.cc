@@ -3,6 +3,7 @@
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/bounded_response.h"
 #include "protocol/messages/describe_groups.h"
 
 namespace cordwood::broker {
@@ -11,19 +12,22 @@ void handle_describe_groups(Broker& broker, Exchange exchange) {
   protocol::DescribeGroupsRequest request;
   if (!exchange.decode(request)) return;
   const groups::Caller caller{exchange.version(), exchange.client_id(), exchange.peer().remote_host};
-  std::vector<std::string> denied;
-  std::erase_if(request.groups, [&](const auto& group) {
-    if (authorise(exchange, Operation::describe, Resource::group, group) == Verdict::allowed) return false;
-    denied.push_back(group);
-    return true;
-  });
-  auto response = broker.groups().describe(request, caller);
-  for (auto& group_id : denied) {
-    auto& group = response.groups.emplace_back();
-    group.group_id = std::move(group_id);
-    group.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
+  ResponseBuilder<protocol::DescribeGroupsResponse> builder(broker, exchange);
+  protocol::DescribeGroupsRequest single;
+  single.include_authorized_operations = request.include_authorized_operations;
+  for (const std::string& group_id : request.groups) {
+    protocol::DescribeGroupsResponse described;
+    if (authorise(exchange, Operation::describe, Resource::group, group_id) == Verdict::allowed) {
+      single.groups = {group_id};
+      described = broker.groups().describe(single, caller);
+    } else {
+      auto& group = described.groups.emplace_back();
+      group.group_id = group_id;
+      group.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
+    }
+    if (!builder.add(described)) break;
   }
-  exchange.answer(response);
+  builder.respond();
 }
 
 }  // namespace cordwood::broker

@@ -3,6 +3,7 @@
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/bounded_response.h"
 #include "protocol/messages/list_groups.h"
 
 namespace cordwood::broker {
@@ -16,7 +17,7 @@ void handle_list_groups(Broker& broker, Exchange exchange) {
       return authorise(exchange, Operation::describe, Resource::group, group.group_id) == Verdict::denied;
     });
   }
-  exchange.answer(response);
+  respond_within_limit(broker, exchange, response);
 }
 
 }  // namespace cordwood::broker

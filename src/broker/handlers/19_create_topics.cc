@@ -9,6 +9,7 @@
 #include "broker/broker.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/dispatch.h"
 #include "broker/topic_creation.h"
 #include "protocol/messages/create_topics.h"
 
@@ -84,7 +85,7 @@ void handle_create_topics(Broker& broker, Exchange exchange) {
     return;
   }
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  broker.controller().submit([&broker, request, response, waiting](const metadata::Image& image) {
+  submit_to_controller(broker, [&broker, request, response, waiting](const metadata::Image& image) {
     metadata::CreateTopicsDecision decided = metadata::decide_create_topics(image, request->topics, topic_rules(broker));
     for (const metadata::CreatedTopic& topic : decided.topics) {
       bool refused = topic.refusal.code != ErrorCode::NONE;

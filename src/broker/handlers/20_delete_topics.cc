@@ -7,6 +7,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/dispatch.h"
 #include "broker/metadata/topic_decisions.h"
 #include "protocol/messages/delete_topics.h"
 
@@ -76,7 +77,7 @@ void handle_delete_topics(Broker& broker, Exchange exchange) {
     return true;
   });
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  broker.controller().submit([targets = std::move(targets), forbidden, waiting](const metadata::Image& image) {
+  submit_to_controller(broker, [targets = std::move(targets), forbidden, waiting](const metadata::Image& image) {
     metadata::DeleteTopicsDecision decided = metadata::decide_delete_topics(image, targets);
     metadata::Controller::Decision decision;
     decision.records = std::move(decided.records);

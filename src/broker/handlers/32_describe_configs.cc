@@ -16,6 +16,7 @@
 #include "broker/configs/loggers.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/bounded_response.h"
 #include "broker/metadata/topic_name.h"
 #include "protocol/messages/describe_configs.h"
 
@@ -124,49 +125,88 @@ ErrorCode code_of_denial(const DescribeConfigsRequest::Resource& resource) {
   }
 }
 
-DescribeConfigsResponse::Config shown(ConfigEntry entry, bool with_synonyms) {
+DescribeConfigsResponse::Config shown(const ConfigEntry& entry, bool with_synonyms) {
   DescribeConfigsResponse::Config config;
-  config.name = std::move(entry.name);
-  config.value = std::move(entry.value);
+  config.name = entry.name;
+  config.value = entry.value;
   config.read_only = entry.read_only;
   config.config_source = static_cast<std::int8_t>(entry.source);
   config.is_sensitive = entry.sensitive;
   config.config_type = static_cast<std::int8_t>(entry.type);
   if (!with_synonyms) return config;
-  for (configs::ConfigSynonym& synonym : entry.synonyms) {
+  for (const configs::ConfigSynonym& synonym : entry.synonyms) {
     auto& listed = config.synonyms.emplace_back();
-    listed.name = std::move(synonym.name);
-    listed.value = std::move(synonym.value);
+    listed.name = synonym.name;
+    listed.value = synonym.value;
     listed.source = static_cast<std::int8_t>(synonym.source);
   }
   return config;
 }
 
+// The keys of `resource` must be sorted.
 bool is_wanted(const DescribeConfigsRequest::Resource& resource, const std::string& name) {
   const auto& keys = resource.configuration_keys;
-  return !keys || keys->empty() || std::ranges::count(*keys, name) > 0;
+  return !keys || keys->empty() || std::ranges::binary_search(*keys, name);
 }
+
+// Describes the resources of one request. All topics without overrides share one description, and so does a resource
+// that is named several times in a row.
+class DescriptionCache {
+ public:
+  explicit DescriptionCache(const Broker& broker) : broker_(broker), image_(broker.image()) {}
+
+  // The result is valid until the next call.
+  const Described& get(const DescribeConfigsRequest::Resource& resource) {
+    metadata::ConfigResource key{static_cast<ResourceType>(resource.resource_type), resource.resource_name};
+    if (key.type == ResourceType::topic && image_->topic(key.name) && image_->config(key).empty()) {
+      if (!topic_without_overrides_) topic_without_overrides_ = describe(broker_, *image_, resource);
+      return *topic_without_overrides_;
+    }
+    if (last_key_ != key) {
+      last_ = describe(broker_, *image_, resource);
+      last_key_ = std::move(key);
+    }
+    return last_;
+  }
+
+ private:
+  const Broker& broker_;
+  std::shared_ptr<const Image> image_;
+  std::optional<Described> topic_without_overrides_;
+  std::optional<metadata::ConfigResource> last_key_;
+  Described last_;
+};
 
 }  // namespace
 
 void handle_describe_configs(Broker& broker, Exchange exchange) {
   DescribeConfigsRequest request;
   if (!exchange.decode(request)) return;
-  auto image = broker.image();
-  DescribeConfigsResponse response;
-  for (const auto& resource : request.resources) {
-    auto& result = response.results.emplace_back();
+  DescriptionCache descriptions(broker);
+  ResponseBuilder<DescribeConfigsResponse> builder(broker, exchange);
+  DescribeConfigsResponse single;
+  DescribeConfigsResponse::Result& result = single.results.emplace_back();
+  for (auto& resource : request.resources) {
+    if (resource.configuration_keys) std::ranges::sort(*resource.configuration_keys);
+    std::optional<Described> denied;
+    if (!may_describe(exchange, resource)) denied = refused(code_of_denial(resource), "Authorization failed.");
+    const Described& described = denied ? *denied : descriptions.get(resource);
     result.resource_type = resource.resource_type;
     result.resource_name = resource.resource_name;
-    Described described = may_describe(exchange, resource) ? describe(broker, *image, resource)
-                                                           : refused(code_of_denial(resource), "Authorization failed.");
     result.error_code = described.refusal.code;
     result.error_message = described.refusal.message;
-    for (ConfigEntry& entry : described.entries) {
-      if (is_wanted(resource, entry.name)) result.configs.push_back(shown(std::move(entry), request.include_synonyms));
+    result.configs.clear();
+    std::size_t omitted_bytes = 0;
+    for (const ConfigEntry& entry : described.entries) {
+      if (is_wanted(resource, entry.name)) {
+        result.configs.push_back(shown(entry, request.include_synonyms));
+      } else {
+        omitted_bytes += entry.name.size() + (entry.value ? entry.value->size() : 0);
+      }
     }
+    if (!builder.add(single, static_cast<std::int64_t>(omitted_bytes))) break;
   }
-  exchange.answer(response);
+  builder.respond();
 }
 
 }  // namespace cordwood::broker

@@ -12,6 +12,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/bounded_response.h"
 #include "protocol/messages/describe_log_dirs.h"
 
 namespace cordwood::broker {
@@ -57,14 +58,13 @@ void add_partitions(Broker& broker, Uuid directory, const Wanted& only, Describe
 // Those on their way into this directory.
 void add_copies(const std::vector<storage::LogMover::Status>& moves, std::size_t directory, const Wanted& only,
                 DescribeLogDirsResponse::Result& into) {
+  std::map<std::string, std::size_t> places;
+  for (std::size_t i = 0; i < into.topics.size(); ++i) places.emplace(into.topics[i].name, i);
   for (const storage::LogMover::Status& move : moves) {
     if (move.directory != directory || (only && !only->contains(move.partition))) continue;
-    auto topic = std::ranges::find(into.topics, move.partition.topic, &DescribeLogDirsResponse::Topic::name);
-    if (topic == into.topics.end()) {
-      into.topics.emplace_back().name = move.partition.topic;
-      topic = std::prev(into.topics.end());
-    }
-    auto& entry = topic->partitions.emplace_back();
+    const auto [place, is_new] = places.emplace(move.partition.topic, into.topics.size());
+    if (is_new) into.topics.emplace_back().name = move.partition.topic;
+    auto& entry = into.topics[place->second].partitions.emplace_back();
     entry.partition_index = move.partition.partition.value;
     entry.partition_size = move.copied.value;
     entry.offset_lag = move.lag.value;
@@ -113,7 +113,7 @@ void handle_describe_log_dirs(Broker& broker, Exchange exchange) {
   broker.background().post([&broker, request, waiting] {
     DescribeLogDirsResponse response;
     describe(broker, *request, response);
-    waiting->answer(response);
+    respond_within_limit(broker, *waiting, response);
   });
 }
 

@@ -4,6 +4,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/dispatch.h"
 #include "broker/topic_creation.h"
 #include "protocol/messages/create_partitions.h"
 
@@ -48,7 +49,7 @@ void handle_create_partitions(Broker& broker, Exchange exchange) {
     return true;
   });
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  broker.controller().submit([&broker, request, forbidden, waiting](const metadata::Image& image) {
+  submit_to_controller(broker, [&broker, request, forbidden, waiting](const metadata::Image& image) {
     metadata::CreatePartitionsDecision decided =
         metadata::decide_create_partitions(image, request->topics, topic_rules(broker));
     metadata::Controller::Decision decision;

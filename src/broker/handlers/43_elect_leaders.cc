@@ -7,6 +7,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/bounded_response.h"
 #include "protocol/messages/elect_leaders.h"
 
 namespace cordwood::broker {
@@ -66,7 +67,7 @@ void handle_elect_leaders(Broker& broker, Exchange exchange) {
       }
     }
   }
-  exchange.answer(response);
+  respond_within_limit(broker, exchange, response);
 }
 
 }  // namespace cordwood::broker

@@ -4,6 +4,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/dispatch.h"
 #include "broker/metadata/reassignment.h"
 #include "protocol/messages/alter_partition_reassignments.h"
 
@@ -45,7 +46,7 @@ void handle_alter_partition_reassignments(Broker& broker, Exchange exchange) {
     return;
   }
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  broker.controller().submit([&broker, request, waiting](const metadata::Image& image) {
+  submit_to_controller(broker, [&broker, request, waiting](const metadata::Image& image) {
     auto decided = metadata::decide_reassignment(image, *request, broker.config().node_id);
     metadata::Controller::Decision decision;
     decision.records = std::move(decided.records);

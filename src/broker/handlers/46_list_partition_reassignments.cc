@@ -5,6 +5,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/bounded_response.h"
 #include "broker/metadata/reassignment.h"
 #include "protocol/messages/list_partition_reassignments.h"
 
@@ -22,14 +23,21 @@ std::vector<std::int32_t> ids_of(const std::vector<NodeId>& nodes) {
 
 // `only`: null for all partitions of the topic.
 void add_topic(const metadata::TopicState& topic, const std::vector<std::int32_t>* only, ListPartitionReassignmentsResponse& response) {
-  std::set<std::int32_t> wanted;
-  if (only != nullptr) wanted.insert(only->begin(), only->end());
   ListPartitionReassignmentsResponse::Topic entry;
   entry.name = topic.name;
-  for (const auto& [index, partition] : topic.partitions) {
-    if (!metadata::is_reassigned(partition) || (only != nullptr && !wanted.contains(index.value))) continue;
+  const auto add = [&](PartitionId index, const metadata::PartitionState& partition) {
+    if (!metadata::is_reassigned(partition)) return;
     entry.partitions.push_back(
         {index.value, ids_of(partition.replicas), ids_of(partition.adding_replicas), ids_of(partition.removing_replicas)});
+  };
+  if (only == nullptr) {
+    for (const auto& [index, partition] : topic.partitions) add(index, partition);
+  } else {
+    // Looks up the named partitions, because a request may name a large topic many times.
+    for (std::int32_t index : std::set(only->begin(), only->end())) {
+      const auto at = topic.partitions.find(PartitionId{index});
+      if (at != topic.partitions.end()) add(at->first, at->second);
+    }
   }
   if (!entry.partitions.empty()) response.topics.push_back(std::move(entry));
 }
@@ -53,7 +61,7 @@ void handle_list_partition_reassignments(Broker& broker, Exchange exchange) {
   } else {
     for (const auto& [name, topic] : image->topics) add_topic(*topic, nullptr, response);
   }
-  exchange.answer(response);
+  respond_within_limit(broker, exchange, response);
 }
 
 }  // namespace cordwood::broker

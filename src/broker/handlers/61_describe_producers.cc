@@ -2,6 +2,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/bounded_response.h"
 #include "broker/handlers/partition_lookup.h"
 #include "protocol/messages/describe_producers.h"
 
@@ -11,6 +12,9 @@ namespace {
 using protocol::DescribeProducersRequest;
 using protocol::DescribeProducersResponse;
 using protocol::ErrorCode;
+
+// A producer takes 37 bytes in the response.
+constexpr std::size_t kMaxDescribedProducers = kMaxResponseBytes / 37;
 
 void describe(Broker& broker, const Exchange& exchange, const std::string& topic, DescribeProducersResponse::Partition& answer) {
   if (authorise(exchange, Operation::read, Resource::topic, topic) == Verdict::denied) {
@@ -23,7 +27,9 @@ void describe(Broker& broker, const Exchange& exchange, const std::string& topic
     answer.error_message = "This server does not host this topic-partition.";
   }
   if (answer.error_code != ErrorCode::NONE) return;
-  for (const storage::ProducerEntry& producer : located.partition->log()->active_producers()) {
+  const auto producers = located.partition->log()->active_producers();
+  answer.active_producers.reserve(producers.size());
+  for (const storage::ProducerEntry& producer : producers) {
     auto& entry = answer.active_producers.emplace_back();
     entry.producer_id = producer.producer_id;
     entry.producer_epoch = producer.epoch;
@@ -40,6 +46,7 @@ void handle_describe_producers(Broker& broker, Exchange exchange) {
   DescribeProducersRequest request;
   if (!exchange.decode(request)) return;
   DescribeProducersResponse response;
+  std::size_t producers = 0;
   for (const auto& topic : request.topics) {
     auto& answers = response.topics.emplace_back();
     answers.name = topic.name;
@@ -47,9 +54,11 @@ void handle_describe_producers(Broker& broker, Exchange exchange) {
       auto& answer = answers.partitions.emplace_back();
       answer.partition_index = index;
       describe(broker, exchange, topic.name, answer);
+      producers += answer.active_producers.size();
+      if (producers > kMaxDescribedProducers) return reject_large_response(broker, exchange);
     }
   }
-  exchange.answer(response);
+  respond_within_limit(broker, exchange, response);
 }
 
 }  // namespace cordwood::broker

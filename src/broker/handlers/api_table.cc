@@ -5,43 +5,58 @@
 
 namespace cordwood::broker {
 namespace {
+
+// Enough to name every partition of a broker with 100,000 of them, each in a topic of its own.
+constexpr std::int64_t kLongList = 250'000;
+// For requests that name only topics.
+constexpr std::int64_t kTopicList = 100'000;
+// For requests that name no topics, groups or members.
+constexpr std::int64_t kShortList = 100;
+// An event loop handles this many entries in about a millisecond.
+constexpr std::int64_t kLoopList = 1'000;
+// For APIs where a single entry can stand for much stored data, or for disk I/O.
+constexpr std::int64_t kNeverOnLoop = RequestLimits::kNeverOnLoop;
+// A fetch waits on the timers of its event loop.
+constexpr std::int64_t kAlwaysOnLoop = RequestLimits::kAlwaysOnLoop;
+
 constexpr std::array kApis = {
-    ApiEntry{0, "Produce", 0, 3, 13, handle_produce},
-    ApiEntry{1, "Fetch", 4, 4, 18, handle_fetch},
-    ApiEntry{2, "ListOffsets", 1, 1, 11, handle_list_offsets},
-    ApiEntry{3, "Metadata", 0, 0, 13, handle_metadata},
-    ApiEntry{8, "OffsetCommit", 2, 2, 10, handle_offset_commit},
-    ApiEntry{9, "OffsetFetch", 1, 1, 10, handle_offset_fetch},
-    ApiEntry{10, "FindCoordinator", 0, 0, 6, handle_find_coordinator},
-    ApiEntry{11, "JoinGroup", 0, 0, 9, handle_join_group},
-    ApiEntry{12, "Heartbeat", 0, 0, 4, handle_heartbeat},
-    ApiEntry{13, "LeaveGroup", 0, 0, 5, handle_leave_group},
-    ApiEntry{14, "SyncGroup", 0, 0, 5, handle_sync_group},
-    ApiEntry{15, "DescribeGroups", 0, 0, 6, handle_describe_groups},
-    ApiEntry{16, "ListGroups", 0, 0, 5, handle_list_groups},
-    ApiEntry{18, "ApiVersions", 0, 0, 5, handle_api_versions},
-    ApiEntry{19, "CreateTopics", 2, 2, 7, handle_create_topics},
-    ApiEntry{20, "DeleteTopics", 1, 1, 6, handle_delete_topics},
-    ApiEntry{21, "DeleteRecords", 0, 0, 2, handle_delete_records},
-    ApiEntry{22, "InitProducerId", 0, 0, 5, handle_init_producer_id},
-    ApiEntry{23, "OffsetForLeaderEpoch", 2, 2, 4, handle_offset_for_leader_epoch},
-    ApiEntry{32, "DescribeConfigs", 1, 1, 4, handle_describe_configs},
-    ApiEntry{33, "AlterConfigs", 0, 0, 2, handle_alter_configs},
-    ApiEntry{34, "AlterReplicaLogDirs", 1, 1, 2, handle_alter_replica_log_dirs},
-    ApiEntry{35, "DescribeLogDirs", 1, 1, 5, handle_describe_log_dirs},
-    ApiEntry{37, "CreatePartitions", 0, 0, 3, handle_create_partitions},
-    ApiEntry{42, "DeleteGroups", 0, 0, 3, handle_delete_groups},
-    ApiEntry{43, "ElectLeaders", 0, 0, 2, handle_elect_leaders},
-    ApiEntry{44, "IncrementalAlterConfigs", 0, 0, 1, handle_incremental_alter_configs},
-    ApiEntry{45, "AlterPartitionReassignments", 0, 0, 1, handle_alter_partition_reassignments},
-    ApiEntry{46, "ListPartitionReassignments", 0, 0, 0, handle_list_partition_reassignments},
-    ApiEntry{47, "OffsetDelete", 0, 0, 0, handle_offset_delete},
-    ApiEntry{55, "DescribeQuorum", 0, 0, 2, handle_describe_quorum},
-    ApiEntry{60, "DescribeCluster", 0, 0, 2, handle_describe_cluster},
-    ApiEntry{61, "DescribeProducers", 0, 0, 0, handle_describe_producers},
-    ApiEntry{68, "ConsumerGroupHeartbeat", 0, 0, 1, handle_consumer_group_heartbeat},
-    ApiEntry{74, "ListConfigResources", 0, 0, 1, handle_list_config_resources},
-    ApiEntry{75, "DescribeTopicPartitions", 0, 0, 0, handle_describe_topic_partitions},
+    ApiEntry{0, "Produce", 0, 3, 13, handle_produce, {kLongList, 10'000}},
+    ApiEntry{1, "Fetch", 4, 4, 18, handle_fetch, {kLongList, kAlwaysOnLoop}},
+    ApiEntry{2, "ListOffsets", 1, 1, 11, handle_list_offsets, {kLongList, kLoopList}},
+    ApiEntry{3, "Metadata", 0, 0, 13, handle_metadata, {kLongList, kLoopList}},
+    ApiEntry{8, "OffsetCommit", 2, 2, 10, handle_offset_commit, {kLongList, kLoopList}},
+    ApiEntry{9, "OffsetFetch", 1, 1, 10, handle_offset_fetch, {kLongList, kLoopList}},
+    ApiEntry{10, "FindCoordinator", 0, 0, 6, handle_find_coordinator, {kLongList, kLoopList}},
+    ApiEntry{11, "JoinGroup", 0, 0, 9, handle_join_group, {kShortList, kShortList}},
+    ApiEntry{12, "Heartbeat", 0, 0, 4, handle_heartbeat, {kShortList, kShortList}},
+    ApiEntry{13, "LeaveGroup", 0, 0, 5, handle_leave_group, {kLongList, kLoopList}},
+    ApiEntry{14, "SyncGroup", 0, 0, 5, handle_sync_group, {kLongList, kLoopList}},
+    ApiEntry{15, "DescribeGroups", 0, 0, 6, handle_describe_groups, {kLongList, kNeverOnLoop}},
+    ApiEntry{16, "ListGroups", 0, 0, 5, handle_list_groups, {kShortList, kNeverOnLoop}},
+    ApiEntry{18, "ApiVersions", 0, 0, 5, handle_api_versions, {kShortList, kShortList}},
+    ApiEntry{19, "CreateTopics", 2, 2, 7, handle_create_topics, {kLongList, kLoopList}},
+    ApiEntry{20, "DeleteTopics", 1, 1, 6, handle_delete_topics, {kTopicList, kLoopList}},
+    ApiEntry{21, "DeleteRecords", 0, 0, 2, handle_delete_records, {kLongList, kNeverOnLoop}},
+    ApiEntry{22, "InitProducerId", 0, 0, 5, handle_init_producer_id, {kShortList, kShortList}},
+    ApiEntry{23, "OffsetForLeaderEpoch", 2, 2, 4, handle_offset_for_leader_epoch, {kLongList, kLoopList}},
+    ApiEntry{32, "DescribeConfigs", 1, 1, 4, handle_describe_configs, {kLongList, kNeverOnLoop}},
+    ApiEntry{33, "AlterConfigs", 0, 0, 2, handle_alter_configs, {kLongList, kLoopList}},
+    ApiEntry{34, "AlterReplicaLogDirs", 1, 1, 2, handle_alter_replica_log_dirs, {kLongList, kNeverOnLoop}},
+    ApiEntry{35, "DescribeLogDirs", 1, 1, 5, handle_describe_log_dirs, {kLongList, kLoopList}},
+    ApiEntry{37, "CreatePartitions", 0, 0, 3, handle_create_partitions, {kTopicList, kLoopList}},
+    ApiEntry{42, "DeleteGroups", 0, 0, 3, handle_delete_groups, {kLongList, kNeverOnLoop}},
+    ApiEntry{43, "ElectLeaders", 0, 0, 2, handle_elect_leaders, {kLongList, kNeverOnLoop}},
+    ApiEntry{44, "IncrementalAlterConfigs", 0, 0, 1, handle_incremental_alter_configs, {kLongList, kLoopList}},
+    ApiEntry{45, "AlterPartitionReassignments", 0, 0, 1, handle_alter_partition_reassignments,
+             {2 * kLongList, kLoopList}},
+    ApiEntry{46, "ListPartitionReassignments", 0, 0, 0, handle_list_partition_reassignments, {kLongList, kNeverOnLoop}},
+    ApiEntry{47, "OffsetDelete", 0, 0, 0, handle_offset_delete, {kLongList, kNeverOnLoop}},
+    ApiEntry{55, "DescribeQuorum", 0, 0, 2, handle_describe_quorum, {kShortList, kShortList}},
+    ApiEntry{60, "DescribeCluster", 0, 0, 2, handle_describe_cluster, {kShortList, kShortList}},
+    ApiEntry{61, "DescribeProducers", 0, 0, 0, handle_describe_producers, {kLongList, kNeverOnLoop}},
+    ApiEntry{68, "ConsumerGroupHeartbeat", 0, 0, 1, handle_consumer_group_heartbeat, {kLongList, kLoopList}},
+    ApiEntry{74, "ListConfigResources", 0, 0, 1, handle_list_config_resources, {kShortList, kNeverOnLoop}},
+    ApiEntry{75, "DescribeTopicPartitions", 0, 0, 0, handle_describe_topic_partitions, {kLongList, kNeverOnLoop}},
 };
 static_assert(std::ranges::is_sorted(kApis, {}, &ApiEntry::key));
 }  // namespace

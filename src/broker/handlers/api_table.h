@@ -7,6 +7,7 @@
 #include <span>
 
 #include "broker/exchange.h"
+#include "broker/handlers/request_limits.h"
 
 namespace cordwood::broker {
 
@@ -19,6 +20,7 @@ struct ApiEntry {
   std::int16_t min_version;     // lowest accepted
   std::int16_t max_version;     // inclusive
   Handler handler;
+  RequestLimits limits;
 };
 
 std::span<const ApiEntry> api_table();         // ascending by key

@@ -5,6 +5,7 @@
 
 #include "broker/authorizer.h"
 #include "broker/configs/loggers.h"
+#include "broker/handlers/dispatch.h"
 #include "broker/metadata/metadata_record.h"
 
 namespace cordwood::broker {
@@ -39,8 +40,8 @@ void alter_configs(Broker& broker, const Exchange& exchange, std::vector<Resourc
                    Commit commit, std::function<void(const std::vector<Refusal>&)> done) {
   std::vector<Refusal> denials;
   for (const ResourceChange& resource : resources) denials.push_back(may_alter(exchange, resource));
-  broker.controller().submit([&broker, resources = std::move(resources), denials = std::move(denials), alteration, commit,
-                              done = std::move(done)](const metadata::Image& image) {
+  submit_to_controller(broker, [&broker, resources = std::move(resources), denials = std::move(denials), alteration,
+                                commit, done = std::move(done)](const metadata::Image& image) {
     std::vector<ResourceOutcome> outcomes = decide_alter_configs(broker.config(), image, resources, alteration);
     auto refusals = std::make_shared<std::vector<Refusal>>(denials);
     metadata::Controller::Decision decision;

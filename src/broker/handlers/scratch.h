@@ -2,10 +2,12 @@
 // for the capacity of their vectors.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <vector>
 
 #include "broker/handlers/produce_turn.h"
+#include "broker/handlers/request_worker.h"
 #include "broker/scratch_pool.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/produce.h"
@@ -17,6 +19,8 @@ struct ProduceScratch {
   struct Entry {
     std::uint32_t topic = 0;      // index into request.topic_data
     std::uint32_t partition = 0;  // index into its partition_data
+    std::uint32_t response_topic = 0;      // index into response.responses
+    std::uint32_t response_partition = 0;  // index into its partition_responses
   };
   protocol::ProduceRequest request;
   protocol::ProduceResponse response;
@@ -24,10 +28,16 @@ struct ProduceScratch {
   record::ValidationRules rules;
 };
 
+// Frees the vectors of an unusually large request before its scratch returns to the pool, which would keep them forever.
+void release_if_large(ProduceScratch& scratch);
+void release_if_large(protocol::FetchRequest& request);
+
 struct HandlerScratch {
   ScratchPool<ProduceScratch> produce;
   ScratchPool<protocol::FetchRequest> fetch;
   ProduceTurns produce_turns;  // goes before the pool, to which what is staged gives back
+  RequestWorker worker;
+  std::atomic<std::int64_t> next_rejection_warning_ns = INT64_MIN;  // on the monotonic clock
 };
 
 }  // namespace cordwood::broker

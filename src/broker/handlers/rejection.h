@@ -1,0 +1,20 @@
+// The response to a request that is beyond a limit (docs/limits.md).
+//
+// The response stays small whatever the request holds. It carries INVALID_REQUEST in its top-level error code. If an
+// API lacks one in some version, the response also has a single entry, which stands for the request's first.
+#pragma once
+
+#include <string_view>
+
+#include "broker/exchange.h"
+
+namespace cordwood::broker {
+
+// Responds and logs a warning, at most once a minute. `reason` completes "The request was rejected because ...".
+// A Produce request with acks=0 has no response, so its connection is closed. Safe for all threads.
+void reject_request(Broker& broker, Exchange& exchange, std::string_view reason);
+
+// Rejects a request because its response would be larger than kMaxResponseBytes.
+void reject_large_response(Broker& broker, Exchange& exchange);
+
+}  // namespace cordwood::broker

@@ -1,0 +1,33 @@
+// The thread that handles large requests, so that they do not hold up the other connections of an event loop.
+//
+// There is only one, which also means that only one large request at a time has its working memory. It starts with
+// the first task. Thread safety: safe for all threads.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "base/clock.h"
+#include "base/executor.h"
+#include "base/mutex.h"
+
+namespace cordwood::broker {
+
+class RequestWorker {
+ public:
+  // Runs tasks in the order in which they were posted. `clock` must outlive the worker.
+  void post(const Clock& clock, std::function<void()> task);
+
+  // Waits for the running task and destroys the waiting ones, as well as any that are posted later. Idempotent.
+  void stop();
+
+  // Returns whether the caller is a task of a request worker.
+  static bool is_current_thread();
+
+ private:
+  Mutex mu_;
+  std::unique_ptr<ThreadExecutor> thread_ GUARDED_BY(mu_);
+  bool is_stopped_ GUARDED_BY(mu_) = false;
+};
+
+}  // namespace cordwood::broker
