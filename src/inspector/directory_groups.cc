@@ -5,8 +5,7 @@
 #include <map>
 #include <optional>
 
-#include "broker/groups/group.h"
-#include "broker/groups/record_codec.h"
+#include "broker/groups/group_replay.h"
 #include "inspector/live_source.h"
 #include "offline/record_walk.h"
 
@@ -15,26 +14,7 @@ namespace {
 
 namespace groups = broker::groups;
 
-struct GroupReplayed {
-  std::optional<groups::GroupMetadataValue> metadata;
-  std::map<TopicPartition, groups::OffsetCommitValue> offsets;
-};
-using GroupsReplayed = std::map<std::string, GroupReplayed>;
-
-// In the order of the log: the last record of a key counts.
-void replay_one(GroupsReplayed& all, groups::GroupRecord record) {
-  if (auto* offset = std::get_if<groups::OffsetRecord>(&record)) {
-    if (offset->value) {
-      all[offset->group].offsets.insert_or_assign(std::move(offset->partition), std::move(*offset->value));
-    } else if (const auto at = all.find(offset->group); at != all.end()) {
-      at->second.offsets.erase(offset->partition);
-    }
-  } else if (auto* group = std::get_if<groups::GroupRecordOf>(&record)) {
-    all[group->group].metadata = std::move(group->value);
-  }
-}
-
-GroupFacts facts_of_replayed(const std::string& name, const GroupReplayed& replayed) {
+GroupFacts facts_of_replayed(const std::string& name, const groups::ReplayedGroup& replayed) {
   GroupFacts facts;
   facts.name = name;
   facts.state = "Empty";
@@ -56,7 +36,7 @@ GroupFacts facts_of_replayed(const std::string& name, const GroupReplayed& repla
     }
   }
   for (const auto& [partition, value] : replayed.offsets) {
-    facts.commits.push_back({partition, Offset{value.offset}, value.metadata, TimestampMs{value.commit_timestamp}});
+    facts.commits.push_back({partition, value.offset, value.metadata, value.committed_at});
   }
   return facts;
 }
@@ -79,23 +59,17 @@ DirectoryGroups read_groups(io::FileSystem& fs, const offline::DataDirectory& da
     total += size;
     partitions.push_back(&partition);
   }
-  GroupsReplayed replayed;
+  // Producer ids and record offsets only have a meaning within one partition.
+  std::map<const offline::PartitionOnDisk*, groups::GroupReplay> replays;
   std::int64_t unreadable = 0;
   offline::PiecePlan plan(fs, partitions);
   while (std::optional<offline::Piece> piece = plan.next()) {
     const auto damage = offline::walk_entries(
         *piece->file, piece->from, piece->end, piece->on_disk().base_offset,
         [&](BytesView entry, const record::EntryInfo& info, FilePosition) {
-          // Transactional offsets count from their marker on, which this reader does not follow.
-          if (info.header && (info.header->is_control() || info.header->is_transactional())) return record::Walk::go_on;
+          groups::GroupReplay& replay = replays[piece->partition];
           const auto walked = offline::walk_records_of(entry, info, [&](const record::RecordView& record) {
-            if (!record.key) return record::Walk::go_on;
-            auto decoded = groups::decode(*record.key, record.value);
-            if (decoded) {
-              replay_one(replayed, *std::move(decoded));
-            } else {
-              ++unreadable;
-            }
+            if (!replay.add(info.header ? &*info.header : nullptr, record)) ++unreadable;
             return record::Walk::go_on;
           });
           if (!walked) ++unreadable;
@@ -109,10 +83,15 @@ DirectoryGroups read_groups(io::FileSystem& fs, const offline::DataDirectory& da
   }
   for (const std::string& warning : plan.warnings()) found.warnings.push_back(warning);
   if (unreadable > 0) found.warnings.push_back(fmt::format("{} records of __consumer_offsets cannot be read and are passed over", unreadable));
-  for (const auto& [name, group] : replayed) {
-    if (!group.metadata && group.offsets.empty()) continue;
-    found.groups.push_back(facts_of_replayed(name, group));
+  std::map<std::string, GroupFacts> by_name;
+  for (auto& [partition, replay] : replays) {
+    const groups::ReplayedGroups replayed = std::move(replay).finish();
+    for (const auto& [name, group] : replayed.groups) {
+      if (!group.metadata && group.offsets.empty() && !replayed.undecided.contains(name)) continue;
+      by_name.insert_or_assign(name, facts_of_replayed(name, group));
+    }
   }
+  for (auto& [name, facts] : by_name) found.groups.push_back(std::move(facts));
   return found;
 }
 

@@ -5,6 +5,7 @@
 #include <cctype>
 
 #include "broker/groups/coordinator_impl.h"
+#include "broker/groups/group_replay.h"
 #include "record/builder.h"
 #include "record/record.h"
 
@@ -47,6 +48,12 @@ PartitionId partition_of(std::string_view group, std::int32_t partitions) {
   auto value = static_cast<std::int32_t>(hash);
   if (value == INT32_MIN) value = 0;
   return {(value < 0 ? -value : value) % partitions};
+}
+
+std::set<TopicPartition> Shard::partitions_with_offsets(const Group& group) const {
+  std::set<TopicPartition> partitions = preserved.undecided_partitions(group.id());
+  for (const auto& entry : group.offsets()) partitions.insert(entry.first);
+  return partitions;
 }
 
 std::shared_ptr<Shard> Coordinator::Impl::shard_of(std::string_view group) {
@@ -121,8 +128,9 @@ void Coordinator::Impl::adopt(const metadata::Image& image) {
     }
   }
   std::set<PartitionId> failed;
+  PreservedGroups to_report;
   for (auto& shard : fresh) {
-    if (auto loaded = load(*shard); !loaded) {
+    if (auto loaded = load(*shard, to_report); !loaded) {
       failed.insert(shard->partition->name().partition);
       broker.logger().error("groups of {} cannot be loaded and are not served: {}; see cordwood verify {}",
                             shard->partition->name().to_string(), loaded.error().message(),
@@ -131,6 +139,7 @@ void Coordinator::Impl::adopt(const metadata::Image& image) {
       shard.reset();
     }
   }
+  for (const std::string& warning : to_report.warnings()) broker.logger().warn("{}", warning);
   {
     std::unique_lock lock(shards_mu);
     shards = std::move(next);
@@ -145,8 +154,9 @@ void Coordinator::Impl::adopt(const metadata::Image& image) {
   }
 }
 
-Result<void> Coordinator::Impl::load(Shard& shard) {
+Result<void> Coordinator::Impl::load(Shard& shard, PreservedGroups& to_report) {
   MutexLock lock(shard.mu);
+  GroupReplay replay;
   const auto& log = *shard.partition->log();
   Offset at = log.log_start_offset();
   const Offset end = log.log_end_offset();
@@ -170,21 +180,24 @@ Result<void> Coordinator::Impl::load(Shard& shard) {
       }
       at = next(batch.last_offset());
       auto header = batch.header();
-      // Transactional offsets become visible with their marker; the transaction coordinator brings them.
-      if (header.is_control() || header.is_transactional()) continue;
       TRY(record::for_each_record(batch, [&](const record::RecordView& record) {
-        shard.mu.assert_held();
-        if (!record.key) return record::Walk::go_on;
-        auto decoded = decode(*record.key, record.value);
-        if (decoded) {
-          apply(shard, *decoded);
-        } else {
+        if (const Result<void> added = replay.add(&header, record); !added) {
           broker.logger().warn("{}: record at offset {} is passed over: {}", shard.partition->name().to_string(),
-                               record.offset, decoded.error().message());
+                               record.offset, added.error().message());
         }
         return record::Walk::go_on;
       }));
     }
+  }
+  ReplayedGroups replayed = std::move(replay).finish();
+  shard.preserved.add(replayed);
+  to_report.add(replayed);
+  const TimestampMs now = broker.clock().now();
+  for (auto& [id, stored] : replayed.groups) {
+    Group group = stored.metadata ? Group::from_record(id, *stored.metadata, now) : Group(id);
+    if (!stored.metadata) group.set_state(GroupState::empty, now);
+    group.offsets() = std::move(stored.offsets);
+    shard.groups.insert_or_assign(id, std::move(group));
   }
   // Members of a loaded group have a session from now on.
   for (auto& [id, group] : shard.groups) {
@@ -226,39 +239,16 @@ void Coordinator::Impl::remove_group(Shard& shard, const std::string& id) {
   shard.groups.erase(at);
 }
 
-void Coordinator::Impl::apply(Shard& shard, const GroupRecord& record) {
-  const TimestampMs now = broker.clock().now();
-  if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
-    if (!offset->value) {
-      auto at = shard.groups.find(offset->group);
-      if (at != shard.groups.end()) at->second.offsets().erase(offset->partition);
-      return;
-    }
-    auto [at, fresh] = shard.groups.try_emplace(offset->group, offset->group);
-    if (fresh) at->second.set_state(GroupState::empty, now);
-    const auto& value = *offset->value;
-    CommittedOffset committed{{value.offset}, value.leader_epoch, value.metadata, {value.commit_timestamp}, {}, value.topic_id};
-    if (value.expire_timestamp >= 0) committed.expires_at = TimestampMs{value.expire_timestamp};
-    at->second.offsets()[offset->partition] = std::move(committed);
-  } else if (const auto* group = std::get_if<GroupRecordOf>(&record)) {
-    auto at = shard.groups.find(group->group);
-    if (!group->value) {
-      if (at != shard.groups.end() && at->second.offsets().empty()) {
-        shard.groups.erase(at);
-      } else if (at != shard.groups.end()) {
-        auto offsets = std::move(at->second.offsets());
-        at->second = Group(group->group);
-        at->second.set_state(GroupState::empty, now);
-        at->second.offsets() = std::move(offsets);
-      }
-      return;
-    }
-    std::map<TopicPartition, CommittedOffset> offsets;
-    if (at != shard.groups.end()) offsets = std::move(at->second.offsets());
-    Group loaded = Group::from_record(group->group, *group->value, now);
-    loaded.offsets() = std::move(offsets);
-    shard.groups.insert_or_assign(group->group, std::move(loaded));
+void Coordinator::Impl::apply(Shard& shard, const OffsetRecord& record) {
+  if (!record.value) {
+    shard.preserved.forget_undecided(record.group, record.partition);
+    auto at = shard.groups.find(record.group);
+    if (at != shard.groups.end()) at->second.offsets().erase(record.partition);
+    return;
   }
+  auto [at, fresh] = shard.groups.try_emplace(record.group, record.group);
+  if (fresh) at->second.set_state(GroupState::empty, broker.clock().now());
+  at->second.offsets()[record.partition] = to_committed_offset(*record.value);
 }
 
 Coordinator::Coordinator(Broker& broker) : impl_(std::make_shared<Impl>(broker)) {}
@@ -285,8 +275,8 @@ void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<
     MutexLock lock(shard->mu);
     std::vector<GroupRecord> records;
     for (const auto& [id, group] : shard->groups) {
-      for (const auto& [partition, offset] : group.offsets()) {
-        if (std::ranges::find(gone, partition.topic) != gone.end()) {
+      for (const TopicPartition& partition : shard->partitions_with_offsets(group)) {
+        if (std::ranges::binary_search(gone, partition.topic)) {  // sorted, because before.topics is a map
           records.emplace_back(OffsetRecord{id, partition, std::nullopt});
         }
       }
@@ -297,7 +287,7 @@ void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<
                                   protocol::name_of(error));
       continue;
     }
-    for (const auto& record : records) impl_->apply(*shard, record);
+    for (const auto& record : records) impl_->apply(*shard, std::get<OffsetRecord>(record));
   }
 }
 
@@ -396,18 +386,27 @@ protocol::DeleteGroupsResponse Coordinator::delete_groups(const protocol::Delete
     }
     MutexLock lock(shard->mu);
     auto at = shard->groups.find(id);
-    if (id.empty() || at == shard->groups.end()) {
+    if (const std::optional<UnservedType> type = shard->preserved.unserved_type(id)) {
+      // Deleting only its offsets would leave Kafka with a group that has lost its position.
+      result.error_code = ErrorCode::NON_EMPTY_GROUP;
+      impl_->broker.logger().warn("group {} was not deleted: Cordwood does not serve {} groups; delete it under Kafka",
+                                  id, to_string(*type));
+    } else if (id.empty() || at == shard->groups.end()) {
       result.error_code = ErrorCode::GROUP_ID_NOT_FOUND;
     } else if (at->second.state() != GroupState::empty) {
       result.error_code = ErrorCode::NON_EMPTY_GROUP;
     } else {
       std::vector<GroupRecord> records;
-      for (const auto& [partition, offset] : at->second.offsets()) {
+      const std::set<TopicPartition> partitions = shard->partitions_with_offsets(at->second);
+      for (const TopicPartition& partition : partitions) {
         records.emplace_back(OffsetRecord{id, partition, std::nullopt});
       }
       records.emplace_back(GroupRecordOf{id, std::nullopt});
       result.error_code = impl_->append(*shard, records);
-      if (result.error_code == ErrorCode::NONE) impl_->remove_group(*shard, id);
+      if (result.error_code == ErrorCode::NONE) {
+        for (const TopicPartition& partition : partitions) shard->preserved.forget_undecided(id, partition);
+        impl_->remove_group(*shard, id);
+      }
     }
     response.results.push_back(std::move(result));
   }

@@ -12,6 +12,7 @@
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
 #include "broker/groups/group.h"
+#include "broker/groups/preserved_groups.h"
 #include "broker/groups/record_codec.h"
 #include "broker/partition.h"
 
@@ -25,6 +26,10 @@ struct Shard {
   const std::shared_ptr<Partition> partition;
   Mutex mu;
   std::map<std::string, Group> groups GUARDED_BY(mu);
+  PreservedGroups preserved GUARDED_BY(mu);
+
+  // The partitions for which `group` has a committed or an undecided offset.
+  std::set<TopicPartition> partitions_with_offsets(const Group& group) const REQUIRES(mu);
 };
 
 struct Coordinator::Impl : std::enable_shared_from_this<Impl> {
@@ -45,7 +50,8 @@ struct Coordinator::Impl : std::enable_shared_from_this<Impl> {
   bool is_loading();  // any partition of __consumer_offsets
   bool is_loading(PartitionId partition) const;
   std::vector<std::shared_ptr<Shard>> all_shards();
-  Result<void> load(Shard& shard);
+  // Replays the shard's partition. Its preserved groups are also added to `to_report`.
+  Result<void> load(Shard& shard, PreservedGroups& to_report);
   // Makes shards of the partitions of __consumer_offsets that are here, and loads those that are new.
   void adopt(const metadata::Image& image);
 
@@ -53,8 +59,8 @@ struct Coordinator::Impl : std::enable_shared_from_this<Impl> {
   // is waited for here, unless there is `flush_due`, which then becomes true.
   protocol::ErrorCode append(Shard& shard, const std::vector<GroupRecord>& records, bool* flush_due = nullptr)
       REQUIRES(shard.mu);
-  // The only place where persisted offsets and removals change, in running and in replay.
-  void apply(Shard& shard, const GroupRecord& record) REQUIRES(shard.mu);
+  // Applies an offset commit or tombstone that was appended. GroupReplay does the same for a partition being loaded.
+  void apply(Shard& shard, const OffsetRecord& record) REQUIRES(shard.mu);
   void remove_group(Shard& shard, const std::string& id) REQUIRES(shard.mu);
 
   // --- membership.cc ---

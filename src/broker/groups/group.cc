@@ -96,11 +96,15 @@ bool Group::supports(const std::string& protocol_type, const std::vector<MemberP
 std::string Group::select_protocol() const {
   CHECK(!members_.empty(), "an empty group has no protocol");
   std::map<std::string, int> votes;
+  std::map<std::string_view, bool> is_common;  // checked once per name, not once per member
   for (const auto& [id, member] : members_) {
     for (const auto& candidate : member.protocols) {
-      bool common = std::ranges::all_of(
-          members_, [&](const auto& m) { return m.second.metadata_of(candidate.name) != nullptr; });
-      if (common) {
+      auto [common, is_new] = is_common.try_emplace(candidate.name, false);
+      if (is_new) {
+        common->second = std::ranges::all_of(
+            members_, [&](const auto& m) { return m.second.metadata_of(candidate.name) != nullptr; });
+      }
+      if (common->second) {
         ++votes[candidate.name];
         break;
       }

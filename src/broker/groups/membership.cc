@@ -94,7 +94,11 @@ void Coordinator::join(const JoinGroupRequest& request, const Caller& caller, Jo
       after.push_back([done, response = std::move(response)] { done(response); });
     };
     auto at = shard->groups.find(request.group_id);
-    if (at == shard->groups.end()) {
+    if (shard->preserved.unserved_type(request.group_id) == UnservedType::share) {
+      // Kafka responds the same way. It would replace the share group if it replayed a classic group of this id.
+      reply(join_error(ErrorCode::INCONSISTENT_GROUP_PROTOCOL, request.member_id));
+      at = shard->groups.end();
+    } else if (at == shard->groups.end()) {
       if (!request.member_id.empty()) {
         reply(join_error(ErrorCode::UNKNOWN_MEMBER_ID, request.member_id));
       } else if (request.protocol_type.empty() || request.protocols.empty()) {

@@ -88,6 +88,10 @@ protocol::OffsetCommitResponse Coordinator::commit(const protocol::OffsetCommitR
   MutexLock lock(shard->mu);
   auto at = shard->groups.find(request.group_id);
   Group* group = at == shard->groups.end() ? nullptr : &at->second;
+  if (shard->preserved.unserved_type(request.group_id) == UnservedType::share) {
+    fail_all(ErrorCode::GROUP_ID_NOT_FOUND);  // as in Kafka: a share group has no committed offsets
+    return response;
+  }
   if (auto error = check_commit(group, request, caller.version); error != ErrorCode::NONE) {
     fail_all(error);
     return response;
@@ -222,6 +226,11 @@ protocol::OffsetDeleteResponse Coordinator::delete_offsets(const protocol::Offse
     response.error_code = ErrorCode::GROUP_ID_NOT_FOUND;
     return response;
   }
+  if (shard->preserved.unserved_type(request.group_id)) {
+    // Its members and their subscriptions are not known here, so any of its offsets may still be in use.
+    response.error_code = ErrorCode::NON_EMPTY_GROUP;
+    return response;
+  }
   Group& group = at->second;
   std::set<std::string> subscribed;
   if (group.state() != GroupState::empty) {
@@ -244,14 +253,14 @@ protocol::OffsetDeleteResponse Coordinator::delete_offsets(const protocol::Offse
         result.error_code = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
       } else if (subscribed.contains(topic.name)) {
         result.error_code = ErrorCode::GROUP_SUBSCRIBED_TO_TOPIC;
-      } else if (group.offsets().contains(name)) {
+      } else if (group.offsets().contains(name) || shard->preserved.is_undecided(request.group_id, name)) {
         records.emplace_back(OffsetRecord{request.group_id, name, std::nullopt});
       }
     }
   }
   response.error_code = impl_->append(*shard, records);
   if (response.error_code == ErrorCode::NONE) {
-    for (const auto& record : records) impl_->apply(*shard, record);
+    for (const auto& record : records) impl_->apply(*shard, std::get<OffsetRecord>(record));
   }
   return response;
 }
@@ -275,6 +284,7 @@ std::size_t Coordinator::Impl::expire() {
     MutexLock lock(shard->mu);
     std::vector<GroupRecord> records;
     for (const auto& [id, group] : shard->groups) {
+      if (!shard->preserved.may_expire(id)) continue;
       // Counted from the moment the group became empty; for groups without a protocol from the commit; with members, only
       // offsets of topics that nobody subscribes to.
       const bool empty = group.state() == GroupState::empty;
@@ -313,7 +323,7 @@ std::size_t Coordinator::Impl::expire() {
         ++removed;
         broker.logger().info("offset of group {} for {} expired and was removed", offset->group,
                              offset->partition.to_string());
-        apply(*shard, record);
+        apply(*shard, *offset);
       } else {
         remove_group(*shard, std::get<GroupRecordOf>(record).group);
       }

@@ -1,0 +1,269 @@
+// Appends records to __consumer_offsets as Kafka writes them, restarts the broker, and checks what clients get.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "broker/broker_testing.h"
+#include "broker/groups/coordinator.h"
+#include "broker/groups/record_codec.h"
+#include "broker/partition.h"
+#include "protocol/messages/delete_topics.h"
+#include "protocol/messages/find_coordinator.h"
+#include "record/builder.h"
+#include "record/control_record.h"
+
+namespace cordwood::broker::groups::group_replay_test {
+namespace {
+
+using protocol::ErrorCode;
+using record::ControlType;
+using testing::AllOf;
+using testing::ElementsAre;
+using testing::HasSubstr;
+
+constexpr std::int16_t kConsumerGroupKey = 3;
+constexpr std::int16_t kConsumerMemberKey = 5;
+constexpr std::int16_t kShareGroupKey = 11;
+constexpr std::int16_t kStreamsGroupKey = 17;
+
+class GroupReplayTest : public testing::Test {
+ protected:
+  GroupReplayTest() {
+    broker_.create_topic("t");
+    protocol::FindCoordinatorRequest find;
+    find.coordinator_keys = {"g"};
+    broker_.call<protocol::FindCoordinatorResponse>(find, 4);
+  }
+
+  void append(ByteVector batch) {
+    const auto partition = broker_->partitions().find(kOffsetsTopic, PartitionId{0});
+    ASSERT_EQ(partition->append(batch, storage::AppendOrigin::coordinator).code, ErrorCode::NONE);
+  }
+
+  void append(const EncodedRecord& encoded, const record::BatchOptions& options = {}) {
+    record::BatchBuilder builder(options);
+    builder.add(broker_.clock().now(), BytesView(encoded.key),
+                encoded.value ? std::optional<BytesView>(*encoded.value) : std::nullopt);
+    append(builder.build());
+  }
+
+  // A commit for t-0, or its tombstone.
+  EncodedRecord offset_record(const std::string& group, std::optional<std::int64_t> offset) {
+    OffsetRecord commit{group, {"t", PartitionId{0}}, std::nullopt};
+    if (offset) {
+      commit.value.emplace().offset = *offset;
+      commit.value->commit_timestamp = broker_.clock().now().value;
+    }
+    return encode(commit, 3);
+  }
+
+  void commit(const std::string& group, std::int64_t offset) { append(offset_record(group, offset)); }
+
+  void commit_in_transaction(std::int64_t producer, const std::string& group, std::int64_t offset) {
+    record::BatchOptions options;
+    options.producer_id = producer;
+    options.producer_epoch = epoch_;
+    options.base_sequence = 0;
+    options.transactional = true;
+    append(offset_record(group, offset), options);
+  }
+
+  void end_transaction(std::int64_t producer, ControlType type) {
+    record::MarkerToWrite marker;
+    marker.producer_id = ProducerId{producer};
+    marker.producer_epoch = ProducerEpoch{epoch_};
+    marker.type = type;
+    marker.coordinator_epoch = 0;
+    marker.timestamp = broker_.clock().now();
+    append(record::make_marker_batch(marker));
+  }
+
+  static ByteVector foreign_key(std::int16_t type, std::string_view group) {
+    ByteWriter key;
+    key.i16(type);
+    key.i16(static_cast<std::int16_t>(group.size()));
+    key.text(group);
+    return key.take();
+  }
+  void add_foreign(std::int16_t type, std::string_view group) { append({foreign_key(type, group), ByteVector(8)}); }
+  void delete_foreign(std::int16_t type, std::string_view group) { append({foreign_key(type, group), std::nullopt}); }
+
+  std::int64_t committed(const std::string& group) {
+    protocol::OffsetFetchRequest request;
+    request.group_id = group;
+    auto& topic = request.topics.emplace().emplace_back();
+    topic.name = "t";
+    topic.partition_indexes = {0};
+    return broker_.call<protocol::OffsetFetchResponse>(request, 7)->topics.at(0).partitions.at(0).committed_offset;
+  }
+
+  ErrorCode delete_group(const std::string& group) {
+    protocol::DeleteGroupsRequest request;
+    request.groups_names = {group};
+    return broker_.call<protocol::DeleteGroupsResponse>(request, 2)->results.at(0).error_code;
+  }
+
+  ErrorCode delete_offset(const std::string& group) {
+    protocol::OffsetDeleteRequest request;
+    request.group_id = group;
+    request.topics.emplace_back().name = "t";
+    request.topics.back().partitions.emplace_back().partition_index = 0;
+    return broker_.call<protocol::OffsetDeleteResponse>(request, 0)->error_code;
+  }
+
+  void expire_after_retention() {
+    broker_.clock().advance(DurationMs{8LL * 24 * 3600 * 1000});
+    broker_->groups().expire();
+  }
+
+  Offset log_end() { return broker_->partitions().find(kOffsetsTopic, PartitionId{0})->log()->log_end_offset(); }
+
+  std::vector<std::string> log_lines_with(std::string_view part) {
+    std::vector<std::string> lines = broker_.logger().lines();
+    std::erase_if(lines, [&](const std::string& line) { return !line.contains(part); });
+    return lines;
+  }
+
+  TestBroker& broker() { return broker_; }
+  void bump_producer_epoch() { ++epoch_; }
+
+ private:
+  TestBroker broker_;
+  std::int16_t epoch_ = 0;
+};
+
+TEST_F(GroupReplayTest, MarkersDecideTheOffsetsOfTheirOwnProducer) {
+  commit("aborted", 10);
+  commit("mixed", 10);
+  commit_in_transaction(1, "eos", 90);
+  commit_in_transaction(2, "aborted", 90);
+  commit_in_transaction(1, "mixed", 90);
+  commit_in_transaction(3, "open", 90);
+  end_transaction(1, ControlType::commit);
+  end_transaction(2, ControlType::abort);
+  end_transaction(2, ControlType::commit);
+  broker().restart();
+  EXPECT_EQ(committed("eos"), 90);
+  EXPECT_EQ(committed("mixed"), 90);
+  EXPECT_EQ(committed("aborted"), 10);
+  EXPECT_EQ(committed("open"), -1);
+}
+
+TEST_F(GroupReplayTest, TheLaterRecordWinsWhateverTheOrderOfMarkers) {
+  commit_in_transaction(1, "plain-later", 90);
+  commit("plain-later", 10);
+  commit_in_transaction(1, "two-producers", 70);
+  commit_in_transaction(2, "two-producers", 20);
+  commit_in_transaction(1, "deleted", 90);
+  append(offset_record("deleted", std::nullopt));
+  end_transaction(2, ControlType::commit);
+  end_transaction(1, ControlType::commit);
+  broker().restart();
+  EXPECT_EQ(committed("plain-later"), 10);
+  EXPECT_EQ(committed("two-producers"), 20);
+  EXPECT_EQ(committed("deleted"), -1);
+}
+
+TEST_F(GroupReplayTest, ATransactionWithoutAMarkerIsNotCommittedByTheNextOne) {
+  commit_in_transaction(1, "lost-marker", 90);
+  bump_producer_epoch();
+  commit_in_transaction(1, "next", 20);
+  end_transaction(1, ControlType::commit);
+  broker().restart();
+  EXPECT_EQ(committed("lost-marker"), -1);
+  EXPECT_EQ(committed("next"), 20);
+}
+
+TEST_F(GroupReplayTest, GroupsWithUndecidedOffsetsDoNotExpire) {
+  commit("mixed", 10);
+  commit_in_transaction(1, "mixed", 90);
+  commit_in_transaction(1, "eos", 90);
+  broker().restart();
+  EXPECT_THAT(log_lines_with("have offsets in a transaction"), ElementsAre(HasSubstr(": eos, mixed.")));
+  const Offset end = log_end();
+  expire_after_retention();
+  EXPECT_EQ(log_end(), end);
+  EXPECT_EQ(committed("mixed"), 10);
+  end_transaction(1, ControlType::commit);
+  broker().restart();
+  EXPECT_EQ(committed("mixed"), 90);
+  EXPECT_EQ(committed("eos"), 90);
+}
+
+TEST_F(GroupReplayTest, DeletedUndecidedOffsetsDoNotComeBackWithTheCommit) {
+  for (const char* group : {"group-deleted", "offset-deleted", "kept"}) commit_in_transaction(1, group, 90);
+  broker().restart();
+  EXPECT_EQ(delete_group("group-deleted"), ErrorCode::NONE);
+  EXPECT_EQ(delete_offset("offset-deleted"), ErrorCode::NONE);
+  end_transaction(1, ControlType::commit);
+  commit_in_transaction(1, "topic-deleted", 90);
+  broker().restart();
+  EXPECT_EQ(committed("group-deleted"), -1);
+  EXPECT_EQ(committed("offset-deleted"), -1);
+  EXPECT_EQ(committed("kept"), 90);
+
+  protocol::DeleteTopicsRequest request;
+  request.topic_names = {"t"};
+  request.timeout_ms = 30'000;
+  broker().call<protocol::DeleteTopicsResponse>(request, 5);
+  end_transaction(1, ControlType::commit);
+  broker().restart();
+  EXPECT_EQ(committed("topic-deleted"), -1);
+}
+
+TEST_F(GroupReplayTest, UnservedGroupsAreReportedOnceAndNeverTombstoned) {
+  add_foreign(kConsumerGroupKey, "consumer");
+  add_foreign(kShareGroupKey, "share");
+  add_foreign(kStreamsGroupKey, "streams");
+  add_foreign(99, "new-type");
+  append({encode(GroupRecordOf{"new-version", std::nullopt}, 3).key, to_vector(as_bytes("\x7f\x7f"))});
+  const std::vector<std::string> with_offsets = {"consumer", "streams", "new-type", "new-version"};
+  for (const std::string& group : with_offsets) commit(group, 7);
+  broker().restart();
+  EXPECT_THAT(log_lines_with("groups of a type that"),
+              ElementsAre(AllOf(testing::StartsWith("WARN"), HasSubstr("consumer (consumer), new-type (unknown)"),
+                                HasSubstr("new-version (unknown), share (share), streams (streams)"))));
+  const Offset end = log_end();
+  expire_after_retention();
+  for (const std::string& group : with_offsets) {
+    EXPECT_EQ(delete_group(group), ErrorCode::NON_EMPTY_GROUP) << group;
+    EXPECT_EQ(delete_offset(group), ErrorCode::NON_EMPTY_GROUP) << group;
+    EXPECT_EQ(committed(group), 7) << group;
+  }
+  EXPECT_EQ(delete_group("share"), ErrorCode::NON_EMPTY_GROUP);
+  EXPECT_EQ(log_end(), end);
+}
+
+TEST_F(GroupReplayTest, OnlyDeletingTheGroupEndsItsProtection) {
+  for (const char* group : {"deleted", "member-left"}) {
+    add_foreign(kConsumerGroupKey, group);
+    add_foreign(kConsumerMemberKey, group);
+    commit(group, 7);
+  }
+  delete_foreign(kConsumerGroupKey, "deleted");
+  delete_foreign(kConsumerMemberKey, "member-left");
+  broker().restart();
+  expire_after_retention();
+  EXPECT_EQ(committed("deleted"), -1);
+  EXPECT_EQ(committed("member-left"), 7);
+}
+
+TEST_F(GroupReplayTest, ClassicConsumersMayUseAConsumerGroupButNotAShareGroup) {
+  add_foreign(kConsumerGroupKey, "consumer");
+  add_foreign(kShareGroupKey, "share");
+  broker().restart();
+  const auto join = [&](const char* group) {
+    protocol::JoinGroupRequest request;
+    request.group_id = group;
+    request.session_timeout_ms = 10'000;
+    request.protocol_type = "consumer";
+    request.protocols.emplace_back().name = "range";
+    return broker().call<protocol::JoinGroupResponse>(request, 5)->error_code;
+  };
+  const Offset end = log_end();
+  EXPECT_EQ(join("share"), ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
+  EXPECT_EQ(log_end(), end);
+  EXPECT_EQ(join("consumer"), ErrorCode::MEMBER_ID_REQUIRED);
+}
+
+}  // namespace
+}  // namespace cordwood::broker::groups::group_replay_test
