@@ -145,6 +145,43 @@ std::string batch_sentence(const record::BatchHeader& header, const api::Batch& 
   return text + ".";
 }
 
+// Looks at all records of the batch, not only at the requested page: the hex dump covers all of them.
+bool has_withheld_record(const PartitionAt& at, BytesView entry, std::int8_t magic) {
+  bool found = false;
+  const Result<void> walked = each_record(at, entry, magic, [&](const RecordInEntry& record) {
+    found = record.withheld.has_value();
+    return found ? record::Walk::stop : record::Walk::go_on;
+  });
+  return found || !walked;
+}
+
+// The checksum is withheld too, because it would let a reader test guesses of a password.
+void withhold_bytes(api::Batch& batch) {
+  batch.withheld = true;
+  batch.hex.clear();
+  for (api::Field& field : batch.fields) {
+    if (field.name != "crc") continue;
+    field.hex.clear();
+    field.value = "withheld";
+    field.says = "The checksum is not shown, because it depends on the withheld records.";
+  }
+  batch.says += " Its bytes are not shown, because they include a password, a SCRAM credential, a delegation token or "
+                "a record that cannot be decoded.";
+}
+
+// Without a valid checksum even the header may be part of a secret, since a batch can be requested at any position.
+Result<api::Batch> withhold_unverified(api::Batch batch, const OpenSegment& open) {
+  constexpr std::int64_t kMaxOffsetsAhead = 1'000'000;  // recovery may have put the log end before this batch
+  if (batch.last - open.at.next.value > kMaxOffsetsAhead) {
+    return Error{Errc::not_found, fmt::format("{}: there is no batch at position {}", open.name, batch.position)};
+  }
+  batch.withheld = true;
+  batch.problem = "its checksum is wrong or could not be verified";
+  batch.says = "This part of the metadata log is not shown, because corrupt bytes may include passwords. "
+               "Use cordwood dump-log to read the file.";
+  return batch;
+}
+
 }  // namespace
 
 Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& query) {
@@ -169,6 +206,9 @@ Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& quer
   const bool is_whole = info.size <= kLargestShownBatch;
   ByteVector bytes(static_cast<std::size_t>(is_whole ? info.size.value : static_cast<std::int64_t>(kShownHex)));
   bytes.resize(TRY(open.file->read_at(info.position, bytes)));
+  if (is_metadata_log(at) && classify_metadata_batch(bytes) == MetadataBatchKind::unverified) {
+    return withhold_unverified(std::move(batch), open);
+  }
   batch.hex = hex_of(bytes, kShownHex);
   if (!is_whole) batch.problem = fmt::format("it is longer than {}: its records are not looked at", offline::human_size(kLargestShownBatch));
   if (is_whole && static_cast<std::int64_t>(bytes.size()) < info.size.value) {
@@ -218,7 +258,7 @@ Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& quer
     std::int64_t seen = 0;
     std::int64_t inflated = 0;
     const bool is_legacy = info.magic < 2;
-    const auto walked = each_record(bytes, info.magic, [&](const RecordInEntry& record) {
+    const auto walked = each_record(at, bytes, info.magic, [&](const RecordInEntry& record) {
       if (is_legacy && seen == 0) batch.base = record.record.offset.value;
       inflated += record.size.value;
       if (seen >= from && static_cast<std::int64_t>(batch.records.size()) < limit) batch.records.push_back(shown_record(at, record, place));
@@ -235,6 +275,7 @@ Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& quer
   batch.says = info.magic >= 2 ? batch_sentence(header, batch)
                                : fmt::format("An entry of the old format {} with {}, offsets {} to {}.", info.magic, records_words(batch.records_total),
                                              batch.base, batch.last);
+  if (is_metadata_log(at) && has_withheld_record(at, bytes, info.magic)) withhold_bytes(batch);
   return batch;
 }
 

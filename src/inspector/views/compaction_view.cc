@@ -178,7 +178,7 @@ Result<api::CompactionPreview> view_compaction_keys(const PartitionAt& at, const
       control_bytes += entry.info.size.value;
       return record::Walk::go_on;
     }
-    const auto walked = each_record(entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
+    const auto walked = each_record(at, entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
       if (answer.records_before == kMostRecords || memory > static_cast<std::size_t>(kMostScannedBytes.value)) {
         is_full = true;
         return record::Walk::stop;

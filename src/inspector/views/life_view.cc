@@ -202,7 +202,7 @@ void add_end(const PartitionAt& at, const ExtentAt& extent, const FoundLogRecord
   bool complete = false;
   const auto walk = walk_log(at, extent, Offset{found.record.offset}, extent.log_end, ByteCount{64 * MiB}, [&](const EntryAt& entry) {
     if (entry.header && entry.header->is_control()) return record::Walk::go_on;
-    const auto walked = each_record(entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
+    const auto walked = each_record(at, entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
       const bool is_it = record.record.offset > Offset{found.record.offset} && record.record.key && std::ranges::equal(*record.record.key, *found.key);
       if (!is_it) return record::Walk::go_on;
       later = record.record.offset;

@@ -343,8 +343,20 @@ bool AbortedTransactions::covers(const record::BatchHeader& header) const {
 
 // --- records ---
 
-Result<void> each_record(BytesView entry, std::int8_t magic, const std::function<record::Walk(const RecordInEntry&)>& visit) {
+Result<void> each_record(const PartitionAt& at, BytesView entry, std::int8_t magic,
+                         const std::function<record::Walk(const RecordInEntry&)>& visit) {
   RecordInEntry shown;
+  const bool may_hold_secrets = is_metadata_log(at);
+  const MetadataBatchKind kind = may_hold_secrets ? classify_metadata_batch(entry) : MetadataBatchKind::data;
+  const auto visit_without_secrets = [&] {
+    if (may_hold_secrets) shown.withheld = withhold_metadata_record(kind, shown.record);
+    if (shown.withheld) {
+      shown.record.key.reset();
+      shown.record.value = BytesView();
+      shown.record.headers.clear();
+    }
+    return visit(shown);
+  };
   if (magic >= 2) {
     const record::BatchView batch = TRY(record::BatchView::parse(entry));
     return record::walk_records(
@@ -352,7 +364,7 @@ Result<void> each_record(BytesView entry, std::int8_t magic, const std::function
         [&](const record::RecordView& record) {
           shown.record = record;
           shown.size = ByteCount{canonical_size(record)};
-          const record::Walk wish = visit(shown);
+          const record::Walk wish = visit_without_secrets();
           ++shown.index;
           return wish;
         },
@@ -367,7 +379,7 @@ Result<void> each_record(BytesView entry, std::int8_t magic, const std::function
         shown.record.value = record.value;
         shown.size = ByteCount{static_cast<std::int64_t>((magic == 0 ? record::kLegacyBodyV0 : record::kLegacyBodyV1) + 8 +
                                                          (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0))};
-        const record::Walk wish = visit(shown);
+        const record::Walk wish = visit_without_secrets();
         ++shown.index;
         return wish;
       },
@@ -403,6 +415,13 @@ api::LogRecord shown_record(const PartitionAt& at, const RecordInEntry& in_entry
   shown.position = place.position.value;
   shown.index_in_batch = in_entry.index;
   shown.size_bytes = in_entry.size.value;
+  if (in_entry.withheld) {
+    api::Bytes& value = shown.value.emplace();
+    value.size_bytes = static_cast<std::int64_t>(in_entry.withheld->value_size);
+    value.decoded = in_entry.withheld->summary;
+    value.withheld = true;
+    return shown;
+  }
   if (record.key) shown.key = shown_bytes(*record.key);
   if (record.value) shown.value = shown_bytes(*record.value);
   for (const record::HeaderView& header : record.headers) {

@@ -18,6 +18,7 @@
 #include "base/types.h"
 #include "inspector/api.h"
 #include "inspector/partition_at.h"
+#include "inspector/views/secrets.h"
 #include "io/file_system.h"
 #include "record/batch.h"
 #include "record/record.h"
@@ -141,12 +142,15 @@ class AbortedTransactions {
 std::vector<storage::AbortedEntry> read_aborted(const io::File& txn_index);
 
 // Each record of a whole entry of any magic, with its place in it. Errors: corrupt, limit, unsupported.
+// Views must read records through each_record(), which removes the contents of secret records (secrets.h).
 struct RecordInEntry {
   std::int64_t index = 0;
   ByteCount size;  // in its batch, inflated
   record::RecordView record;
+  std::optional<Withheld> withheld;  // if set, `record` has no key, no headers and an empty value
 };
-Result<void> each_record(BytesView entry, std::int8_t magic, const std::function<record::Walk(const RecordInEntry&)>& visit);
+Result<void> each_record(const PartitionAt& at, BytesView entry, std::int8_t magic,
+                         const std::function<record::Walk(const RecordInEntry&)>& visit);
 // As the API shows it.
 struct RecordPlace {
   Offset segment;

@@ -255,7 +255,7 @@ void add_aborted(const PartitionAt& at, const std::vector<NamedFile>& files, api
 
 bool is_commit_marker(const PartitionAt& at, const EntryAt& entry) {
   bool commits = false;
-  const auto walked = each_record(entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
+  const auto walked = each_record(at, entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
     commits = shown_record(at, record, {entry.open.at.base, entry.info.position, true, false}).kind == api::RecordKind::commit;
     return record::Walk::stop;
   });

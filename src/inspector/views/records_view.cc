@@ -93,7 +93,7 @@ Result<api::RecordPage> view_records(const PartitionAt& at, const api::RecordsQu
   std::string problem;
   const EntryWalk walk = TRY(walk_log(at, extent, first, extent.log_end, kMostBytes, [&](const EntryAt& entry) {
     RecordPlace place{entry.open.at.base, entry.info.position, entry.header && entry.header->is_control(), entry.header && aborted.covers(*entry.header)};
-    const auto walked = each_record(entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
+    const auto walked = each_record(at, entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
       if (record.record.offset < first) return record::Walk::go_on;
       if (static_cast<std::int64_t>(page.rows.size()) == limit) {
         is_full = true;
@@ -139,7 +139,7 @@ Result<FoundLogRecord> find_log_record(const PartitionAt& at, const ExtentAt& ex
     if (entry.info.magic >= 2 && entry.info.base_offset > offset) return record::Walk::stop;
     RecordPlace place{entry.open.at.base, entry.info.position, entry.header && entry.header->is_control(), false};
     if (entry.header) place.aborted = AbortedTransactions::around(at, extent, offset, next(offset)).covers(*entry.header);
-    const auto walked = each_record(entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
+    const auto walked = each_record(at, entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
       if (record.record.offset < offset) return record::Walk::go_on;
       if (record.record.offset == offset) {
         found.emplace();

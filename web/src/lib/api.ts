@@ -331,6 +331,8 @@ export interface Bytes {
   /** of internal topics: the record that they hold, as JSON */
   decoded: string | null;
   truncated: boolean;
+  /** a secret or unreadable record of the metadata log: no text, hex or json */
+  withheld: boolean;
 }
 
 export interface RecordHeader {
@@ -401,6 +403,8 @@ export interface Batch {
   previous_position: number | null;
   next_position: number | null;
   problem: string | null;
+  /** it holds a withheld record: hex is empty, and so is the crc field */
+  withheld: boolean;
 }
 
 export type IndexKind =

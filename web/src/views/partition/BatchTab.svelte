@@ -77,6 +77,7 @@
           : `Batch with the offsets ${offset(batch.base)} to ${offset(batch.last)}`}
       </h2>
       {#if !batch.checksum_ok}<Badge kind="damaged" text="checksum is wrong" />{/if}
+      {#if batch.withheld}<span class="quiet">bytes withheld</span>{/if}
       {#if batch.aborted}<Badge kind="aborted" />{/if}
       <span class="quiet">
         <From of="Where its first byte lies in {base?.padStart(20, '0')}.log.">byte {count(batch.position)}</From>

@@ -34,6 +34,8 @@
 {#snippet contents(bytes: api.Bytes | null, what: string)}
   {#if bytes === null}
     <span class="quiet">no {what}</span>
+  {:else if bytes.withheld}
+    <span class="quiet">withheld, because it may contain a secret</span>
   {:else if bytes.size_bytes === 0}
     <span class="quiet">empty</span>
   {:else if form === 'hex' || (bytes.text === null && (form === 'text' || bytes.decoded === null))}
@@ -43,7 +45,7 @@
   {:else}
     <pre role="group" use:reachable aria-label="{what} as text">{bytes.text}</pre>
   {/if}
-  {#if bytes !== null && bytes.decoded !== null && form !== 'json'}<pre
+  {#if bytes !== null && bytes.decoded !== null && (form !== 'json' || bytes.withheld)}<pre
       class="decoded"
       role="group"
       use:reachable
