@@ -113,13 +113,11 @@ void add_broker(MetricsText& text, const broker::View& view) {
   std::int64_t led = 0;
   std::int64_t under_replicated = 0;
   std::int64_t under_min_isr = 0;
-  std::int64_t offline = 0;
   for (const auto& partition : all) {
     const broker::Partition::Leadership role = partition->leadership();
     if (role.is_leader) ++led;
     if (role.is_leader && role.isr_size < role.replica_count) ++under_replicated;
     if (role.is_leader && static_cast<std::int32_t>(role.isr_size) < partition->log()->config().min_insync_replicas) ++under_min_isr;
-    if (!role.leader) ++offline;
     partitions.push_back({partition->name(), {}, partition->log(), role});
   }
   text.family("kafka_server_replicamanager_partitioncount", "gauge", "Partitions on this broker.");
@@ -140,6 +138,11 @@ void add_broker(MetricsText& text, const broker::View& view) {
   text.family("kafka_controller_kafkacontroller_activecontrollercount", "gauge", "1 on the broker that is the active controller.");
   text.sample("", 1);
   text.family("kafka_controller_kafkacontroller_offlinepartitionscount", "gauge", "Partitions without a leader.");
+  // Counted in the image, because a partition whose log directory is missing is not in the partition table.
+  std::int64_t offline = 0;
+  for (const auto& [name, topic] : image->topics) {
+    offline += std::ranges::count_if(topic->partitions, [](const auto& entry) { return !entry.second.leader; });
+  }
   text.sample("", offline);
   text.family("kafka_controller_kafkacontroller_globaltopiccount", "gauge", "Topics.");
   text.sample("", image->topics.size());
