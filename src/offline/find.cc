@@ -9,6 +9,7 @@
 #include "offline/record_walk.h"
 #include "offline/rendering.h"
 #include "offline/segment_extract.h"
+#include "offline/transaction_outcomes.h"
 #include "record/record_walk.h"
 
 namespace cordwood::offline {
@@ -25,8 +26,9 @@ constexpr cli::OptionSpec kFindOptions[] = {
     {.name = "key-form", .argument = "FORM", .help = "how KEY is written", .default_text = "text", .choices = kFindByteForms},
     {.name = "key-matches", .argument = "REGEX", .help = "records whose key matches, anywhere in it"},
     {.name = "value-matches", .argument = "REGEX", .help = "records whose value matches, anywhere in it", .letter = 'm'},
+    {.name = "regex-bytes", .help = "match regular expressions against bytes instead of UTF-8 characters"},
     {.name = "header", .argument = "NAME[=VALUE]", .help = "records with this header", .repeatable = true},
-    {.name = "from-time", .argument = "TIME", .help = "not older: 2026-01-31T23:59:59Z, milliseconds, or -2h"},
+    {.name = "from-time", .argument = "TIME", .help = "not older: 2026-01-31T23:59:59Z (or +01:00), milliseconds, or -2h"},
     {.name = "to-time", .argument = "TIME", .help = "older than this"},
     {.name = "from-offset", .argument = "OFFSET", .help = "from this offset on"},
     {.name = "to-offset", .argument = "OFFSET", .help = "below this offset"},
@@ -34,6 +36,7 @@ constexpr cli::OptionSpec kFindOptions[] = {
     {.name = "min-size", .argument = "SIZE", .help = "key and value together at least so many bytes"},
     {.name = "max-size", .argument = "SIZE", .help = "key and value together at most so many bytes"},
     {.name = "tombstones", .help = "records without a value"},
+    {.name = "committed", .help = "leave out records of aborted and open transactions"},
     {.name = "control", .help = "transaction markers and other control records too"},
     {.name = "limit", .argument = "N", .help = "stop after so many records", .letter = 'n'},
     {.name = "count", .help = "print how many there are instead of the records", .letter = 'c'},
@@ -42,6 +45,7 @@ constexpr cli::OptionSpec kFindOptions[] = {
     {.name = "keys", .argument = "FORM", .help = "how keys are printed", .default_text = "text", .choices = kFindByteForms},
     {.name = "values", .argument = "FORM", .help = "how values are printed", .default_text = "text", .choices = kFindByteForms},
     {.name = "no-decode", .help = "records of internal topics as bytes"},
+    {.name = "verbatim", .help = "with csv or raw: do not guard formulas or escape control characters"},
     {.name = "to", .argument = "DIR", .help = "with --format segment: where the partition directories are made"},
     {.name = "help", .help = "this text", .letter = 'h'},
 };
@@ -55,6 +59,7 @@ struct FindWish {
   RecordFilter filter;
   PrintSettings print;
   std::optional<std::int64_t> limit;
+  bool committed_only = false;
   bool count_only = false;
   bool as_segment = false;
   std::string to;
@@ -78,7 +83,8 @@ Result<ByteVector> find_key(const std::string& text, ByteForm form) {
   return to_vector(as_bytes(text));
 }
 
-Result<FindWish> find_wish(const Options& options, TimestampMs now) {
+Result<FindWish> find_wish(const Options& options, const Session& session) {
+  const TimestampMs now = session.clock.now();
   FindWish wish;
   RecordFilter& filter = wish.filter;
   const auto text = [&](const char* name) { return find_asked(options.value(name)); };
@@ -87,8 +93,13 @@ Result<FindWish> find_wish(const Options& options, TimestampMs now) {
     const ByteForm form = TRY(find_form(options, "key-form"));
     filter.key = TRY(find_key(*key, form));
   }
-  if (const auto expression = TRY(text("key-matches"))) filter.key_expression = TRY(RegularExpression::parse(*expression));
-  if (const auto expression = TRY(text("value-matches"))) filter.value_expression = TRY(RegularExpression::parse(*expression));
+  const auto unit = options.has("regex-bytes") ? RegularExpression::Unit::bytes : RegularExpression::Unit::characters;
+  if (const auto expression = TRY(text("key-matches"))) {
+    filter.key_expression = TRY(RegularExpression::parse(*expression, unit));
+  }
+  if (const auto expression = TRY(text("value-matches"))) {
+    filter.value_expression = TRY(RegularExpression::parse(*expression, unit));
+  }
   for (const std::string& header : options.values("header")) {
     const std::size_t equals = header.find('=');
     RecordFilter::Header& wanted = filter.headers.emplace_back();
@@ -106,6 +117,7 @@ Result<FindWish> find_wish(const Options& options, TimestampMs now) {
   filter.control_records = options.has("control");
 
   wish.limit = TRY(number("limit"));
+  wish.committed_only = options.has("committed");
   wish.count_only = options.has("count");
   const std::string format = options.has("json") ? "json" : TRY(text("format")).value_or("text");
   if (format == "json") wish.print.form = RecordForm::json;
@@ -115,6 +127,8 @@ Result<FindWish> find_wish(const Options& options, TimestampMs now) {
   wish.print.keys = TRY(find_form(options, "keys"));
   wish.print.values = TRY(find_form(options, "values"));
   wish.print.decode_internal = !options.has("no-decode");
+  wish.print.guard_formulas = !options.has("verbatim");
+  wish.print.for_terminal = session.out.is_terminal() && !options.has("verbatim");
   wish.to = TRY(text("to")).value_or("");
   if (wish.as_segment && wish.to.empty()) return Error{Errc::invalid, "--format segment needs --to DIR"};
   return wish;
@@ -127,13 +141,15 @@ struct FindPart {
   std::vector<Offset> bases;      // of each batch
   std::int64_t found = 0;
   std::int64_t deleted = 0;  // the first so many lie below the log start
+  std::vector<std::int64_t> uncommitted;  // ascending: which of the records found are aborted or open, counted from 0
   std::vector<Damage> damage;
   std::optional<Error> error;
 };
 
 class FindWork {
  public:
-  explicit FindWork(const FindWish& wish) : wish_(wish), required_(wish.filter.required_bytes()) {}
+  FindWork(const FindWish& wish, TransactionOutcomes& outcomes)
+      : wish_(wish), outcomes_(outcomes), required_(wish.filter.required_bytes()) {}
 
   FindPart operator()(const Piece& piece) const {
     FindPart part;
@@ -160,17 +176,23 @@ class FindWork {
     if (!info.header && wish_.filter.producer_id) return {};
     const record::BatchHeader* header = info.header ? &*info.header : nullptr;
     BatchExtract extract;
+    std::optional<TransactionOutcome> outcome;  // looked up for the first match only, because that reads ahead
     const auto look = [&](const record::RecordView& record) {
       if (!wish_.filter.wants(record)) {
         extract.whole = false;
         return record::Walk::go_on;
+      }
+      if (!outcome) outcome = outcomes_.of(*piece.partition, header);
+      if (outcome == TransactionOutcome::aborted || outcome == TransactionOutcome::open) {
+        if (wish_.committed_only) return record::Walk::stop;
+        part.uncommitted.push_back(part.found);
       }
       ++part.found;
       if (record.offset < piece.partition->log_start) ++part.deleted;
       if (wish_.as_segment) {
         if (header != nullptr) extract.add(*header, record);
       } else if (!wish_.count_only) {
-        print_record(part.text, wish_.print, piece.partition->partition, header, record);
+        print_record(part.text, wish_.print, piece.partition->partition, header, record, *outcome);
         part.ends.push_back(part.text.size());
       }
       return record::Walk::go_on;
@@ -195,6 +217,7 @@ class FindWork {
   }
 
   const FindWish& wish_;
+  TransactionOutcomes& outcomes_;
   const BytesView required_;
 };
 
@@ -210,6 +233,7 @@ class FindOutput {
     if (wish_.limit) wanted = std::min(wanted, *wish_.limit - found_);
     found_ += wanted;
     deleted_ += std::min(wanted, part.deleted);
+    uncommitted_ += std::ranges::lower_bound(part.uncommitted, wanted) - part.uncommitted.begin();
     if (wish_.as_segment) {
       for (std::size_t i = 0; i < part.ends.size(); ++i) {
         const std::size_t start = i == 0 ? 0 : part.ends[i - 1];
@@ -238,6 +262,12 @@ class FindOutput {
     }
     if (wish_.count_only) session_.out.print("{}\n", found_);
     if (deleted_ > 0) session_.err.print("cordwood find: below the log start, and served to nobody: {}\n", counted(deleted_, "record"));
+    const bool marks_records = !wish_.count_only && !wish_.as_segment &&
+                               (wish_.print.form == RecordForm::text || wish_.print.form == RecordForm::json);
+    if (uncommitted_ > 0 && !marks_records) {
+      session_.err.print("cordwood find: this includes {} of aborted or open transactions; --committed leaves those out\n",
+                         counted(uncommitted_, "record"));
+    }
     if (damaged_ > ByteCount{0}) session_.err.print("cordwood find: {} bytes could not be read as batches\n", damaged_);
     return plan.is_complete() && !has_failed_ ? 0 : 2;
   }
@@ -262,6 +292,7 @@ class FindOutput {
   SegmentExtract extract_;
   std::int64_t found_ = 0;
   std::int64_t deleted_ = 0;
+  std::int64_t uncommitted_ = 0;
   ByteCount damaged_{0};
   bool headed_ = false;
   bool has_failed_ = false;
@@ -269,15 +300,20 @@ class FindOutput {
 };
 
 Result<int> find_records(const Options& options, Session& session) {
-  const FindWish wish = TRY(find_wish(options, session.clock.now()));
+  const FindWish wish = TRY(find_wish(options, session));
   if (wish.limit && *wish.limit <= 0) return 0;
   const ChosenPartitions chosen = TRY(open_chosen(session, "find", options.words()));
   PiecePlan plan(session.files, chosen.partitions, wish.filter.offsets);
   Progress progress(session, "find", plan.total());
   FindOutput output(wish, session, progress);
-  for_each_piece(plan, walking_threads(), session.interrupted, FindWork(wish),
+  TransactionOutcomes outcomes(session.files, wish.filter.offsets.from, session.interrupted);
+  for_each_piece(plan, walking_threads(), session.interrupted, FindWork(wish, outcomes),
                  [&](const Piece& piece, FindPart part) { return output.take(piece, std::move(part)); });
   const int code = TRY(output.finish(plan));
+  if (const std::optional<Error> error = outcomes.error()) {
+    session.err.print("cordwood find: transactions count as open if their marker cannot be read: {}\n", error->message());
+    return 2;
+  }
   return chosen.are_readable() ? code : 2;
 }
 
@@ -292,7 +328,10 @@ extern const cli::Command find_command{
     .summary = "search the records of log directories",
     .details = "Files are only read, also beside a running broker. Damaged parts are passed over and told on stderr.\n"
                "With --format segment whole batches or what is wanted of them go to DIR/TOPIC-PARTITION, with their offsets; "
-               "transactions are taken for granted there, and their records are plain ones.",
+               "transactional records become plain ones there, so add --committed to keep aborted records out.\n"
+               "Text and JSON mark the records of aborted and open transactions.\n"
+               "Regular expressions (RE2) match UTF-8 characters, or bytes if they contain an escape from \\x80 to \\xff.\n"
+               "In CSV a null is a field without quotes, and text that a spreadsheet would run as a formula gets a leading '.",
     .grammar = &kFindGrammar,
     .run = run_find,
 };

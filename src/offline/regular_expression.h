@@ -1,9 +1,10 @@
 // offline/regular_expression.h — regular expressions over bytes, searched in time proportional to the bytes whatever the
-// expression: RE2, which takes them for Latin-1, so that '.' is one byte and nothing is invalid.
+// expression: RE2.
 //
 // RE2's syntax (Perl's without back-references and look-around). A value, cheap to copy, safe for all threads.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -20,8 +21,16 @@ namespace cordwood::offline {
 
 class RegularExpression {
  public:
+  // What '.', a character class and (?i) work on.
+  enum class Unit : std::uint8_t {
+    // UTF-8 characters. Binary data stays searchable: an ASCII expression is also tried byte by byte on input that is
+    // not UTF-8, and an expression that names a byte from \x80 to \xff always works on bytes.
+    characters,
+    bytes,
+  };
+
   // Errors: invalid with RE2's reason; limit for an expression whose program takes more than kMemory.
-  static Result<RegularExpression> parse(std::string_view text);
+  static Result<RegularExpression> parse(std::string_view text, Unit unit = Unit::characters);
   static constexpr ByteCount kMemory{8 * MiB};
 
   // Whether it matches anywhere in `bytes`.
@@ -31,6 +40,7 @@ class RegularExpression {
 
  private:
   std::shared_ptr<const re2::RE2> compiled_;
+  std::shared_ptr<const re2::RE2> for_binary_;  // tried on input that is not UTF-8; may be null
   std::string literal_;
 };
 

@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <charconv>
-#include <chrono>
 #include <cmath>
+
+#include "offline/date_time.h"
 
 namespace cordwood::offline {
 namespace {
@@ -54,39 +55,15 @@ std::optional<Number> parse_whole(std::string_view text) {
   return number;
 }
 
-std::optional<TimestampMs> parse_date(std::string_view text) {
-  const auto part = [&](std::size_t at, std::size_t count) -> std::optional<int> {
-    if (text.size() < at + count) return {};
-    return parse_whole<int>(text.substr(at, count));
-  };
-  const auto year = part(0, 4);
-  const auto month = part(5, 2);
-  const auto day = part(8, 2);
-  if (!year || !month || !day || text[4] != '-' || text[7] != '-') return {};
-  const std::chrono::year_month_day date{std::chrono::year{*year}, std::chrono::month{static_cast<unsigned>(*month)},
-                                         std::chrono::day{static_cast<unsigned>(*day)}};
-  if (!date.ok()) return {};
-  std::int64_t ms = std::chrono::sys_days(date).time_since_epoch().count() * std::int64_t{86'400'000};
-  if (text.size() == 10) return TimestampMs{ms};
-  const auto hour = part(11, 2);
-  const auto minute = part(14, 2);
-  if (!hour || !minute || (text[10] != 'T' && text[10] != ' ') || text[13] != ':') return {};
-  ms += *hour * std::int64_t{3'600'000} + *minute * std::int64_t{60'000};
-  std::size_t at = 16;
-  if (at < text.size() && text[at] == ':') {
-    const auto second = part(at + 1, 2);
-    if (!second) return {};
-    ms += *second * std::int64_t{1000};
-    at += 3;
-    if (at < text.size() && text[at] == '.') {
-      const auto fraction = part(at + 1, 3);
-      if (!fraction) return {};
-      ms += *fraction;
-      at += 4;
-    }
-  }
-  if (text.substr(at) != "" && text.substr(at) != "Z") return {};
-  return TimestampMs{ms};
+// C0 controls, DEL and C1 controls: a terminal acts on these instead of showing them. `character` is valid UTF-8.
+bool is_control_character(std::string_view character) {
+  const auto first = static_cast<unsigned char>(character.front());
+  return first < 0x20 || first == 0x7f || (first == 0xc2 && static_cast<unsigned char>(character.back()) < 0xa0);
+}
+
+// The last byte of a control character is its code point.
+void append_json_escape(std::string& out, std::string_view control_character) {
+  fmt::format_to(std::back_inserter(out), "\\u{:04x}", static_cast<unsigned char>(control_character.back()));
 }
 
 }  // namespace
@@ -120,7 +97,6 @@ void append_escaped(std::string& out, BytesView bytes) {
   while (!text.empty()) {
     const std::size_t length = sequence_length(text);
     const char first = text.front();
-    const auto byte = static_cast<unsigned char>(first);
     if (first == '\\') {
       out += "\\\\";
     } else if (first == '\n') {
@@ -129,7 +105,7 @@ void append_escaped(std::string& out, BytesView bytes) {
       out += "\\r";
     } else if (first == '\t') {
       out += "\\t";
-    } else if (length == 0 || byte < 0x20 || byte == 0x7f || (length == 2 && byte == 0xc2 && static_cast<unsigned char>(text[1]) < 0xa0)) {
+    } else if (length == 0 || is_control_character(text.substr(0, length))) {
       for (std::size_t i = 0; i < std::max<std::size_t>(length, 1); ++i) {
         fmt::format_to(std::back_inserter(out), "\\x{:02x}", static_cast<unsigned char>(text[i]));
       }
@@ -152,19 +128,47 @@ void append_json_string(std::string& out, std::string_view text) {
       out += "\\n";
     } else if (first == '\t') {
       out += "\\t";
-    } else if (static_cast<unsigned char>(first) < 0x20) {
-      fmt::format_to(std::back_inserter(out), "\\u{:04x}", static_cast<unsigned>(first));
-    } else if (static_cast<unsigned char>(first) < 0x80) {
+    } else if (first >= ' ' && first <= '~') {
       out += first;
-    } else if (length = sequence_length(text); length > 0) {
-      out += text.substr(0, length);
-    } else {
+    } else if (length = sequence_length(text); length == 0) {
       length = 1;
       out += "\xef\xbf\xbd";
+    } else if (is_control_character(text.substr(0, length))) {
+      append_json_escape(out, text.substr(0, length));
+    } else {
+      out += text.substr(0, length);
     }
     text.remove_prefix(length);
   }
   out += '"';
+}
+
+void append_for_terminal(std::string& out, std::string_view text) {
+  while (!text.empty()) {
+    const std::string_view character = text.substr(0, std::max<std::size_t>(sequence_length(text), 1));
+    if (character == "\n" || character == "\t" || character == "\\") {
+      out += character;
+    } else {
+      append_escaped(out, as_bytes(character));
+    }
+    text.remove_prefix(character.size());
+  }
+}
+
+void append_compact_json(std::string& out, std::string_view json) {
+  bool in_string = false;
+  while (!json.empty()) {
+    const char first = json.front();
+    const std::string_view token = json.substr(0, first == '\\' ? 2 : std::max<std::size_t>(sequence_length(json), 1));
+    json.remove_prefix(token.size());
+    if (first == '"') in_string = !in_string;
+    if (!in_string && (first == ' ' || first == '\t' || first == '\n' || first == '\r')) continue;
+    if (is_control_character(token)) {
+      append_json_escape(out, token);
+    } else {
+      out += token;
+    }
+  }
 }
 
 bool is_utf8(std::string_view text) {
@@ -218,9 +222,10 @@ Result<ByteVector> parse_base64(std::string_view text) {
 
 Result<TimestampMs> parse_time(std::string_view text, TimestampMs now) {
   const auto wrong = [&] {
-    return Error{Errc::invalid, fmt::format("'{}' is no time: 2026-01-31T23:59:59Z, milliseconds, or -2h", text)};
+    return Error{Errc::invalid, fmt::format("'{}' is no time: 2026-01-31T23:59:59Z, 2026-01-31T23:59+01:00, "
+                                            "milliseconds, or -2h", text)};
   };
-  if (const auto date = parse_date(text)) return *date;
+  if (const auto date = parse_date_time(text)) return *date;
   if (text.size() > 2 && text.front() == '-' && (text.back() < '0' || text.back() > '9')) {
     const auto count = parse_whole<std::int64_t>(text.substr(1, text.size() - 2));
     std::int64_t unit = 0;
@@ -228,7 +233,7 @@ Result<TimestampMs> parse_time(std::string_view text, TimestampMs now) {
     if (text.back() == 'm') unit = 60'000;
     if (text.back() == 'h') unit = 3'600'000;
     if (text.back() == 'd') unit = 86'400'000;
-    if (!count || unit == 0 || *count > 1'000'000'000) return wrong();
+    if (!count || unit == 0 || *count < 0 || *count > 1'000'000'000) return wrong();
     return now - DurationMs{*count * unit};
   }
   const auto ms = parse_whole<std::int64_t>(text);

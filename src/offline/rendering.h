@@ -26,6 +26,11 @@ void append_base64(std::string& out, BytesView bytes);
 void append_escaped(std::string& out, BytesView bytes);
 // With quotes. Bytes that are no UTF-8 become U+FFFD.
 void append_json_string(std::string& out, std::string_view text);
+// Like append_escaped(), but line feeds, tabs and backslashes are kept.
+void append_for_terminal(std::string& out, std::string_view text);
+// Appends a valid JSON value on one line. Whitespace between tokens is dropped and control characters in strings are
+// escaped; numbers and the order of keys are kept exactly.
+void append_compact_json(std::string& out, std::string_view json);
 bool is_utf8(std::string_view text);
 // Whether it is one whole JSON value.
 bool is_json(BytesView bytes);
@@ -34,7 +39,7 @@ bool is_json(BytesView bytes);
 Result<ByteVector> parse_hex(std::string_view text);
 Result<ByteVector> parse_base64(std::string_view text);
 
-// "2026-01-31", "2026-01-31T23:59:59.123Z" (UTC), milliseconds since 1970, or "-2h" (also s, m, d) before `now`. Errors: invalid.
+// A date or time (date_time.h), milliseconds since 1970, or "-2h" (also s, m, d) before `now`. Errors: invalid.
 Result<TimestampMs> parse_time(std::string_view text, TimestampMs now);
 // "512", "64k", "10m", "1g". Errors: invalid.
 Result<ByteCount> parse_size(std::string_view text);

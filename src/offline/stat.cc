@@ -8,6 +8,7 @@
 #include "offline/data_directory.h"
 #include "offline/record_walk.h"
 #include "offline/rendering.h"
+#include "offline/transaction_outcomes.h"
 #include "record/record_walk.h"
 #include "storage/cleaner/key_hash.h"
 #include "storage/retention.h"
@@ -36,6 +37,7 @@ constexpr std::size_t kStatMostProducers = 10'000;
 
 struct StatTotals {
   std::int64_t segments = 0, batches = 0, control_batches = 0, transactional_batches = 0, records = 0, tombstones = 0, without_key = 0;
+  std::int64_t aborted_records = 0, open_records = 0;  // both are included in `records`
   ByteCount bytes, damaged;
   ByteCount stored_compressed, inflated;  // records of compressed batches, as they lie and inflated
   ByteCount smallest_batch{INT64_MAX}, largest_batch;
@@ -66,6 +68,8 @@ struct StatTotals {
     control_batches += more.control_batches;
     transactional_batches += more.transactional_batches;
     records += more.records;
+    aborted_records += more.aborted_records;
+    open_records += more.open_records;
     tombstones += more.tombstones;
     without_key += more.without_key;
     bytes += more.bytes;
@@ -95,6 +99,7 @@ struct StatKeyed {
   storage::KeyHash hash;
   std::int64_t size = 0;
   bool tombstone = false;
+  TransactionOutcome outcome = TransactionOutcome::none;
   std::string key;  // with --top only
 };
 
@@ -107,7 +112,8 @@ struct StatPart {
 
 class StatWork {
  public:
-  StatWork(const storage::KeyHasher& hasher, TimestampMs now, bool keeps_keys) : hasher_(hasher), now_(now), keeps_keys_(keeps_keys) {}
+  StatWork(const storage::KeyHasher& hasher, TransactionOutcomes& outcomes, TimestampMs now, bool keeps_keys)
+      : hasher_(hasher), outcomes_(outcomes), now_(now), keeps_keys_(keeps_keys) {}
 
   StatPart operator()(const Piece& piece) const {
     StatPart part;
@@ -115,7 +121,8 @@ class StatWork {
     if (piece.from == FilePosition{0}) part.totals.segments = 1;
     auto damage = walk_entries(*piece.file, piece.from, piece.end, piece.on_disk().base_offset,
                                [&](BytesView entry, const record::EntryInfo& info, FilePosition position) {
-                                 if (const auto read = entry_of(entry, info, part); !read) {
+                                 const auto outcome = outcomes_.of(*piece.partition, info.header ? &*info.header : nullptr);
+                                 if (const auto read = entry_of(entry, info, outcome, part); !read) {
                                    part.damage.push_back({position, info.size, read.error().what});
                                  }
                                  return record::Walk::go_on;
@@ -130,7 +137,8 @@ class StatWork {
   }
 
  private:
-  Result<void> entry_of(BytesView entry, const record::EntryInfo& info, StatPart& part) const {
+  Result<void> entry_of(BytesView entry, const record::EntryInfo& info, TransactionOutcome outcome,
+                        StatPart& part) const {
     StatTotals& t = part.totals;
     ++t.batches;
     t.smallest_batch = std::min(t.smallest_batch, info.size);
@@ -155,6 +163,8 @@ class StatWork {
       const std::size_t bytes = (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
       plain += ByteCount{static_cast<std::int64_t>(bytes)};
       ++t.records;
+      if (outcome == TransactionOutcome::aborted) ++t.aborted_records;
+      if (outcome == TransactionOutcome::open) ++t.open_records;
       if (!t.first_seen && record.timestamp != kNoTimestamp) t.first_seen = record.timestamp;
       t.add_time(record.timestamp, now_);
       if (!record.value) ++t.tombstones;
@@ -166,6 +176,7 @@ class StatWork {
       keyed.hash = hasher_(*record.key);
       keyed.size = static_cast<std::int64_t>(bytes);
       keyed.tombstone = !record.value;
+      keyed.outcome = outcome;
       if (keeps_keys_) keyed.key = std::string(as_text(*record.key).substr(0, 200));
       return record::Walk::go_on;
     }));
@@ -177,6 +188,7 @@ class StatWork {
   }
 
   const storage::KeyHasher& hasher_;
+  TransactionOutcomes& outcomes_;
   const TimestampMs now_;
   const bool keeps_keys_;
 };
@@ -187,6 +199,11 @@ class StatKeys {
   explicit StatKeys(std::size_t top) : top_(top) {}
 
   void add(StatKeyed&& keyed) {
+    // Neither replaces the value of its key. Compaction removes an aborted record and keeps an open one.
+    if (keyed.outcome == TransactionOutcome::aborted || keyed.outcome == TransactionOutcome::open) {
+      (keyed.outcome == TransactionOutcome::aborted ? dead_ : live_) += keyed.size;
+      return;
+    }
     auto at = last_.find(keyed.hash.low);
     if (at == last_.end()) {
       if (last_.size() >= kStatMostKeys) {
@@ -316,6 +333,10 @@ class StatReport {
     if (t.control_batches + t.transactional_batches > 0) {
       out.print("  transactions {} batches, {} of them markers\n", t.transactional_batches, t.control_batches);
     }
+    if (t.transactional_batches > 0) {
+      out.print("  outcomes     {} committed or outside transactions, {} aborted, {} open\n",
+                counted(t.records - t.aborted_records - t.open_records, "record"), t.aborted_records, t.open_records);
+    }
     if (t.batches > 0) {
       out.print("  batches      {} to {} bytes, {:.1f} records each\n", t.smallest_batch, t.largest_batch,
                 static_cast<double>(t.records) / static_cast<double>(std::max<std::int64_t>(1, t.batches - t.control_batches)));
@@ -348,6 +369,8 @@ class StatReport {
     line.text("level", level).text("name", name).number("size_bytes", t.bytes.value).number("segments", t.segments);
     line.number("batches", t.batches).number("control_batches", t.control_batches).number("transactional_batches", t.transactional_batches);
     line.number("records", t.records).number("tombstones", t.tombstones).number("records_without_key", t.without_key);
+    line.number("committed_records", t.records - t.aborted_records - t.open_records);
+    line.number("aborted_records", t.aborted_records).number("open_records", t.open_records);
     line.optional("first_offset", t.first_offset ? std::optional(t.first_offset->value) : std::nullopt);
     line.optional("last_offset", t.last_offset ? std::optional(t.last_offset->value) : std::nullopt);
     if (t.batches > 0) line.number("smallest_batch_bytes", t.smallest_batch.value).number("largest_batch_bytes", t.largest_batch.value);
@@ -403,13 +426,18 @@ Result<int> stat_directory(const Options& options, Session& session) {
   const std::int64_t wanted = std::clamp<std::int64_t>((*top).value_or(0), 0, 1000);
   StatReport report(session, progress, static_cast<std::size_t>(wanted), options.has("segments"), options.has("json"));
   const storage::KeyHasher hasher(session.random);
-  for_each_piece(plan, walking_threads(), session.interrupted, StatWork(hasher, session.clock.now(), wanted > 0),
+  TransactionOutcomes outcomes(session.files, std::nullopt, session.interrupted);
+  for_each_piece(plan, walking_threads(), session.interrupted, StatWork(hasher, outcomes, session.clock.now(), wanted > 0),
                  [&](const Piece& piece, StatPart part) {
                    report.take(piece, std::move(part));
                    return session.out.failed() ? record::Walk::stop : record::Walk::go_on;
                  });
   report.finish();
   for (const std::string& warning : plan.warnings()) session.err.print("cordwood stat: passed over: {}\n", warning);
+  if (const std::optional<Error> error = outcomes.error()) {
+    session.err.print("cordwood stat: transactions count as open if their marker cannot be read: {}\n", error->message());
+    return 2;
+  }
   return chosen.are_readable() && plan.is_complete() && !report.has_failed() ? 0 : 2;
 }
 
@@ -421,7 +449,7 @@ extern const cli::Command stat_command{
     .name = "stat",
     .summary = "what is in logs: records, keys, codecs, producers, times",
     .details = "Live bytes are those of the last record of each key, superseded ones those of the others: what a complete compaction "
-               "would remove. A partition without a record is left out.",
+               "would remove. Records of aborted transactions count as superseded.\nA partition without a record is left out.",
     .grammar = &kStatGrammar,
     .run = run_stat,
 };
