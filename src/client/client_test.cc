@@ -3,7 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "base/log.h"
+#include "client/cluster.h"
 #include "client/connection.h"
+#include "client/node_links.h"
 #include "client/records.h"
 #include "net/request_sink.h"
 #include "net/server.h"
@@ -68,6 +70,47 @@ void answer_heartbeats(PlayedBroker& broker) {
     response.error_code = request.group_id == "known" ? ErrorCode::NONE : ErrorCode::UNKNOWN_MEMBER_ID;
     return response;
   });
+}
+
+// A host name with three addresses: one rejects connections, one drops them at the first request, and one is a broker.
+struct HostWithThreeAddresses final : ClusterListener {
+  HostWithThreeAddresses() {
+    healthy.on<protocol::ApiVersionsRequest, protocol::ApiVersionsResponse>(
+        [](const protocol::ApiVersionsRequest&) { return protocol::ApiVersionsResponse(); });
+    options.bootstrap = {{"brokers", port}};
+    options.pause = [](DurationMs) { return false; };
+    options.resolve = [this](const std::string&, std::uint16_t) -> Result<std::vector<net::SocketAddress>> {
+      // Both servers listen on 127.0.0.1 only, so nothing listens on this port of 127.0.0.2.
+      return std::vector{net::resolve("127.0.0.2", port).value(),
+                         net::resolve("127.0.0.1", broken_server.server.bound().front().port).value(),
+                         net::resolve("127.0.0.1", port).value()};
+    };
+  }
+  void cannot_connect(const Node&, const std::string& address) override { reported.push_back(address); }
+  void unresolvable(const HostPort& server) override { ADD_FAILURE() << server.to_string(); }
+
+  PlayedBroker broken;
+  PlayedBroker healthy;
+  Running broken_server{broken};
+  Running healthy_server{healthy};
+  std::uint16_t port = healthy_server.server.bound().front().port;
+  ManualClock clock;
+  ClusterOptions options;
+  std::vector<std::string> reported;
+};
+
+TEST(Cluster, TriesEveryAddressOfAHostName) {
+  HostWithThreeAddresses host;
+  Cluster cluster(host.options, host.clock, host);
+  EXPECT_TRUE(cluster.any("listTopics", cluster.deadline()));
+  EXPECT_THAT(host.reported, testing::ElementsAre("brokers/127.0.0.2:" + std::to_string(host.port)));
+}
+
+TEST(NodeLinks, TryEveryAddressOfAHostName) {
+  HostWithThreeAddresses host;
+  NodeLinks links(host.options, {}, host.clock, host);
+  EXPECT_TRUE(links.to({1, "brokers", host.port, {}}));
+  EXPECT_EQ(host.reported.size(), 2U);
 }
 
 TEST(ClientConnection, CallsEveryVersion) {

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <limits>
 
+#include "client/open_link.h"
 #include "net/address.h"
 #include "protocol/messages/describe_cluster.h"
 #include "protocol/messages/find_coordinator.h"
@@ -15,8 +16,6 @@ namespace cordwood::client {
 namespace {
 
 using protocol::ErrorCode;
-
-constexpr DurationMs kConnectionSetup{10'000};  // socket.connection.setup.timeout.ms
 
 DurationMs smaller(DurationMs a, DurationMs b) { return {std::min(a.value, b.value)}; }
 
@@ -50,26 +49,6 @@ Result<HostPort> parse_server(std::string_view server) {
     return Error{Errc::invalid, fmt::format("Invalid port in bootstrap.servers: {}", server)};
   }
   return HostPort{host.empty() ? "localhost" : std::string(host), port};
-}
-
-// As Java prints an InetSocketAddress: the name as it was given and the address it has.
-std::string java_address(const Node& node) {
-  auto address = net::resolve(node.host, static_cast<std::uint16_t>(node.port));
-  if (!address) return fmt::format("{}/<unresolved>:{}", node.host, node.port);
-  std::string literal = address->host();
-  return fmt::format("{}/{}", literal == node.host ? "" : node.host, net::to_text(literal, static_cast<std::uint16_t>(node.port)));
-}
-
-Result<std::vector<protocol::ApiVersionsResponse::ApiKey>> ask_versions(Connection& connection) {
-  protocol::ApiVersionsRequest request;
-  request.client_software_name = "cordwood";
-  request.client_software_version = CORDWOOD_VERSION;
-  // Version 3 is the last one whose answer an old broker's refusal cannot be taken for.
-  auto answer = TRY(connection.call<protocol::ApiVersionsResponse>(request, 3));
-  if (answer->error_code != ErrorCode::NONE) {
-    return Error{Errc::unsupported, fmt::format("ApiVersions was answered with {}", protocol::name_of(answer->error_code))};
-  }
-  return std::move(answer.message.api_keys);
 }
 
 }  // namespace
@@ -137,7 +116,7 @@ Failure Cluster::no_node(std::string_view call) const {
 bool Cluster::resolvable() {
   bool any = false;
   for (const HostPort& server : options_.bootstrap) {
-    if (net::resolve(server.host, server.port)) {
+    if (options_.resolve(server.host, server.port)) {
       any = true;
     } else {
       listener_.unresolvable(server);
@@ -156,26 +135,10 @@ Link* Cluster::link_to(std::int32_t id) {
 
 // Failures: NETWORK_EXCEPTION (told to the listener already), UNSUPPORTED_VERSION.
 Outcome<Link*> Cluster::connect(const Node& node, MonotonicNs deadline) {
-  DurationMs patience = smaller(smaller(options_.request_timeout, kConnectionSetup), remaining(deadline));
-  auto open = [&] {
-    return Connection::open(node.host, static_cast<std::uint16_t>(node.port), {std::max<std::int64_t>(1, patience.value)},
-                            options_.client_id);
-  };
-  auto connection = open();
-  if (!connection) {
-    listener_.cannot_connect(node, java_address(node));
-    return Failure{ErrorCode::NETWORK_EXCEPTION, connection.error().message()};
-  }
-  auto versions = ask_versions(*connection);
-  if (!versions) {
-    return Failure{versions.error().code == Errc::unsupported ? ErrorCode::UNSUPPORTED_VERSION : ErrorCode::NETWORK_EXCEPTION,
-                   versions.error().message()};
-  }
-  if (auto limited = connection->set_timeout(options_.request_timeout); !limited) {
-    return Failure{ErrorCode::NETWORK_EXCEPTION, limited.error().message()};
-  }
+  Outcome<Link> opened = open_link(node, options_, clock_, deadline, listener_, FailedHandshake::quiet);
+  if (!opened) return opened.failure();
   auto& link = links_[node.id];
-  link = std::make_unique<Link>(node, *std::move(connection), *std::move(versions));
+  link = std::make_unique<Link>(*std::move(opened));
   return link.get();
 }
 

@@ -20,6 +20,7 @@
 #include "base/types.h"
 #include "client/connection.h"
 #include "client/failure.h"
+#include "net/address.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/metadata.h"
 
@@ -69,6 +70,8 @@ struct ClusterOptions {
   DurationMs reconnect_backoff_max{1'000};
   // Waits, and answers whether to go on: false when the user wants the program to end.
   std::function<bool(DurationMs)> pause;
+  // Looks up the addresses of a host name. Tests replace it.
+  std::function<Result<std::vector<net::SocketAddress>>(const std::string&, std::uint16_t)> resolve = net::resolve_all;
 };
 
 // A connection together with what that broker speaks.

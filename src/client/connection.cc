@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <optional>
 
 #include "net/address.h"
 
@@ -27,8 +28,18 @@ Result<void> limit_waits(int socket, DurationMs timeout) {
 
 Result<Connection> Connection::open(const std::string& host, std::uint16_t port, DurationMs timeout,
                                     std::string client_id) {
-  net::SocketAddress address = TRY(net::resolve(host, port));
-  std::string text = net::to_text(host, port);
+  std::optional<Error> first_error;
+  for (const net::SocketAddress& address : TRY(net::resolve_all(host, port))) {
+    Result<Connection> connection = open(host, address, timeout, client_id);
+    if (connection) return connection;
+    if (!first_error) first_error = connection.error();
+  }
+  return *first_error;
+}
+
+Result<Connection> Connection::open(const std::string& host, const net::SocketAddress& address, DurationMs timeout,
+                                    std::string client_id) {
+  std::string text = net::to_text(host, address.port());
   net::UniqueFd socket(::socket(address.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (!socket.valid()) return system_error("socket", errno);
   TRY(limit_waits(socket.get(), timeout));

@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/types.h"
+#include "net/address.h"
 #include "net/unique_fd.h"
 #include "protocol/header.h"
 #include "protocol/wire.h"
@@ -30,9 +31,13 @@ struct Answer {
 class Connection {
  public:
   // `timeout` is for each wait on the network: connecting, and every time that nothing arrives or leaves.
+  // Tries each address of `host` in turn.
   // Errors: not_found (no such host), io naming the address.
   static Result<Connection> open(const std::string& host, std::uint16_t port, DurationMs timeout,
                                  std::string client_id = "cordwood");
+  // Connects to one address. `host` is used in messages only.
+  static Result<Connection> open(const std::string& host, const net::SocketAddress& address, DurationMs timeout,
+                                 std::string client_id);
 
   // Sends a request and waits for its answer.
   // Errors: io, closed (the broker ended the connection), corrupt (an answer that is none), unsupported (a version

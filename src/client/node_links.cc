@@ -5,15 +5,12 @@
 
 #include <algorithm>
 
-#include "protocol/messages/api_versions.h"
+#include "client/open_link.h"
 
 namespace cordwood::client {
 namespace {
 
 using protocol::ErrorCode;
-
-// ApiVersions as every broker since 2.4 answers it.
-constexpr std::int16_t kApiVersionsVersion = 3;
 
 // A wish: the kernel keeps it within its own limits.
 void size_buffer(int socket, int which, int bytes) {
@@ -28,25 +25,16 @@ Outcome<Link*> NodeLinks::to(const Node& node) {
   Failure failure{ErrorCode::NETWORK_EXCEPTION, fmt::format("cannot reach {}:{}", node.host, node.port)};
   if (clock_.monotonic() < refused.not_before) return failure;
   if (node.port <= 0 || node.port > 65535) return failure;
-  auto connection =
-      Connection::open(node.host, static_cast<std::uint16_t>(node.port), options_.request_timeout, options_.client_id);
-  protocol::ApiVersionsRequest request;
-  request.client_software_name = "cordwood";
-  request.client_software_version = "1";
-  if (connection) {
-    size_buffer(connection->fd(), SO_SNDBUF, buffers_.send_bytes);
-    size_buffer(connection->fd(), SO_RCVBUF, buffers_.receive_bytes);
-    auto answer = connection->call<protocol::ApiVersionsResponse>(request, kApiVersionsVersion);
-    if (answer && (*answer)->error_code == ErrorCode::NONE) {
-      refused_.erase(node.id);
-      auto link = std::make_unique<Link>(node, *std::move(connection), (*answer)->api_keys);
-      return (links_[node.id] = std::move(link)).get();
-    }
+  const MonotonicNs deadline = clock_.monotonic() + to_ns(options_.request_timeout);
+  if (Outcome<Link> link = open_link(node, options_, clock_, deadline, listener_, FailedHandshake::reported)) {
+    size_buffer(link->connection().fd(), SO_SNDBUF, buffers_.send_bytes);
+    size_buffer(link->connection().fd(), SO_RCVBUF, buffers_.receive_bytes);
+    refused_.erase(node.id);
+    return (links_[node.id] = std::make_unique<Link>(*std::move(link))).get();
   }
   ++refused.times;
   DurationMs pause{options_.reconnect_backoff.value << std::min(refused.times - 1, 10)};
   refused.not_before = clock_.monotonic() + to_ns(std::min(pause, options_.reconnect_backoff_max));
-  listener_.cannot_connect(node, fmt::format("{}/{}:{}", node.host, node.host, node.port));
   return failure;
 }
 
