@@ -5,10 +5,27 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/text_encoding.h"
+
 namespace cordwood {
 namespace {
 
-bool is_space(char c) { return c == ' ' || c == '\t' || c == '\f'; }
+// Java's blanks are ASCII. The Unicode spaces count too, because they come with settings pasted from a web page.
+std::string_view without_leading_blanks(std::string_view text) {
+  while (const std::size_t size = leading_blank_size(text)) text.remove_prefix(size);
+  return text;
+}
+
+// Java keeps ASCII blanks at the end of a value, and its readers trim them. They would not trim a Unicode space.
+std::string_view without_trailing_unicode_blanks(std::string_view value) {
+  std::string_view kept = value;
+  while (const std::size_t size = trailing_blank_size(value)) {
+    value.remove_suffix(size);
+    if (value.ends_with('\\')) break;
+    if (size > 1) kept = value;
+  }
+  return kept;
+}
 
 // Logical lines: comments and empty ones left out, continued ones joined, escapes still in them.
 class LineReader {
@@ -20,8 +37,7 @@ class LineReader {
     line.clear();
     bool continued = false;
     while (position_ < text_.size()) {
-      std::string_view natural = take_natural_line();
-      while (!natural.empty() && is_space(natural.front())) natural.remove_prefix(1);
+      std::string_view natural = without_leading_blanks(take_natural_line());
       if (!continued) {
         if (natural.empty() || natural.front() == '#' || natural.front() == '!') continue;
         number = line_number_;
@@ -37,12 +53,10 @@ class LineReader {
  private:
   std::string_view take_natural_line() {
     ++line_number_;
-    auto end = text_.find_first_of("\r\n", position_);
+    auto end = text_.find('\n', position_);
     if (end == std::string_view::npos) end = text_.size();
     std::string_view natural = text_.substr(position_, end - position_);
-    position_ = end;
-    if (position_ < text_.size() && text_[position_] == '\r') ++position_;
-    if (position_ < text_.size() && text_[position_] == '\n' && (end == position_ || text_[end] == '\r')) ++position_;
+    position_ = end + 1;
     return natural;
   }
   static bool ends_in_odd_backslashes(std::string_view line) {
@@ -55,25 +69,6 @@ class LineReader {
   std::size_t position_ = 0;
   std::size_t line_number_ = 0;
 };
-
-void append_utf8(std::string& out, std::uint32_t point) {
-  auto add = [&](std::uint32_t byte) { out.push_back(static_cast<char>(byte)); };
-  if (point < 0x80) {
-    add(point);
-  } else if (point < 0x800) {
-    add(0xC0 | point >> 6);
-    add(0x80 | (point & 0x3F));
-  } else if (point < 0x10000) {
-    add(0xE0 | point >> 12);
-    add(0x80 | (point >> 6 & 0x3F));
-    add(0x80 | (point & 0x3F));
-  } else {
-    add(0xF0 | point >> 18);
-    add(0x80 | (point >> 12 & 0x3F));
-    add(0x80 | (point >> 6 & 0x3F));
-    add(0x80 | (point & 0x3F));
-  }
-}
 
 std::optional<std::uint32_t> four_hex_digits(std::string_view text) {
   if (text.size() < 4) return {};
@@ -116,12 +111,12 @@ std::optional<std::string> unescape(std::string_view text) {
           auto low = four_hex_digits(text.substr(i + 3));
           if (!low) return {};
           if (*low >= 0xDC00 && *low < 0xE000) {
-            append_utf8(out, 0x10000 + ((*unit - 0xD800) << 10) + (*low - 0xDC00));
+            append_code_point(out, 0x10000 + ((*unit - 0xD800) << 10) + (*low - 0xDC00));
             i += 6;
             break;
           }
         }
-        append_utf8(out, *unit >= 0xD800 && *unit < 0xE000 ? kReplacement : *unit);
+        append_code_point(out, *unit >= 0xD800 && *unit < 0xE000 ? kReplacement : *unit);
         break;
       }
       default: out.push_back(escaped);
@@ -133,28 +128,20 @@ std::optional<std::string> unescape(std::string_view text) {
 // The key ends at the first '=', ':' or blank that is not escaped; blanks and one '=' or ':' lie before the value.
 std::pair<std::string_view, std::string_view> split(std::string_view line) {
   std::size_t end = 0;
-  while (end < line.size() && line[end] != '=' && line[end] != ':' && !is_space(line[end])) {
+  while (end < line.size() && line[end] != '=' && line[end] != ':' && leading_blank_size(line.substr(end)) == 0) {
     end += line[end] == '\\' && end + 1 < line.size() ? 2 : 1;
   }
-  std::size_t value = end;
-  while (value < line.size() && is_space(line[value])) ++value;
-  if (value < line.size() && (line[value] == '=' || line[value] == ':')) {
-    ++value;
-    while (value < line.size() && is_space(line[value])) ++value;
-  }
-  return {line.substr(0, end), line.substr(value)};
+  std::string_view value = without_leading_blanks(line.substr(end));
+  if (value.starts_with('=') || value.starts_with(':')) value = without_leading_blanks(value.substr(1));
+  return {line.substr(0, end), without_trailing_unicode_blanks(value)};
 }
 
 }  // namespace
 
 Result<std::vector<Property>> read_properties(std::string_view text) {
-  // Editors of Windows begin a file with a byte order mark.
-  if (constexpr std::string_view kUtf8 = "\xEF\xBB\xBF"; text.starts_with(kUtf8)) text.remove_prefix(kUtf8.size());
-  if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF")) {
-    return Error{Errc::invalid, "line 1: this is UTF-16; it must be UTF-8"};
-  }
+  const std::string decoded = TRY(decode_text(text));
   std::vector<Property> properties;
-  LineReader lines(text);
+  LineReader lines(decoded);
   std::string line;
   std::size_t number = 0;
   while (lines.next(line, number)) {

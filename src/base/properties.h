@@ -1,5 +1,6 @@
 // base/properties.h — the text of a Java properties file: comments, escapes, continuation lines, '=' ':' or blank between key
-// and value. Bytes above 127 are kept as they are (UTF-8), where Java takes them for Latin-1. A byte order mark is passed over.
+// and value. The text may be in any encoding that decode_text() accepts, while Java always reads Latin-1.
+// Unicode spaces around keys and values are dropped.
 #pragma once
 
 #include <cstddef>

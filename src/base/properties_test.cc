@@ -70,10 +70,22 @@ TEST(Properties, NameTheLineOfAMalformedEscape) {
   }
 }
 
-TEST(Properties, SayThatATextIsUtf16) {
-  auto properties = read_properties(std::string_view("\xFF\xFE" "a\0=\0b\0", 8));
-  ASSERT_FALSE(properties.has_value());
-  EXPECT_EQ(properties.error().what, "line 1: this is UTF-16; it must be UTF-8");
+TEST(Properties, AreReadAsEditorsSaveThem) {
+  using namespace std::string_view_literals;
+  const std::string_view texts[] = {
+      "\xFF\xFEk\0=\0\xE9\0\r\0\n\0"sv,
+      "k=\xE9\r\n\x1A",
+      "# caf\xE9\nk=\u00E9",
+      "\u00A0# comment\n\u00A0k\u00A0=\u00A0\u00E9\u00A0 \n\u00A0",
+      "# first file\n\uFEFFk=\u00E9\u200B",
+      "```properties\nk=\u00E9\n```\n",
+  };
+  for (const std::string_view text : texts) {
+    auto pairs = parse_properties(text);
+    ASSERT_TRUE(pairs.has_value()) << text;
+    EXPECT_EQ(*pairs, (Pairs{{"k", "\u00E9"}})) << text;
+  }
+  EXPECT_EQ(*parse_properties("k=\\u00A0"), (Pairs{{"k", "\u00A0"}}));
 }
 
 }  // namespace
