@@ -8,6 +8,7 @@
 #include <span>
 
 #include "base/properties.h"
+#include "base/text_encoding.h"
 
 namespace cordwood::cli {
 namespace {
@@ -26,9 +27,14 @@ client::ClusterOptions with_pause(client::ClusterOptions options, Session& sessi
   return options;
 }
 
+// Kafka's ConfigDef trims every value, so a space at the end of a line is harmless.
+std::string trimmed_property(const Properties& properties, std::string_view key, std::string_view otherwise = "") {
+  return std::string(trim_blanks(property(properties, key, otherwise)));
+}
+
 // `type` is Kafka's: INT or LONG.
 Result<void> read_number(const Properties& properties, std::string_view key, std::string_view type, DurationMs& into) {
-  std::string text = property(properties, key);
+  std::string text = trimmed_property(properties, key);
   if (text.empty()) return {};
   std::int64_t value = 0;
   auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -43,7 +49,7 @@ Result<void> read_number(const Properties& properties, std::string_view key, std
 }
 
 Result<void> check_choice(const Properties& properties, std::string_view key, std::span<const std::string_view> choices) {
-  const std::string value = property(properties, key, choices.front());
+  const std::string value = trimmed_property(properties, key, choices.front());
   if (std::ranges::find(choices, value) != choices.end()) return {};
   return Error{Errc::invalid, fmt::format("Invalid value {} for configuration {}: String must be one of: {}", value, key, fmt::join(choices, ", "))};
 }
@@ -65,7 +71,9 @@ Result<Properties> read_properties_file(Session& session, const std::string& pat
   auto bytes = io::read_file(session.files, path, kLargestPropertiesFile);
   if (!bytes && bytes.error().code == Errc::not_found) return Error{Errc::not_found, path};
   if (!bytes) return bytes.error();
-  return parse_properties(as_text(*bytes));
+  auto properties = parse_properties(as_text(*bytes));
+  if (!properties) return Error{Errc::invalid, fmt::format("{} {}", path, properties.error().what)};
+  return properties;
 }
 
 std::string property(const Properties& properties, std::string_view key, std::string_view otherwise) {
@@ -76,7 +84,7 @@ std::string property(const Properties& properties, std::string_view key, std::st
 }
 
 Result<client::ClusterOptions> cluster_options(const Properties& properties, client::ClusterOptions options) {
-  std::string security = property(properties, "security.protocol", "PLAINTEXT");
+  std::string security = trimmed_property(properties, "security.protocol", "PLAINTEXT");
   std::ranges::transform(security, security.begin(), [](char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; });
   constexpr std::string_view kSecurity[] = {"SASL_SSL", "PLAINTEXT", "SSL", "SASL_PLAINTEXT"};  // in the order of Java's set
   if (std::ranges::find(kSecurity, security) == std::end(kSecurity)) {
@@ -90,7 +98,7 @@ Result<client::ClusterOptions> cluster_options(const Properties& properties, cli
   if (security != "PLAINTEXT") {
     return Error{Errc::unsupported, fmt::format("security.protocol={}: only PLAINTEXT is spoken", security)};
   }
-  options.client_id = property(properties, "client.id", options.client_id);
+  options.client_id = trimmed_property(properties, "client.id", options.client_id);
   TRY(read_number(properties, "request.timeout.ms", "INT", options.request_timeout));
   TRY(read_number(properties, "default.api.timeout.ms", "INT", options.api_timeout));
   TRY(read_number(properties, "retry.backoff.ms", "LONG", options.retry_backoff));

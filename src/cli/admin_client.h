@@ -20,7 +20,7 @@ bool pause(const Session& session, DurationMs wait);
 using Properties = std::vector<std::pair<std::string, std::string>>;
 
 // The file's pairs in order. Errors: not_found with the path alone as its text (as Java's NoSuchFileException has it); invalid
-// naming the line.
+// naming the file and the line. file_error() turns any of them into what a command prints.
 Result<Properties> read_properties_file(Session& session, const std::string& path);
 // The last value of `key`; `otherwise` when it is not there.
 std::string property(const Properties& properties, std::string_view key, std::string_view otherwise = "");

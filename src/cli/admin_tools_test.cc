@@ -7,7 +7,6 @@
 #include "cli/feature_levels.h"
 #include "cli/java_regex.h"
 #include "cli/java_text.h"
-#include "cli/json_words.h"
 #include "cli/kafka_tool.h"
 #include "cli/partition_filter.h"
 #include "cli/topic_lines.h"
@@ -149,15 +148,6 @@ TEST(JavaTexts, AreJavas) {
   EXPECT_EQ(error.stack_trace(),
             "java.util.concurrent.ExecutionException: org.apache.kafka.common.errors.InvalidConfigurationException: no\n"
             "Caused by: org.apache.kafka.common.errors.InvalidConfigurationException: no\n");
-}
-
-TEST(JsonWords, TellWhatIsWrongAsKafkaDoes) {
-  auto json = parse_json(R"({"topic": "t", "partition": "x"})", admin_operation("bad"));
-  ASSERT_TRUE(json.has_value());
-  EXPECT_EQ(*json_string(*json, "topic"), "t");
-  EXPECT_EQ(json_int(*json, "partition").error().message, "Expected `Integer` value, received \"x\"");
-  EXPECT_EQ(json_long(*json, "offset").error().message, "No such field exists: `offset`");
-  EXPECT_EQ(parse_json("hello", admin_operation("bad")).error().message, "bad");
 }
 
 TEST(Releases, AreFound) {

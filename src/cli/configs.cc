@@ -176,10 +176,7 @@ Tried<Done> describe_resources(const Options& options, const ConfigEntities& ent
 Tried<Settings> added_settings(const Options& options, Session& session) {
   if (auto file = NEED(tried(options.value("add-config-file")))) {
     auto read = read_properties_file(session, *file);
-    if (!read && read.error().code == Errc::not_found) {
-      return std::unexpected(JavaError{"java.nio.file.NoSuchFileException", *file});
-    }
-    if (!read) return std::unexpected(JavaError{"java.io.IOException", read.error().message()});
+    if (!read) return std::unexpected(file_error(read.error(), *file));
     Settings settings;
     for (const auto& [name, value] : *read) {
       NEED(check_config_name(name));

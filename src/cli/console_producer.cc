@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <array>
+#include <utility>
 
 #include "cli/client_config.h"
 #include "cli/client_log.h"
@@ -257,6 +258,15 @@ class LineSender {
 
   void take(std::string_view line) {
     if (code_ != 0 || session_.interrupted) return;
+    if (std::exchange(at_first_line_, false)) {
+      // A byte order mark belongs to the file, not to its first record.
+      if (constexpr std::string_view kMark = "\uFEFF"; line.starts_with(kMark)) line.remove_prefix(kMark.size());
+      if (line.starts_with("\xFF\xFE") || line.starts_with("\xFE\xFF")) {
+        code_ = fail_producer(session_, "Error: standard input line 1: the text is UTF-16, so no record was sent. "
+                                        "Convert it first: iconv -f UTF-16 -t UTF-8");
+        return;
+      }
+    }
     auto parsed = reader_.parse(line);
     if (!parsed) {
       code_ = fail_producer(session_, fmt::format("org.apache.kafka.common.KafkaException: {}", parsed.error().what));
@@ -300,6 +310,7 @@ class LineSender {
   Session& session_;
   LineReader reader_;
   int code_ = 0;
+  bool at_first_line_ = true;
 };
 
 int run_console_producer(const Command&, const Words& words, Session& session) {

@@ -12,6 +12,7 @@
 
 #include "cli/admin_client.h"
 #include "cli/command.h"
+#include "cli/input/text_file.h"
 #include "cli/json_rows.h"
 #include "cli/kafka_tool.h"
 #include "cli/regex_check.h"
@@ -302,6 +303,7 @@ std::optional<JavaError> read_settings(const Options& words, Session& session, c
   Properties properties;
   if (*file) {
     auto read = read_properties_file(session, **file);
+    if (!read && read.error().code != Errc::not_found) return input_error(read.error().message());
     if (!read)
       return JavaError{"java.nio.file.NoSuchFileException", read.error().what}.wrapped("java.lang.RuntimeException");
     properties = *std::move(read);
@@ -381,6 +383,7 @@ int run_consumer_groups(const Command& self, const Words& words, Session& sessio
   if (!stop) return 0;
   if (auto* mistake = std::get_if<UsageMistake>(&*stop)) return usage_mistake(mistake->message, session);
   const JavaError& exception = std::get<JavaError>(*stop);
+  if (is_input_error(exception)) return print_input_error(session, exception);
   print_error(options->has("json") ? session.err : session.out, fmt::format("Executing consumer group command failed due to {}", exception.message));
   session.err.write(exception.stack_trace());
   return 0;

@@ -53,19 +53,6 @@ struct TopicArgument {
 };
 std::variant<TopicArgument, std::string> parse_topic_argument(const std::string& text);  // or the mistake
 
-// A line of the file for --from-file. The group is empty where lines have none.
-struct PlanLine {
-  std::string group;
-  client::GroupPartition key;
-  std::int64_t offset = 0;
-  bool operator==(const PlanLine&) const = default;
-};
-
-// Lines "topic,partition,offset" when `only_group` is true and the first line is one, else
-// "group,topic,partition,offset". What is missing at the end of a line is nought. Answers what Kafka's reader (Jackson)
-// throws at a line that it cannot read.
-std::optional<JavaError> parse_reset_plan(std::string_view text, bool only_group, std::vector<PlanLine>& plan);
-
 // "\nError: text".
 void print_error(Output& out, std::string_view text);
 

@@ -7,6 +7,8 @@
 
 #include "cli/admin_client.h"
 #include "cli/consumer_groups.h"
+#include "cli/input/csv.h"
+#include "cli/input/reset_plan.h"
 #include "cli/java.h"
 #include "cli/json_rows.h"
 #include "client/java_order.h"
@@ -46,6 +48,9 @@ class Resetter {
       if (std::ranges::find(distinct, group) == distinct.end()) distinct.push_back(std::move(group));
     }
     distinct = client::in_java_order(std::move(distinct), [](const std::string& id) { return client::java_hash_code(id); });
+    if (command_.options.has("from-file")) {
+      if (auto stop = read_plan({distinct.begin(), distinct.end()})) return stop;
+    }
     bool only_shown = command_.options.has("dry-run") || !command_.options.has("execute");
     std::map<std::string, std::string> states;
     for (const std::string& group : distinct) {
@@ -68,7 +73,7 @@ class Resetter {
                         group, states[group]));
         continue;
       }
-      if (auto stop = prepare(group, distinct.size() == 1, results.back().second)) return stop;
+      if (auto stop = prepare(group, results.back().second)) return stop;
       if (only_shown || results.back().second.empty()) continue;
       std::map<GroupPartition, std::int64_t> offsets(results.back().second.begin(), results.back().second.end());
       auto committed = command_.groups.commit(group, offsets, command_.deadline());
@@ -79,8 +84,8 @@ class Resetter {
   }
 
  private:
-  MaybeStop prepare(const std::string& group, bool only_group, GroupOffsets& offsets) {
-    if (command_.options.has("from-file")) return from_file(group, only_group, offsets);
+  MaybeStop prepare(const std::string& group, GroupOffsets& offsets) {
+    if (command_.options.has("from-file")) return from_file(group, offsets);
     std::vector<GroupPartition> partitions;
     if (auto stop = partitions_to_reset(group, partitions)) return stop;
     partitions = client::in_java_order(std::move(partitions), hash_of);
@@ -251,32 +256,23 @@ class Resetter {
     return {};
   }
 
-  MaybeStop read_plan(bool only_group, std::vector<PlanLine>& plan) {
-    auto file = command_.options.value("from-file");
-    if (!file) return Stop(java_error(file.mistake()));
-    constexpr ByteCount kLargestPlan{256 * MiB};
-    auto bytes = io::read_file(command_.session.files, file->value_or(""), kLargestPlan);
-    if (!bytes) {
-      JavaError exception = with_cause({"java.io.IOException", fmt::format("Unable to read file {}", file->value_or(""))},
-                                       {"java.nio.file.NoSuchFileException", file->value_or("")});
-      return Stop(exception.wrapped("java.lang.RuntimeException"));
-    }
-    if (auto mistake = parse_reset_plan(as_text(*bytes), only_group, plan))
-      return Stop(mistake->wrapped("java.lang.RuntimeException"));
+  MaybeStop read_plan(const std::set<std::string>& groups) {
+    auto path = command_.options.value("from-file");
+    if (!path) return Stop(java_error(path.mistake()));
+    const Result<TextFile> file = read_text_file(command_.session, path->value_or(""));
+    if (!file) return Stop(input_error(file.error().message()));
+    const auto topics = fetch_topic_catalog(command_.cluster, "listTopics");
+    if (!topics) return Stop(runtime_execution(topics.failure()));
+    const auto selection = command_.options.has("all-groups") ? GroupSelection::all : GroupSelection::named;
+    Tried<ResetPlan> plan = make_reset_plan(*file, *topics, groups, selection);
+    if (!plan) return Stop(plan.error());
+    plan_ = *std::move(plan);
+    if (!plan_.warning.empty()) command_.session.err.print("Warning: {}\n", plan_.warning);
     return {};
   }
 
-  MaybeStop from_file(const std::string& group, bool only_group, GroupOffsets& offsets) {
-    if (!plan_) {
-      plan_.emplace();
-      if (auto stop = read_plan(only_group, *plan_)) return stop;
-    }
-    GroupOffsets wanted;
-    for (const PlanLine& line : *plan_) {
-      if (line.group != group && !(only_group && line.group.empty())) continue;
-      std::erase_if(wanted, [&](const auto& earlier) { return earlier.first == line.key; });
-      wanted.emplace_back(line.key, line.offset);
-    }
+  MaybeStop from_file(const std::string& group, GroupOffsets& offsets) {
+    GroupOffsets wanted = plan_.offsets[group];
     if (wanted.empty()) {
       print_error(command_.remarks(), fmt::format("No reset plan for group {} found.", group));
       return {};
@@ -290,7 +286,7 @@ class Resetter {
     if (command_.options.has("export")) {
       for (const auto& [group, offsets] : results) {
         for (const auto& [key, offset] : offsets) {
-          if (results.size() > 1) out.print("{},", group);
+          if (results.size() > 1) out.print("{},", to_csv_cell(group));
           out.print("{},{},{}\n", key.topic, key.partition, offset);
         }
       }
@@ -323,7 +319,7 @@ class Resetter {
   }
 
   GroupsCommand& command_;
-  std::optional<std::vector<PlanLine>> plan_;
+  ResetPlan plan_;
 };
 
 // What became of the whole request of --delete-offsets.

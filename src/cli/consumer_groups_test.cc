@@ -1,4 +1,4 @@
-// What kafka-consumer-groups reads: topics with partitions, and files of offsets (as Kafka 4.4.0 reads them).
+// What kafka-consumer-groups reads: topics with partitions, and its options.
 #include "cli/consumer_groups.h"
 
 #include <fmt/format.h>
@@ -27,37 +27,6 @@ TEST(TopicArguments, HavePartitionsBehindAColon) {
     EXPECT_EQ(std::get<std::string>(parse_topic_argument(text)),
               fmt::format("Invalid topic arg '{}', expected topic name and partitions", text));
   }
-}
-
-TEST(ResetPlan, HasThreeColumnsForOneGroup) {
-  std::vector<PlanLine> plan;
-  EXPECT_FALSE(parse_reset_plan("cg1,0,7\n\"cg2\",1\n", true, plan));
-  EXPECT_EQ(plan, (std::vector<PlanLine>{{"", {"cg1", 0}, 7}, {"", {"cg2", 1}, 0}}));
-}
-
-TEST(ResetPlan, HasFourColumnsOtherwise) {
-  std::vector<PlanLine> plan;
-  EXPECT_FALSE(parse_reset_plan("g1,cg1,0,7\ng2,cg1,1,8", true, plan));
-  EXPECT_EQ(plan, (std::vector<PlanLine>{{"g1", {"cg1", 0}, 7}, {"g2", {"cg1", 1}, 8}}));
-  plan.clear();
-  EXPECT_FALSE(parse_reset_plan("cg1,x,0\n", true, plan));  // no partition: the group cg1, its topic x
-  EXPECT_EQ(plan, (std::vector<PlanLine>{{"cg1", {"x", 0}, 0}}));
-}
-
-TEST(ResetPlan, TellsWhatItCannotRead) {
-  std::vector<PlanLine> plan;
-  auto empty = parse_reset_plan("", true, plan);
-  ASSERT_TRUE(empty);
-  EXPECT_TRUE(empty->message.starts_with("No content to map due to end-of-input\n at [Source:")) << empty->message;
-  auto many = parse_reset_plan("g1,cg1,0,1,2", true, plan);
-  ASSERT_TRUE(many);
-  EXPECT_EQ(many->message,
-            "Too many entries: expected at most 4 (value #4 (1 chars) \"2\")\n at [Source: (StringReader); line: 1, "
-            "column: 12]");
-  auto mixed = parse_reset_plan("cg1,0,1\ng1,cg1,1\n", true, plan);
-  ASSERT_TRUE(mixed);
-  EXPECT_TRUE(mixed->message.starts_with("Cannot deserialize value of type `int` from String \"cg1\""))
-      << mixed->message;
 }
 
 std::string stderr_of(const Words& words) {

@@ -7,6 +7,7 @@
 #include "cli/client_config.h"
 #include "cli/client_log.h"
 #include "cli/command.h"
+#include "cli/input/text_file.h"
 #include "cli/java_regex.h"
 #include "cli/json_rows.h"
 #include "cli/print_metrics.h"
@@ -237,7 +238,10 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
   for (std::string_view name : {"consumer.config", "command-config"}) {
     for (const std::string& path : options.values(name)) {
       auto file = read_properties_file(session, path);
-      if (!file) return fail(file.error().what, "java.nio.file.NoSuchFileException");
+      if (!file) {
+        const JavaError error = file_error(file.error(), path);
+        return is_input_error(error) ? print_input_error(session, error) : fail(error.message, error.java_class);
+      }
       properties = *std::move(file);
     }
   }

@@ -2,9 +2,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json.hpp>
 
 #include "cli/command.h"
-#include "cli/json_words.h"
+#include "cli/input/partition_json.h"
+#include "cli/input/topic_catalog.h"
 #include "cli/kafka_tool.h"
 #include "client/partition_leaders.h"
 #include "protocol/messages/delete_records.h"
@@ -25,44 +27,26 @@ constexpr OptionSpec kDeleteRecordsOptions[] = {
 };
 constexpr Grammar kDeleteRecordsGrammar{.habit = Habit::joptsimple, .options = kDeleteRecordsOptions};
 
-using OffsetList = std::vector<std::pair<client::PartitionKey, std::int64_t>>;
 using OffsetMap = std::map<client::PartitionKey, std::int64_t>;
 
-Tried<OffsetList> parse_offsets(std::string_view text) {
-  auto json = NEED(parse_json(text, admin_operation("The input string is not a valid JSON")));
-  if (!json.is_object()) return std::unexpected(json_mapping(fmt::format("Expected JSON object, received {}", boost::json::serialize(json))));
-  constexpr std::int32_t kEarliestVersion = 1;
-  std::int32_t version = kEarliestVersion;
-  if (json.as_object().contains("version")) version = NEED(json_int(json, "version"));
-  if (version != kEarliestVersion) {
-    return std::unexpected(admin_operation(fmt::format("Not supported version field value {}", version)));
-  }
-  if (!json.as_object().contains("partitions")) {
-    return std::unexpected(admin_operation("Missing partitions field"));
-  }
-  const auto& partitions = json.as_object().at("partitions");
-  if (!partitions.is_array()) {
-    return std::unexpected(json_mapping(fmt::format("Expected JSON array, received {}", boost::json::serialize(partitions))));
-  }
-  OffsetList offsets;
-  for (const auto& item : partitions.as_array()) {
-    std::string topic = NEED(json_string(item, "topic"));
-    std::int32_t partition = NEED(json_int(item, "partition"));
-    offsets.push_back({{std::move(topic), partition}, NEED(json_long(item, "offset"))});
-  }
-  return offsets;
-}
-
-Tried<OffsetMap> without_duplicates(const OffsetList& list) {
+struct OffsetFile {
   OffsetMap offsets;
-  std::vector<std::string> twice;
-  for (const auto& [key, offset] : list) {
-    std::string name = fmt::format("{}-{}", key.first, key.second);
-    if (!offsets.emplace(key, offset).second && std::ranges::find(twice, name) == twice.end()) twice.push_back(name);
+  std::vector<std::pair<client::PartitionKey, JsonValue>> entries;  // in file order
+};
+
+Tried<OffsetFile> read_offset_file(Session& session, const std::string& path) {
+  const JsonValue root = NEED(read_json_file(session, path));
+  NEED(check_json_version(root));
+  const JsonValue partitions = NEED(root.field("partitions"));
+  OffsetFile file;
+  for (const JsonValue& entry : NEED(partitions.elements())) {
+    const client::PartitionKey key = NEED(json_partition(entry));
+    const JsonValue offset = NEED(entry.field("offset"));
+    const std::int64_t number = NEED(offset.int64());
+    if (!file.offsets.emplace(key, number).second) return std::unexpected(repeated_partition_error(entry, key));
+    file.entries.emplace_back(key, entry);
   }
-  if (twice.empty()) return offsets;
-  return std::unexpected(admin_command_failed(
-      fmt::format("Offset json file contains duplicate topic partitions: {}", fmt::join(twice, ","))));
+  return file;
 }
 
 client::AskLeader ask_deletion(const OffsetMap& offsets, const client::Cluster& cluster, OffsetMap& low_watermarks, Session& session) {
@@ -98,17 +82,28 @@ Tried<std::monostate> delete_records(const Options& options, Session& session) {
   auto config = NEED(tried(options.value("command-config")));
   auto admin = NEED(make_admin_client(session, *servers, config.value_or("")));
   auto file = NEED(tried(options.value("offset-json-file")));
-  std::string text = NEED(read_whole_file(session, *file));
-  auto list = NEED(parse_offsets(text));
-  OffsetMap offsets = NEED(without_duplicates(list));
+  const auto [offsets, entries] = NEED(read_offset_file(session, *file));
+  constexpr std::string_view kCall = "deleteRecords(api=METADATA)";
+  // Deleting cannot be undone, so a mistyped entry stops the command before any record is deleted.
+  client::Outcome<TopicCatalog> topics = TopicCatalog();
+  if (!entries.empty()) topics = fetch_topic_catalog(admin->cluster, kCall);
+  for (const auto& [key, entry] : entries) {
+    const auto cause = topics ? topics->why_unknown(key.first, key.second) : std::nullopt;
+    if (cause) return std::unexpected(entry.error(*cause));
+  }
   bool json = options.has("json");
   if (!json) session.out.write("Executing records delete operation\n");
   session.out.flush();
   std::vector<client::PartitionKey> keys;
   for (const auto& [key, offset] : offsets) keys.push_back(key);
   OffsetMap low_watermarks;
-  auto outcome = client::ask_leaders(admin->cluster, "deleteRecords(api=METADATA)", keys,
-                                     ask_deletion(offsets, admin->cluster, low_watermarks, session));
+  std::map<client::PartitionKey, client::Failure> outcome;
+  if (topics) {
+    outcome = client::ask_leaders(admin->cluster, kCall, keys,
+                                  ask_deletion(offsets, admin->cluster, low_watermarks, session));
+  } else {
+    for (const auto& key : keys) outcome[key] = topics.failure();
+  }
   if (json) {
     boost::json::array array;
     for (const auto& key : keys) {

@@ -279,7 +279,7 @@ Tried<std::monostate> measure(const LatencyWords& words, const Options& options,
   std::string config = NEED(tried(options.value("command-config"))).value_or("");
   if (!config.empty()) {
     auto file = read_properties_file(session, config);
-    if (!file) return std::unexpected(JavaError{"java.nio.file.NoSuchFileException", file.error().what});
+    if (!file) return std::unexpected(file_error(file.error(), config));
     properties = *std::move(file);
   }
   std::string servers = NEED(tried(options.value("bootstrap-server"))).value_or("");

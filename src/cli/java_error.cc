@@ -5,6 +5,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "cli/input/text_file.h"
+
 namespace cordwood::cli {
 
 std::string JavaError::stack_trace() const {
@@ -25,6 +27,7 @@ JavaError illegal_argument(std::string message) { return {"java.lang.IllegalArgu
 
 JavaError file_error(const Error& error, const std::string& path) {
   if (error.code == Errc::not_found) return {"java.nio.file.NoSuchFileException", path};
+  if (error.code == Errc::invalid || error.code == Errc::limit) return input_error(error.message());
   if (error.sys_errno == EACCES) return {"java.nio.file.AccessDeniedException", path};
   return {"java.io.IOException", error.sys_errno != 0 ? std::strerror(error.sys_errno) : error.message()};
 }

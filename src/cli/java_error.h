@@ -19,7 +19,7 @@ struct JavaError {
   std::string message;
   std::shared_ptr<const JavaError> cause = nullptr;
 
-  std::string to_string() const { return java_class + ": " + message; }
+  std::string to_string() const { return java_class.empty() ? message : java_class + ": " + message; }
   // "class: message", and a line "Caused by: class: message" for each cause; ends with a newline.
   std::string stack_trace() const;
   const JavaError& root() const { return cause ? cause->root() : *this; }
@@ -35,6 +35,7 @@ JavaError java_error(const client::Failure& failure);
 JavaError execution_exception(const client::Failure& failure);
 JavaError illegal_argument(std::string message);
 // Of a file that cannot be read: NoSuchFileException and AccessDeniedException with its path, or IOException.
+// A file that is too large or malformed gives an input error (input/text_file.h).
 JavaError file_error(const Error& error, const std::string& path);
 // "For input string: "x"", of Integer.parseInt and its like.
 JavaError number_format(std::string_view text);

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "cli/input/text_file.h"
+
 namespace cordwood::cli {
 
 int usage_and_exit_code(const Command& self, Session& session, std::string_view line) {
@@ -82,6 +84,7 @@ Tried<std::unique_ptr<AdminClient>> make_admin_client(Session& session, std::str
 }
 
 int print_with_trace(Session& session, const JavaError& error) {
+  if (is_input_error(error)) return print_input_error(session, error);
   session.err.print("{}\n{}\n", error.message, error.stack_trace());
   return 1;
 }

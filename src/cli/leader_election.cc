@@ -2,11 +2,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json.hpp>
 #include <map>
 #include <set>
 
 #include "cli/command.h"
-#include "cli/json_words.h"
+#include "cli/input/partition_json.h"
 #include "cli/kafka_tool.h"
 #include "client/call.h"
 #include "client/java_order.h"
@@ -88,25 +89,13 @@ Tried<std::optional<std::set<PartitionKey>>> wanted_elections(const Options& opt
     return wanted;
   }
   auto file = NEED(tried(options.value("path-to-json-file")));
-  auto text = read_whole_file(session, *file);
-  if (!text) {
-    JavaError outer{"java.lang.RuntimeException", text.error().to_string()};
-    return std::unexpected(with_cause(std::move(outer), text.error()));
-  }
-  auto json = NEED(parse_json(*text, admin_operation("Replica election data is empty")));
-  if (!json.is_object() || !json.as_object().contains("partitions")) {
-    return std::unexpected(admin_operation("Replica election data is missing \"partitions\" field"));
-  }
-  const auto& partitions = json.as_object().at("partitions");
-  if (!partitions.is_array()) return std::unexpected(json_mapping("Expected JSON array, received " + boost::json::serialize(partitions)));
-  std::set<std::string> twice;
-  for (const auto& item : partitions.as_array()) {
-    PartitionKey key{NEED(json_string(item, "topic")), NEED(json_int(item, "partition"))};
-    if (!wanted.insert(key).second) twice.insert(partition_name(key));
-  }
-  if (!twice.empty()) {
-    return std::unexpected(admin_operation(
-        fmt::format("Replica election data contains duplicate partitions: [{}]", fmt::join(twice, ", "))));
+  const Tried<JsonValue> root = read_json_file(session, *file);
+  if (!root && is_input_error(root.error())) return std::unexpected(root.error());
+  if (!root) return std::unexpected(root.error().wrapped("java.lang.RuntimeException"));
+  const JsonValue partitions = NEED(root->field("partitions"));
+  for (const JsonValue& entry : NEED(partitions.elements())) {
+    const PartitionKey key = NEED(json_partition(entry));
+    if (!wanted.insert(key).second) return std::unexpected(repeated_partition_error(entry, key));
   }
   return wanted;
 }

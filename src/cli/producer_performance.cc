@@ -6,11 +6,13 @@
 #include <filesystem>
 #include <limits>
 
+#include "base/text_encoding.h"
 #include "base/uuid.h"
 #include "cli/argparse.h"
 #include "cli/client_config.h"
 #include "cli/client_log.h"
 #include "cli/command.h"
+#include "cli/input/text_file.h"
 #include "cli/java_error.h"
 #include "cli/json_rows.h"
 #include "cli/print_metrics.h"
@@ -187,6 +189,16 @@ std::vector<std::string> split_payloads(std::string_view text, std::string_view 
   return payloads;
 }
 
+// Lines end in LF or CRLF. A CR ends a line only in a file that has no LF.
+std::vector<std::string> split_payload_lines(std::string_view text) {
+  std::vector<std::string> payloads = split_payloads(text, text.contains('\n') ? "\n" : "\r");
+  for (std::string& payload : payloads) {
+    if (payload.ends_with('\r')) payload.pop_back();
+  }
+  std::erase(payloads, std::string());
+  return payloads;
+}
+
 // What is wrong with options that each parse.
 std::optional<std::string> mistake_in_load(const Options& options, const PerfProducerSettings& settings) {
   for (std::string_view name :
@@ -272,7 +284,10 @@ std::variant<PerfProducerSettings, int> read_perf_producer_words(const Command& 
   std::string file = options.has("command-config") ? text("command-config") : text("producer.config");
   if (!file.empty()) {
     auto properties = read_properties_file(session, file);
-    if (!properties) return thrown("java.nio.file.NoSuchFileException", properties.error().what);
+    if (!properties) {
+      const JavaError error = file_error(properties.error(), file);
+      return is_input_error(error) ? print_input_error(session, error) : thrown(error.java_class, error.message);
+    }
     settings.producer = *std::move(properties);
   }
   for (const std::string& pair :
@@ -291,12 +306,16 @@ std::variant<PerfProducerSettings, int> read_perf_producer_words(const Command& 
     remarks.print("Reading payloads from: {}\n", std::filesystem::absolute(path).string());
     remarks.flush();
     auto bytes = io::read_file(session.files, path, kLargestPayloadFile);
+    if (!bytes && bytes.error().code != Errc::not_found) {
+      return print_input_error(session, input_error(bytes.error().message()));
+    }
     if (!bytes || bytes->empty())
       return thrown("java.lang.IllegalArgumentException", "File does not exist or empty file provided.");
+    const Result<std::string> content = decode_marked_text(as_text(*bytes));
+    if (!content) return print_input_error(session, input_error(fmt::format("{} {}", path, content.error().what)));
     std::string delimiter = options.has("payload-delimiter") ? text("payload-delimiter") : "\\n";
-    settings.payloads = split_payloads(as_text(*bytes), delimiter == "\\n"   ? "\n"
-                                                        : delimiter == "\\t" ? "\t"
-                                                                             : delimiter);
+    settings.payloads = delimiter == "\\n" ? split_payload_lines(*content)
+                                           : split_payloads(*content, delimiter == "\\t" ? "\t" : delimiter);
     remarks.print("Number of records read: {}\n", settings.payloads.size());
     if (settings.payloads.empty())
       return thrown("java.lang.IllegalArgumentException", "File does not exist or empty file provided.");

@@ -142,6 +142,9 @@ Tried<Done> add_controller(const Options& options, const std::string& config, cl
         "You must supply the configuration file of the controller you are adding when using add-controller.");
   }
   auto properties = read_properties_file(session, config);
+  if (!properties && properties.error().code != Errc::not_found) {
+    return std::unexpected(file_error(properties.error(), config));
+  }
   if (!properties) return refuse_change(fmt::format("Properties file {} does not exist.", config));
   auto controller = NEED(new_controller(*properties, session));
   bool dry = options.has("dry-run");

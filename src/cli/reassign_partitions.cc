@@ -4,11 +4,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json.hpp>
 
 #include <boost/json.hpp>
 
 #include "cli/command.h"
-#include "cli/json_words.h"
+#include "cli/input/json_file.h"
 #include "cli/kafka_tool.h"
 #include "cli/reassignment_plan.h"
 #include "client/configs.h"
@@ -81,10 +82,10 @@ class Reassigner {
       : options_(options), session_(session), cluster_(cluster) {}
 
   Tried<Done> generate() {
-    std::string topics_text = NEED(file("topics-to-move-json-file"));
+    const JsonValue topics_file = NEED(file("topics-to-move-json-file"));
     std::string brokers_text = NEED(text("broker-list"));
     auto brokers = NEED(parse_broker_list(brokers_text));
-    auto topics = NEED(parse_topics_to_move(topics_text));
+    auto topics = NEED(parse_topics_to_move(topics_file));
     Assignment current;
     for (const std::string& topic : topics) {
       for (const auto& partition : NEED(described(topic)).partitions) current[{topic, partition.partition}] = partition.replicas;
@@ -108,11 +109,11 @@ class Reassigner {
   }
 
   Tried<Done> execute() {
-    std::string plan_text = NEED(file("reassignment-json-file"));
+    const JsonValue plan_file = NEED(file("reassignment-json-file"));
     Limits limits{NEED(number("throttle", kNoLimit)), NEED(number("replica-alter-log-dirs-throttle", kNoLimit))};
     DurationMs patience = NEED(timeout());
-    auto plan = NEED(parse_reassignment_plan(plan_text));
-    NEED(check_reassignment_plan(plan));
+    auto plan = NEED(parse_reassignment_plan(plan_file));
+    NEED(check_reassignment_plan(plan, plan_file));
     auto active = NEED(tried_get(client::list_reassignments(cluster_, {})));
     if (!options_.has("additional") && !active.empty()) {
       return std::unexpected(terse_exception(
@@ -136,8 +137,8 @@ class Reassigner {
   }
 
   Tried<Done> verify() {
-    std::string plan_text = NEED(file("reassignment-json-file"));
-    auto plan = NEED(parse_reassignment_plan(plan_text));
+    const JsonValue plan_file = NEED(file("reassignment-json-file"));
+    auto plan = NEED(parse_reassignment_plan(plan_file));
     boost::json::object json;
     bool partitions_done = NEED(verify_partitions(plan, json));
     bool moves_done = NEED(verify_moves(plan, json));
@@ -147,9 +148,9 @@ class Reassigner {
   }
 
   Tried<Done> cancel() {
-    std::string plan_text = NEED(file("reassignment-json-file"));
+    const JsonValue plan_file = NEED(file("reassignment-json-file"));
     DurationMs patience = NEED(timeout());
-    auto plan = NEED(parse_reassignment_plan(plan_text));
+    auto plan = NEED(parse_reassignment_plan(plan_file));
     std::vector<PartitionKey> wanted;
     for (const auto& [key, replicas] : plan.assignment()) wanted.push_back(key);
     client::ReassignmentTargets targets;
@@ -204,9 +205,10 @@ class Reassigner {
 
  private:
   Tried<std::string> text(std::string_view option) { return NEED(tried(options_.value(option))).value_or(""); }
-  Tried<std::string> file(std::string_view option) {
+  Tried<JsonValue> file(std::string_view option) {
     std::string path = NEED(text(option));
-    return read_whole_file(session_, path);
+    // People save the output of --execute together with the sentence that follows its JSON.
+    return read_json_file(session_, path, TrailingText::ignore_prose);
   }
   Tried<std::int64_t> number(std::string_view option, std::int64_t otherwise) {
     return NEED(tried(options_.long_value(option))).value_or(otherwise);
@@ -619,6 +621,7 @@ int run_reassign_partitions(const Command& self, const Words& words, Session& se
   auto done = act_on_partitions(*std::get<const ReassignAction*>(action), *options, session);
   if (done) return 0;
   const JavaError& error = done.error();
+  if (is_input_error(error)) return print_input_error(session, error);
   if (error.java_class == terse_exception("").java_class) session.out.print("{}\n", error.message);
   else session.out.print("Error: {}\n{}\n", error.message, error.stack_trace());
   return 1;

@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json.hpp>
 
+#include "base/text_encoding.h"
+#include "cli/input/partition_json.h"
 #include "cli/java_text.h"
-#include "cli/json_words.h"
 #include "cli/kafka_tool.h"
 
 namespace cordwood::cli {
@@ -13,57 +15,13 @@ namespace {
 
 using client::PartitionKey;
 constexpr std::string_view kAnyDirectory = "any";
-constexpr std::string_view kNoJson = "The input string is not a valid JSON";
-
-// What Jackson says of a text that is no JSON: its words for the first token, which is what most such files have wrong.
-JavaError not_json_as_jackson(std::string_view text) {
-  std::size_t blanks = 0;
-  while (blanks < text.size() && java_trimmed(text.substr(blanks, 1)).empty()) ++blanks;
-  std::size_t line = 1 + static_cast<std::size_t>(std::ranges::count(text.substr(0, blanks), '\n'));
-  std::size_t column = blanks - (text.substr(0, blanks).rfind('\n') + 1) + 1;
-  text = java_trimmed(text);
-  auto is_word = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '$'; };
-  auto end = std::ranges::find_if_not(text, is_word);
-  std::string_view token = text.substr(0, static_cast<std::size_t>(end - text.begin()));
-  if (token.empty() || (token.front() >= '0' && token.front() <= '9')) return admin_operation(std::string(kNoJson));
-  std::string message = fmt::format(
-      "Unrecognized token '{}': was expecting (JSON String, Number, Array, Object or token 'null', 'true' or 'false')\n at [Source: REDACTED "
-      "(`StreamReadFeature.INCLUDE_SOURCE_IN_LOCATION` disabled); line: {}, column: {}]",
-      token, line, column);
-  return with_cause(admin_operation(message), {"com.fasterxml.jackson.core.JsonParseException", message});
-}
-
-// The object or array that `text` begins with: what follows it is not looked at.
-std::string_view first_json(std::string_view text) {
-  std::size_t depth = 0;
-  bool quoted = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    char c = text[i];
-    if (quoted) {
-      if (c == '\\') ++i;
-      else quoted = c != '"';
-    } else if (c == '"') {
-      quoted = true;
-    } else if (c == '{' || c == '[') {
-      ++depth;
-    } else if ((c == '}' || c == ']') && depth > 0 && --depth == 0) {
-      return text.substr(0, i + 1);
-    }
-  }
-  return text;
-}
 
 // The list under `name` of a file of version 1; empty when the file has none.
-Tried<boost::json::array> list_of_file(std::string_view text, std::string_view name, const JavaError& otherwise) {
-  auto json = NEED(parse_json(first_json(text), otherwise));
-  if (!json.is_object()) return std::unexpected(json_mapping("Expected JSON object, received " + boost::json::serialize(json)));
-  constexpr std::int32_t kVersion = 1;
-  std::int32_t version = json.as_object().contains("version") ? NEED(json_int(json, "version")) : kVersion;
-  if (version != kVersion) return std::unexpected(admin_operation(fmt::format("Not supported version field value {}", version)));
-  const auto* list = json.as_object().if_contains(name);
-  if (list == nullptr) return boost::json::array();
-  if (!list->is_array()) return std::unexpected(json_mapping("Expected JSON array, received " + boost::json::serialize(*list)));
-  return list->as_array();
+Tried<std::vector<JsonValue>> list_of_file(const JsonValue& root, std::string_view name) {
+  NEED(check_json_version(root));
+  const std::optional<JsonValue> list = NEED(root.optional_field(name));
+  if (!list) return std::vector<JsonValue>();
+  return list->elements();
 }
 
 // What occurs more than once, in order.
@@ -154,46 +112,43 @@ std::string partition_text(const PartitionKey& key) { return fmt::format("{}-{}"
 
 std::string ReplicaKey::to_string() const { return fmt::format("{}-{}", partition_text(partition), broker); }
 
-Tried<ReassignmentPlan> parse_reassignment_plan(std::string_view text) {
+Tried<ReassignmentPlan> parse_reassignment_plan(const JsonValue& root) {
   ReassignmentPlan plan;
-  for (const auto& item : NEED(list_of_file(text, "partitions", not_json_as_jackson(text)))) {
-    std::string topic = NEED(json_string(item, "topic"));
-    PartitionKey key{std::move(topic), NEED(json_int(item, "partition"))};
-    std::vector<std::int32_t> replicas = NEED(json_ints(item, "replicas"));
-    if (item.as_object().contains("log_dirs")) {
-      std::vector<std::string> directories = NEED(json_strings(item, "log_dirs"));
+  for (const JsonValue& entry : NEED(list_of_file(root, "partitions"))) {
+    PartitionKey key = NEED(json_partition(entry));
+    const JsonValue replica_list = NEED(entry.field("replicas"));
+    std::vector<std::int32_t> replicas;
+    for (const JsonValue& replica : NEED(replica_list.elements())) replicas.push_back(NEED(replica.int32()));
+    if (const std::optional<JsonValue> log_dirs = NEED(entry.optional_field("log_dirs"))) {
+      const std::vector<JsonValue> directories = NEED(log_dirs->elements());
       if (directories.size() != replicas.size()) {
-        return std::unexpected(admin_command_failed(
-            fmt::format("Size of replicas list [{}] is different from size of log dirs list [{}] for partition {}",
-                        fmt::join(replicas, ", "), fmt::join(directories, ", "), partition_text(key))));
+        return std::unexpected(log_dirs->error(
+            fmt::format("\"log_dirs\" has size {}, but \"replicas\" has size {}. List one directory per replica.",
+                        directories.size(), replicas.size())));
       }
       for (std::size_t i = 0; i < replicas.size(); ++i) {
-        if (directories[i] != kAnyDirectory) plan.directories[{replicas[i], key}] = directories[i];
+        std::string directory = NEED(directories[i].string());
+        if (directory != kAnyDirectory) plan.directories[{replicas[i], key}] = std::move(directory);
       }
     }
     plan.partitions.emplace_back(std::move(key), std::move(replicas));
+    plan.entries.push_back(entry);
   }
   return plan;
 }
 
-Tried<std::monostate> check_reassignment_plan(const ReassignmentPlan& plan) {
-  if (plan.partitions.empty()) return std::unexpected(admin_command_failed("Partition reassignment list cannot be empty"));
-  std::vector<std::string> names;
-  std::vector<std::string> repeating;
-  for (const auto& [key, replicas] : plan.partitions) {
-    if (replicas.empty()) return std::unexpected(admin_command_failed("Partition replica list cannot be empty"));
-    names.push_back(partition_text(key));
-    if (auto twice = duplicates(replicas); !twice.empty()) {
-      repeating.push_back(fmt::format("{} contains multiple entries for {}", partition_text(key), fmt::join(twice, ", ")));
+Tried<std::monostate> check_reassignment_plan(const ReassignmentPlan& plan, const JsonValue& root) {
+  if (plan.partitions.empty()) return std::unexpected(root.error("\"partitions\" must list at least one partition."));
+  std::set<PartitionKey> seen;
+  for (std::size_t i = 0; i < plan.partitions.size(); ++i) {
+    const auto& [key, replicas] = plan.partitions[i];
+    const JsonValue& entry = plan.entries[i];
+    if (replicas.empty()) return std::unexpected(entry.error("\"replicas\" must list at least one broker."));
+    if (!seen.insert(key).second) return std::unexpected(repeated_partition_error(entry, key));
+    if (const auto twice = duplicates(replicas); !twice.empty()) {
+      return std::unexpected(
+          entry.error(fmt::format("duplicate broker {} in \"replicas\". List each broker once.", twice.front())));
     }
-  }
-  if (auto twice = duplicates(std::move(names)); !twice.empty()) {
-    return std::unexpected(admin_command_failed(
-        fmt::format("Partition reassignment contains duplicate topic partitions: {}", fmt::join(twice, ","))));
-  }
-  if (!repeating.empty()) {
-    return std::unexpected(admin_command_failed(
-        fmt::format("Partition replica lists may not contain duplicate entries: {}", fmt::join(repeating, ". "))));
   }
   return std::monostate{};
 }
@@ -211,12 +166,15 @@ std::string reassignment_json(const Assignment& assignment, const ReplicaDirecto
   return boost::json::serialize(boost::json::object{{"version", 1}, {"partitions", std::move(partitions)}});
 }
 
-Tried<std::vector<std::string>> parse_topics_to_move(std::string_view text) {
+Tried<std::vector<std::string>> parse_topics_to_move(const JsonValue& root) {
   std::vector<std::string> topics;
-  for (const auto& item : NEED(list_of_file(text, "topics", admin_operation(std::string(kNoJson))))) topics.push_back(NEED(json_string(item, "topic")));
-  if (auto twice = duplicates(topics); !twice.empty()) {
-    return std::unexpected(admin_command_failed(
-        fmt::format("List of topics to reassign contains duplicate entries: [{}]", fmt::join(twice, ", "))));
+  std::set<std::string> seen;
+  for (const JsonValue& entry : NEED(list_of_file(root, "topics"))) {
+    topics.push_back(NEED(json_topic(entry)));
+    if (!seen.insert(topics.back()).second) {
+      return std::unexpected(entry.error(
+          fmt::format("duplicate entry for topic {}. List each topic once.", quote_for_message(topics.back()))));
+    }
   }
   return topics;
 }

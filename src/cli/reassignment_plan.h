@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "cli/input/json_file.h"
 #include "cli/java_error.h"
 #include "client/cluster.h"
 #include "client/partition_leaders.h"
@@ -37,19 +38,20 @@ using Assignment = std::map<client::PartitionKey, std::vector<std::int32_t>>;
 struct ReassignmentPlan {
   std::vector<Assignment::value_type> partitions;  // as the file has them: a partition may come twice
   ReplicaDirectories directories;                  // of the replicas that are to lie in a directory of their own
+  std::vector<JsonValue> entries;                  // where the file has each of `partitions`
   Assignment assignment() const { return {partitions.begin(), partitions.end()}; }
 };
 
-// {"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1],"log_dirs":["any"]}]}. Errors: what Kafka's reader says.
-Tried<ReassignmentPlan> parse_reassignment_plan(std::string_view text);
-// Whether it can be executed. Errors: AdminCommandFailedException.
-Tried<std::monostate> check_reassignment_plan(const ReassignmentPlan& plan);
+// {"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1],"log_dirs":["any"]}]}. Errors: input errors.
+Tried<ReassignmentPlan> parse_reassignment_plan(const JsonValue& root);
+// Whether the plan that was parsed from `root` can be executed. Errors: input errors.
+Tried<std::monostate> check_reassignment_plan(const ReassignmentPlan& plan, const JsonValue& root);
 
 // The same form, with "any" where no directory is known.
 std::string reassignment_json(const Assignment& assignment, const ReplicaDirectories& directories);
 
 // {"version":1,"topics":[{"topic":"t"}]}
-Tried<std::vector<std::string>> parse_topics_to_move(std::string_view text);
+Tried<std::vector<std::string>> parse_topics_to_move(const JsonValue& root);
 // "0,1,2"
 Tried<std::set<std::int32_t>> parse_broker_list(std::string_view text);
 

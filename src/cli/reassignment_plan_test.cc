@@ -7,53 +7,60 @@
 namespace cordwood::cli::reassignment_plan_test {
 namespace {
 
+JsonValue json(std::string_view text) {
+  return parse_json_file({"f", std::string(text)}, TrailingText::ignore_prose).value();
+}
+
 TEST(ReassignmentPlan, ReadsReplicasAndDirectories) {
-  auto plan = parse_reassignment_plan(
+  const JsonValue root = json(
       R"({"version":1,"partitions":[{"topic":"t","partition":1,"replicas":[2,3],"log_dirs":["any","/d"]},{"topic":"t","partition":0,"replicas":[1]}]} and } what follows)");
+  auto plan = parse_reassignment_plan(root);
   ASSERT_TRUE(plan);
   EXPECT_EQ(plan->assignment(), (Assignment{{{"t", 0}, {1}}, {{"t", 1}, {2, 3}}}));
   EXPECT_EQ(plan->directories, (ReplicaDirectories{{{3, {"t", 1}}, "/d"}}));
-  EXPECT_TRUE(check_reassignment_plan(*plan));
+  EXPECT_TRUE(check_reassignment_plan(*plan, root));
 }
 
-TEST(ReassignmentPlan, TellsWhatIsWrongAsKafkaDoes) {
+TEST(ReassignmentPlan, ErrorsNameLineAndColumn) {
   struct Case {
     std::string_view text;
     std::string_view message;
   };
   const Case cases[] = {
-      {"\n nonsense", "Unrecognized token 'nonsense': was expecting (JSON String, Number, Array, Object or token 'null', 'true' or 'false')\n "
-                      "at [Source: REDACTED (`StreamReadFeature.INCLUDE_SOURCE_IN_LOCATION` disabled); line: 2, column: 2]"},
-      {"[1,2]", "Expected JSON object, received [1,2]"},
-      {R"({"version":2})", "Not supported version field value 2"},
-      {R"({"version":"1"})", "Expected `Integer` value, received \"1\""},
-      {R"({"partitions":7})", "Expected JSON array, received 7"},
-      {R"({"partitions":[{"topic":"t","partition":0}]})", "No such field exists: `replicas`"},
-      {R"({"partitions":[{"topic":"t","partition":0,"replicas":["x"]}]})", "Expected `Integer` value, received \"x\""},
+      {"[1,2]", "f line 1, column 1: expected an object but found an array."},
+      {R"({"version":2})", "f line 1, column 12: version 2 is not supported. Use version 1."},
+      {R"({"version":"one"})", R"(f line 1, column 12: expected a whole number but found "one".)"},
+      {R"({"partitions":7})", "f line 1, column 15: expected an array but found 7."},
+      {R"({"partitions":[{"topic":"t","partition":0}]})",
+       R"(f line 1, column 16: this object needs a value for "replicas".)"},
+      {R"({"partitions":[{"topic":"t","partition":0,"replicas":["x"]}]})",
+       R"(f line 1, column 55: expected a whole number but found "x".)"},
       {R"({"partitions":[{"topic":"t","partition":0,"replicas":[1],"log_dirs":["a","b"]}]})",
-       "Size of replicas list [1] is different from size of log dirs list [a, b] for partition t-0"},
-      {"{}", "Partition reassignment list cannot be empty"},
-      {R"({"partitions":[{"topic":"t","partition":0,"replicas":[]}]})", "Partition replica list cannot be empty"},
+       R"(f line 1, column 69: "log_dirs" has size 2, but "replicas" has size 1. List one directory per replica.)"},
+      {R"({"partitions":[{"topic":"t","partition":0,"replicas":[1],"logDirs":["a"]}]})",
+       R"(f line 1, column 58: unknown key "logDirs". Did you mean "log_dirs"?)"},
+      {"{}", R"(f line 1, column 1: "partitions" must list at least one partition.)"},
+      {R"({"partitions":[{"topic":"t","partition":0,"replicas":[]}]})",
+       R"(f line 1, column 16: "replicas" must list at least one broker.)"},
       {R"({"partitions":[{"topic":"t","partition":0,"replicas":[1]},{"topic":"t","partition":0,"replicas":[1]}]})",
-       "Partition reassignment contains duplicate topic partitions: t-0"},
+       R"(f line 1, column 59: duplicate entry for partition 0 of topic "t". List each partition once.)"},
       {R"({"partitions":[{"topic":"t","partition":0,"replicas":[1,2,1,2]}]})",
-       "Partition replica lists may not contain duplicate entries: t-0 contains multiple entries for 1, 2"},
+       R"(f line 1, column 16: duplicate broker 1 in "replicas". List each broker once.)"},
   };
   for (const Case& c : cases) {
-    auto plan = parse_reassignment_plan(c.text);
-    auto checked = plan ? check_reassignment_plan(*plan) : std::unexpected(plan.error());
+    auto plan = parse_reassignment_plan(json(c.text));
+    auto checked = plan ? check_reassignment_plan(*plan, json(c.text)) : std::unexpected(plan.error());
     ASSERT_FALSE(checked) << c.text;
     EXPECT_EQ(checked.error().message, c.message);
   }
 }
 
 TEST(ReassignmentPlan, ReadsTopicsAndBrokersToDealOut) {
-  auto topics = parse_topics_to_move(R"({"topics":[{"topic":"b"},{"topic":"a"}]})");
+  auto topics = parse_topics_to_move(json(R"({"topics":[{"topic":"b"},{"topic":"a"}]})"));
   ASSERT_TRUE(topics);
   EXPECT_EQ(*topics, (std::vector<std::string>{"b", "a"}));
-  EXPECT_EQ(parse_topics_to_move("x").error().message, "The input string is not a valid JSON");
-  EXPECT_EQ(parse_topics_to_move(R"({"topics":[{"topic":"a"},{"topic":"a"}]})").error().message,
-            "List of topics to reassign contains duplicate entries: [a]");
+  EXPECT_EQ(parse_topics_to_move(json(R"({"topics":[{"topic":"a"},{"topic":"a"}]})")).error().message,
+            R"(f line 1, column 26: duplicate entry for topic "a". List each topic once.)");
   EXPECT_EQ(*parse_broker_list("3,1"), (std::set<std::int32_t>{1, 3}));
   EXPECT_EQ(parse_broker_list("1,1").error().message, "Broker list contains duplicate entries: [1]");
   EXPECT_EQ(parse_broker_list("").error().to_string(), "java.lang.NumberFormatException: For input string: \"\"");

@@ -489,7 +489,7 @@ int run_transactions(const Command& self, const Words& words, Session& session) 
   if (arguments.options.has("command-config")) {
     std::string path = arguments.options.values("command-config").front();
     auto loaded = read_properties_file(session, path);
-    if (!loaded) return die({"java.nio.file.NoSuchFileException", loaded.error().what}, session);
+    if (!loaded) return die(file_error(loaded.error(), path), session);
     properties = *std::move(loaded);
   }
   auto options = admin_options(properties);

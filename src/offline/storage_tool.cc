@@ -8,6 +8,8 @@
 
 #include <boost/json.hpp>
 
+#include "base/properties.h"
+#include "base/text_encoding.h"
 #include "broker/configs/placeholders.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/snapshot.h"
@@ -16,7 +18,6 @@
 #include "offline/rendering.h"
 #include "offline/scram_credential.h"
 #include "storage/directory_files.h"
-#include "storage/java_properties.h"
 
 namespace cordwood::offline {
 namespace {
@@ -186,7 +187,10 @@ Result<StorageConfig> read_storage_config(const cli::Options& options, cli::Sess
   if (!bytes && bytes.error().code == Errc::not_found) return thrown("java.nio.file.NoSuchFileException: " + path);
   if (!bytes) return thrown("java.io.IOException: " + bytes.error().message());
   StorageConfig config;
-  config.all = TRY(storage::parse_java_properties(as_text(*bytes)));
+  // The broker reads the file with the same function, so both find the same directories.
+  const auto properties = parse_properties(as_text(*bytes));
+  if (!properties) return Error{Errc::invalid, fmt::format("{} {}", path, properties.error().what)};
+  for (const auto& [key, value] : *properties) config.all[key] = trim_blanks(value);
   // Unresolved, a placeholder would become the name of a directory or the address of a voter.
   std::map<std::string, std::string> used = config.all;
   std::erase_if(used, [](const auto& setting) {
