@@ -4,6 +4,8 @@
 
 #include <ctime>
 
+#include "base/log_escape.h"
+
 namespace cordwood {
 namespace {
 const char* name_of(Severity severity) {
@@ -24,7 +26,7 @@ void StderrLogger::write(Severity severity, std::string_view line) {
   ::localtime_r(&seconds, &local);
   std::string text = fmt::format("{:04}-{:02}-{:02} {:02}:{:02}:{:02}.{:03} {:<5} {}\n", local.tm_year + 1900,
                                  local.tm_mon + 1, local.tm_mday, local.tm_hour, local.tm_min, local.tm_sec,
-                                 now.value % 1000, name_of(severity), line);
+                                 now.value % 1000, name_of(severity), escape_for_log(line));
   // A log that cannot be written must not stop the broker; there is nobody left to tell.
   [[maybe_unused]] auto written = ::write(fd_, text.data(), text.size());
 }
