@@ -4,15 +4,26 @@
 
 namespace cordwood::net {
 
+void ConnectionLimits::reconfigure(Settings settings) {
+  std::vector<std::function<void()>> waiters;
+  {
+    MutexLock lock(mu_);
+    settings_ = std::move(settings);
+    std::swap(waiters, waiters_);
+  }
+  for (auto& wake : waiters) wake();
+}
+
 bool ConnectionLimits::full() const {
   MutexLock lock(mu_);
-  return count_ >= in_all_;
+  return count_ >= settings_.max_connections;
 }
 
 bool ConnectionLimits::admit(const std::string& address) {
   MutexLock lock(mu_);
   std::int64_t& here = by_address_[address];
-  if (here >= per_address_) {
+  const auto own_limit = settings_.overrides.find(address);
+  if (here >= (own_limit == settings_.overrides.end() ? settings_.max_connections_per_ip : own_limit->second)) {
     if (here == 0) by_address_.erase(address);
     return false;
   }

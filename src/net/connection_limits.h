@@ -18,20 +18,29 @@ namespace cordwood::net {
 
 class ConnectionLimits {
  public:
-  ConnectionLimits(std::int64_t in_all, std::int64_t per_address) : in_all_(in_all), per_address_(per_address) {}
+  struct Settings {
+    std::int64_t max_connections = INT32_MAX;
+    std::int64_t max_connections_per_ip = INT32_MAX;
+    // max.connections.per.ip.overrides, keyed by the address as SocketAddress::host() writes it.
+    std::map<std::string, std::int64_t> overrides;
+  };
+
+  ConnectionLimits(std::int64_t in_all, std::int64_t per_address) : settings_{in_all, per_address, {}} {}
+
+  // The new limits apply to new connections; open ones are not closed. Wakes listeners that wait for a free slot.
+  void reconfigure(Settings settings);
 
   bool full() const;
   // False when the address has as many as it may have.
   bool admit(const std::string& address);
   void leave(const std::string& address);
-  // Calls `wake` once, when a connection has left.
+  // Calls `wake` once, when a connection has left or the limits have changed.
   void when_one_leaves(std::function<void()> wake);
   std::int64_t count() const;
 
  private:
-  const std::int64_t in_all_;
-  const std::int64_t per_address_;
   mutable Mutex mu_;
+  Settings settings_ GUARDED_BY(mu_);
   std::int64_t count_ GUARDED_BY(mu_) = 0;
   std::map<std::string, std::int64_t> by_address_ GUARDED_BY(mu_);
   std::vector<std::function<void()>> waiters_ GUARDED_BY(mu_);

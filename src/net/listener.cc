@@ -44,10 +44,12 @@ struct Listener::Running {
 
 Result<std::unique_ptr<Listener>> Listener::bind(const ListenerOptions& options) {
   SocketAddress address = TRY(resolve(options.host, options.port));
+  const bool both_families = options.host.empty() || (options.dual_stack && address.is_wildcard());
+  if (both_families) address = TRY(resolve("", options.port));
   UniqueFd socket(::socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!socket.valid()) return cannot_listen(options, errno);
   set_option(socket.get(), SOL_SOCKET, SO_REUSEADDR, 1);
-  if (address.family() == AF_INET6) set_option(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, options.host.empty() ? 0 : 1);
+  if (address.family() == AF_INET6) set_option(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, both_families ? 0 : 1);
   if (::bind(socket.get(), address.raw(), address.length) != 0) return cannot_listen(options, errno);
   std::uint16_t port = local_address(socket.get()).port();
   return std::unique_ptr<Listener>(new Listener(options, std::move(socket), port));

@@ -24,6 +24,7 @@ struct ListenerOptions {
   std::string name;         // "PLAINTEXT"
   std::string host;         // "" for every address
   std::uint16_t port = 0;   // 0 lets the kernel choose
+  bool dual_stack = true;   // whether 0.0.0.0 and :: each accept both IPv4 and IPv6, as they do in Java
 };
 
 // After bind() one thread: the loop given to start().

@@ -14,8 +14,14 @@ namespace cordwood::net {
 void PayloadWriter::start(protocol::Payload payload) {
   CHECK(!busy_, "an answer started inside of another");
   std::int64_t size = payload.size();
-  CHECK(size <= INT32_MAX, "an answer of {} bytes does not fit into a frame", size);
+  if (size > INT32_MAX) {
+    fail(fmt::format("a response of {} bytes exceeds the protocol's limit of {}; request less at a time", size,
+                     INT32_MAX));
+    busy_ = true;
+    return;
+  }
   store_be<std::int32_t>(length_, 0, static_cast<std::int32_t>(size));
+  error_.clear();
   payload_ = std::move(payload);
   length_sent_ = 0;
   piece_ = 0;
@@ -99,6 +105,7 @@ void PayloadWriter::advance(std::size_t count) {
 }
 
 PayloadWriter::Progress PayloadWriter::write(Transport& transport, ByteCount at_most) {
+  if (!error_.empty()) return Progress::failed;
   for (std::int64_t written = 0;;) {
     advance(0);
     if (length_sent_ == sizeof length_ && piece_ == payload_.pieces.size()) {

@@ -28,7 +28,8 @@ class PayloadWriter {
     failed,       // error() says why; the stream is broken in the middle of a frame
   };
 
-  // Takes over the next answer. The one before must be done.
+  // Takes over the next answer. The one before must be done. If it is too large for a frame (2 GiB), write() fails
+  // without sending a byte.
   void start(protocol::Payload payload);
   bool busy() const { return busy_; }
   Progress write(Transport& transport, ByteCount at_most);

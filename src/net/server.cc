@@ -25,7 +25,11 @@ Server::~Server() { stop(); }
 
 Result<void> Server::bind() {
   CHECK(listeners_.empty(), "bound twice");
-  for (const auto& options : options_.listeners) {
+  for (ListenerOptions options : options_.listeners) {
+    // An IPv4 and an IPv6 listener may share a port (KIP-797). Each then keeps to its own family.
+    if (options.port != 0 && std::ranges::count(options_.listeners, options.port, &ListenerOptions::port) > 1) {
+      options.dual_stack = false;
+    }
     auto listener = TRY(Listener::bind(options));
     bound_.push_back({options.name, options.host, listener->port()});
     listeners_.push_back(std::move(listener));

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -54,6 +55,9 @@ class Server {
 
   // Stops accepting, closes every connection, ends the loops. Answers that come later are dropped. Idempotent.
   void stop();
+
+  // Replaces the limits of ServerOptions. May be called from any thread, also before start().
+  void set_connection_limits(ConnectionLimits::Settings limits) { limits_.reconfigure(std::move(limits)); }
 
   std::size_t connections() const { return static_cast<std::size_t>(limits_.count()); }
 

@@ -25,6 +25,37 @@ TEST(Server, AnswersAFrame) {
   EXPECT_EQ(client.receive_frame(), "hello");
 }
 
+TEST(Server, ClosesOnlyTheConnectionWhoseResponseExceedsAFrame) {
+  TestSink sink([](protocol::Request request) {
+    if (as_text(request.frame->bytes()) != "huge") return TestSink::echo(std::move(request));
+    protocol::Payload payload;
+    payload.pieces.emplace_back(FileRange{std::make_shared<TestFile>(as_bytes("x")), {0}, {std::int64_t{1} << 31}});
+    request.responder.send(std::move(payload));
+  });
+  RunningServer running(sink);
+  TestClient greedy(running.port);
+  ASSERT_TRUE(greedy.send_frame("huge"));
+  EXPECT_TRUE(greedy.closed_by_server());
+  EXPECT_TRUE(running.logger.contains("a response of 2147483648 bytes exceeds"));
+  TestClient other(running.port);
+  ASSERT_TRUE(other.send_frame("hello"));
+  EXPECT_EQ(other.receive_frame(), "hello");
+}
+
+TEST(Server, AcceptsAWaitingClientWhenTheLimitIsRaised) {
+  TestSink sink;
+  RunningServer running(sink);
+  running.server.set_connection_limits({1, INT32_MAX, {}});
+  TestClient first(running.port);
+  ASSERT_TRUE(first.send_frame("first"));
+  EXPECT_EQ(first.receive_frame(), "first");
+  TestClient second(running.port);
+  ASSERT_TRUE(second.send_frame("second"));
+  EXPECT_FALSE(second.something_to_read(50));
+  running.server.set_connection_limits({2, INT32_MAX, {}});
+  EXPECT_EQ(second.receive_frame(), "second");
+}
+
 TEST(Server, TakesAFrameOneByteAtATime) {
   TestSink sink;
   RunningServer running(sink);
