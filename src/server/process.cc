@@ -13,12 +13,17 @@
 namespace cordwood::server {
 namespace {
 
+constexpr int kStopSignals[] = {SIGTERM, SIGINT, SIGHUP};
+
+// Leaves out a signal that the process inherited as ignored, as a JVM does; nohup(1) relies on this. Blocking such a
+// signal would not do, because Linux queues a blocked signal even if it is ignored.
 sigset_t stop_signals() {
   sigset_t set;
   ::sigemptyset(&set);
-  ::sigaddset(&set, SIGTERM);
-  ::sigaddset(&set, SIGINT);
-  ::sigaddset(&set, SIGHUP);
+  for (const int number : kStopSignals) {
+    struct sigaction action{};
+    if (::sigaction(number, nullptr, &action) != 0 || action.sa_handler != SIG_IGN) ::sigaddset(&set, number);
+  }
   return set;
 }
 
@@ -39,12 +44,13 @@ int wait_for_stop_signal() {
 
   struct sigaction action{};
   action.sa_handler = end_at_once;
-  ::sigaction(SIGTERM, &action, nullptr);
-  ::sigaction(SIGINT, &action, nullptr);
   sigset_t impatient;
   ::sigemptyset(&impatient);
-  ::sigaddset(&impatient, SIGTERM);
-  ::sigaddset(&impatient, SIGINT);
+  for (const int second : {SIGTERM, SIGINT}) {
+    if (::sigismember(&set, second) != 1) continue;
+    ::sigaction(second, &action, nullptr);
+    ::sigaddset(&impatient, second);
+  }
   ::pthread_sigmask(SIG_UNBLOCK, &impatient, nullptr);
   return number;
 }
@@ -54,8 +60,10 @@ const char* signal_name(int number) { return number == SIGTERM ? "SIGTERM" : num
 bool stop_signal_is_pending() {
   sigset_t pending;
   if (::sigpending(&pending) != 0) return false;
-  return ::sigismember(&pending, SIGTERM) == 1 || ::sigismember(&pending, SIGINT) == 1 ||
-         ::sigismember(&pending, SIGHUP) == 1;
+  const sigset_t set = stop_signals();
+  return std::ranges::any_of(kStopSignals, [&](int number) {
+    return ::sigismember(&set, number) == 1 && ::sigismember(&pending, number) == 1;
+  });
 }
 
 std::size_t segments_that_may_be_open() {

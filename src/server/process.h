@@ -9,6 +9,7 @@ namespace cordwood::server {
 
 // Blocks the stop signals in this thread and in all that it makes, so that wait_for_stop_signal() gets them; ignores
 // SIGPIPE (writes to a peer that is gone answer EPIPE). To be called before the first thread is made.
+// A stop signal that was inherited as ignored (SIGHUP under nohup) stays ignored.
 void take_over_signals();
 
 // Sleeps until SIGTERM, SIGINT or SIGHUP, and answers its number. From then on another SIGTERM or SIGINT ends the process

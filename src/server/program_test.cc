@@ -52,6 +52,7 @@ class Program {
       int err = ::open(errors_path_.c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0600);
       ::dup2(out[1], 1);
       ::dup2(err, 2);
+      ::signal(SIGINT, SIG_DFL);  // a shell ignores it in background jobs, and the broker would keep it so
       if (::chdir(folder.c_str()) != 0) ::_exit(126);
       std::vector<char*> argv{const_cast<char*>(CORDWOOD_BINARY)};
       for (auto& argument : arguments) argv.push_back(argument.data());

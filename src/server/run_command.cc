@@ -73,7 +73,8 @@ std::optional<int> run_command(const std::string& program, const std::vector<std
   std::vector<std::string> rest = words;
   const cli::Command* command = take_command(io::file_name(program), rest);
   if (command == nullptr) return {};
-  listen_for_interruptions();
+  // The broker handles signals itself, and must see which of them were inherited as ignored.
+  if (command->name != "server-start") listen_for_interruptions();
   SystemClock clock;
   SystemRandom random;
   io::PosixFileSystem files(io::NewOwner::as_parent);

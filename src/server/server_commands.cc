@@ -1,22 +1,15 @@
 #include "server/server_commands.h"
 
-#include <dirent.h>
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
-#include <charconv>
-#include <csignal>
-#include <fstream>
-#include <iterator>
-#include <memory>
 
 #include "base/clock.h"
 #include "cli/help.h"
 #include "server/command_line.h"
 #include "server/run_broker.h"
+#include "server/stop_brokers.h"
 
 namespace cordwood::server {
 namespace {
@@ -79,48 +72,8 @@ int start_server(const cli::Command& self, const Words& words, Session& session)
   return ran ? *ran : fail(ran.error());
 }
 
-std::vector<std::string> command_line_of(pid_t process) {
-  std::ifstream file(fmt::format("/proc/{}/cmdline", process), std::ios::binary);
-  std::string text{std::istreambuf_iterator<char>(file), {}};
-  std::vector<std::string> words;
-  for (std::size_t from = 0; from < text.size();) {
-    std::size_t end = std::min(text.find('\0', from), text.size());
-    words.push_back(text.substr(from, end - from));
-    from = end + 1;
-  }
-  return words;
-}
-
-// The brokers of this user, whichever copy of the program they run.
-std::vector<pid_t> brokers() {
-  std::vector<pid_t> found;
-  std::unique_ptr<DIR, int (*)(DIR*)> processes(::opendir("/proc"), ::closedir);
-  if (!processes) return found;
-  while (const dirent* entry = ::readdir(processes.get())) {
-    std::string_view name = entry->d_name;
-    pid_t process = 0;
-    auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), process);
-    if (error != std::errc() || end != name.data() + name.size() || process == ::getpid()) continue;
-    struct stat status{};
-    if (::stat(fmt::format("/proc/{}", process).c_str(), &status) != 0 || status.st_uid != ::getuid()) continue;
-    if (is_broker_command_line(command_line_of(process))) found.push_back(process);
-  }
-  return found;
-}
-
-int stop_server(const cli::Command&, const Words&, Session& session) {
-  std::vector<pid_t> found = brokers();
-  if (found.empty()) {
-    session.out.write("No kafka server to stop\n");
-    return 1;
-  }
-  int code = 0;
-  for (pid_t process : found) {
-    if (::kill(process, SIGTERM) == 0) continue;
-    session.err.print("kill {}: {}\n", process, system_error("", errno).message());
-    code = 1;
-  }
-  return code;
+int stop_server(const cli::Command& self, const Words& words, Session& session) {
+  return cli::run_own(self, words, session, stop_brokers);
 }
 
 constexpr cli::OptionSpec kStartOptions[] = {
@@ -129,7 +82,14 @@ constexpr cli::OptionSpec kStartOptions[] = {
 };
 constexpr cli::Positional kStartFile[] = {{.name = "FILE", .help = "a server.properties"}};
 constexpr cli::Grammar kStartGrammar{.usage = "[-daemon] FILE [--override KEY=VALUE]...", .options = kStartOptions, .positionals = kStartFile};
-constexpr cli::Grammar kStopGrammar{.habit = cli::Habit::own};
+constexpr cli::OptionSpec kStopOptions[] = {
+    {.name = "node-id", .argument = "ID", .help = "stop only the broker with this node.id"},
+    {.name = "process-role",
+     .argument = "ROLES",
+     .help = "stop only brokers with exactly these process.roles; Cordwood's are always broker,controller"},
+    {.name = "help", .help = "this text", .letter = 'h'},
+};
+constexpr cli::Grammar kStopGrammar{.habit = cli::Habit::own, .options = kStopOptions};
 
 constexpr cli::Command kServerStart{
     .name = "server-start",

@@ -1,0 +1,101 @@
+"""The broker as a process: signals, kafka-server-stop and its log."""
+
+import signal
+import struct
+import subprocess
+
+import harness
+import pytest
+import wire
+
+SETTINGS = "listeners=PLAINTEXT://127.0.0.1:0\ncordwood.inspector.listener=\n"
+
+
+@pytest.mark.parametrize("command", ["broker", "server-start"])
+@pytest.mark.parametrize("ignored", [signal.SIGHUP, signal.SIGINT], ids=lambda number: number.name)
+def test_a_signal_inherited_as_ignored_stays_ignored(command, ignored, tmp_path):
+    (tmp_path / "server.properties").write_text(SETTINGS)
+    script = f'trap "" {ignored.value}; exec "$0" {command} server.properties'
+    with harness.Process(str(tmp_path / "broker.log")) as broker:
+        broker.launch(["sh", "-c", script, harness.binary()], "ready in", 60)
+        # If both signals were pending, the broker would take the one with the lower number, which is not SIGTERM.
+        broker.process.send_signal(ignored)
+        assert broker.stop() == 0
+        assert "SIGTERM: stopping" in broker.output()
+
+
+def test_sighup_stops_the_broker_otherwise(tmp_path):
+    (tmp_path / "server.properties").write_text(SETTINGS)
+    with harness.Process(str(tmp_path / "broker.log")) as broker:
+        broker.launch(["env", "--default-signal=HUP", harness.binary(), "broker", "server.properties"], "ready in", 60)
+        broker.process.send_signal(signal.SIGHUP)
+        assert broker.process.wait(60) == 0
+        assert "SIGHUP: stopping" in broker.output()
+
+
+# server-stop signals every broker of the user. It must run only in a PID namespace that holds this test's brokers.
+OWN_PID_NAMESPACE = ["unshare", "--user", "--map-root-user", "--pid", "--fork", "--mount-proc", "--kill-child"]
+
+# Starts nodes 1, 2 and 3, runs server-stop with the given arguments from another directory, and then ends the brokers
+# with SIGHUP. Each broker's log names the signal that stopped it.
+STOP_SCRIPT = r"""
+[ $$ = 1 ] || exit 99
+cordwood=$1; expected=$2; shift 2
+run() { id=$1; shift; env --default-signal=HUP "$cordwood" "$@" --override log.dirs=data$id >$id.log 2>&1 & }
+run 1 broker common.properties; pid1=$!
+run 2 server-start two.properties; pid2=$!
+run 3 broker "$PWD/two.properties" --override node.id=3; pid3=$!
+for id in 1 2 3; do until grep -qs 'ready in' $id.log; do sleep 0.02; done; done
+(cd / && "$cordwood" server-stop "$@"); code=$?
+for id in $expected; do eval wait \$pid$id; done
+kill -HUP $pid1 $pid2 $pid3 2>/dev/null; wait
+exit $code
+"""
+
+
+@pytest.mark.parametrize(
+    ("arguments", "code", "stopped"),
+    [
+        ([], 0, "1 2 3"),
+        (["--node-id=2"], 0, "2"),
+        (["--node-id", "3", "--process-role=controller"], 0, "3"),
+        (["--node-id=4"], 1, ""),
+        (["--node-id="], 1, ""),
+        (["--process-role=broker,controller"], 0, "1 2 3"),
+        (["--process-role=controller"], 1, ""),
+        (["--help"], 0, ""),
+        (["--nodeid=2"], 1, ""),
+        (["2"], 1, ""),
+    ],
+    ids=str,
+)
+def test_server_stop_signals_only_the_selected_brokers(arguments, code, stopped, tmp_path):
+    if subprocess.run([*OWN_PID_NAMESPACE, "true"], capture_output=True, check=False).returncode != 0:
+        pytest.skip("cannot create a PID namespace")
+    (tmp_path / "common.properties").write_text(SETTINGS)
+    (tmp_path / "two.properties").write_text(SETTINGS + "node.id=2\n")
+    command = [*OWN_PID_NAMESPACE, "sh", "-c", STOP_SCRIPT, "sh", harness.binary(), stopped, *arguments]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120, check=False)
+    assert done.returncode == code, done.stdout + done.stderr
+    logs = {node: (tmp_path / f"{node}.log").read_text() for node in "123"}
+    assert " ".join(node for node, log in logs.items() if "SIGHUP: stopping" not in log) == stopped, logs
+
+
+def test_a_client_cannot_forge_a_log_line(broker, wait_until):
+    group = "g\n2026-01-01 00:00:00.000 ERROR forged\x1b[2J\u009b"
+    body = wire.string(group) + struct.pack(">i", 30000) + wire.string("") + wire.string("consumer")
+    body += struct.pack(">i", 1) + wire.string("range") + struct.pack(">i", 0)
+    with wire.Connection(broker.port) as connection:
+
+        def join():
+            connection.call(10, 0, wire.string(group))
+            response = connection.call(11, 0, body)
+            return response if response[:2] == b"\0\0" else None
+
+        response = wait_until(join, "the group's coordinator")
+        leader_at = 2 + 4 + len(wire.string("range"))
+        leader = response[leader_at : leader_at + 2 + struct.unpack_from(">h", response, leader_at)[0]]
+        assert connection.call(13, 0, wire.string(group) + leader) == b"\0\0"
+    assert broker.stop() == 0
+    assert r"g\n2026-01-01 00:00:00.000 ERROR forged\x1b[2J\u009b" in broker.output()
+    assert not {"\x1b", "\u009b"} & set(broker.output())
