@@ -4,6 +4,9 @@
 // runs it, appends the records to __cluster_metadata-0, waits for the disk, applies them to make the next Image, tells
 // the listeners, and only then reports the outcome. Replay at start is apply() alone, so a restart cannot disagree.
 //
+// A full disk does not stop it: a change that does not fit is rejected with Errc::no_space, and a start whose records do not
+// fit is deferred (deferred_start.h).
+//
 // Threads: safe for all; functions given to it run on its thread, in the order of submission.
 #pragma once
 
@@ -27,7 +30,7 @@ namespace cordwood::broker::metadata {
 
 struct ControllerOptions {
   NodeId node_id;
-  std::string metadata_dir;                 // metadata.log.dir: the log directory that holds __cluster_metadata-0
+  std::string metadata_dir;                 // metadata.log.dir: holds __cluster_metadata-0; need not be a log directory
   std::optional<std::string> cluster_id;    // for formatting; a random one otherwise
   std::vector<Endpoint> listeners;          // of the broker, as registered (advertised)
   Endpoint controller_listener{"CONTROLLER", "localhost", 9093, 0};
@@ -36,6 +39,8 @@ struct ControllerOptions {
   ByteCount snapshot_after_bytes{20 * MiB};     // metadata.log.max.record.bytes.between.snapshots
   DurationMs snapshot_after_ms{3'600'000};      // metadata.log.max.snapshot.interval.ms; 0: never by time
   MetadataLogSettings log;
+  // Called once if a metadata_dir outside the log directories fails. LogManager reports the failure of any other.
+  std::function<void()> on_directory_failure;
 };
 
 class Controller {
@@ -62,6 +67,8 @@ class Controller {
   const std::string& cluster_id() const;
   NodeId node_id() const;
   std::int32_t epoch() const;
+  // The directory that holds __cluster_metadata-0. If it is a log directory, it is spelled as in log.dirs.
+  const std::string& metadata_dir() const;
 
   // __cluster_metadata-0, to be looked at by any thread. Its directory is the partition's.
   std::shared_ptr<const storage::PartitionLog> metadata_log() const;
@@ -80,7 +87,7 @@ class Controller {
   // Everything since open() becomes durable here, with one flush; nobody was told of any of it before.
   Result<void> unfence();
   // What happens every minute from unfence() on: a snapshot when the oldest change without one is old enough, then
-  // retention of snapshots and log. Blocks.
+  // retention of snapshots and log. Also completes a deferred start if there is space for it. Blocks.
   void keep_house();
   // A log has moved to another of our directories.
   void log_moved(TopicPartition partition, Uuid directory);

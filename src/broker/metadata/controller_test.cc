@@ -527,7 +527,9 @@ TEST(Controller, RefusesASecondMetadataLog) {
   TestController node(fs, {"/b", "/a"});
   Result<void> started = node.start();
   ASSERT_FALSE(started);
-  EXPECT_EQ(started.error().what, "/a holds __cluster_metadata-0, but the metadata log directory is /b");
+  EXPECT_EQ(started.error().what,
+            "/a holds __cluster_metadata-0, but the metadata log directory is /b. Set metadata.log.dir=/a; if that "
+            "__cluster_metadata-0 is a stale copy, move it out of log.dirs instead");
 }
 
 TEST(Controller, RefusesANewDirectoryBesideFormattedOnes) {

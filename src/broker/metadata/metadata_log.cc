@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/metadata/features.h"
+#include "storage/full_disk.h"
 
 namespace cordwood::broker::metadata {
 namespace {
@@ -76,7 +77,8 @@ Result<std::unique_ptr<MetadataLog>> MetadataLog::open(storage::LogEnvironment e
   TopicPartition partition{std::string(kClusterMetadata), PartitionId{0}};
   std::shared_ptr<storage::PartitionLog> log =
       TRY(storage::PartitionLog::open(environment, loaded.directory, partition, options));
-  TRY(log->set_topic_id(kMetadataTopicId));
+  // Neither Kafka nor Cordwood needs partition.metadata in this directory.
+  TRY(storage::found_room(log->set_topic_id(kMetadataTopicId)));
   if (log->log_end_offset() != loaded.end()) {
     return Error{Errc::corrupt, fmt::format("{}: reading ended at offset {}, opening at {}", loaded.directory, loaded.end(),
                                             log->log_end_offset())};

@@ -1,5 +1,6 @@
 #include "broker/metadata/start_reserve.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 
@@ -22,6 +23,27 @@ Result<std::shared_ptr<io::File>> newest_segment(io::FileSystem& fs, const io::P
 
 }  // namespace
 
+bool claim_metadata_space(io::FileSystem& fs, const io::Path& metadata_dir, ByteCount size) {
+  const Result<std::shared_ptr<io::File>> file = newest_segment(fs, metadata_dir);
+  if (!file || *file == nullptr) return true;
+  const Result<io::FileStatus> status = fs.status((*file)->path());
+  if (!status) return true;
+  if (status->allocated) {
+    const ByteCount reserved = std::max(*status->allocated - status->size, ByteCount{0});
+    if (reserved >= size) return true;
+    // File systems that cannot allocate ahead report success below, so the free space has to decide.
+    const Result<io::DiskSpace> space = fs.space(metadata_dir);
+    if (space && reserved + space->available < size) return false;
+  }
+  const Result<void> claimed = (*file)->reserve(status->size + size);
+  return claimed || claimed.error().code != Errc::no_space;
+}
+
+bool is_disk_full(io::FileSystem& fs, const io::Path& metadata_dir) {
+  const Result<io::DiskSpace> space = fs.space(metadata_dir);
+  return !space || space->available < kStartReserve;
+}
+
 void keep_start_reserve(io::FileSystem& fs, const io::Path& metadata_dir, ByteCount wanted) {
   Result<std::shared_ptr<io::File>> file = newest_segment(fs, metadata_dir);
   if (!file || *file == nullptr) return;
@@ -35,8 +57,7 @@ void keep_start_reserve(io::FileSystem& fs, const io::Path& metadata_dir, ByteCo
 }
 
 Result<void> release_start_reserve(io::FileSystem& fs, const io::Path& metadata_dir) {
-  Result<io::DiskSpace> space = fs.space(metadata_dir);
-  if (space && space->available >= kStartReserve) return {};
+  if (!is_disk_full(fs, metadata_dir)) return {};
   const std::shared_ptr<io::File> file = TRY(newest_segment(fs, metadata_dir));
   if (file == nullptr) return {};
   return file->truncate(TRY(file->size()));
