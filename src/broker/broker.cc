@@ -7,6 +7,7 @@
 #include "broker/configs/cleaner_options.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/directory_claim.h"
+#include "broker/dynamic_settings.h"
 #include "broker/fetch_session.h"
 #include "broker/groups/coordinator.h"
 #include "broker/handlers/api_table.h"
@@ -33,9 +34,12 @@ std::int16_t security_protocol_number(const std::string& name) {
   return 0;
 }
 
+// True for the empty host and for any spelling of 0.0.0.0 and ::. None of them can be connected to.
+bool is_wildcard_host(const std::string& host) { return host.find_first_not_of("0.:") == std::string::npos; }
+
 metadata::Endpoint endpoint(const ListenerAddress& listener) {
-  // An empty host binds every address; the registration needs one that can be connected to.
-  return {listener.name, listener.host.empty() ? "localhost" : listener.host, listener.port,
+  // A wildcard binds every address; the registration needs one that can be connected to.
+  return {listener.name, is_wildcard_host(listener.host) ? "localhost" : listener.host, listener.port,
           security_protocol_number(listener.protocol)};
 }
 
@@ -123,11 +127,15 @@ Result<void> Broker::open_directories(const StartOptions& options) {
 }
 
 Result<void> Broker::open_controller() {
-  // The locks are ours by now.
-  TRY(metadata::release_start_reserve(*environment_.fs, metadata_dir(config_)));
-  controller_ = TRY(metadata::Controller::open(environment_, *logs_, controller_options(config_)));
+  metadata::ControllerOptions options = controller_options(config_);
+  options.on_directory_failure = [this] {
+    stop_for_good(fmt::format("the metadata log directory {} has failed", metadata_dir(config_)));
+  };
+  controller_ = TRY(metadata::Controller::open(environment_, *logs_, std::move(options)));
   // Before the logs load: they can do without what they would spend it on.
   metadata::keep_start_reserve(*environment_.fs, metadata_dir(config_));
+  // Also before the logs load, because loading drops the producers that have expired.
+  apply_dynamic_settings(metadata::Image{}, *image());
   partitions_ = std::make_unique<PartitionTable>(
       config_.node_id, *logs_,
       [this](const metadata::Image& image, const std::string& topic) {
@@ -142,6 +150,7 @@ Result<void> Broker::open_controller() {
   });
   groups_ = std::make_unique<groups::Coordinator>(*this);
   controller_->add_listener([this](const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
+    apply_dynamic_settings(before, *after);
     if (partitions_follow_) {
       partitions_->apply_image(before, after);
       logs_->cleaner().reconfigure(configs::make_cleaner_options(config_, *after));
@@ -149,6 +158,10 @@ Result<void> Broker::open_controller() {
     if (groups_follow_) groups_->on_image(before, after);
   });
   return controller_->register_broker();
+}
+
+void Broker::apply_dynamic_settings(const metadata::Image& before, const metadata::Image& after) {
+  for (const std::string& warning : dynamic_setting_warnings(config_, before, after)) logger().warn("{}", warning);
 }
 
 Result<void> Broker::load_logs(StartOptions options) {
@@ -214,6 +227,20 @@ void Broker::keep_start_reserve() {
   background_->schedule(clock().monotonic() + to_ns(kReserveInterval), [this] { keep_start_reserve(); });
 }
 
+// The metadata log is closed: what it does not need any more may be needed for checkpoints.
+Result<void> Broker::share_start_reserve() {
+  io::FileSystem& fs = *environment_.fs;
+  const io::Path& directory = metadata_dir(config_);
+  if (!metadata::is_disk_full(fs, directory)) return {};
+  TRY(metadata::release_start_reserve(fs, directory));
+  // Checkpoints get more than snapshots do: they hold the log start offsets, and they replace the old files, so
+  // repeated stops do not use up the reserve. If they fail, LogManager::shut_down() reports it.
+  metadata::keep_start_reserve(fs, directory, metadata::kKeptForDeletions);
+  logs_->write_checkpoints().has_value();
+  metadata::keep_start_reserve(fs, directory, metadata::kKeptOverStop);
+  return {};
+}
+
 Result<void> Broker::shut_down() {
   if (shut_down_.exchange(true)) return {};
   scratch_->worker.stop();
@@ -223,9 +250,7 @@ Result<void> Broker::shut_down() {
   parked_fetches_->answer_all();
   groups_->stop();
   auto broker_epoch = controller_->shut_down();
-  // The metadata log is closed: what it does not need any more may be needed for checkpoints.
-  Result<void> released = metadata::release_start_reserve(*environment_.fs, metadata_dir(config_));
-  metadata::keep_start_reserve(*environment_.fs, metadata_dir(config_), metadata::kKeptOverStop);
+  Result<void> released = share_start_reserve();
   // Without the epoch in it the mark of a clean stop is still true.
   Result<void> logs_closed = logs_->shut_down(broker_epoch ? *broker_epoch : -1);
   background_->stop();
@@ -262,8 +287,13 @@ void Broker::disconnected(const protocol::Peer& peer) { parked_fetches_->give_up
 std::pair<std::string, std::int32_t> Broker::advertised_for(const protocol::Peer& peer) const {
   if (config_.advertised_listeners) {
     for (const ListenerAddress& listener : *config_.advertised_listeners) {
-      if (listener.name == peer.listener_name) return {listener.host, listener.port};
+      if (listener.name != peer.listener_name) continue;
+      return {is_wildcard_host(listener.host) ? peer.local_host : listener.host, listener.port};
     }
+  }
+  // As in Kafka, a listener's host is advertised as it is written.
+  for (const ListenerAddress& listener : config_.listeners) {
+    if (listener.name == peer.listener_name && !is_wildcard_host(listener.host)) return {listener.host, peer.local_port};
   }
   // Where it reached us once it reaches us again.
   return {peer.local_host, peer.local_port};
@@ -312,12 +342,15 @@ void Broker::stop_when_nothing_is_left() {
   for (const storage::LogDirectory& directory : logs_->directories()) {
     if (!directory.offline) {
       any_left = true;
-    } else if (directory.path == metadata_dir(config_)) {
+    } else if (directory.path == controller_->metadata_dir()) {
       why = fmt::format("the log directory {} with the metadata has failed", directory.path);
     }
   }
   if (!any_left) why = "every log directory has failed";
-  if (why.empty()) return;
+  if (!why.empty()) stop_for_good(why);
+}
+
+void Broker::stop_for_good(const std::string& why) {
   std::function<void(const std::string&)> stop;
   {
     MutexLock lock(failed_mu_);

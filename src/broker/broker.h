@@ -112,6 +112,12 @@ class Broker {
   // Directories that failed, here or in the background: their partitions answer so, and the controller hears of it.
   void notice_failed_directories();
   void stop_when_nothing_is_left();
+  // Calls the function given to on_fatal(), once.
+  void stop_for_good(const std::string& why);
+  // Applies the dynamic broker settings that changed, other than the defaults of topics and the cleaner's.
+  void apply_dynamic_settings(const metadata::Image& before, const metadata::Image& after);
+  // On a full disk, gives a part of the start reserve to the files of a stop.
+  Result<void> share_start_reserve();
   // Once a minute: what the metadata log has used of it comes back.
   void keep_start_reserve();
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "node/follow_connection_limits.h"
 
 namespace cordwood::node {
 namespace {
@@ -40,6 +41,7 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
   CHECK(broker_ == nullptr, "a node is started once");
   broker_ = TRY(broker::Broker::start(environment_, config_, std::move(options)));
   sink_.plug_in(*broker_);
+  follow_connection_limits(*broker_, server_);
   if (auto started = server_.start(); !started) {
     // The other reason is the one to tell; a stop that is not clean either costs a recovery, no data.
     (void)broker_->shut_down();

@@ -1,0 +1,112 @@
+#include "broker/dynamic_settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <utility>
+
+#include "broker/configs/broker_configs.h"
+#include "broker/configs/cleaner_options.h"
+#include "broker/configs/topic_config_keys.h"
+
+namespace cordwood::broker {
+namespace {
+
+constexpr const char* kMaxConnectionsKey = "max.connections";
+constexpr const char* kMaxConnectionsPerIpKey = "max.connections.per.ip";
+constexpr const char* kConnectionOverridesKey = "max.connections.per.ip.overrides";
+constexpr const char* kProducerIdExpirationKey = "producer.id.expiration.ms";
+
+// In order of precedence.
+std::array<metadata::ConfigResource, 2> dynamic_resources_of(const Config& config) {
+  return {
+      {{metadata::ResourceType::broker, std::to_string(config.node_id.value)}, {metadata::ResourceType::broker, ""}}};
+}
+
+// Skips a stored value that is invalid, as Kafka does.
+std::optional<configs::ConfigValue> dynamic_value_of(const Config& config, const metadata::Image& image,
+                                                     const std::string& name) {
+  for (const metadata::ConfigResource& resource : dynamic_resources_of(config)) {
+    const metadata::ConfigValues& values = image.config(resource);
+    const auto text = values.find(name);
+    if (text == values.end()) continue;
+    if (auto value = configs::read_config_value(*configs::find_broker_key(name), text->second))
+      return std::move(*value);
+  }
+  return std::nullopt;
+}
+
+std::string connection_overrides_of(const Config& config, const metadata::Image& image) {
+  const auto value = configs::effective_broker_value(config, image, kConnectionOverridesKey);
+  return value ? value->text : std::string();
+}
+
+bool admits_no_connection(const Config& config, const metadata::Image& image, const std::string& name) {
+  const bool is_final_limit =
+      name == kMaxConnectionsKey || (name == kMaxConnectionsPerIpKey && connection_overrides_of(config, image).empty());
+  if (!is_final_limit) return false;
+  const auto value = dynamic_value_of(config, image, name);
+  return value && value->integer == 0;
+}
+
+std::optional<std::string_view> reason_for_no_effect(const Config& config, const metadata::Image& image,
+                                                     const std::string& name) {
+  if (admits_no_connection(config, image, name)) return "it would lock out every client for good; set it above 0";
+  if (is_applied_dynamically(name)) return std::nullopt;
+  const configs::BrokerKey* key = configs::find_broker_key(name);
+  if (key != nullptr && key->effect == configs::Effect::quiet) return std::nullopt;
+  if (key != nullptr && key->effect == configs::Effect::acted) {
+    return "Cordwood reads it only from server.properties; set it there and restart";
+  }
+  return "Cordwood does not act on it";
+}
+
+}  // namespace
+
+ConnectionLimitSettings connection_limit_settings(const Config& config, const metadata::Image& image) {
+  const auto limit = [&](const std::string& name, std::int64_t from_file) {
+    const auto value = dynamic_value_of(config, image, name);
+    return value && !admits_no_connection(config, image, name) ? value->integer : from_file;
+  };
+  return {limit(kMaxConnectionsKey, config.max_connections),
+          limit(kMaxConnectionsPerIpKey, config.max_connections_per_ip), connection_overrides_of(config, image)};
+}
+
+DurationMs producer_id_expiration(const Config& config, const metadata::Image& image) {
+  const auto value = dynamic_value_of(config, image, kProducerIdExpirationKey);
+  return value ? DurationMs{value->integer} : config.producer_id_expiration_ms;
+}
+
+bool is_applied_dynamically(std::string_view key) {
+  for (const char* own :
+       {kMaxConnectionsKey, kMaxConnectionsPerIpKey, kConnectionOverridesKey, kProducerIdExpirationKey}) {
+    if (key == own) return true;
+  }
+  if (std::ranges::count(configs::cleaner_keys(), key) > 0) return true;
+  const configs::BrokerKey* definition = configs::find_broker_key(key);
+  if (definition == nullptr || definition->effect != configs::Effect::acted) return false;
+  return std::ranges::any_of(configs::topic_keys(), [&](const configs::TopicKey& topic_key) {
+    return topic_key.broker_key != nullptr && key == topic_key.broker_key;
+  });
+}
+
+std::vector<std::string> dynamic_setting_warnings(const Config& config, const metadata::Image& before,
+                                                  const metadata::Image& after) {
+  std::vector<std::string> warnings;
+  for (const metadata::ConfigResource& resource : dynamic_resources_of(config)) {
+    const metadata::ConfigValues& old_values = before.config(resource);
+    for (const auto& [name, value] : after.config(resource)) {
+      const std::optional<std::string_view> reason = reason_for_no_effect(config, after, name);
+      if (!reason) continue;
+      const auto old = old_values.find(name);
+      if (old != old_values.end() && old->second == value && reason_for_no_effect(config, before, name)) continue;
+      const std::string scope = resource.name.empty() ? "all brokers" : "broker " + resource.name;
+      warnings.push_back(fmt::format("dynamic key '{}' of {} has no effect: {}", name, scope, *reason));
+    }
+  }
+  return warnings;
+}
+
+}  // namespace cordwood::broker

@@ -1,0 +1,54 @@
+"""Dynamic broker settings act while the broker runs and after a restart."""
+
+import contextlib
+import struct
+
+import wire
+
+
+def alter(connection, key, value):
+    """Sets a cluster-wide dynamic key with IncrementalAlterConfigs v0, or deletes it if `value` is None."""
+    body = struct.pack(">ib", 1, 4) + wire.string("") + struct.pack(">i", 1) + wire.string(key)
+    body += struct.pack(">b", value is None) + wire.string(value) + b"\0"
+    assert struct.unpack(">h", connection.call(44, 0, body)[8:10])[0] == 0
+
+
+def served_connections(broker, attempts):
+    """Opens connections that stay open together, and returns how many of them get a response."""
+    served = 0
+    with contextlib.ExitStack() as stack:
+        for _ in range(attempts):
+            with contextlib.suppress(wire.Closed, ConnectionError):
+                stack.enter_context(wire.Connection(broker.port)).call(18, 0, b"")
+                served += 1
+    return served
+
+
+def test_a_dynamic_connection_limit_applies_at_once_and_after_a_restart(start_broker):
+    broker = start_broker()
+    with wire.Connection(broker.port) as admin:
+        alter(admin, "max.connections.per.ip", "3")
+        assert served_connections(broker, 6) == 2
+    assert broker.stop() == 0
+
+    broker = start_broker()
+    with wire.Connection(broker.port) as admin:
+        assert served_connections(broker, 6) == 2
+        alter(admin, "max.connections.per.ip.overrides", "localhost:100")
+        assert served_connections(broker, 6) == 6
+        alter(admin, "max.connections.per.ip.overrides", None)
+        assert served_connections(broker, 6) <= 2
+        alter(admin, "max.connections.per.ip", None)
+        assert served_connections(broker, 6) == 6
+    assert "has no effect" not in broker.output()
+
+
+def test_a_dynamic_key_without_effect_is_reported_at_the_change_and_at_each_start(start_broker):
+    warning = "dynamic key 'num.io.threads' of all brokers has no effect"
+    broker = start_broker()
+    with wire.Connection(broker.port) as admin:
+        alter(admin, "num.io.threads", "9")
+        alter(admin, "log.retention.ms", "1000000")
+    assert broker.stop() == 0
+    assert broker.output().count("has no effect") == broker.output().count(warning) == 1
+    assert start_broker().output().count(warning) == 1
