@@ -489,13 +489,16 @@ TEST(Controller, RefusesWhatWouldEndInDataBeingHidden) {
                                          {{}, {}, image_to_records(image)}, id, {0}, {0}));
        },
        Errc::corrupt, "is a snapshot up to offset 1000, but the log ends at"},
-      {"the metadata is gone, partitions are there",
+      {"the metadata is gone, and partitions disagree about their topic",
        [](auto& fs, auto&) {
          ASSERT_TRUE(fs.remove_directory_tree("/data/__cluster_metadata-0"));
          ASSERT_TRUE(fs.remove_file("/data/bootstrap.checkpoint"));
          ASSERT_TRUE(fs.create_directories("/data/orders-0"));
+         ASSERT_TRUE(fs.create_directories("/data/orders-1"));
+         ASSERT_TRUE(storage::write_partition_metadata(fs, "/data/orders-0", Uuid{8, 8}));
+         ASSERT_TRUE(storage::write_partition_metadata(fs, "/data/orders-1", Uuid{9, 9}));
        },
-       Errc::invalid, "/data/orders-0 has no partition.metadata, so its topic has no id"},
+       Errc::invalid, "/data/orders-1 belongs to topic id"},
       {"a quorum-state of a later version",
        [](auto& fs, auto&) { replace(fs, "/data/__cluster_metadata-0/quorum-state", "version\":1", "version\":2"); },
        Errc::unsupported, "/data/__cluster_metadata-0/quorum-state: data_version 2"},
