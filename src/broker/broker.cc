@@ -162,6 +162,8 @@ Result<void> Broker::open_controller() {
 
 void Broker::apply_dynamic_settings(const metadata::Image& before, const metadata::Image& after) {
   for (const std::string& warning : dynamic_setting_warnings(config_, before, after)) logger().warn("{}", warning);
+  const DurationMs expiration = producer_id_expiration(config_, after);
+  if (expiration != producer_id_expiration(config_, before)) logs_->set_producer_expiration(expiration);
 }
 
 Result<void> Broker::load_logs(StartOptions options) {

@@ -1,5 +1,5 @@
 // broker/broker.h — a whole broker as an object: made from options, a FileSystem and a Clock; no globals, no signals, no
-// exit(). A program may hold several.
+// exit(). A program may hold several. (PosixFileSystem does install a SIGBUS handler: io/mapping_guard.h.)
 #pragma once
 
 #include <array>

@@ -2,6 +2,7 @@
 
 import contextlib
 import struct
+import time
 
 import wire
 
@@ -52,3 +53,32 @@ def test_a_dynamic_key_without_effect_is_reported_at_the_change_and_at_each_star
     assert broker.stop() == 0
     assert broker.output().count("has no effect") == broker.output().count(warning) == 1
     assert start_broker().output().count(warning) == 1
+
+
+def produce_idempotently(connection, age_ms):
+    """Creates a topic and stores the first batch of a producer. Returns the batch, for retries."""
+    wire.create_topic(connection, "orders")
+    timestamp = int(time.time() * 1000) - age_ms
+    batch = wire.batch([(b"k", b"v")], base_timestamp=timestamp, producer_id=7, producer_epoch=0, base_sequence=0)
+    assert wire.produce(connection, "orders", 0, batch) == (0, 0)
+    return batch
+
+
+def test_a_shorter_producer_id_expiration_applies_at_once(start_broker, wait_until):
+    broker = start_broker(settings={"producer.id.expiration.check.interval.ms": "20"})
+    with wire.Connection(broker.port) as connection:
+        batch = produce_idempotently(connection, age_ms=60_000)
+        assert wire.produce(connection, "orders", 0, batch) == (0, 0)
+        alter(connection, "producer.id.expiration.ms", "1000")
+        wait_until(lambda: wire.produce(connection, "orders", 0, batch) != (0, 0), "the producer to expire")
+
+
+def test_a_longer_producer_id_expiration_applies_before_the_logs_load(start_broker):
+    day_ms = 86_400_000
+    broker = start_broker()
+    with wire.Connection(broker.port) as connection:
+        alter(connection, "producer.id.expiration.ms", str(10 * day_ms))
+        batch = produce_idempotently(connection, age_ms=2 * day_ms)
+    assert broker.stop() == 0
+    with wire.Connection(start_broker().port) as connection:
+        assert wire.produce(connection, "orders", 0, batch) == (0, 0)

@@ -108,7 +108,7 @@ TEST_P(DeferredStart, MayBeginAtAnyWrite) {
 }
 
 TEST_P(DeferredStart, AChangeThatDoesNotFitIsRejectedAndTheControllerGoesOn) {
-  TestController node(fs_);
+  TestController node(fs_, {"/data"}, 8);  // another seed, for another topic id
   ASSERT_TRUE(node.start());
   for (const io::FileCall failing : {kNeedsSpace, io::FileCall::write}) {
     fill_disk(failing);
