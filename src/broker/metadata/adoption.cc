@@ -48,7 +48,8 @@ Result<void> add_adopted_partition(io::FileSystem& fs, AdoptedTopic& topic, Part
   topic.next_producer_id = std::max(topic.next_producer_id, survey.next_producer_id);
   const auto epochs =
       TRY(empty_if_corrupt(storage::read_epoch_checkpoint(fs, io::join(path, storage::kLeaderEpochCheckpoint))));
-  const std::int32_t leader_epoch = epochs.empty() ? survey.highest_leader_epoch : epochs.back().epoch.value;
+  // After a kill the file may lack the last epochs, and a lower epoch must never follow a higher one in the log.
+  const std::int32_t leader_epoch = std::max(survey.highest_leader_epoch, epochs.empty() ? 0 : epochs.back().epoch.value);
   const auto [at, is_first] = topic.partitions.try_emplace(index.value, AdoptedPartition{path, directory_id, leader_epoch});
   if (!is_first) return Error{Errc::invalid, fmt::format("{} and {} are the same partition", at->second.path, path)};
   return {};

@@ -149,6 +149,15 @@ TEST(Adoption, HandsOutNoProducerIdThatABatchHas) {
   }
 }
 
+TEST(Adoption, ContinuesAfterEpochsThatOnlyTheBatchesHave) {
+  Directories directories({"/a"});
+  directories.add_partition("/a/orders-0", kOrders, 7);
+  ByteVector batch = batch_of_producer(0);
+  store_be<std::int32_t>(batch, record::kPartitionLeaderEpoch, 9);
+  directories.write_segment("/a/orders-0", {batch});
+  EXPECT_THAT(lines_of(directories.adopt().value()), testing::Contains(HasSubstr("partition 0 epoch 9 ")));
+}
+
 // The broker had only the partitions up to `highest` of `count`.
 TEST(Adoption, GroupsAreLookedUpWhereTheyAreStored) {
   for (const auto& [count, highest] : {std::pair(50, 48), {50, 9}, {7, 5}, {3, 2}, {200, 120}}) {
