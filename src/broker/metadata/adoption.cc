@@ -12,6 +12,7 @@
 #include "broker/metadata/topic_name.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
+#include "storage/segment_file_name.h"
 
 namespace cordwood::broker::metadata {
 namespace {
@@ -62,6 +63,18 @@ Result<std::int32_t> partition_count_of_adopted_topic(io::FileSystem& fs, const 
   return infer_coordinator_partition_count(fs, directories);
 }
 
+// A directory with neither an id nor a segment may be anything that happens to be named like a partition.
+Result<void> expect_any_segment(io::FileSystem& fs, const AdoptedTopic& topic) {
+  for (const auto& [index, partition] : topic.partitions) {
+    for (const io::DirectoryEntry& entry : TRY(fs.list(partition.path))) {
+      if (storage::parse_segment_file_name(entry.name).kind == storage::SegmentFileKind::log) return {};
+    }
+  }
+  return Error{Errc::invalid, fmt::format("{} has no {}, so its topic has no id, and it has no segment either. Move it "
+                                          "out of the log directory.",
+                                          topic.partitions.begin()->second.path, storage::kPartitionMetadata)};
+}
+
 // Without `random`, a topic that has no id is an error.
 Result<std::vector<MetadataRecord>> adopt_all_topics(io::FileSystem& fs, const storage::LogManager& logs, NodeId node_id,
                                                      Random* random) {
@@ -73,7 +86,10 @@ Result<std::vector<MetadataRecord>> adopt_all_topics(io::FileSystem& fs, const s
       return Error{Errc::invalid, fmt::format("{} has no {}, so its topic has no id",
                                               topic.partitions.begin()->second.path, storage::kPartitionMetadata)};
     }
-    if (topic.id.is_zero()) topic.id = Uuid::random(*random);
+    if (topic.id.is_zero()) {
+      TRY(expect_any_segment(fs, topic));
+      topic.id = Uuid::random(*random);
+    }
     std::ranges::move(records_of_adopted_topic(topic, node_id, kDefaultMetadataVersion), std::back_inserter(records));
     next_producer_id = std::max(next_producer_id, topic.next_producer_id);
   }

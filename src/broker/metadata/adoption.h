@@ -52,7 +52,8 @@ std::vector<MetadataRecord> records_of_adopted_topic(const AdoptedTopic& topic, 
 MetadataRecord next_producer_id_record(std::int64_t next_producer_id, NodeId node_id, std::int16_t metadata_version);
 
 // Returns the first records of a new metadata log that adopts everything in the online log directories. A topic without
-// an id (from Kafka before 2.8) gets a random one. Errors are those of find_topics_to_adopt().
+// an id (from Kafka before 2.8) gets a random one. Fails with Errc::invalid if such a topic has no segment either, and
+// with the errors of find_topics_to_adopt().
 Result<std::vector<MetadataRecord>> adopted_records(const storage::LogEnvironment& environment,
                                                     const storage::LogManager& logs, NodeId node_id);
 
