@@ -68,7 +68,8 @@ std::string_view first_csv_line(std::string_view text) {
     }
     // A stray quote must not swallow the rows after it.
     if (position == std::string_view::npos) return physical_line;
-    if (++position < text.size() && !kCellBoundaries.contains(text[position])) return physical_line;
+    ++position;
+    if (position < text.size() && !kCellBoundaries.contains(text[position])) return physical_line;
   }
   return text.substr(0, position);
 }
