@@ -29,10 +29,9 @@ class CodecOutput {
     if (at_most_ > SIZE_MAX - 1 - start_) largest = SIZE_MAX;
     if (out_.size() - at_ < wanted) {
       // Doubling what was really inflated, so that a small input cannot claim much memory at once.
-      std::size_t target = std::max(at_ + wanted, at_ + written());
+      std::size_t target = std::max(at_ + wanted, at_ + (written() < kLargeOutput ? written() : written() / 4));
       const std::size_t size = std::max(out_.size(), std::min(target, std::max(largest, at_ + 1)));
-      // Near the cap, allocate the cap itself. The vector's own doubling could take twice as much.
-      if (size > out_.capacity() && size > largest / 4) out_.reserve(std::max(size, largest));
+      if (written() >= kLargeOutput) out_.reserve(size);  // resize() alone would double the capacity
       out_.resize(size);
     }
     return MutableBytesView(out_).subspan(at_);
@@ -55,6 +54,9 @@ class CodecOutput {
   }
 
  private:
+  // From here on the buffer grows by a quarter. Doubling would briefly need three times the inflated size.
+  static constexpr std::size_t kLargeOutput = std::size_t{64} << 20;
+
   ByteVector& out_;
   std::size_t start_;
   std::size_t at_;

@@ -240,6 +240,7 @@ def test_a_request_at_the_limit_is_served(limited, api, version, path, distinct)
     assert not re.search("rejected because (it has|its names)", limited.broker.output())
 
 
+@pytest.mark.long
 def test_large_requests_of_several_connections_take_turns(limited):
     request = request_at_the_limit(limited, "CreateTopics", 7, paths_of("CreateTopics", 7)[0], distinct=True)
 
@@ -264,6 +265,13 @@ def test_ten_times_the_entries_cost_about_ten_times_as_much(limited, api):
             assert size <= 15 * usual_size  # An error message may differ between the two.
             # A quadratic loop costs a hundred times as much. Caches and page faults add to a linear one.
             assert cpu <= 35 * usual_cpu + 0.02
+
+
+def test_values_count_as_text(limited):
+    join = {"group_id": "large", "session_timeout_ms": 600_000, "protocol_type": "other"}
+    limited.assert_rejects("JoinGroup", 3, {**join, "protocols": [{"name": "p", "metadata": bytes(32 * MIB)}]})
+    joined = limited.call("JoinGroup", 3, {**join, "protocols": [{"name": "p", "metadata": bytes(31 * MIB)}]})
+    assert len(joined["members"][0]["metadata"]) == 31 * MIB
 
 
 # --- Small requests with large responses ---
@@ -351,6 +359,12 @@ def test_a_produce_request_decompresses_a_limited_amount_off_the_event_loop(limi
 
 def test_a_batch_that_decompresses_beyond_the_limit_is_rejected(limited):
     assert produce(limited, "t", [zstd_batch_of_zeros(1500)])[0]["error_code"] == INVALID_RECORD
+
+
+def test_the_largest_batch_can_be_searched_by_timestamp(limited):
+    assert produce(limited, "t", [zstd_batch_of_zeros(255)])[0]["error_code"] == 0
+    found = limited.call("ListOffsets", 7, {"topics": [{"name": "t", "partitions": [{"timestamp": 0}]}]})
+    assert found["topics"][0]["partitions"][0]["offset"] == 0
 
 
 def test_recompression_is_limited(limited):
