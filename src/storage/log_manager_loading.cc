@@ -194,7 +194,7 @@ void LogManager::Impl::postpone(const PendingPtr& pending, const Error& why, Dur
 }
 
 void LogManager::Impl::retry_postponed() {
-  if (!load_callbacks.loaded_late) return;
+  if (!load_callbacks.loaded_late || !crew || crew->is_stopping()) return;
   for (const TopicPartition& partition : creation_retries.take_round()) load_callbacks.loaded_late(partition);
   if (loading_count.load(std::memory_order_acquire) == 0) return;
   std::vector<PendingPtr> due;

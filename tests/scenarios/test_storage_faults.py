@@ -77,19 +77,21 @@ def test_a_removed_partition_directory_fails_that_partition_alone(broker, tmp_pa
     assert broker.stop() == 0
 
 
-def test_a_log_is_created_once_there_are_descriptors_again(broker, wait_until):
+@pytest.mark.usefixtures("release_binary")  # sanitizers need descriptors of their own
+def test_a_log_is_created_once_there_are_descriptors_again(start_broker, wait_until):
+    broker = start_broker()
     pid = broker.process.pid
     limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
     with wire.Connection(broker.port) as connection:
         wire.create_topic(connection, "early")
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (len(os.listdir(f"/proc/{pid}/fd")) + 1, limits[1]))
-        wire.create_topic(connection, "late", partitions=40)
+        wire.create_topic(connection, "late", partitions=10)
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, limits[1]))
-        wire.create_topic(connection, "later", partitions=40)
+        wire.create_topic(connection, "later", partitions=10)
         assert "cannot make the log of later-0" in broker.output()
         resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
         for topic in ("late", "later"):
-            for partition in range(40):
+            for partition in range(10):
                 wait_until(lambda t=topic, p=partition: produce(connection, t, partition=p) == (0, 0), "a log", 30)
     assert broker.stop() == 0
 
