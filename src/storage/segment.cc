@@ -411,7 +411,8 @@ std::optional<Offset> Segment::indexed_offset_at_or_after(FilePosition position)
   const std::optional<IndexEntry> entry = (*index)->first_at_or_after(position);
   if (!entry || entry->position < position) return std::nullopt;
   // An append adds its index entry before it publishes the new size.
-  if (entry->position >= FilePosition{size().value}) return std::nullopt;
+  const bool is_from_an_append = entry->position.value <= last_indexed_position_.load(std::memory_order_acquire);
+  if (is_from_an_append && entry->position >= FilePosition{size().value}) return std::nullopt;
   // Too low an answer would hide aborted transactions.
   const Result<std::shared_ptr<io::File>> log = file();
   if (!log) return std::nullopt;
@@ -596,6 +597,7 @@ Result<void> Segment::offer_time_entry(TimeIndex::Slot slot) {
 Result<void> Segment::index_batch(const BatchInfo& batch) {
   const std::optional<IndexEntry> last = offset_index_->last();
   if (!offset_index_->is_full() && (!last || batch.last_offset > last->offset)) {
+    last_indexed_position_.store(batch.position.value, std::memory_order_release);
     TRY(with_room([&] { return offset_index_->append(batch.last_offset, batch.position); }));
     index_dirty_.store(true, std::memory_order_release);
   }

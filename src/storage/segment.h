@@ -283,6 +283,7 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   static constexpr std::int64_t kNotRead = INT64_MIN;
   mutable std::atomic<std::int64_t> first_batch_timestamp_{kNotRead};
 
+  std::atomic<std::int64_t> last_indexed_position_{-1};  // of the last offset index entry that an append has added
   std::atomic<bool> missing_{false};
   std::shared_ptr<io::File> stand_in_file_;  // set before a stand-in is shared
 
