@@ -63,7 +63,7 @@ Result<void> PartitionLog::Impl::replace_with_stand_in(std::size_t index) {
 Result<bool> PartitionLog::Impl::replace_missing_files() {
   if (renamed || failed.load()) return false;
   if (!TRY(env.fs->exists(*directory.load()))) {
-    const Error gone{Errc::not_found, fmt::format("{} was removed while the broker ran", *directory.load())};
+    Error gone{Errc::not_found, fmt::format("{} was removed while the broker ran", *directory.load())};
     fail(gone);
     return gone;
   }
