@@ -538,7 +538,12 @@ Controller::~Controller() {
 Result<std::unique_ptr<Controller>> Controller::open(storage::LogEnvironment environment, storage::LogManager& logs,
                                                      ControllerOptions options) {
   auto impl = std::make_unique<Impl>(environment, logs, std::move(options));
-  TRY(impl->open());
+  if (const Result<void> opened = impl->open(); !opened) {
+    if (opened.error().code != Errc::no_space) return opened.error();
+    return Error{Errc::no_space, fmt::format("{}. The metadata log cannot be created on a full disk: free a few megabytes, "
+                                             "or set metadata.log.dir to a formatted directory on another disk",
+                                             opened.error().message())};
+  }
   return std::unique_ptr<Controller>(new Controller(std::move(impl)));
 }
 

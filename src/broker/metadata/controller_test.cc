@@ -489,6 +489,13 @@ TEST(Controller, RefusesWhatWouldEndInDataBeingHidden) {
                                          {{}, {}, image_to_records(image)}, id, {0}, {0}));
        },
        Errc::corrupt, "is a snapshot up to offset 1000, but the log ends at"},
+      {"the metadata is gone, partitions are there",
+       [](auto& fs, auto&) {
+         ASSERT_TRUE(fs.remove_directory_tree("/data/__cluster_metadata-0"));
+         ASSERT_TRUE(fs.remove_file("/data/bootstrap.checkpoint"));
+         ASSERT_TRUE(fs.create_directories("/data/orders-0"));
+       },
+       Errc::invalid, "/data/orders-0 has no partition.metadata, so its topic has no id"},
       {"the metadata is gone, and partitions disagree about their topic",
        [](auto& fs, auto&) {
          ASSERT_TRUE(fs.remove_directory_tree("/data/__cluster_metadata-0"));

@@ -120,6 +120,15 @@ TEST_P(DeferredStart, AChangeThatDoesNotFitIsRejectedAndTheControllerGoesOn) {
   EXPECT_TRUE(same_content(*node.image(), stored()));
 }
 
+TEST(FirstStart, OnAFullDiskSaysWhatToDo) {
+  io::MemFileSystem disk;
+  io::FaultyFileSystem fs(disk);
+  fs.arm({.counted = kNeedsSpace, .fail_at = 1, .repeat = io::Fault::Repeat::from_then_on, .sys_errno = ENOSPC});
+  const Result<void> started = TestController(fs).start();
+  ASSERT_FALSE(started);
+  EXPECT_NE(started.error().what.find("free a few megabytes"), std::string::npos) << started.error().what;
+}
+
 INSTANTIATE_TEST_SUITE_P(After, DeferredStart, ::testing::Values(End::stop, End::kill),
                          [](const auto& instance) { return instance.param == End::stop ? "AStop" : "AKill"; });
 
