@@ -17,7 +17,7 @@ namespace {
 
 // Reads one "host:count" entry. The host may be an IPv6 address, with or without brackets.
 Result<void> add_connection_override(std::string_view entry, std::map<std::string, std::int64_t>& overrides) {
-  const Error malformed{Errc::invalid, "write it as host:count"};
+  Error malformed{Errc::invalid, "write it as host:count"};
   const std::size_t colon = entry.rfind(':');
   if (colon == std::string_view::npos) return malformed;
   std::string_view host = broker::configs::trim(entry.substr(0, colon));
