@@ -28,9 +28,8 @@ Result<void> require_safe_change(cli::Session& session, std::string_view command
   broker::Config settings;
   if (config_file) settings = TRY(read_log_settings(session.files, *config_file));
   for (const std::vector<io::Path>& directories : group_by_broker(session.files, log_dirs)) {
-    const Result<void> safe =
-        reject_findings(session.files, config_for_directories(session.files, directories, settings),
-                        broker::preflight::Impact::stops_all);
+    Result<void> safe = reject_findings(session.files, config_for_directories(session.files, directories, settings),
+                                        broker::preflight::Impact::stops_all);
     if (safe) continue;
     if (command != "repair") return safe;
     return Error{safe.error().code, safe.error().what + " `cordwood repair --output` repairs a copy instead."};

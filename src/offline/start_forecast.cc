@@ -108,8 +108,8 @@ broker::preflight::Findings find_open_transactions(cli::Session& session, const 
   options.log_start_checkpoint = context.log_start;
   options.recovery_point_checkpoint = context.recovery_point;
   options.last_stop = context.last_stop;
-  const auto log = storage::PartitionLog::open({&overlay, &clock, &session.random, &quiet}, partition_dir,
-                                               name->partition, std::move(options));
+  const auto log =
+      storage::PartitionLog::open({&overlay, &clock, &session.random, &quiet}, partition_dir, name->partition, options);
   return log ? open_transactions_of(**log) : broker::preflight::Findings();
 }
 
