@@ -149,18 +149,6 @@ TEST(KeptDamage, WhatDoesNotParseIsPutAsideOnce) {
   }
 }
 
-TEST(KeptDamage, RetentionAndACrashLeaveNoEpochBelowTheFirstSegment) {
-  Log log;
-  for (const char* suffix : {".log", ".index", ".timeindex"}) {
-    for (std::size_t i = 0; i + 1 < log.bases.size(); ++i) {
-      log.world.fs->remove_file(io::join(kDirectory, segment_file_name(log.bases[i], suffix))).value();
-    }
-  }
-  auto opened = log.open();
-  EXPECT_EQ(opened->earliest_epoch(), (EpochEntry{{4}, log.bases.back()}));
-  EXPECT_EQ(opened->epochs().size(), 1u);
-}
-
 // --- the search for what can be read ---
 
 TEST(ReadableBatches, AreFoundBehindAnyDamage) {

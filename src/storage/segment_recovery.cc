@@ -7,6 +7,7 @@
 #include "storage/forward_reader.h"
 #include "storage/log_loader.h"
 #include "storage/segment_file_name.h"
+#include "storage/segment_split.h"
 
 namespace cordwood::storage {
 namespace {
@@ -120,7 +121,7 @@ class SegmentRecovery {
     const record::EntryInfo entry = TRY(record::check_entry(bytes));
     // The offset lies outside of the checksum.
     const std::int64_t relative = (entry.last_offset - segment_.base_offset()).value;
-    if (relative > INT32_MAX && entry.last_offset >= next_offset_ && TRY(is_followed_by_higher(entry, position))) {
+    if (relative > INT32_MAX && TRY(overflows(entry, position))) {
       context_.overflowed = true;
       return Error{Errc::out_of_range, fmt::format("offset {} does not fit {}", entry.last_offset, segment_.path_of(kLogSuffix))};
     }
@@ -147,13 +148,9 @@ class SegmentRecovery {
     return {};
   }
 
-  // Whether the next batch, if there is one, has higher offsets: else it is this one's offset that is damaged.
-  Result<bool> is_followed_by_higher(const record::EntryInfo& entry, FilePosition position) {
+  Result<bool> overflows(const record::EntryInfo& entry, FilePosition position) {
     const std::shared_ptr<io::File> log = TRY(segment_.file());
-    BatchScan scan(*log, position + entry.size, FilePosition{segment_.size().value});
-    const Result<std::optional<BatchInfo>> following = scan.next();
-    if (!following && following.error().code != Errc::corrupt) return following.error();
-    return !following || !*following || (*following)->last_offset > entry.last_offset;
+    return needs_split(*log, FilePosition{segment_.size().value}, segment_.base_offset(), next_offset_, position, entry);
   }
 
   RecoveryContext& context_;

@@ -4,6 +4,8 @@
 // The new segments are written beside it as .cleaned and become .swap once all are durable, the highest first: from there on
 // the end is that of a stopped cleaner (unfinished_files.cc), whatever happens.
 
+#include "storage/segment_split.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -90,6 +92,15 @@ class Splitter {
 };
 
 }  // namespace
+
+Result<bool> needs_split(const ByteSource& log, FilePosition end, Offset base, Offset next_offset,
+                         FilePosition position, const record::EntryInfo& entry) {
+  if (entry.last_offset < std::max(base, next_offset) || (entry.last_offset - base).value <= INT32_MAX) return false;
+  BatchScan scan(log, position + entry.size, end);
+  const Result<std::optional<BatchInfo>> following = scan.next();
+  if (!following && following.error().code != Errc::corrupt) return following.error();
+  return !following || !*following || (*following)->last_offset > entry.last_offset;
+}
 
 Result<void> split_segment(const LogEnvironment& environment, const io::Path& directory, const OpenOptions& options,
                            Offset base_offset, RecoveryReport& report) {

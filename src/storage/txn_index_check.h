@@ -1,5 +1,5 @@
-// storage/txn_index_check.h — whether an entry of a .txnindex fits an aborted transaction as the batches tell it; one rule for
-// the broker and the offline checker.
+// storage/txn_index_check.h — whether an entry of a .txnindex fits an aborted transaction as the batches tell it, in a log without
+// lost markers. It is kept for users of the installed headers. Cordwood itself judges an index with storage/txn_index_audit.h.
 //
 // The two may rightly differ in what lies below the log start: a log that makes its producers' state anew, as after a truncation,
 // begins there and forgets the transactions that were open before (Kafka 4.4.0: tests/golden/histories/truncation-forgets-*).

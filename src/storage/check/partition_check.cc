@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <span>
+#include <utility>
 
 #include "record/record_walk.h"
 #include "record/walk.h"
@@ -12,257 +13,17 @@
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/forward_reader.h"
-#include "storage/index_check.h"
-#include "storage/producer_snapshots.h"
+#include "storage/index_followers.h"
 #include "storage/producer_state.h"
 #include "storage/readable_batches.h"
 #include "storage/segment_file_name.h"
-#include "storage/txn_index_check.h"
+#include "storage/segment_split.h"
+#include "storage/txn_index_audit.h"
 
 namespace cordwood::storage {
 namespace {
 
-constexpr std::size_t kOffsetIndexEntrySize = 8;
-constexpr std::size_t kTimeIndexEntrySize = 12;
 constexpr ByteCount kLongestSmallFile{2 * GiB};
-
-// Why an index does not fit its .log, the first reason.
-struct IndexFault {
-  FilePosition position;  // in the index file
-  std::string why;
-};
-
-// Follows the entries of an offset index while the batches pass by.
-class OffsetIndexFollower {
- public:
-  OffsetIndexFollower(ByteVector bytes, Offset base) : bytes_(std::move(bytes)), base_(base) {
-    count_ = bytes_.size() / kOffsetIndexEntrySize;
-    // What was made at full length and never written is zeros.
-    while (count_ > 0 && entry(count_ - 1) == IndexEntry{base_, FilePosition{0}}) --count_;
-    if (bytes_.size() % kOffsetIndexEntrySize != 0) refuse(bytes_.size(), "its length is no multiple of 8");
-  }
-
-  void see(const BatchInfo& batch) {
-    while (next_ < count_ && !fault_) {
-      const IndexEntry at = entry(next_);
-      if (at.position > batch.position) return;
-      if (at.position < batch.position) {
-        refuse(next_ * kOffsetIndexEntrySize, fmt::format("no batch begins at {}, where offset {} should be", at.position, at.offset));
-        return;
-      }
-      if (!fits(at, batch, base_)) {
-        refuse(next_ * kOffsetIndexEntrySize,
-               fmt::format("offset {} is told for {}, where the batch of {} to {} lies", at.offset, at.position, batch.base_offset, batch.last_offset));
-        return;
-      }
-      if (next_ > 0 && at.offset <= entry(next_ - 1).offset) {
-        refuse(next_ * kOffsetIndexEntrySize, fmt::format("offset {} does not follow {}", at.offset, entry(next_ - 1).offset));
-        return;
-      }
-      ++next_;
-    }
-  }
-  // After damage in the .log entries into it are no fault of the index.
-  void skip_to(FilePosition position) {
-    while (next_ < count_ && entry(next_).position < position) ++next_;
-  }
-  void finish() {
-    if (next_ < count_ && !fault_) {
-      refuse(next_ * kOffsetIndexEntrySize, fmt::format("offset {} is told for {}, behind the last batch", entry(next_).offset, entry(next_).position));
-    }
-  }
-  const std::optional<IndexFault>& fault() const { return fault_; }
-
- private:
-  IndexEntry entry(std::size_t n) const {
-    return {{record::add_wrapping(base_.value, load_be<std::int32_t>(bytes_, n * kOffsetIndexEntrySize))},
-            FilePosition{load_be<std::int32_t>(bytes_, n * kOffsetIndexEntrySize + 4)}};
-  }
-  void refuse(std::size_t at, std::string why) {
-    if (!fault_) fault_ = {FilePosition{static_cast<std::int64_t>(at)}, std::move(why)};
-  }
-
-  ByteVector bytes_;
-  Offset base_;
-  std::size_t count_ = 0;
-  std::size_t next_ = 0;
-  std::optional<IndexFault> fault_;
-};
-
-class TimeIndexFollower {
- public:
-  TimeIndexFollower(ByteVector bytes, Offset base) : bytes_(std::move(bytes)), base_(base) {
-    count_ = bytes_.size() / kTimeIndexEntrySize;
-    while (count_ > 0 && entry(count_ - 1).timestamp == TimestampMs{0} && entry(count_ - 1).offset == base_) --count_;
-    if (bytes_.size() % kTimeIndexEntrySize != 0) refuse(bytes_.size(), "its length is no multiple of 12");
-  }
-
-  void see(const BatchInfo& batch) {
-    newest_ = std::max(newest_, batch.max_timestamp);
-    while (next_ < count_ && !fault_) {
-      const TimeEntry at = entry(next_);
-      if (at.offset > batch.last_offset) return;
-      if (!skipped_ && !fits(at, batch)) {
-        refuse(next_ * kTimeIndexEntrySize,
-               fmt::format("time {} is told for offset {}, whose batch has {}", at.timestamp, at.offset, batch.max_timestamp));
-        return;
-      }
-      if (next_ > 0 && at.timestamp <= entry(next_ - 1).timestamp) {
-        refuse(next_ * kTimeIndexEntrySize, fmt::format("time {} does not follow {}", at.timestamp, entry(next_ - 1).timestamp));
-        return;
-      }
-      ++next_;
-    }
-    skipped_ = false;
-  }
-  void skip_damage() { skipped_ = true; }
-  // The last entry of a segment that was closed tells its newest time.
-  void finish(bool was_closed) {
-    if (next_ < count_ && !fault_ && !skipped_) {
-      refuse(next_ * kTimeIndexEntrySize, fmt::format("offset {} lies behind the last batch", entry(next_).offset));
-    }
-    if (was_closed && !skipped_ && newest_ > (count_ > 0 ? entry(count_ - 1).timestamp : TimestampMs{-1})) {
-      refuse(count_ * kTimeIndexEntrySize, fmt::format("the newest time is {}, and the last entry does not tell it", newest_));
-    }
-  }
-  const std::optional<IndexFault>& fault() const { return fault_; }
-
- private:
-  TimeEntry entry(std::size_t n) const {
-    return {{load_be<std::int64_t>(bytes_, n * kTimeIndexEntrySize)},
-            {record::add_wrapping(base_.value, load_be<std::int32_t>(bytes_, n * kTimeIndexEntrySize + 8))}};
-  }
-  void refuse(std::size_t at, std::string why) {
-    if (!fault_) fault_ = {FilePosition{static_cast<std::int64_t>(at)}, std::move(why)};
-  }
-
-  ByteVector bytes_;
-  Offset base_;
-  std::size_t count_ = 0;
-  std::size_t next_ = 0;
-  TimestampMs newest_{-1};  // of the batches
-  bool skipped_ = false;
-  std::optional<IndexFault> fault_;
-};
-
-// Compares the transaction index of each segment with the transactions that its batches abort. What open transactions there were
-// at a segment's begin a producer snapshot knows better than the batches before it, of which some may be lost.
-class TransactionFollower {
- public:
-  explicit TransactionFollower(Offset log_start) : log_start_(log_start) {}
-
-  Result<void> begin_segment(io::FileSystem& fs, const io::Path& directory, Offset base, bool there) {
-    base_ = base;
-    first_base_ = std::min(first_base_, base);
-    log_start_ = std::max(log_start_, first_base_);
-    fault_.reset();
-    aborted_.clear();
-    entries_.clear();
-    markers_.clear();
-    marker_before_.clear();
-    is_torn_ = false;
-    const auto snapshot = read_producer_snapshot(fs, io::join(directory, segment_file_name(base, kSnapshotSuffix)));
-    if (snapshot) {
-      state_.clear();
-      // As of the beginning of time: nobody has expired.
-      for (const ProducerEntry& entry : *snapshot) state_.restore(entry, TimestampMs{0});
-    }
-    if (!there) return {};
-    const ByteVector bytes = TRY(io::read_file(fs, io::join(directory, segment_file_name(base, kTxnIndexSuffix)), kLongestSmallFile));
-    decode(bytes);
-    return {};
-  }
-
-  void see(const record::BatchHeader& header, BytesView bytes) {
-    const bool is_readable_data = header.is_transactional() && !header.is_control() && header.last_offset() >= log_start_;
-    if (is_readable_data && first_readable_.size() < kMostRemembered) first_readable_.emplace(header.producer_id, header.base_offset);
-    if (header.is_control()) markers_.emplace(header.base_offset, header.producer_id);
-    if (firsts_.size() < kMostRemembered) firsts_.try_emplace(header.producer_id, header.base_offset);
-    const Result<std::optional<CompletedTransaction>> completed = note_batch(state_, header, bytes);
-    if (!completed || !*completed) return;
-    // The data of some transactions went with compaction, or lies below the log start: then there is nothing to hide.
-    const CompletedTransaction& ended = **completed;
-    const auto readable = first_readable_.extract(ended.producer_id);
-    const auto before = last_markers_.extract(ended.producer_id);
-    if (last_markers_.size() < kMostRemembered) last_markers_[ended.producer_id] = ended.last_offset;
-    // A batch below its beginning is of an earlier transaction, whose marker is lost.
-    if (!ended.aborted || !readable || readable.mapped() < ended.first_offset) return;
-    marker_before_[ended.last_offset] = before && before.mapped() >= log_start_ ? before.mapped() : Offset{-1};
-    aborted_.push_back({{ended.producer_id, ended.first_offset, ended.last_offset, state_.last_stable_offset_after(ended)}, readable.mapped()});
-  }
-  void skip_damage() { is_torn_ = true; }
-  void note_gap() { has_gaps_ = true; }
-
-  // The first thing that is wrong with the index of the segment.
-  std::optional<IndexFault> end_segment() {
-    // What a damaged log holds of a transaction may be less than the index rightly tells.
-    if (is_torn_) return fault_;
-    for (AbortedByBatches& aborted : aborted_) {
-      const AbortedEntry& transaction = aborted.entry;
-      const auto entry = std::ranges::find(entries_, transaction.last_offset, &AbortedEntry::last_offset);
-      // The log may begin inside a transaction; a snapshot that would tell its begin goes with the segments before.
-      const auto first = firsts_.find(transaction.producer_id);
-      const bool may_begin_below = entry != entries_.end() && entry->first_offset < first_base_ && first != firsts_.end() &&
-                                   first->second == transaction.first_offset;
-      const bool may_begin_in_gap =
-          has_gaps_ && entry != entries_.end() && entry->first_offset > marker_before_.at(transaction.last_offset);
-      aborted.may_begin_earlier = may_begin_in_gap || may_begin_below;
-      if (entry != entries_.end() && fits(*entry, aborted, log_start_)) continue;
-      refuse(static_cast<std::size_t>(entry - entries_.begin()),
-             fmt::format("the transaction of producer {}, offsets {} to {}, was aborted, and the file does not say so", transaction.producer_id,
-                         transaction.first_offset, transaction.last_offset));
-    }
-    // Compaction takes markers away and leaves their entries.
-    for (std::size_t i = 0; i < entries_.size() && !has_gaps_; ++i) {
-      const auto marker = markers_.find(entries_[i].last_offset);
-      if (marker != markers_.end() && marker->second == entries_[i].producer_id) continue;
-      refuse(i, fmt::format("at offset {} no transaction of producer {} ends", entries_[i].last_offset, entries_[i].producer_id));
-    }
-    return fault_;
-  }
-
- private:
-  static constexpr std::size_t kMostRemembered = 1'000'000;
-
-  void decode(BytesView bytes) {
-    constexpr auto kEntrySize = static_cast<std::size_t>(TxnIndex::kEntrySize);
-    std::size_t at = 0;
-    for (; at + kEntrySize <= bytes.size(); at += kEntrySize) {
-      ByteReader in(bytes.subspan(at, kEntrySize));
-      const std::int16_t version = in.i16();
-      AbortedEntry entry;
-      entry.producer_id = in.i64();
-      entry.first_offset = Offset{in.i64()};
-      entry.last_offset = Offset{in.i64()};
-      entry.last_stable_offset = Offset{in.i64()};
-      if (version != 0) refuse(entries_.size(), fmt::format("version {}", version));
-      const bool follows = entries_.empty() || entry.last_offset > entries_.back().last_offset;
-      if (!follows || entry.last_offset < base_ || entry.first_offset < Offset{0} || entry.first_offset > entry.last_offset || entry.producer_id < 0) {
-        refuse(entries_.size(), fmt::format("a transaction of {} to {}", entry.first_offset, entry.last_offset));
-      }
-      entries_.push_back(entry);
-    }
-    if (at != bytes.size()) refuse(entries_.size(), fmt::format("{} bytes at the end are no entry", bytes.size() - at));
-  }
-  void refuse(std::size_t entry, std::string why) {
-    if (!fault_) fault_ = {FilePosition{static_cast<std::int64_t>(entry) * TxnIndex::kEntrySize}, std::move(why)};
-  }
-
-  ProducerState state_{DurationMs{INT64_MAX}};
-  std::map<std::int64_t, Offset> first_readable_;  // batch of each open transaction, by producer
-  std::map<std::int64_t, Offset> firsts_;         // the first batch of each producer that was seen
-  Offset log_start_;
-  Offset first_base_{INT64_MAX};                  // of the segments
-  Offset base_;
-  std::vector<AbortedEntry> entries_;         // of the segment's file
-  std::vector<AbortedByBatches> aborted_;     // by its batches
-  std::map<Offset, std::int64_t> markers_;    // of the segment, with their producers
-  std::map<Offset, Offset> marker_before_;    // by the marker of each of aborted_: the one before of its producer, or -1
-  std::map<std::int64_t, Offset> last_markers_;  // by producer
-  bool has_gaps_ = false;                     // offsets are missing: it was compacted, or repaired
-  bool is_torn_ = false;
-  std::optional<IndexFault> fault_;
-};
 
 struct SegmentFiles {
   bool log = false;
@@ -279,7 +40,7 @@ CheckFinding left_over(const std::string& file) {
 class PartitionChecker {
  public:
   PartitionChecker(io::FileSystem& fs, const io::Path& directory, const CheckContext& context)
-      : fs_(fs), directory_(directory), context_(context), transactions_(context.log_start) {
+      : fs_(fs), directory_(directory), context_(context) {
     if (!is_metadata_log()) return;
     // No stop closes it as other logs are closed, and every start of either broker recovers all of it.
     context_.last_stop = StopKind::unclean;
@@ -287,12 +48,17 @@ class PartitionChecker {
   }
 
   Result<PartitionCheck> run() {
+    check_.served_from = context_.log_start;
+    check_.known_end = context_.recovery_point;
     TRY(take_inventory());
+    check_.known_end_is_exact =
+        context_.last_stop == StopKind::clean && context_.last_stop_is_known && !context_.is_in_use;
     // As the loader: the base of the segment that holds the recovery point.
     auto behind = segments_.upper_bound(context_.recovery_point);
     first_unflushed_ = behind == segments_.begin() ? Offset{0} : std::prev(behind)->first;
     if (!segments_.empty()) {
       check_.log_start = check_.log_end = segments_.begin()->first;
+      transactions_.emplace(check_.log_start, context_.log_start, check_.log_start);
     }
     for (const auto& [base, files] : segments_) TRY(segment(base, files));
     TRY(epochs());
@@ -342,6 +108,7 @@ class PartitionChecker {
     for (const Offset offset : snapshots_) {
       const std::string name = segment_file_name(offset, kSnapshotSuffix);
       const auto read = read_producer_snapshot(fs_, io::join(directory_, name));
+      if (read) check_.known_end = std::max(check_.known_end, offset);
       if (read || (read.error().code != Errc::corrupt && read.error().code != Errc::unsupported)) continue;
       CheckFinding finding{.file = name, .finding = RecoveryFinding::unreadable, .why = read.error().what};
       // A start reads the newest one, keeps those at segment bases, and removes the others.
@@ -370,7 +137,8 @@ class PartitionChecker {
     has_offset_index_ = files.offset_index;
     const auto following = std::next(segments_.find(base));
     next_base_ = following == segments_.end() ? Offset{INT64_MAX} : following->first;
-    TRY(transactions_.begin_segment(fs_, directory_, base, files.txn_index));
+    indexed_base_ = base;
+    TRY(begin_transactions(base, files.txn_index));
     ForwardReader reader(*log, end);
     FilePosition position{0};
     Offset next_offset = base;
@@ -382,18 +150,17 @@ class PartitionChecker {
     std::int64_t reported = 0;
     while (position < end) {
       std::string why;
-      const std::optional<BatchInfo> batch = TRY(read_batch(reader, position, end, base, next_offset, why));
+      const std::optional<BatchInfo> batch = TRY(read_batch(*log, reader, position, end, base, next_offset, why));
       if (!batch) {
         is_whole = false;
         const FilePosition readable = TRY(damage(*log, base, position, end, next_offset, why));
         offsets.skip_to(readable);
-        times.skip_damage();
-        transactions_.skip_damage();
+        times.skip_corruption();
+        transactions_->see_corruption();
         position = readable;
         continue;
       }
       if (!first_offset) first_offset = batch->base_offset;
-      if (batch->base_offset > next_offset) transactions_.note_gap();
       offsets.see(*batch);
       times.see(*batch);
       position = batch->end();
@@ -413,7 +180,10 @@ class PartitionChecker {
     if (is_whole) {
       offsets.finish();
       // What recovery reads again gets a new one in any case.
-      times.finish(context_.last_stop == StopKind::clean || base < first_unflushed_);
+      const bool was_closed = context_.last_stop == StopKind::clean || base < first_unflushed_;
+      times.finish(was_closed ? TimeIndexFollower::State::closed : TimeIndexFollower::State::open);
+      check_.checked.back().indexed_after_end =
+          std::max(offsets.offset_after_last_batch(), times.offset_after_last_batch());
     }
     index(base, kOffsetIndexSuffix, files.offset_index, end, offsets.fault());
     index(base, kTimeIndexSuffix, files.time_index, end, times.fault());
@@ -422,8 +192,9 @@ class PartitionChecker {
   }
 
   // The batch at `position`, checked. Nothing, and why, when it is not good.
-  Result<std::optional<BatchInfo>> read_batch(ForwardReader& reader, FilePosition position, FilePosition end, Offset base, Offset next_offset,
-                                              std::string& why) {
+  Result<std::optional<BatchInfo>> read_batch(const io::File& log, ForwardReader& reader, FilePosition position,
+                                              FilePosition end, Offset base, Offset next_offset, std::string& why) {
+    recovery_splits_at_it_ = false;
     lies_below_base_ = false;
     recovery_takes_it_ = false;
     const std::optional<BytesView> prefix = TRY(reader.bytes_at(position, record::kMagicPrefix));
@@ -450,17 +221,24 @@ class PartitionChecker {
       why = entry.error().what;
       return std::optional<BatchInfo>();
     }
-    const std::int64_t relative = (entry->last_offset - base).value;
-    lies_below_base_ = relative < 0;
-    recovery_takes_it_ = relative >= 0 && relative <= INT32_MAX && entry->last_offset >= next_offset;
-    if (relative < 0 || relative > INT32_MAX || entry->last_offset < next_offset || entry->base_offset < base) {
+    lies_below_base_ = entry->last_offset < base;
+    recovery_takes_it_ = entry->last_offset >= next_offset && (entry->last_offset - indexed_base_).value <= INT32_MAX;
+    recovery_splits_at_it_ = TRY(needs_split(log, end, indexed_base_, next_offset, position, *entry));
+    if (!(recovery_takes_it_ || recovery_splits_at_it_) || entry->base_offset < next_offset ||
+        entry->base_offset > entry->last_offset) {
       why = fmt::format("offsets {} to {} do not follow {}", entry->base_offset, entry->last_offset, next_offset);
+      return std::optional<BatchInfo>();
+    }
+    if (is_active(base) && position + entry->size == end && was_moved_past_the_end(*entry, next_offset)) {
+      why = fmt::format("offsets {} to {} are beyond {}, where the log ended at the last shutdown", entry->base_offset,
+                        entry->last_offset, check_.known_end);
       return std::optional<BatchInfo>();
     }
     if (entry->last_offset >= next_base_) {
       why = fmt::format("offsets {} to {} reach into the next segment, which begins at {}", entry->base_offset, entry->last_offset, next_base_);
       return std::optional<BatchInfo>();
     }
+    if (recovery_splits_at_it_) offset_overflow(base, position, *entry);
     ++check_.batches;
     BatchInfo info;
     info.position = position;
@@ -479,9 +257,31 @@ class PartitionChecker {
     if (info.leader_epoch >= 0 && (epochs_.empty() || info.leader_epoch > epochs_.back().epoch.value)) {
       epochs_.push_back({{info.leader_epoch}, info.base_offset});
     }
-    if (entry->header->has_producer_id()) transactions_.see(*entry->header, *bytes);
+    transactions_->see(*entry->header, *bytes);
     if (context_.depth == CheckDepth::records) records(*bytes, *entry->header, base, position);
     return std::optional<BatchInfo>(info);
+  }
+
+  // No batch follows the last one to show that its base offset was raised, but a clean shutdown records the log end.
+  bool was_moved_past_the_end(const record::EntryInfo& entry, Offset next_offset) const {
+    return check_.known_end_is_exact && entry.header && entry.base_offset > next_offset &&
+           check_.known_end > next_offset &&
+           (check_.known_end - next_offset).value - 1 == (entry.last_offset - entry.base_offset).value;
+  }
+
+  // Both brokers also recover a segment that has no offset index.
+  RecoveryAction action_at_overflow(Offset base) const {
+    return is_recovered(base) || !has_offset_index_ ? RecoveryAction::split : RecoveryAction::passed_over;
+  }
+
+  void offset_overflow(Offset base, FilePosition position, const record::EntryInfo& entry) {
+    const bool is_first = std::exchange(indexed_base_, entry.base_offset) == base;
+    if (!is_first || (cut_ && is_recovered(base))) return;
+    add({.file = segment_file_name(base, kLogSuffix),
+         .finding = RecoveryFinding::offset_overflow,
+         .position = position,
+         .why = fmt::format("offset {} is more than 2^31-1 above the base offset; no record is lost", entry.last_offset),
+         .at_next_start = action_at_overflow(base)});
   }
 
   void records(BytesView bytes, const record::BatchHeader& header, Offset base, FilePosition position) {
@@ -507,10 +307,11 @@ class PartitionChecker {
     // What begins before the offset that is due cannot be served behind it.
     FilePosition from = position;
     while (from < end && !goes_on_at) {
-      const std::vector<ReadableRun> runs = TRY(find_readable(log, from, end, base, Survey::first_batch_only));
+      const std::vector<ReadableRun> runs = TRY(find_readable(log, from, end, indexed_base_, Survey::first_batch_only));
       if (runs.empty()) break;
       // What was just refused is no end of the damage, and neither is an offset that fits no file of this base.
-      const bool fits_here = runs[0].start > position && (runs[0].last_offset - base).value <= INT32_MAX;
+      const bool fits_here = runs[0].start > position && runs[0].last_offset >= indexed_base_ &&
+                             (runs[0].last_offset - indexed_base_).value <= INT32_MAX;
       if (fits_here && runs[0].first_offset >= next_offset && runs[0].last_offset < next_base_) {
         readable = runs[0].start;
         goes_on_at = runs[0].first_offset;
@@ -530,6 +331,8 @@ class PartitionChecker {
     if (recovery_takes_it_) {
       finding.at_next_start = RecoveryAction::passed_over;
       finding.kafka = "serves it, where a search does not miss it";
+    } else if (recovery_splits_at_it_ && !cut_ && action_at_overflow(base) == RecoveryAction::split) {
+      finding.at_next_start = RecoveryAction::split;
     } else if (is_recovered(base)) {
       // The first cut takes what lies behind it along.
       if (cut_) return readable;
@@ -596,9 +399,20 @@ class PartitionChecker {
     }
   }
 
+  Result<void> begin_transactions(Offset base, bool there) {
+    TxnIndexContent content;
+    if (there) content = TRY(read_txn_index(fs_, io::join(directory_, segment_file_name(base, kTxnIndexSuffix))));
+    transactions_->begin_segment(base, is_active(base) ? std::nullopt : std::optional(next_base_), std::move(content));
+    const auto snapshot = read_sound_snapshot(fs_, directory_, base);
+    if (snapshot && *snapshot) transactions_->see_snapshot(base, **snapshot);
+    return {};
+  }
+
   void transactions(Offset base, bool there) {
-    const std::optional<IndexFault> fault = transactions_.end_segment();
+    TxnIndexVerdict verdict = transactions_->end_segment();
+    const std::optional<IndexFault>& fault = verdict.fault;
     if (!fault) return;
+    check_.right_txn_indexes[base] = std::move(verdict.entries);
     add({.file = segment_file_name(base, kTxnIndexSuffix), .finding = there ? RecoveryFinding::wrong_entries : RecoveryFinding::missing,
          .position = there ? std::optional(fault->position) : std::nullopt, .why = fault->why, .at_next_start = RecoveryAction::rebuilt,
          .kafka = "shows aborted records as committed, or fails reads"});
@@ -660,7 +474,9 @@ class PartitionChecker {
   std::map<Offset, SegmentFiles> segments_;
   std::vector<Offset> snapshots_;
   std::vector<EpochEntry> epochs_;  // as the batches tell them
-  TransactionFollower transactions_;
+  std::optional<TxnIndexAudit> transactions_;
+  Offset indexed_base_{0};  // of the segment that is looked at, or of the one that a split will make of it
+  bool recovery_splits_at_it_ = false;
   Offset next_base_{INT64_MAX};  // of the segment behind the one that is looked at
   Offset first_unflushed_{0};
   bool cut_ = false;

@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,7 @@
 #include "storage/checkpoint_file.h"
 #include "storage/partition_log.h"
 #include "storage/recovery_verdict.h"
+#include "storage/txn_index.h"
 
 namespace cordwood::storage {
 
@@ -49,6 +51,8 @@ struct CheckedSegment {
   std::int64_t batches = 0;
   std::int64_t records = 0;
   bool is_whole = false;  // good batches one behind the other, and nothing else
+  // An index names this offset after the last batch, so the file has probably lost its end.
+  std::optional<Offset> indexed_after_end;
   bool operator==(const CheckedSegment&) const = default;
 };
 
@@ -62,6 +66,12 @@ struct PartitionCheck {
   ByteCount bytes;           // of .log files
   Offset log_start{0};       // of the first segment
   Offset log_end{0};
+  Offset served_from{0};  // the log start offset of the context
+  // The log once reached this offset, according to the recovery point and the producer snapshots.
+  Offset known_end{0};
+  bool known_end_is_exact = false;  // a clean shutdown recorded it
+  // The entries that each wrong or missing .txnindex must hold, by the base offset of its segment.
+  std::map<Offset, std::vector<AbortedEntry>> right_txn_indexes;
 
   bool is_damaged() const;
 };
@@ -80,6 +90,8 @@ struct CheckContext {
   bool is_in_use = false;  // a broker writes: what is not finished at the end is no damage
   std::atomic<std::int64_t>* bytes_done = nullptr;  // counted up while it goes on
   const std::atomic<bool>* interrupted = nullptr;   // ends it early
+  // False if `last_stop` only sets the standard for the files, and no clean shutdown is known to have happened.
+  bool last_stop_is_known = true;
 };
 
 // What the files of `log_dir` tell the next start about a partition of it; what cannot be read tells nothing.
