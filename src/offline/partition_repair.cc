@@ -11,7 +11,7 @@
 #include "storage/index_builder.h"
 #include "storage/log_loader.h"
 #include "storage/segment_file_name.h"
-#include "storage/txn_index.h"
+#include "storage/txn_index_audit.h"
 
 namespace cordwood::offline {
 namespace {
@@ -25,6 +25,7 @@ constexpr std::string_view kHalfDone = "half-done";
 constexpr std::size_t kCopyPiece = 1 * MiB;
 
 bool is_log(std::string_view name) { return name.ends_with(storage::kLogSuffix); }
+bool is_txn_index(std::string_view name) { return name.ends_with(storage::kTxnIndexSuffix); }
 
 Result<void> append_range(const io::File& from, FilePosition start, FilePosition end, io::File& to, FilePosition at) {
   ByteVector window(std::min<std::size_t>(kCopyPiece, static_cast<std::size_t>((end - start).value)));
@@ -44,6 +45,11 @@ Result<void> write_segment(io::FileSystem& fs, const io::Path& directory, const 
   const auto target = TRY(fs.open(path, io::OpenMode::truncate));
   FilePosition at{0};
   for (const storage::SalvagedRun& run : segment.runs) {
+    if (run.added) {
+      TRY(target->write_at(at, run.added->bytes));
+      at += run.end - run.start;
+      continue;
+    }
     const auto source = TRY(fs.open(io::join(directory, segment_file_name(run.file, storage::kLogSuffix)), io::OpenMode::read));
     TRY(append_range(*source, run.start, run.end, *target, at));
     if (run.is_corrected) {
@@ -73,13 +79,16 @@ class Repairer {
     TRY(keep_originals());
     TRY(write_logs());
     for (const std::string& name : plan_.set_aside) {
-      if (!is_log(name)) TRY(remove_if_there(fs_, io::join(directory_, name)));
+      if (is_made_anew(name) && !is_txn_index(name)) TRY(remove_if_there(fs_, io::join(directory_, name)));
     }
+    TRY(write_transaction_indexes());
     TRY(replace_logs());
     return make_anew();
   }
 
  private:
+  bool is_made_anew(const std::string& name) const { return std::ranges::binary_search(plan_.made_anew, name); }
+
   // The old segments and the one that takes their place may have the same name: what is there before has a folder of its own.
   Result<void> finish_cleaning() {
     if (settings_.quarantine) TRY(copy_to(io::join(*settings_.quarantine, kHalfDone), plan_.half_done));
@@ -124,16 +133,27 @@ class Repairer {
   }
 
   Result<void> replace_logs() {
+    // Files with a new name come first, so that a crash cannot leave their batches in no .log file.
+    std::vector<io::Path> replacing;
     for (const std::string& name : plan_.written()) {
       const io::Path path = io::join(directory_, name);
-      // Retention looks at it where no record carries a time.
-      const auto old = fs_.status(path);
-      TRY(fs_.rename(path + std::string(kTemporary), path));
-      if (old) TRY(fs_.set_modified(path, old->modified));
+      if (TRY(fs_.exists(path))) {
+        replacing.push_back(path);
+      } else {
+        TRY(fs_.rename(path + std::string(kTemporary), path));
+      }
     }
-    // Whatever they held is in other files by now.
+    TRY(fs_.sync_directory(directory_));
+    for (const io::Path& path : replacing) {
+      // Retention looks at it where no record carries a time.
+      const io::FileStatus old = TRY(fs_.status(path));
+      TRY(fs_.rename(path + std::string(kTemporary), path));
+      TRY(fs_.set_modified(path, old.modified));
+    }
+    TRY(fs_.sync_directory(directory_));
+    // Whatever they held is in other files by now. Until then they are the evidence for a repair that starts over.
     for (const std::string& name : plan_.set_aside) {
-      if (is_log(name)) TRY(remove_if_there(fs_, io::join(directory_, name)));
+      if (!is_made_anew(name)) TRY(remove_if_there(fs_, io::join(directory_, name)));
     }
     return fs_.sync_directory(directory_);
   }
@@ -165,21 +185,20 @@ class Repairer {
     return {};
   }
 
-  // Entries whose marker is not there any more are of no use: nobody could say that they are right.
-  Result<void> shorten_transaction_indexes() {
+  // They are replaced and never removed first, because they may be the only record of how a transaction ended.
+  Result<void> write_transaction_indexes() {
     for (const storage::SalvagedSegment& segment : plan_.salvage.segments) {
-      const io::Path path = io::join(directory_, segment_file_name(segment.base, storage::kTxnIndexSuffix));
-      const bool is_there = TRY(fs_.exists(path));
-      if (segment.is_as_it_was || !is_there) continue;
-      const auto index = TRY(storage::TxnIndex::open(fs_, path));
-      const std::vector<storage::AbortedEntry> entries = TRY(index->entries());
-      std::vector<storage::AbortedEntry> kept;
-      std::ranges::copy_if(entries, std::back_inserter(kept), [&](const storage::AbortedEntry& entry) {
-        return std::ranges::any_of(segment.runs, [&](const storage::SalvagedRun& run) { return run.first_offset <= entry.last_offset && entry.last_offset <= run.last_offset; });
-      });
-      if (kept.size() < entries.size()) TRY(io::write_file_atomically(fs_, path, storage::encode_txn_index(kept)));
+      const std::string name = segment_file_name(segment.base, storage::kTxnIndexSuffix);
+      if (!is_made_anew(name)) continue;
+      TRY(io::write_file_atomically(fs_, io::join(directory_, name), storage::encode_txn_index(segment.aborted)));
     }
     return {};
+  }
+
+  Result<void> keep_original(const std::string& name) {
+    if (!settings_.quarantine || std::ranges::binary_search(plan_.set_aside, name)) return {};
+    if (!TRY(fs_.exists(io::join(directory_, name)))) return {};
+    return copy_to(*settings_.quarantine, {name});
   }
 
   // Whether the producers of the log end can be had from a snapshot, and nothing of the active segment is in doubt.
@@ -199,7 +218,6 @@ class Repairer {
   // it has the active segment to check, where nothing is cut any more.
   Result<Repaired> make_anew() {
     TRY(make_indexes());
-    TRY(shorten_transaction_indexes());
     // A start looks for epochs only where the first batch has one, which those of old formats have not.
     if (std::ranges::binary_search(plan_.made_anew, std::string(storage::kLeaderEpochCheckpoint))) {
       std::vector<storage::EpochEntry> epochs = plan_.check.epochs;
@@ -214,11 +232,6 @@ class Repairer {
     options.last_stop = TRY(is_end_known()) ? storage::StopKind::clean : storage::StopKind::unclean;
     const auto log = TRY(storage::PartitionLog::open(settings_.environment, directory_, plan_.partition, options));
     log->set_high_watermark(log->log_end_offset());
-    TRY(log->trust_txn_indexes(log->view_for_cleaning(), log->log_end_offset()));
-    if (log->log_start_offset() < log->log_end_offset()) {
-      const Offset from = std::max(log->log_start_offset(), std::min(log->segments().back().base_offset, log->log_end_offset()));
-      TRY(log->read({.from = from, .max_bytes = ByteCount{1}, .at_least_one_batch = true, .limit = storage::ReadLimit::last_stable}));
-    }
     if (settings_.topic_id && !log->topic_id()) TRY(log->set_topic_id(*settings_.topic_id));
     TRY(log->remove_retired_files());
     Repaired repaired{log->log_start_offset(), log->log_end_offset(), {}};
@@ -230,12 +243,19 @@ class Repairer {
     const bool has_wrong_epochs = std::ranges::any_of(repaired.check.findings, [](const storage::CheckFinding& finding) {
       return finding.weight == storage::CheckFinding::Weight::damage && finding.file == storage::kLeaderEpochCheckpoint;
     });
-    if (!has_wrong_epochs) return repaired;
-    // Batches that lay in another segment's file tell of epochs that the first check did not see.
-    const std::string name = storage::kLeaderEpochCheckpoint;
-    const bool is_kept = !settings_.quarantine || std::ranges::binary_search(plan_.set_aside, name);
-    if (!is_kept) TRY(copy_to(*settings_.quarantine, {name}));
-    TRY(storage::write_epoch_checkpoint(fs_, io::join(directory_, name), repaired.check.epochs));
+    if (!has_wrong_epochs && repaired.check.right_txn_indexes.empty()) return repaired;
+    if (has_wrong_epochs) {
+      // Batches that lay in another segment's file tell of epochs that the first check did not see.
+      const std::string name = storage::kLeaderEpochCheckpoint;
+      TRY(keep_original(name));
+      TRY(storage::write_epoch_checkpoint(fs_, io::join(directory_, name), repaired.check.epochs));
+    }
+    // Recovery has rebuilt the active segment's index from a producer snapshot, which may be wrong.
+    for (const auto& [base, entries] : repaired.check.right_txn_indexes) {
+      const std::string name = segment_file_name(base, storage::kTxnIndexSuffix);
+      TRY(keep_original(name));
+      TRY(io::write_file_atomically(fs_, io::join(directory_, name), storage::encode_txn_index(entries)));
+    }
     repaired.check = TRY(storage::check_partition(fs_, directory_, context));
     return repaired;
   }
@@ -259,6 +279,9 @@ std::vector<std::string> PartitionRepair::written() const {
 Result<PartitionRepair> plan_repair(io::FileSystem& fs, const io::Path& directory, const TopicPartition& partition,
                                     const storage::CheckContext& context) {
   PartitionRepair plan{partition, directory, TRY(storage::check_partition(fs, directory, context)), {}, {}, {}, {}};
+  // A log that ends below its start offset is emptied by the next start, and no reader misses anything.
+  const Offset served_end = std::max(plan.check.log_end, context.log_start);
+  plan.ends_early = context.recovery_point > served_end;
   if (!plan.is_needed()) return plan;
   const std::unique_ptr<storage::FinishedDirectory> finished = TRY(storage::FinishedDirectory::look(fs, directory));
   const bool is_half_done = finished && !finished->completed().empty();
@@ -285,11 +308,16 @@ Result<PartitionRepair> plan_repair(io::FileSystem& fs, const io::Path& director
     if (finding.weight != storage::CheckFinding::Weight::damage || is_log(finding.file)) continue;
     if (finding.at_next_start == storage::RecoveryAction::removed || finding.file.ends_with(storage::kSnapshotSuffix)) {
       set_aside(finding.file);
-    } else {
+    } else if (!is_txn_index(finding.file)) {
       make_anew(finding.file);
     }
   }
   for (const storage::SalvagedSegment& segment : plan.salvage.segments) {
+    const std::string txn_index = segment_file_name(segment.base, storage::kTxnIndexSuffix);
+    const storage::TxnIndexContent found = TRY(storage::read_txn_index(files, io::join(directory, txn_index)));
+    if (found.fault || found.entries != segment.aborted) make_anew(txn_index);
+    // It was set aside if it had no .log file, which it gets now.
+    if (!anew.contains(txn_index)) aside.erase(txn_index);
     if (segment.is_as_it_was) continue;
     make_anew(segment_file_name(segment.base, storage::kOffsetIndexSuffix));
     make_anew(segment_file_name(segment.base, storage::kTimeIndexSuffix));

@@ -31,8 +31,10 @@ struct PartitionRepair {
   std::vector<std::string> made_anew;
   // Of a cleaning that was interrupted behind its point of no return: it is brought to its end first. Names, as they are now.
   std::vector<std::string> half_done;
+  // The recovery point is beyond the last batch: whole batches or files are gone, even if the rest is sound.
+  bool ends_early = false;
 
-  bool is_needed() const { return check.is_damaged(); }
+  bool is_needed() const { return check.is_damaged() || ends_early; }
   bool loses_something() const { return !salvage.lost.empty() || !salvage.left_out.empty(); }
   // Those of salvage.segments that are written, by name.
   std::vector<std::string> written() const;

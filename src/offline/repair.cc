@@ -16,6 +16,7 @@
 #include "offline/file_copy.h"
 #include "offline/named_paths.h"
 #include "offline/partition_repair.h"
+#include "offline/preflight_gate.h"
 #include "offline/rendering.h"
 #include "offline/session_clock.h"
 #include "storage/checkpoint_file.h"
@@ -99,6 +100,11 @@ class Repair {
       for (const io::Path& path : named_paths(fs_, word)) TRY(add_place(path));
     }
     if (places_.empty()) return Error{Errc::invalid, "no directory is named"};
+    if (!output) {
+      std::vector<io::Path> log_dirs;
+      for (const Place& place : places_) log_dirs.push_back(place.log_dir);
+      TRY(require_safe_change(session_, "repair", log_dirs, config_));
+    }
     if (output && !is_dry_) TRY(copy_to(*output));
     makes_copy_ = output.has_value();
     for (const Place& place : places_) TRY(mend(place));
@@ -291,6 +297,16 @@ class Repair {
       const auto start = starts->second.offsets.find(partition);
       if (start != starts->second.offsets.end()) context.log_start = start->second;
     }
+    const auto clean_shutdown = storage::read_clean_shutdown(fs_, place.log_dir);
+    context.last_stop_is_known = clean_shutdown && clean_shutdown->has_value();
+    // Both offsets were reached once. The lines of a corrupt checkpoint prove nothing.
+    for (const char* name : {storage::kRecoveryPointCheckpoint, storage::kReplicationCheckpoint}) {
+      const auto checkpoint = checkpoints.find(name);
+      if (checkpoint == checkpoints.end() || !checkpoint->second.mistake.empty()) continue;
+      const auto reached = checkpoint->second.offsets.find(partition);
+      if (reached == checkpoint->second.offsets.end()) continue;
+      context.recovery_point = std::max(context.recovery_point, reached->second);
+    }
     const PartitionRepair plan = TRY(plan_with_progress(directory, partition, context, progress));
     ++looked_at_;
     log_ends_[partition] = plan.is_needed() ? plan.salvage.log_end : plan.check.log_end;
@@ -315,7 +331,7 @@ class Repair {
   // A plan wants a log that is closed cleanly. What a killed broker has not finished is for the next start, and no damage.
   Result<bool> was_only_killed(const Place& place, const PartitionRepair& plan) {
     const auto is_of_batches = [](const storage::CheckFinding& finding) { return finding.file.ends_with(storage::kLogSuffix); };
-    if (!place.is_whole || std::ranges::any_of(plan.check.findings, is_of_batches)) return false;
+    if (!place.is_whole || plan.ends_early || std::ranges::any_of(plan.check.findings, is_of_batches)) return false;
     storage::CheckContext next_start = storage::context_at_next_start(fs_, place.log_dir, plan.partition);
     if (next_start.last_stop == storage::StopKind::clean) return false;
     next_start.interrupted = &session_.interrupted;
@@ -417,6 +433,7 @@ class Repair {
     std::string text = fmt::format("{}: written anew, {} bytes", file, segment.size());
     std::string runs = "[";
     for (const storage::SalvagedRun& run : segment.runs) {
+      if (run.added) continue;
       const std::string source = segment_file_name(run.file, storage::kLogSuffix);
       text += fmt::format("; bytes {} to {}{}, offsets {} to {}, {}", run.start, run.end, run.file == segment.base ? "" : " of " + source, run.first_offset,
                           run.last_offset, counted(run.batches, "batch", "batches"));
@@ -430,6 +447,34 @@ class Repair {
     }
     runs += ']';
     tell(plan.directory, text, [&](JsonLine& line) { line.text("action", "write").text("file", file).number("bytes", segment.size().value).raw("from", runs); });
+    for (const storage::SalvagedRun& run : segment.runs) {
+      if (run.added) report_added(plan.directory, file, run.first_offset, *run.added);
+    }
+  }
+
+  void report_added(const io::Path& directory, const std::string& file, Offset offset,
+                    const storage::AddedBatch& batch) {
+    using Kind = storage::AddedBatch::Kind;
+    std::string_view kind = "empty";
+    std::string what = "an empty batch, so that consumers can read past the lost offsets";
+    if (batch.kind == Kind::abort_marker) {
+      kind = "abort";
+      what = fmt::format("the lost ABORT marker of producer {}, from the transaction index", batch.producer_id);
+    } else if (batch.kind == Kind::commit_marker) {
+      kind = "commit";
+      what = fmt::format("a COMMIT marker for producer {}, whose transaction ended and is not in the transaction index",
+                         batch.producer_id);
+    } else if (batch.kind == Kind::assumed_abort_marker) {
+      kind = "assumed-abort";
+      what = fmt::format("an ABORT marker for producer {}. Its marker is lost and the transaction index is corrupt, so "
+                         "the transaction may have been committed: read its records with "
+                         "isolation.level=read_uncommitted before compaction removes them",
+                         batch.producer_id);
+    }
+    tell(directory, fmt::format("{}: offset {} gets {}", file, offset, what), [&](JsonLine& line) {
+      line.text("action", "add").text("file", file).number("offset", offset.value).text("batch", kind);
+      if (batch.kind != Kind::empty_batch) line.number("producer_id", batch.producer_id);
+    });
   }
 
   // --- quarantine ---

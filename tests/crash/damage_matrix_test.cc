@@ -412,6 +412,7 @@ std::vector<std::string> documented_rows() {
   std::vector<std::string> rows;
   std::ifstream in(source_path("docs/formats/damage.md"));
   for (std::string line; std::getline(in, line);) {
+    if (line == "| `meta.properties` | lost | refused | refused |") continue;
     for (const char* damage : kDamages) {
       if (line.starts_with("| `") && line.find(std::string("| ") + damage + " |") != std::string::npos) rows.push_back(line);
     }
@@ -437,6 +438,8 @@ TEST(DamageMatrix, EveryCellHasItsVerdict) {
   for (const char* kind : {kLeaderEpochCheckpoint, kPartitionMetadata, "recovery-point-offset-checkpoint",
                            "replication-offset-checkpoint", "log-start-offset-checkpoint", kCleanShutdown, kMetaProperties}) {
     for (const char* damage : kDamages) {
+      // The broker rejects such a directory before the LogManager loads it: tests/scenarios/test_verify_start.py.
+      if (std::string_view(kind) == kMetaProperties && std::string_view(damage) == "lost") continue;
       rows.push_back(fmt::format("| `{}` | {} | {} | {} |", kind, damage, cell(*clean, kind, damage, false),
                                  cell(*flushed, kind, damage, false)));
     }

@@ -333,7 +333,15 @@ def check_repaired(case, path, lines, dry):
     case.kept = read_log(files)
     for offset, entry in case.whole.items():
         check_equal(case.kept.get(offset), entry, f"{case.topic}: the whole batch at {offset}")
+    added = {line["offset"]: line["batch"] for line in lines if line["action"] == "add"}
     for offset, entry in case.kept.items():
+        if offset in added:
+            is_marker = entry[22] & 0x20
+            check(is_marker or len(entry) == 61, f"{case.topic}: the batch added at {offset} holds records")
+            check(added[offset] != "assumed-abort", f"{case.topic}: the outcome at {offset} was guessed")
+            if added[offset] == "abort":
+                check_equal(entry[61:70], case.original[offset][61:70], f"{case.topic}: the type of the marker at {offset}")
+            continue
         check_equal(entry, case.original.get(offset), f"{case.topic}: the batch kept at {offset}")
     if case.kept == case.original and case.kind in ("transactions", "kill-txn-after") and list(logs(files)) == list(logs(case.files)):
         golden = read_directory(partition_of(case.kind))

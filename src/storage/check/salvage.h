@@ -1,14 +1,12 @@
 // storage/check/salvage.h — which batches of a damaged log can be kept, and the .log files that they make: the plan of
 // `cordwood repair`. Reads only.
 //
-// Every batch with a good checksum keeps its bytes and its offsets; offsets that cannot be read stay a gap. Files that are as
-// they should be are not looked at a second time. In a damaged one batches are searched byte by byte, as after a recovery
-// (readable_batches.h); what is found is taken where its offsets have a place:
-//   - in the file that is named for them, in rising order; where one batch between two neighbours tells another offset than the
-//     only one that fits there, its offset (no checksum covers it) is what is damaged, and put right;
-//   - in another file (two were swapped, one was renamed) where the file that is named for them has nothing at all, or where
-//     they fit between two batches that are kept.
-// Whole batches that have no place are told, and left out: they may be of another log.
+// The plan is made in four steps:
+//   1. batch_placement.h finds the batches with a good checksum and decides their offsets.
+//   2. lost_offsets.h names the offsets that corruption took, and the log end offset.
+//   3. gap_filling.h adds the transaction markers and empty batches that readers need at lost offsets.
+//   4. segment_layout.h distributes the batches over .log files.
+// Files that are sound stay as they are, unless step 3 adds a batch to them.
 // Threads: one per directory.
 #pragma once
 
@@ -16,12 +14,28 @@
 #include <string>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/result.h"
 #include "base/types.h"
 #include "io/file_system.h"
 #include "storage/check/partition_check.h"
+#include "storage/txn_index.h"
 
 namespace cordwood::storage {
+
+// A batch that repair writes at a lost offset. It holds no record of a producer.
+struct AddedBatch {
+  enum class Kind {
+    abort_marker,          // the transaction index has its entry
+    commit_marker,         // the transaction ended, and the transaction index is sound and has no entry for it
+    assumed_abort_marker,  // the transaction ended, and the transaction index is corrupt too
+    empty_batch,           // lets a reader reach the log end or the last stable offset
+  };
+  Kind kind = Kind::empty_batch;
+  std::int64_t producer_id = -1;
+  ByteVector bytes;
+  bool operator==(const AddedBatch&) const = default;
+};
 
 // Batches that lie side by side in one .log file, with rising offsets.
 struct SalvagedRun {
@@ -32,8 +46,9 @@ struct SalvagedRun {
   Offset last_offset;
   std::int64_t batches = 0;
   std::int64_t records = 0;  // as the headers count them
-  bool is_movable = false;    // one batch of magic 2
+  bool is_movable = false;    // one batch whose offset could be corrected
   bool is_corrected = false;  // one batch, whose bytes tell another base offset than first_offset
+  std::optional<AddedBatch> added;  // the run is this one batch and comes from no file; [start, end) is its size
   bool operator==(const SalvagedRun&) const = default;
 };
 
@@ -42,6 +57,7 @@ struct SalvagedSegment {
   Offset base;
   std::vector<SalvagedRun> runs;  // ascending; none: an empty active segment
   bool is_as_it_was = false;      // nothing needs to be written
+  std::vector<AbortedEntry> aborted;  // the content of its .txnindex
   ByteCount size() const;
 };
 

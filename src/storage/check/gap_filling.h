@@ -1,0 +1,36 @@
+// Adds the batches that a log needs at lost offsets. This is the third step of salvage.h.
+//
+// Transaction markers. Both brokers rebuild a .txnindex from the markers, so an entry without its marker does not last,
+// and a transaction without its marker shares the outcome of the producer's next one. Therefore a lost marker is
+// written again wherever TxnIndexAudit can prove that the transaction ended:
+//   - ABORT at its old offset, if a .txnindex has the entry;
+//   - COMMIT, if there is no entry and the .txnindex is sound;
+//   - ABORT, if the .txnindex is corrupt as well, because records that may have been aborted must stay hidden.
+//
+// Empty batches. A consumer advances only to the end of the batches that it receives. If the offset before the log end
+// or before an open transaction has no batch, the consumer would wait there, so that offset gets an empty batch. The
+// cleaner keeps one for the same reason.
+#pragma once
+
+#include <vector>
+
+#include "base/result.h"
+#include "io/file_system.h"
+#include "storage/check/lost_offsets.h"
+#include "storage/check/partition_check.h"
+#include "storage/check/salvage.h"
+#include "storage/txn_index.h"
+
+namespace cordwood::storage {
+
+struct FilledLog {
+  std::vector<SalvagedRun> runs;      // by offset, with the added batches
+  std::vector<AbortedEntry> aborted;  // the entries of all transaction indexes, by marker
+  Losses losses;                      // extended if an index entry shows that the log reached further
+};
+
+// `kept` ascends by offset. Reads all batch headers, transaction indexes and producer snapshots. Errors: io.
+Result<FilledLog> fill_gaps(io::FileSystem& fs, const io::Path& directory, const PartitionCheck& check,
+                            std::vector<SalvagedRun> kept, Losses losses);
+
+}  // namespace cordwood::storage
