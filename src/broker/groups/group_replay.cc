@@ -3,16 +3,19 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "broker/preflight/record_types.h"
 #include "record/control_record.h"
 
 namespace cordwood::broker::groups {
 namespace {
 
-// The key types of Kafka 4.4.0, as listed in offline/records/group_coordinator_records.schema.
 UnservedType unserved_type_of(std::int16_t key_type) {
-  if ((key_type >= 3 && key_type <= 8) || key_type == 16) return UnservedType::consumer;
-  if (key_type >= 10 && key_type <= 15) return UnservedType::share;
-  if (key_type == 17 || (key_type >= 19 && key_type <= 23)) return UnservedType::streams;
+  for (const preflight::RecordType& type : preflight::record_types()) {
+    if (type.id != key_type || type.topic != "__consumer_offsets") continue;
+    if (type.name.starts_with("ConsumerGroup")) return UnservedType::consumer;
+    if (type.name.starts_with("ShareGroup")) return UnservedType::share;
+    if (type.name.starts_with("StreamsGroup")) return UnservedType::streams;
+  }
   return UnservedType::unknown;
 }
 
