@@ -22,7 +22,8 @@ bool is_all_zeros(BytesView bytes) {
 
 }  // namespace
 
-Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io::Path& to, ByteCount size, CopyUse use) {
+Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io::Path& to, ByteCount size,
+                             CopyUse use) {
   const std::optional<FileMode> mode = to.empty() ? std::nullopt : mode_for_copy(fs, from, use);
   const auto source = TRY(fs.open(from, io::OpenMode::read));
   std::shared_ptr<io::File> target;
@@ -59,7 +60,8 @@ Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path) {
 Error undo(io::FileSystem& fs, const std::vector<io::Path>& made, const Error& why) {
   for (const io::Path& path : made) {
     const Result<io::FileStatus> status = fs.status(path);
-    const Result<void> removed = status && !status->is_directory ? fs.remove_file(path) : fs.remove_directory_tree(path);
+    const Result<void> removed =
+        status && !status->is_directory ? fs.remove_file(path) : fs.remove_directory_tree(path);
     if (!removed) {
       return Error{why.code, fmt::format("{}; {} is not complete: remove it", why.message(), path)};
     }

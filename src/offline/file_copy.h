@@ -1,4 +1,5 @@
-// offline/file_copy.h — a file copied as it is, with its checksum on the way; the steps that backup and restore share.
+// offline/file_copy.h — a file copied as it is, with its checksum on the way.
+// Also the steps that backup and restore share.
 #pragma once
 
 #include <cstdint>
@@ -17,16 +18,17 @@ struct CopiedFile {
   std::uint32_t crc = 0;  // CRC-32C
 };
 
-// Copies the first `size` bytes, or as many as there are, and answers how many and their checksum. With an empty `to` it only
-// reads. Durable when it returns, but for the name. Errors: exists; io, no_space.
-// The copy has the source's mode before its first byte is written.
+// Copies the first `size` bytes, or as many as there are, and answers how many and their checksum. With an empty `to`
+// it only reads. Durable when it returns, but for the name. Errors: exists; io, no_space. The copy has the source's
+// mode before its first byte is written.
 Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io::Path& to, ByteCount size,
                              CopyUse use = CopyUse::backup);
 
 // Fails with Errc::exists unless `path` is absent or an empty directory.
 Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path);
 
-// Removes an incomplete copy, so that it neither fills the disk nor is started on. Returns `why`, extended by the outcome.
+// Removes an incomplete copy, so that it neither fills the disk nor is started on. Returns `why`, extended by the
+// outcome.
 Error undo(io::FileSystem& fs, const std::vector<io::Path>& made, const Error& why);
 
 // Runs `work(i)` for each i in [0, count) on all cores until one call fails. Returns the first failure.

@@ -161,9 +161,10 @@ Result<void> take_over_sources(Session& session, TopicTakeover& takeover, const 
 void warn_of_open_transactions(Session& session, const storage::PartitionLog& log) {
   for (const storage::ProducerEntry& producer : log.active_producers()) {
     if (!producer.current_txn_first_offset) continue;
-    session.err.print("cordwood import: {}: producer {} has an open transaction at offset {}. Consumers with "
-                      "isolation.level=read_committed stop there.\n",
-                      log.partition().to_string(), producer.producer_id, *producer.current_txn_first_offset);
+    session.err.print(
+        "cordwood import: {}: producer {} has an open transaction at offset {}. Consumers with "
+        "isolation.level=read_committed stop there.\n",
+        log.partition().to_string(), producer.producer_id, *producer.current_txn_first_offset);
   }
 }
 
@@ -224,8 +225,8 @@ Result<int> import_directories(const Options& options, Session& session) {
       line.end();
       session.out.write(out);
     } else {
-      session.out.print("{}: offsets {} to {}, {}, topic id {}\n", source.partition.to_string(), log->log_start_offset(),
-                        log->log_end_offset(), human_size(log->size()), topic_id);
+      session.out.print("{}: offsets {} to {}, {}, topic id {}\n", source.partition.to_string(),
+                        log->log_start_offset(), log->log_end_offset(), human_size(log->size()), topic_id);
     }
   }
   TRY(logs->close());
@@ -242,11 +243,12 @@ int run_import(const cli::Command& self, const cli::Words& words, Session& sessi
 extern const cli::Command import_command{
     .name = "import",
     .summary = "make topics of partition directories from elsewhere",
-    .details = "The directories are copied into the first log directory and keep their modes. The topics keep their ids; "
-               "no topic of that name or id may exist. If a metadata log lies beside the directories, the topics also "
-               "keep their partition count and their own settings. No default of the broker removes their records: "
-               "unless a topic has its own values, it gets retention.ms=-1, retention.bytes=-1 and "
-               "cleanup.policy=delete. Producer ids that this broker has already handed out are replaced in the copy.",
+    .details =
+        "The directories are copied into the first log directory and keep their modes. The topics keep their ids; "
+        "no topic of that name or id may exist. If a metadata log lies beside the directories, the topics also "
+        "keep their partition count and their own settings. No default of the broker removes their records: "
+        "unless a topic has its own values, it gets retention.ms=-1, retention.bytes=-1 and "
+        "cleanup.policy=delete. Producer ids that this broker has already handed out are replaced in the copy.",
     .grammar = &kImportGrammar,
     .run = run_import,
 };

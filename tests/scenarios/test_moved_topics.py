@@ -288,3 +288,23 @@ def test_a_read_only_backup_is_restored_writable(cordwood, golden, tmp_path):
         path.chmod(0o700 if path.is_dir() else 0o400)
     cordwood("restore", "saved", "new")
     assert modes(tmp_path / "new") == {(True, "0o700"), (False, "0o600")}
+
+
+def test_topics_are_restored_from_several_directories(cordwood, start_broker, tmp_path):
+    def start(name):
+        metadata_dir = tmp_path / f"{name}-metadata"
+        return start_broker(f"{name}-a", f"{name}-b", settings={"metadata.log.dir": metadata_dir})
+
+    old = start("old")
+    with Client(old) as client:
+        wire.create_topic(client, "users", 2, {"cleanup.policy": "compact"})
+        producer = client.new_producer()
+        for partition in (0, 1):
+            producer.send(client, "users", [(b"key", b"old")], partition)
+    old.stop()
+    cordwood("backup", "old-a,old-b,old-metadata", "saved")
+    cordwood("restore", "saved", "new-a,new-b,new-metadata", "users")
+    with Client(start("new")) as client:
+        assert client.own_configs("users")["cleanup.policy"] == "compact"
+        producer = client.new_producer()
+        assert [producer.send(client, "users", [(b"key", b"new")], partition) for partition in (0, 1)] == [1, 1]

@@ -17,7 +17,9 @@
 namespace cordwood::broker::metadata {
 namespace {
 
-bool is_coordinator_topic(const std::string& name) { return name == kConsumerOffsets || name == kTransactionState; }
+bool is_coordinator_topic(const std::string& name) {
+  return name == kConsumerOffsets || name == kTransactionState;
+}
 
 std::vector<std::pair<std::string, std::string>> configs_of_adopted_topic(const std::string& name) {
   if (is_coordinator_topic(name)) {
@@ -50,8 +52,10 @@ Result<void> add_adopted_partition(io::FileSystem& fs, AdoptedTopic& topic, Part
   const auto epochs =
       TRY(empty_if_corrupt(storage::read_epoch_checkpoint(fs, io::join(path, storage::kLeaderEpochCheckpoint))));
   // After a kill the file may lack the last epochs, and a lower epoch must never follow a higher one in the log.
-  const std::int32_t leader_epoch = std::max(survey.highest_leader_epoch, epochs.empty() ? 0 : epochs.back().epoch.value);
-  const auto [at, is_first] = topic.partitions.try_emplace(index.value, AdoptedPartition{path, directory_id, leader_epoch});
+  const std::int32_t leader_epoch =
+      std::max(survey.highest_leader_epoch, epochs.empty() ? 0 : epochs.back().epoch.value);
+  const auto [at, is_first] =
+      topic.partitions.try_emplace(index.value, AdoptedPartition{path, directory_id, leader_epoch});
   if (!is_first) return Error{Errc::invalid, fmt::format("{} and {} are the same partition", at->second.path, path)};
   return {};
 }
@@ -76,8 +80,8 @@ Result<void> expect_any_segment(io::FileSystem& fs, const AdoptedTopic& topic) {
 }
 
 // Without `random`, a topic that has no id is an error.
-Result<std::vector<MetadataRecord>> adopt_all_topics(io::FileSystem& fs, const storage::LogManager& logs, NodeId node_id,
-                                                     Random* random) {
+Result<std::vector<MetadataRecord>> adopt_all_topics(io::FileSystem& fs, const storage::LogManager& logs,
+                                                     NodeId node_id, Random* random) {
   std::vector<MetadataRecord> records;
   std::int64_t next_producer_id = 0;
   std::vector<AdoptedTopic> topics = TRY(find_topics_to_adopt(fs, logs, [](const std::string&) { return true; }));
@@ -94,7 +98,8 @@ Result<std::vector<MetadataRecord>> adopt_all_topics(io::FileSystem& fs, const s
     next_producer_id = std::max(next_producer_id, topic.next_producer_id);
   }
   if (next_producer_id > 0) {
-    records.push_back(next_producer_id_record(producer_id_block_start(next_producer_id), node_id, kDefaultMetadataVersion));
+    records.push_back(
+        next_producer_id_record(producer_id_block_start(next_producer_id), node_id, kDefaultMetadataVersion));
   }
   return records;
 }
@@ -115,7 +120,8 @@ Result<std::vector<AdoptedTopic>> find_topics_to_adopt(io::FileSystem& fs, const
       if (!is_wanted(name->partition.topic)) continue;
       AdoptedTopic& topic = found[name->partition.topic];
       topic.name = name->partition.topic;
-      TRY(add_adopted_partition(fs, topic, name->partition.partition, io::join(directory.path, entry.name), directory.id));
+      TRY(add_adopted_partition(fs, topic, name->partition.partition, io::join(directory.path, entry.name),
+                                directory.id));
     }
   }
   std::vector<AdoptedTopic> topics;
@@ -163,7 +169,8 @@ Result<std::vector<MetadataRecord>> adopted_records(const storage::LogEnvironmen
   return adopt_all_topics(*environment.fs, logs, node_id, environment.random);
 }
 
-Result<std::vector<MetadataRecord>> adopted_records(io::FileSystem& fs, const storage::LogManager& logs, NodeId node_id) {
+Result<std::vector<MetadataRecord>> adopted_records(io::FileSystem& fs, const storage::LogManager& logs,
+                                                    NodeId node_id) {
   return adopt_all_topics(fs, logs, node_id, nullptr);
 }
 

@@ -1,8 +1,8 @@
 // Turns partition directories that no metadata log names into topics of this broker.
 //
 // A start does this when the metadata log is lost or the controller ran elsewhere (Kafka would hide such partitions as
-// strays); `cordwood import` and `cordwood restore` use the same code. Names and ids come from the directories and their
-// partition.metadata. Adoption guarantees three things:
+// strays); `cordwood import` and `cordwood restore` use the same code. Names and ids come from the directories and
+// their partition.metadata. Adoption guarantees three things:
 //
 //   1. No default of the broker deletes or compacts records of an adopted topic.
 //   2. Producer ids that the partitions contain are never handed out again.
@@ -37,9 +37,9 @@ struct AdoptedTopic {
   std::int64_t next_producer_id = 0;  // above every producer id in its partitions
 };
 
-// Returns the topics in the online log directories for which `is_wanted` holds, sorted by name. Reads every batch header
-// of these topics and writes nothing. Fails with Errc::invalid if two directories of a topic have different ids or a
-// partition is in two log directories.
+// Returns the topics in the online log directories for which `is_wanted` holds, sorted by name. Reads every batch
+// header of these topics and writes nothing. Fails with Errc::invalid if two directories of a topic have different ids
+// or a partition is in two log directories.
 Result<std::vector<AdoptedTopic>> find_topics_to_adopt(io::FileSystem& fs, const storage::LogManager& logs,
                                                        const std::function<bool(const std::string&)>& is_wanted);
 
