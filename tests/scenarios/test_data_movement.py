@@ -1,0 +1,347 @@
+"""A seeded property test that composes everything that moves data.
+
+After every step:
+
+  - acknowledged records are readable once and in order, unless retention, compaction or reported corruption removed
+    them;
+  - aborted records stay hidden, and group offsets stay;
+  - `repair` keeps at least what a plain start keeps;
+  - `verify` is clean only if a start succeeds.
+
+A stopped directory is checked by starting a copy, so the next tool still meets it as the last one left it.
+Repeat a run with CORDWOOD_SEED=N ./dev scenario -k test_any_sequence.
+"""
+
+import copy
+import itertools
+import os
+import random
+import shutil
+import subprocess
+
+import harness
+import pytest
+import wire
+from data_model import Cleanup, Model, Outcome, Partition, Topic
+from log_client import CONTROL, HEADER_SIZE, Batch, Client, LogWriter, now_ms
+
+SETTINGS = {"offsets.topic.num.partitions": 3, "log.cleaner.enable": "false", "log.initial.task.delay.ms": 3_600_000}
+STRICT_DEFAULTS = "log.retention.bytes=0\nlog.retention.ms=1\nlog.cleanup.policy=compact,delete\n"
+HOUR_MS = 3_600_000
+CONFIGS = {
+    Cleanup.DEFAULT: {},
+    Cleanup.EXPIRING: {"cleanup.policy": "delete", "retention.ms": str(HOUR_MS), "retention.bytes": "-1"},
+    Cleanup.COMPACTED: {"cleanup.policy": "compact"},
+}
+METADATA = "__cluster_metadata-0"
+
+
+def copy_directory(source, target):
+    # The index files of a killed broker are large and sparse.
+    subprocess.run(["cp", "-a", "--sparse=always", source, target], check=True)
+    return target
+
+
+class History:
+    """One log directory, its model, and the operations on both."""
+
+    def __init__(self, seed, folder, cordwood, start_broker):
+        self.random = random.Random(seed)
+        self.folder = folder
+        self.cordwood = cordwood
+        self.start_broker = start_broker
+        self.numbers = itertools.count()
+        self.directory = self.new_path("data")
+        self.broker = None
+        self.model = Model()
+        self.producers = []
+        self.backups = []
+        (folder / "strict.properties").write_text(STRICT_DEFAULTS)
+        (folder / "empty.properties").touch()
+
+    def new_path(self, prefix):
+        return self.folder / f"{prefix}{next(self.numbers)}"
+
+    def tool(self, *args, **options):
+        print("    cordwood", *(getattr(arg, "name", arg) for arg in args))
+        return self.cordwood(*args, **options)
+
+    def some(self, items):
+        return self.random.sample(sorted(items), self.random.randint(1, len(items)))
+
+    def records(self):
+        # Batches of equal size have equal sequence numbers, so a confusion of producers makes a false duplicate.
+        return [(b"k%d" % self.random.randrange(4), b"v%d" % next(self.numbers)) for _ in range(2)]
+
+    def run(self, rounds, operations):
+        """Alternates client work with two or three tools. `operations` yields the names of the tools."""
+        for _ in range(rounds):
+            self.broker = self.start_broker(self.directory, settings=SETTINGS)
+            with Client(self.broker) as client:
+                self.model.check(client)
+                self.work(client)
+                self.model.check(client)
+            if self.random.random() < 0.2:
+                self.backup()
+            self.stop()
+            for _ in range(self.random.randint(2, 3)):
+                name = next(operations)
+                print(f"  {name}")
+                getattr(self, name)()
+                self.check_stopped()
+
+    def stop(self):
+        if self.random.random() < 0.5:
+            print("stop")
+            assert self.broker.stop() == 0, self.broker.output()
+        else:
+            print("kill")
+            self.broker.kill()
+
+    def check_stopped(self):
+        verified = self.cordwood("verify", self.directory, check=False)
+        assert verified.returncode == 0, f"verify rejects a sound directory:\n{verified.stdout}{verified.stderr}"
+        self.check_copy(copy_directory(self.directory, self.new_path("check")))
+
+    def check_copy(self, directory):
+        with self.start_broker(directory, settings=SETTINGS) as broker, Client(broker) as client:
+            self.model.check(client)
+        shutil.rmtree(directory)
+
+    # Client work
+
+    def work(self, client):
+        while len(self.model.topics) < 2 or (len(self.model.topics) < 4 and self.random.random() < 0.3):
+            name, cleanup = f"t{next(self.numbers)}", self.random.choice(list(CONFIGS))
+            self.model.topics[name] = Topic(cleanup, [Partition() for _ in range(self.random.randint(1, 2))])
+            wire.create_topic(client, name, len(self.model.topics[name].partitions), CONFIGS[cleanup])
+        self.producers += [client.new_producer(), client.new_producer()]
+        for name, topic in self.model.topics.items():
+            for producer in self.random.sample(self.producers, min(len(self.producers), 4)):
+                self.produce(client, producer, name, topic)
+            if topic.cleanup == Cleanup.KEPT and self.random.random() < 0.3:
+                print(f"{name} becomes compacted")
+                client.set_configs(name, CONFIGS[Cleanup.COMPACTED])
+                topic.cleanup = Cleanup.COMPACTED
+            group, offset = f"group-{self.random.randrange(6)}", next(self.numbers)
+            client.commit(group, name, offset)
+            self.model.group_offsets[group, name] = offset
+
+    def produce(self, client, producer, name, topic):
+        index = self.random.randrange(len(topic.partitions))
+        partition, records = topic.partitions[index], self.records()
+        # Retention stops at the first recent record, so old ones are useful only at the front.
+        is_expired = all(entry.is_expired for entry in partition.entries.values()) and self.random.random() < 0.9
+        offset = producer.send(client, name, records, index, now_ms() - (2 * HOUR_MS if is_expired else 0))
+        partition.add(offset, records, is_expired=is_expired)
+        if self.random.random() < 0.3:
+            assert client.append(name, producer.last_batch, index) == offset, "a retry was stored a second time"
+
+    # Tools
+
+    def backup(self):
+        path = self.new_path("backup")
+        # Hard links would share the corruption that this test causes.
+        self.tool("backup", "--copy", self.directory, path)
+        self.backups.append((path, copy.deepcopy(self.model)))
+
+    def pick_backup(self):
+        if not self.backups or self.random.random() < 0.6:
+            self.backup()
+        path, model = self.random.choice(self.backups[-2:])
+        return path, copy.deepcopy(model)
+
+    def restore_whole(self):
+        backup, self.model = self.pick_backup()
+        self.directory, self.producers = self.new_path("data"), []
+        self.tool("restore", backup, self.directory)
+
+    def restore_topics(self):
+        backup, model = self.pick_backup()
+        names, with_groups = self.some(model.topics), self.random.random() < 0.7
+        self.directory, self.producers = self.new_path("data"), []
+        self.tool("restore", backup, self.directory, *names, *(["--with-groups"] if with_groups else []))
+        offsets = {key: offset for key, offset in model.group_offsets.items() if with_groups and key[1] in names}
+        self.model = Model({name: model.topics[name] for name in names}, offsets)
+        for topic in self.model.topics.values():
+            if topic.cleanup == Cleanup.DEFAULT:
+                topic.cleanup = Cleanup.KEPT
+
+    def adopt(self):
+        shutil.rmtree(self.directory / METADATA)
+        self.start_broker(self.directory, settings=SETTINGS).kill()
+        self.producers = []
+        for topic in self.model.topics.values():
+            topic.cleanup = Cleanup.KEPT
+
+    def import_backed_up(self):
+        """Imports a topic of a backup under a new name. Its producer ids are those of producers that still run."""
+        backup, model = self.pick_backup()
+        old, new = self.random.choice(sorted(model.topics)), f"t{next(self.numbers)}"
+        staging, partitions = self.new_path("staging"), model.topics[old].partitions
+        staging.mkdir()
+        for index in range(len(partitions)):
+            source = copy_directory(backup / "0" / f"{old}-{index}", staging / f"{new}-{index}")
+            (source / "partition.metadata").unlink(missing_ok=True)
+        self.tool("import", self.directory, *sorted(staging.iterdir()))
+        self.model.topics[new] = Topic(Cleanup.KEPT, partitions)
+
+    def import_transactions(self):
+        """Imports interleaved transactions of producers whose ids this broker has handed out or will hand out next."""
+        name, partition = f"t{next(self.numbers)}", Partition()
+        log = LogWriter(self.new_path("staging") / f"{name}-0")
+        newest = max((producer.id for producer in self.producers), default=0)
+        ids = [0, newest, newest // 1000 * 1000 + 1000, newest // 1000 * 1000 + 1001]
+        ongoing = {}
+
+        def end(producer_id):
+            outcome = self.random.choice([Outcome.COMMITTED, Outcome.ABORTED])
+            log.end_transaction(producer_id, commit=outcome == Outcome.COMMITTED)
+            partition.end_offset += 1
+            for offset in ongoing.pop(producer_id):
+                partition.entries[offset].outcome = outcome
+
+        for _ in range(16):
+            producer_id = self.random.choice(ids)
+            if producer_id in ongoing and self.random.random() < 0.6:
+                end(producer_id)
+                continue
+            if self.random.random() < 0.2:
+                log.roll()
+            records = self.records()
+            offset = log.append(producer_id, records, transactional=True)
+            partition.add(offset, records, Outcome.OPEN)
+            ongoing.setdefault(producer_id, []).extend(range(offset, partition.end_offset))
+        for producer_id in list(ongoing):
+            if self.random.random() < 0.85:
+                end(producer_id)
+        self.tool("import", self.directory, log.directory)
+        self.model.topics[name] = Topic(Cleanup.KEPT, [partition])
+
+    def roll(self):
+        self.tool("roll", self.directory)
+
+    def clean(self, *command):
+        """Topics with settings of their own, and moved ones, must withstand any defaults."""
+        protected = [name for name, topic in self.model.topics.items() if topic.cleanup != Cleanup.DEFAULT]
+        if self.random.random() < 0.5:
+            self.roll()
+        if protected:
+            self.tool(*command, self.directory, *protected, "--config", "strict.properties")
+        self.tool(*command, self.directory, "--config", "empty.properties")
+
+    def retain(self):
+        self.clean("retain")
+
+    def compact(self):
+        self.clean("compact", "--force")
+
+    def lose_snapshots(self):
+        for path in self.directory.glob("*/*.snapshot"):
+            path.unlink()
+
+    def damage_small_file(self):
+        """Works on a copy, because a start may rightly be impossible afterwards."""
+        damaged = copy_directory(self.directory, self.new_path("check"))
+        files = [path for path in damaged.rglob("*") if path.is_file() and path.suffix not in (".log", ".checkpoint")]
+        kind = self.random.choice(sorted({path.suffix or path.name for path in files}))
+        path = self.random.choice(sorted(path for path in files if (path.suffix or path.name) == kind))
+        content = self.random.choice([None, b"", bytes(min(path.stat().st_size, 4096)), b"garbage\n" * 5])
+        print(f"    {path.relative_to(damaged)} becomes {content and content[:8]}")
+        path.unlink()
+        if content is not None:
+            path.write_bytes(content)
+        is_clean = self.cordwood("verify", damaged, check=False).returncode == 0
+        try:
+            self.start_broker(damaged, settings=SETTINGS).kill()
+        except harness.TestFailure:
+            assert not is_clean, f"verify is clean, but the broker does not start with a damaged {path.name}"
+            return
+        self.check_copy(damaged)
+
+    def corruptible_batches(self):
+        """Data batches and abort markers. Nothing records the outcome that a lost commit marker had."""
+        for name, topic in self.model.topics.items():
+            for index, partition in enumerate(topic.partitions):
+                for segment in sorted((self.directory / f"{name}-{index}").glob("*.log")):
+                    position = 0
+                    for _, data in wire.batches(segment.read_bytes()):
+                        batch, entry = Batch(data), partition.entries.get(Batch(data).base_offset)
+                        if batch.is_abort() or (entry and entry.outcome != Outcome.OPEN):
+                            yield name, index, segment, position, batch
+                        position += len(data)
+
+    def corrupt_and_repair(self):
+        candidates = list(self.corruptible_batches())
+        markers = [candidate for candidate in candidates if candidate[-1].attributes & CONTROL]
+        if not candidates:
+            return
+        name, index, segment, position, batch = self.random.choice(
+            self.random.choice([candidates, markers or candidates])
+        )
+        at = self.random.choice([11, 18, 47, self.random.randrange(HEADER_SIZE, len(batch.data))])
+        print(f"    byte {at} of the batch at offset {batch.base_offset} of {name}-{index}")
+        content = bytearray(segment.read_bytes())
+        content[position + at] ^= 1 << self.random.randrange(8)
+        segment.write_bytes(content)
+        assert self.cordwood("verify", self.directory, check=False).returncode == 1, "verify misses the corruption"
+
+        plain_start = self.read_copy(name, index)
+        repair = self.tool("repair", self.directory, check=False)
+        repaired = self.read_copy(name, index)
+        assert set(plain_start[0]) <= set(repaired[0]), "repair kept less than a plain start"
+
+        partition = self.model.topics[name].partitions[index]
+        lost = set(partition.entries) - {record.offset for record in repaired[0]}
+        assert lost <= set(range(batch.base_offset, batch.last_offset + 1)), f"repair lost the sound offsets {lost}"
+        assert not lost or (repair.returncode == 1 and "lost" in repair.stdout), "repair did not report the loss"
+        for offset in lost:
+            del partition.entries[offset]
+        # A corrupt last batch cannot be told from a torn write, so the log may end before it.
+        if batch.last_offset + 1 == partition.end_offset and max(partition.entries, default=-1) < repaired[1]:
+            partition.end_offset = min(partition.end_offset, repaired[1])
+        # A producer whose batch was lost would get OUT_OF_ORDER_SEQUENCE_NUMBER and start again with a new id.
+        self.producers = [producer for producer in self.producers if producer.id != batch.producer_id]
+
+    def read_copy(self, name, index):
+        """Returns the intact records and the end offset that a start on a copy of the directory serves."""
+        directory = copy_directory(self.directory, self.new_path("check"))
+        with self.start_broker(directory, settings=SETTINGS) as broker, Client(broker) as client:
+            served = client.read(name, index, salvage=True), client.end_offset(name, index)
+        shutil.rmtree(directory)
+        return served
+
+
+OPERATIONS = [
+    "backup",
+    "restore_whole",
+    "restore_topics",
+    "adopt",
+    "import_backed_up",
+    "import_transactions",
+    "roll",
+    "retain",
+    "compact",
+    "lose_snapshots",
+    "damage_small_file",
+    "corrupt_and_repair",
+]
+
+
+def shuffled_forever(generator):
+    """Every operation occurs once before any occurs again, so even a short run uses all of them."""
+    while True:
+        yield from generator.sample(OPERATIONS, len(OPERATIONS))
+
+
+def seeds():
+    if "CORDWOOD_SEED" in os.environ:
+        return [int(os.environ["CORDWOOD_SEED"])]
+    return [1, 2, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(3, 31))]
+
+
+@pytest.mark.parametrize("seed", seeds())
+def test_any_sequence_of_operations_loses_nothing(seed, tmp_path, cordwood, start_broker):
+    print(f"CORDWOOD_SEED={seed}")
+    history = History(seed, tmp_path, cordwood, start_broker)
+    history.run(rounds=6 if seed <= 2 else 12, operations=shuffled_forever(history.random))
