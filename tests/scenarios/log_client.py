@@ -64,6 +64,7 @@ class Batch:
 
     def __init__(self, data):
         self.data = data
+        data = data.ljust(HEADER_SIZE, b"\0")  # A corrupt length may cut the header short.
         self.base_offset, _, _, _, self.crc, self.attributes, delta = struct.unpack(">qiibIhi", data[:27])
         self.last_offset = self.base_offset + delta
         self.producer_id, _, _, self.count = struct.unpack(">qhii", data[43:HEADER_SIZE])
