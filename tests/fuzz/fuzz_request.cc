@@ -9,17 +9,18 @@
 #include "base/check.h"
 #include "protocol/header.h"
 #include "protocol/messages/every_message.h"
+#include "protocol/request_scan.h"
 
 namespace {
 using namespace cordwood;
 using namespace cordwood::protocol;
 
 template <class Message>
-void decode_and_return(BytesView body, std::int16_t version) {
+bool decode_and_return(BytesView body, std::int16_t version) {
   Message message;
   Decoder decoder(body, Message::form(version));
   decode(message, decoder, version);
-  if (!decoder.ok()) return;
+  if (!decoder.ok()) return false;
   Encoder encoder(Message::form(version));
   encode(message, encoder, version);
   ByteVector bytes = encoder.take_bytes();
@@ -30,6 +31,7 @@ void decode_and_return(BytesView body, std::int16_t version) {
   Encoder last(Message::form(version));
   encode(second, last, version);
   CHECK(last.take_bytes() == bytes, "{} v{} changes when written twice", Message::kName, version);
+  return true;
 }
 }  // namespace
 
@@ -44,7 +46,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     for_each_request([&]<class Message>() {
       if (Message::kApiKey != header->api_key) return;
       if (header->version < Message::kMinVersion || header->version > Message::kMaxVersion) return;
-      decode_and_return<Message>(rest.subspan(header->body_at), header->version);
+      const BytesView body = rest.subspan(header->body_at);
+      // The broker's limits rest on the scan, so it must reach the end of every request that can be decoded.
+      const RequestScan scan = scan_request(header->api_key, header->version, body, {INT64_MAX, INT64_MAX});
+      const bool is_decoded = decode_and_return<Message>(body, header->version);
+      CHECK(scan.is_well_formed || !is_decoded, "{} v{} is decoded but not measured", Message::kName, header->version);
     });
     return 0;
   }
