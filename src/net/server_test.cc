@@ -214,6 +214,13 @@ std::int64_t resident_bytes() {
   return resident * ::sysconf(_SC_PAGESIZE);
 }
 
+// Clang does not define the macros with which g++ announces a sanitizer.
+#ifdef __has_feature
+#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
+#define CLANG_SANITIZER
+#endif
+#endif
+
 TEST(Server, AThousandIdleConnectionsCostLittle) {
   rlimit files{};
   ::getrlimit(RLIMIT_NOFILE, &files);
@@ -232,7 +239,7 @@ TEST(Server, AThousandIdleConnectionsCostLittle) {
     ASSERT_EQ(clients.back()->receive_frame(), body);
   }
   EXPECT_EQ(running.server.connections(), 1000u);
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__) && !defined(CLANG_SANITIZER)
   EXPECT_LT(resident_bytes() - before, 6 * MiB);
 #else
   (void)before;
