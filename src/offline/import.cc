@@ -18,6 +18,7 @@
 #include "storage/checkpoint_file.h"
 #include "storage/damaged_files.h"
 #include "storage/directory_files.h"
+#include "storage/orphaned_aborts.h"
 #include "storage/segment_file_name.h"
 
 namespace cordwood::offline {
@@ -42,7 +43,23 @@ struct Imported {
   io::Path from;
   TopicPartition partition;
   std::optional<Uuid> topic_id;  // as its directory has it
+  io::Path log_dir;              // where its checkpoints and metadata log are, if it still has any
 };
+
+// A partition directory may be a link in its log directory, or be named through a link from elsewhere.
+Result<io::Path> log_dir_of_source(io::FileSystem& fs, const io::Path& path) {
+  const io::Path parent(io::parent_of(path));
+  if (TRY(fs.exists(io::join(parent, storage::kMetaProperties)))) return parent;
+  const io::Path target = TRY(fs.canonical(path));
+  return io::file_name(target) == io::file_name(path) ? io::Path(io::parent_of(target)) : parent;
+}
+
+// A corrupt partition.metadata counts as an absent one, as it does at a start.
+Result<std::optional<Uuid>> topic_id_of_source(io::FileSystem& fs, const io::Path& path) {
+  Result<std::optional<Uuid>> id = storage::read_partition_metadata(fs, path);
+  if (!id && id.error().code == Errc::corrupt) return std::optional<Uuid>();
+  return id;
+}
 
 Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirectory& data, const std::vector<std::string>& paths) {
   std::vector<Imported> sources;
@@ -56,7 +73,13 @@ Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirec
     if (storage::partition_of_cut(TRY(fs.canonical(path)))) {
       return Error{Errc::invalid, fmt::format("{} is a cut: cordwood find --format segment makes a partition directory of it", path)};
     }
-    Imported source{path, name->partition, TRY(storage::read_partition_metadata(fs, path))};
+    if (const std::vector<std::string> orphans = TRY(storage::find_orphaned_aborts(fs, path)); !orphans.empty()) {
+      return Error{Errc::corrupt, fmt::format("{}: the segment of {} is missing, so the copy would show aborted records. "
+                                              "Run `cordwood repair` on the partition first", path, orphans.front())};
+    }
+    Imported source{path, name->partition};
+    source.topic_id = TRY(topic_id_of_source(fs, path));
+    source.log_dir = TRY(log_dir_of_source(fs, path));
     if (data.image->topic(source.partition.topic) != nullptr) {
       return Error{Errc::exists, fmt::format("there is a topic {} already", source.partition.topic)};
     }
@@ -122,7 +145,7 @@ Result<void> remove_checkpoint_entries(io::FileSystem& fs, const io::Path& log_d
 // Returns the metadata of the log directories that the partitions are in, if they are still in one.
 std::vector<std::shared_ptr<const metadata::Image>> origins_of(Session& session, const std::vector<Imported>& sources) {
   std::set<io::Path> log_dirs;
-  for (const Imported& source : sources) log_dirs.emplace(io::parent_of(source.from));
+  for (const Imported& source : sources) log_dirs.insert(source.log_dir);
   std::vector<std::shared_ptr<const metadata::Image>> origins;
   for (const io::Path& log_dir : log_dirs) {
     const auto image = read_origin_metadata(session.files, log_dir);
@@ -172,7 +195,7 @@ void warn_of_open_transactions(Session& session, const storage::PartitionLog& lo
 Result<void> keep_log_start(io::FileSystem& fs, const Imported& source, storage::PartitionLog& log) {
   // The line of a stray's name is about the partition that came after it.
   if (io::file_name(source.from) != source.partition.to_string()) return {};
-  const auto starts = TRY(storage::read_offset_checkpoint(fs, io::join(io::parent_of(source.from), storage::kLogStartCheckpoint)));
+  const auto starts = TRY(storage::read_offset_checkpoint(fs, io::join(source.log_dir, storage::kLogStartCheckpoint)));
   const auto start = starts.find(source.partition);
   if (start == starts.end()) return {};
   log.set_high_watermark(log.log_end_offset());
@@ -184,7 +207,8 @@ Result<int> import_directories(const Options& options, Session& session) {
   io::FileSystem& fs = session.files;
   const DataDirectory data = TRY(open_data_directory(fs, options.words().front()));
   if (data.metadata_dir.empty()) {
-    return Error{Errc::invalid, "there is no metadata log here: format the directory first (cordwood storage format)"};
+    return Error{Errc::invalid, "there is no metadata log here. If it is in a separate directory, name that too: "
+                                "DIR,METADATA. Format a new directory first (cordwood storage format)"};
   }
   if (data.in_use()) return Error{Errc::locked, fmt::format("{} is in use by another process", data.log_dirs.front().path)};
   TRY(require_safe_metadata_change(session, data));

@@ -462,12 +462,13 @@ class Repair {
       what = fmt::format("the lost ABORT marker of producer {}, from the transaction index", batch.producer_id);
     } else if (batch.kind == Kind::commit_marker) {
       kind = "commit";
-      what = fmt::format("a COMMIT marker for producer {}, whose transaction ended and is not in the transaction index",
+      what = fmt::format("a COMMIT marker for producer {}, whose transaction ended and is not in the transaction index. "
+                         "If this segment's .txnindex was deleted, the transaction may have been aborted",
                          batch.producer_id);
     } else if (batch.kind == Kind::assumed_abort_marker) {
       kind = "assumed-abort";
-      what = fmt::format("an ABORT marker for producer {}. Its marker is lost and the transaction index is corrupt, so "
-                         "the transaction may have been committed: read its records with "
+      what = fmt::format("an ABORT marker for producer {}. Its marker is lost and the transaction index is corrupt or "
+                         "missing, so the transaction may have been committed: read its records with "
                          "isolation.level=read_uncommitted before compaction removes them",
                          batch.producer_id);
     }

@@ -11,6 +11,7 @@
 #include "storage/directory_files.h"
 #include "storage/full_disk.h"
 #include "storage/index_builder.h"
+#include "storage/orphaned_aborts.h"
 #include "storage/resuming_scan.h"
 #include "storage/segment_file_name.h"
 
@@ -215,7 +216,23 @@ class Loader {
     return {};
   }
 
+  // The other orphans are deleted, as in Kafka. These are the only evidence that earlier records were aborted.
+  Result<void> keep_orphaned_aborts() {
+    const std::vector<std::string> names = TRY(find_orphaned_aborts(fs_, directory_));
+    for (const std::string& name : names) {
+      const std::string kept = TRY(keep_copy(fs_, directory_, name));
+      environment_.logger->warn(
+          "{}: the segment of {} is missing, and with it the markers of aborted transactions. Consumers with "
+          "read_committed may get their records. {}",
+          directory_, name,
+          kept.empty() ? "The file could not be kept; restore the segment from a backup"
+                       : fmt::format("Stop the broker, copy {} back to {} and run `cordwood repair`", kept, name));
+    }
+    return {};
+  }
+
   Result<void> open_segments(LoadedLog& log, const Inventory& inventory) {
+    if (!inventory.orphans.empty()) TRY(keep_orphaned_aborts());
     for (const std::string& orphan : inventory.orphans) {
       note({.file = orphan, .finding = RecoveryFinding::missing, .action = RecoveryAction::removed,
             .why = "there is no .log file of this base"});

@@ -4,6 +4,8 @@ src/offline/repair_matrix_test.cc covers every position of a fault. These tests 
 """
 
 import json
+import re
+import shutil
 import subprocess
 
 import harness
@@ -184,3 +186,30 @@ def test_kafka_rebuilds_the_same_outcomes_from_a_repaired_log(cordwood, golden, 
         with wire.Connection(kafka.port) as connection:
             wait_until(lambda: wire.list_offset(connection, "g-kill-txn", 0, -1)[0] == 0, "the partition's leader")
         assert consume_committed(kafka, "g-kill-txn") == list(range(25, 33))
+
+
+@pytest.mark.parametrize("deleted", ["*index", "*.txnindex"])
+def test_a_lost_abort_stays_hidden_although_the_index_files_were_deleted(cordwood, golden, deleted):
+    data = golden("transactions")
+    committed = cordwood("find", data, "--committed").stdout
+    for path in data.glob(f"g-txn-0/{deleted}"):
+        path.unlink()
+    put(segment(data, "g-txn", 8), 626, 0xFF)  # the ABORT marker at offset 18
+    assert "offset 18 gets an ABORT marker" in cordwood("repair", data, check=False).stdout
+    assert cordwood("find", data, "--committed").stdout == committed
+
+
+def test_the_evidence_of_an_abort_outlives_a_start_without_its_segment(cordwood, golden, start_broker):
+    data = golden("transactions")
+    segment(data, "g-txn", 61).unlink()  # It held the ABORT marker of offsets 28 to 60.
+    start_broker("target").stop()
+    imported = cordwood("import", "target", data / "g-txn-0", check=False)
+    assert imported.returncode == 1 and "would show aborted records" in imported.stderr
+
+    broker = start_broker(data, settings=KEEP_RECORDS)
+    assert broker.stop() == 0
+    kept, name = re.search(r"copy (\S+) back to (\S+) and run `cordwood repair`", broker.output()).groups()
+    shutil.copy(data / "g-txn-0" / kept, data / "g-txn-0" / name)
+    cordwood("repair", data, check=False)
+    offsets = committed_offsets(start_broker, data, "g-txn")
+    assert offsets and not set(offsets) & set(range(28, 61))

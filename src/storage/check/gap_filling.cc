@@ -56,6 +56,7 @@ class GapFiller {
       const SegmentFileName name = parse_segment_file_name(file.name);
       const bool is_file = file.kind == io::DirectoryEntry::Kind::file;
       if (!is_file || !name.offset || is_odd(name) || name.state != SegmentFileState::current) continue;
+      file_names_.insert(file.name);
       if (name.kind == SegmentFileKind::snapshot) snapshots_.insert(*name.offset);
       if (name.kind != SegmentFileKind::txn_index) continue;
       const TxnIndexContent content = TRY(read_txn_index(fs_, io::join(directory_, file.name)));
@@ -99,6 +100,7 @@ class GapFiller {
       TRY(see_snapshots_up_to(is_last ? log_.losses.log_end : Offset{end.value - 1}));
       const TxnIndexVerdict verdict = audit.end_segment();
       if (verdict.fault) corrupt_indexes_.insert(segment.base);
+      if (verdict.fault && !has_file(segment.base, kTxnIndexSuffix)) has_lost_txn_index_ = true;
       log_.aborted.insert(log_.aborted.end(), verdict.entries.begin(), verdict.entries.end());
     }
     return Audited{audit.lost_markers(), audit.open_transaction_starts()};
@@ -150,7 +152,7 @@ class GapFiller {
       while (offset && has_batch(*offset)) offset = log_.losses.lost.first_from(next(*offset));
       if (!offset || *offset >= marker.end_possible) continue;
       using Kind = AddedBatch::Kind;
-      add_marker(marker, *offset, has_corrupt_index(marker) ? Kind::assumed_abort_marker : Kind::commit_marker);
+      add_marker(marker, *offset, has_doubtful_index(marker) ? Kind::assumed_abort_marker : Kind::commit_marker);
     }
   }
 
@@ -169,12 +171,27 @@ class GapFiller {
     add_marker(marker, offset, AddedBatch::Kind::abort_marker);
   }
 
-  // Whether the entry for this marker could have been in a .txnindex that is corrupt.
-  bool has_corrupt_index(const LostMarker& marker) const {
-    const auto after = std::ranges::upper_bound(check_.checked, marker.first_possible, {}, &CheckedSegment::base);
-    const Offset first = after == check_.checked.begin() ? Offset{0} : std::prev(after)->base;
+  // Whether the entry for this marker could have been in a .txnindex that is corrupt or was deleted.
+  bool has_doubtful_index(const LostMarker& marker) const {
+    auto segment = std::ranges::upper_bound(check_.checked, marker.first_possible, {}, &CheckedSegment::base);
+    const Offset first = segment == check_.checked.begin() ? Offset{0} : (--segment)->base;
     const auto corrupt = corrupt_indexes_.lower_bound(first);
-    return corrupt != corrupt_indexes_.end() && *corrupt < marker.end_possible;
+    if (corrupt != corrupt_indexes_.end() && *corrupt < marker.end_possible) return true;
+    for (; segment != check_.checked.end() && segment->base < marker.end_possible; ++segment) {
+      if (may_have_lost_txn_index(segment->base)) return true;
+    }
+    return false;
+  }
+
+  // A segment without aborts has no .txnindex, so an absent file proves a commit only if no index file was deleted.
+  // `rm *index` is a common remedy for corruption.
+  bool may_have_lost_txn_index(Offset base) const {
+    if (has_file(base, kTxnIndexSuffix)) return false;
+    return has_lost_txn_index_ || !has_file(base, kOffsetIndexSuffix) || !has_file(base, kTimeIndexSuffix);
+  }
+
+  bool has_file(Offset base, std::string_view suffix) const {
+    return file_names_.contains(segment_file_name(base, suffix));
   }
 
   // The original may have had higher epochs. Lower ones cannot fence the producer or its coordinator.
@@ -239,8 +256,10 @@ class GapFiller {
   const io::Path& directory_;
   const PartitionCheck& check_;
   FilledLog log_;
+  std::set<std::string> file_names_;
   std::set<Offset> snapshots_;
   std::set<Offset> corrupt_indexes_;  // base offsets of .txnindex files
+  bool has_lost_txn_index_ = false;   // some segment has an aborted transaction but no .txnindex
   std::vector<EpochEntry> epochs_;
   std::map<Offset, Stamp> stamps_;  // of the first and the last batch of each run
 };
