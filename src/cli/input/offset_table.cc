@@ -182,6 +182,11 @@ class OffsetTableParser {
     if (cells.empty()) return {};
 
     if (trim_blanks(line.text).starts_with('#') && !groups_.contains(cells.front())) {
+      if (count_number_cells(cells) >= 2 && is_spreadsheet_error(cells.front())) {
+        return std::unexpected(file_.error_at(
+            line.number, fmt::format("{} is the error value of a spreadsheet formula. Correct or delete this row.",
+                                     quote_for_message(cells.front()))));
+      }
       // "# topic,offset,partition" is a header, and it matters because of its order.
       const bool names_columns = is_header(cells) && HeaderMatches(cells).named_columns() >= 3;
       if (separator == ' ' && cells.front() == "#") cells.erase(cells.begin());
@@ -201,6 +206,12 @@ class OffsetTableParser {
       title_error_ = row.error();
     }
     return {};
+  }
+
+  // "#N/A", "#REF!", "#NAME?" and their translations, such as "#NV" and "#BEZUG!".
+  static bool is_spreadsheet_error(std::string_view cell) {
+    if (cell.size() < 3 || std::ranges::any_of(cell, [](char c) { return c >= 'a' && c <= 'z'; })) return false;
+    return cell.starts_with("#N/") || cell == "#NV" || cell.ends_with('!') || cell.ends_with('?');
   }
 
   static std::optional<char> separator_inside(std::string_view cell) {

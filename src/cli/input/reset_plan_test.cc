@@ -77,6 +77,8 @@ TEST(ResetPlan, NamesTheLineAndTheCause) {
       {"orders,0,4\norders,1,1,234\n", R"(f line 2: "orders,1,1,234" has 4 columns, but line 1 has 3.)"},
       {"topic,partition,offset\norders,1,1,234\n", R"(f line 2: "orders,1,1,234" has 4 columns, but line 1 has 3.)"},
       {"orders,0,4\nThe end\n", R"(f line 2: "The end" has 1 column, but line 1 has 3.)"},
+      {"orders,1,5\n#N/A,0,4\n", R"(f line 2: "#N/A" is the error value of a spreadsheet formula.)"},
+      {"#BEZUG!;orders;0;4\ng;orders;1;5\n", R"(f line 1: "#BEZUG!" is the error value)"},
       // A mistyped first row must not pass for a title.
       {"orders,0\norders,1,4\n", R"(f line 1: "orders,0" has 2 columns.)"},
       {"ordrs,0\norders,1,4\n", R"(f line 1: "ordrs,0" has 2 columns.)"},
