@@ -120,7 +120,9 @@ class Backup {
     BackupManifest manifest;
     manifest.created = session_.clock.now();
     manifest.log_dirs = static_cast<int>(data_.log_dirs.size());
-    manifest.clean = !data_.in_use() && std::ranges::all_of(data_.log_dirs, &LogDirOnDisk::clean);
+    // A separate metadata directory never has the marker of a clean shutdown.
+    const auto is_clean = [](const LogDirOnDisk& log_dir) { return log_dir.clean || log_dir.is_metadata_only; };
+    manifest.clean = !data_.in_use() && std::ranges::all_of(data_.log_dirs, is_clean);
     if (data_.log_dirs.front().meta) manifest.cluster_id = data_.log_dirs.front().meta->cluster_id;
     std::int64_t linked = 0;
     ByteCount bytes{0};
@@ -322,6 +324,10 @@ Result<int> backup_directory(const Options& options, Session& session) {
   for (const std::string& warning : data.warnings) session.err.print("cordwood backup: {}\n", warning);
   if (data.in_use()) session.err.print("cordwood backup: a broker is using the directory: the backup is as a crash of it would be\n");
   tell_absent_log_dirs(session, data);
+  if (data.metadata_dir.empty() && !data.log_dirs.front().is_of_zookeeper) {
+    session.err.print("cordwood backup: there is no metadata log here. If it is in a separate directory, name that too: "
+                      "DIR,METADATA\n");
+  }
   // Links are the kernel's: another file system under the session has none.
   const bool may_link = !options.has("copy") && dynamic_cast<io::PosixFileSystem*>(&session.files) != nullptr;
   return Backup(session, data, words[1], may_link).run(options.has("json"));

@@ -97,8 +97,10 @@ Result<void> expect_known_retention(const storage::PartitionLog& log, TimestampM
 
 // A start keeps a partition that the metadata does not name as a stray. Its settings are unknown, so it is not cleaned.
 Result<void> expect_known_partition(const DataDirectory& data, const PartitionOnDisk& on_disk) {
+  // --config may name the file of another broker of the same cluster.
+  const auto& meta = data.log_dirs[on_disk.log_dir].meta;
   const storage::DirectoryClaim claim =
-      broker::claim_of(*data.image, data.config.node_id, on_disk.partition, on_disk.topic_id);
+      broker::claim_of(*data.image, meta ? meta->node_id : data.config.node_id, on_disk.partition, on_disk.topic_id);
   if (claim == storage::DirectoryClaim::ours) return {};
   return Error{Errc::invalid, fmt::format("the metadata log does not assign {} to this broker, so its settings are "
                                           "unknown and nothing is removed. Move it away and use cordwood import.",

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/broker.h"
+#include "broker/directory_claim.h"
 #include "broker/preflight/directory_survey.h"
 #include "offline/broker_directories.h"
 #include "offline/rendering.h"
@@ -61,12 +62,34 @@ void add_start_warnings(const TrialStart& trial, const io::Path& directory, Star
   }
 }
 
+void add_future_strays(io::FileSystem& fs, const broker::Config& config, const broker::metadata::Image& image,
+                       StartForecast& forecast) {
+  for (const io::Path& log_dir : config.log_dirs) {
+    const auto entries = fs.list(log_dir);
+    if (!entries) continue;  // The trial start has reported this.
+    for (const io::DirectoryEntry& entry : *entries) {
+      const auto name = storage::parse_partition_directory(entry.name);
+      if (entry.kind == io::DirectoryEntry::Kind::file || entry.name == kMetadataPartition) continue;
+      if (!name || name->kind != storage::PartitionDirectoryName::Kind::current) continue;
+      const io::Path path = io::join(log_dir, entry.name);
+      const auto topic_id = storage::read_partition_metadata(fs, path);
+      const auto claim = broker::claim_of(image, config.node_id, name->partition, topic_id ? *topic_id : std::nullopt);
+      if (claim != storage::DirectoryClaim::stray) continue;
+      forecast.findings.push_back(
+          {broker::preflight::Impact::warning, "unknown_partition", path,
+           fmt::format("{} is not in the metadata log, so a start renames it to a stray and does not serve it", path),
+           "To serve it, move it out of the log directory and use `cordwood import`."});
+    }
+  }
+}
+
 void add_stopped_broker(cli::Session& session, const broker::Config& config, StartForecast& forecast) {
   TrialStart trial(session, config);
   std::ranges::copy(trial.findings(), std::back_inserter(forecast.findings));
   std::ranges::move(find_missing_partitions(session.files, config.log_dirs, config.node_id, trial.image()),
                     std::back_inserter(forecast.missing_partitions));
   if (trial.broker() == nullptr) return;
+  if (trial.image() != nullptr) add_future_strays(session.files, config, *trial.image(), forecast);
   for (const std::shared_ptr<storage::PartitionLog>& log : trial.broker()->logs().all()) {
     forecast.open_transactions[log->directory()] = open_transactions_of(*log);
     if (trial.image() != nullptr && !log->config().cleanup_compact) forecast.gapless_logs.insert(log->directory());

@@ -110,7 +110,11 @@ class Verify {
       session_.out.print("{}, {}, {}: {}\n", counted(static_cast<std::int64_t>(tasks_.size()), "partition"), counted(batches_, "batch", "batches"),
                          human_size(ByteCount{bytes_}), outcome);
     }
-    if (damages_ > 0 && !is_json_) session_.err.print("cordwood verify: `cordwood repair --dry-run` says what of it can be kept\n");
+    const std::int64_t missing = std::ssize(forecast_.missing_partitions);
+    if (damages_ > missing && !is_json_) session_.err.print("cordwood verify: `cordwood repair --dry-run` says what of it can be kept\n");
+    if (missing > 0 && !is_json_) {
+      session_.err.print("cordwood verify: repair cannot bring back a missing partition; put a copy back before a start\n");
+    }
     if (could_not_look_) return 2;
     return damages_ > 0 || is_start_rejected_ ? 1 : 0;
   }

@@ -112,3 +112,19 @@ def test_kafka_and_cordwood_take_turns(start, tmp_path, wait_until):
         assert broker.stop() == 0
 
         kafka_reads(kafka.start(), b"by cordwood")
+
+
+def test_backup_knows_a_separate_metadata_directory(stopped_with_a_record, cordwood):
+    assert "were stopped cleanly" in cordwood("backup", "d,m", "whole").stdout
+    assert "DIR,METADATA" in cordwood("backup", "d", "partial").stderr
+
+
+def test_a_start_that_forgot_the_setting_does_not_make_its_metadata_log_the_recommended_one(
+    stopped_with_a_record, start, start_broker, tmp_path
+):
+    forgetful = start_broker(tmp_path / "d")
+    assert forgetful.stop() == 0 and "set metadata.log.dir" in forgetful.output()
+    with pytest.raises(harness.TestFailure, match="has a metadata log too"):
+        start()
+    (tmp_path / "d/__cluster_metadata-0").rename(tmp_path / "moved-away")
+    assert b"first" in read(start(), "orders")

@@ -308,3 +308,25 @@ def test_topics_are_restored_from_several_directories(cordwood, start_broker, tm
         assert client.own_configs("users")["cleanup.policy"] == "compact"
         producer = client.new_producer()
         assert [producer.send(client, "users", [(b"key", b"new")], partition) for partition in (0, 1)] == [1, 1]
+
+
+def test_import_follows_a_link_to_the_settings_and_copes_with_a_corrupt_topic_id(cordwood, start_broker, tmp_path):
+    write_old_topic(start_broker, {"max.message.bytes": "5000"})
+    (tmp_path / "links").mkdir()
+    (tmp_path / "links/users-0").symlink_to(tmp_path / "old/users-0")
+    for target in ("linked", "corrupt"):
+        start_broker(target).stop()
+    cordwood("import", "linked", "links/users-0")
+    with Client(start_broker("linked")) as client:
+        assert client.own_configs("users")["max.message.bytes"] == "5000"
+    (tmp_path / "old/users-0/partition.metadata").write_bytes(bytes(43))
+    cordwood("import", "corrupt", "old/users-0")
+    with Client(start_broker("corrupt")) as client:
+        assert client.values("users") == [b"value"]
+
+
+def test_retain_accepts_the_settings_of_another_broker(cordwood, start_broker, tmp_path):
+    write_old_topic(start_broker, {})
+    (tmp_path / "server.properties").write_text("node.id=2\nlog.retention.ms=1\n")
+    cordwood("retain", "old", "--config", "server.properties")
+    assert cordwood("find", "old", "users", "--count", check=False).stdout == "0\n"

@@ -136,3 +136,15 @@ def test_open_transaction_is_named(golden, cordwood):
     for place in (data, data / "g-kill-txn-0"):
         output = cordwood("verify", place).stdout
         assert len(re.findall(r"g-kill-txn-0 is held by an open transaction .* from offset 54", output)) == 1, output
+
+
+def test_a_partition_that_a_start_would_not_serve_is_named(data, cordwood):
+    assert "stray" not in cordwood("verify", data).stdout
+    shutil.copytree(data / "orders-0", data / "late-0")
+    assert "late-0 is not in the metadata log" in cordwood("verify", data).stdout
+
+
+def test_repair_is_not_recommended_for_a_missing_partition(data, cordwood):
+    shutil.rmtree(data / "orders-0")
+    advice = cordwood("verify", data, check=False).stderr
+    assert "put a copy back" in advice and "--dry-run" not in advice

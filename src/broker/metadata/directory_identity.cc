@@ -205,9 +205,9 @@ Result<DirectoryIdentity> identify_directories(const storage::LogEnvironment& en
   if (!with_partitions.empty() && !TRY(has_records(fs, metadata_dir->path))) {
     adopted = TRY(adopted_records(environment, logs, options.node_id));
     environment.logger->warn(
-        "{} holds partitions, but {} holds no metadata that would name them: they are taken over by a stand-alone broker, "
-        "under the names and ids of their directories. They keep all their records until you set their retention.ms, "
-        "retention.bytes or cleanup.policy",
+        "{} holds partitions, but there is no metadata log in {}. The partitions are taken over as topics of this broker, "
+        "which keep all their records until you set retention.ms, retention.bytes or cleanup.policy. If the metadata log "
+        "is in a separate directory, stop the broker and set metadata.log.dir",
         with_partitions, metadata_dir->path);
     for (const MetadataRecord& record : adopted) {
       if (const auto* topic = std::get_if<TopicRecord>(&record.body)) {

@@ -20,11 +20,10 @@ class IdentityCheck {
 
   void check(const SurveyedDirectory& directory) {
     if (directory.has_metadata_log && !directory.is_metadata_dir) {
-      reject(
-          "misplaced_metadata_log", io::join(directory.path, kMetadataPartition),
-          fmt::format("{} holds {}, but the metadata log directory is {}", directory.path, kMetadataPartition,
-                      metadata_dir_),
-          fmt::format("Set metadata.log.dir={}, or move this copy away if it is not the current one.", directory.path));
+      reject("misplaced_metadata_log", io::join(directory.path, kMetadataPartition),
+             fmt::format("{} holds {}, but the metadata log directory is {}", directory.path, kMetadataPartition,
+                         metadata_dir_),
+             how_to_choose_metadata_log(directory));
     }
     const io::Path file = io::join(directory.path, storage::kMetaProperties);
     if (directory.meta) {
@@ -48,6 +47,21 @@ class IdentityCheck {
   void reject(std::string kind, io::Path path, std::string cause, std::string way_out, Errc code = Errc::invalid) {
     findings_.push_back(
         {Impact::stops_broker, std::move(kind), std::move(path), std::move(cause), std::move(way_out), code});
+  }
+
+  // A start without metadata.log.dir leaves a second log behind. Choosing that one would drop the topics' settings.
+  std::string how_to_choose_metadata_log(const SurveyedDirectory& directory) const {
+    const auto holds_configured_log = [](const SurveyedDirectory& d) {
+      return d.is_metadata_dir && d.has_metadata_log;
+    };
+    if (std::ranges::none_of(directories_, holds_configured_log)) {
+      return fmt::format("Set metadata.log.dir={}, or move this copy away if it is not the current one.",
+                         directory.path);
+    }
+    return fmt::format(
+        "{} has a metadata log too. If a start without metadata.log.dir created the one in {}, move that one away: "
+        "it lacks the topics' settings, ACLs and users. Topics that were created since then need `cordwood import`.",
+        metadata_dir_, directory.path);
   }
 
   void check_ids(const storage::MetaProperties& meta, const io::Path& file) {
