@@ -16,7 +16,7 @@ target_sources(cordwood_inspector PRIVATE ${generated}/api.h ${generated}/api.cc
 set_source_files_properties(${generated}/api.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_include_directories(cordwood_inspector PUBLIC ${CMAKE_BINARY_DIR}/generated)
 set_source_files_properties(http_server.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-if(CORDWOOD_SANITIZE MATCHES "thread")
+if(CORDWOOD_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # ThreadSanitizer knows nothing of Asio's fences, which g++ warns of; what they order is also ordered by Asio's mutexes.
   set_source_files_properties(http_server.cc PROPERTIES COMPILE_OPTIONS -Wno-tsan)
 endif()
