@@ -16,6 +16,18 @@ foreach(folder IN LISTS engine)
             FILES_MATCHING PATTERN "*.h" PATTERN "*.inc" PATTERN "*_testing.h" EXCLUDE)
   endforeach()
 endforeach()
+
+# A header that has moved stays available under its old path.
+set(moved_headers ${PROJECT_SOURCE_DIR}/cmake/moved_headers.txt)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${moved_headers})
+file(STRINGS ${moved_headers} rows REGEX "^[^#]")
+foreach(row IN LISTS rows)
+  separate_arguments(paths UNIX_COMMAND ${row})
+  list(POP_FRONT paths old new)
+  file(CONFIGURE OUTPUT forwarding/${old} CONTENT "// This header has moved.\n#pragma once\n\n#include \"${new}\"\n")
+endforeach()
+install(DIRECTORY ${PROJECT_BINARY_DIR}/forwarding/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/cordwood)
+
 install(TARGETS ${targets} EXPORT cordwood ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/cordwood)
 install(EXPORT cordwood NAMESPACE cordwood:: FILE cordwoodTargets.cmake DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/cordwood)
 write_basic_package_version_file(cordwoodConfigVersion.cmake COMPATIBILITY SameMinorVersion)
