@@ -19,7 +19,7 @@
 #include "base/result.h"
 #include "io/file_system.h"
 #include "record/batch.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::bench {
 

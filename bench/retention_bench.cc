@@ -3,7 +3,7 @@
 #include "io/memory_file_system.h"
 #include "measuring.h"
 #include "record/builder.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 
 namespace {
 using namespace cordwood;

@@ -19,9 +19,9 @@
 #include "broker/metadata/controller.h"
 #include "broker/partition_table.h"
 #include "protocol/exchange.h"
-#include "storage/group_commit.h"
-#include "storage/log_manager.h"
-#include "storage/log_mover.h"
+#include "storage/manager/group_commit.h"
+#include "storage/manager/log_manager.h"
+#include "storage/manager/log_mover.h"
 
 namespace cordwood::broker {
 
@@ -42,7 +42,7 @@ class Broker {
     // See LogManager::LoadCallbacks.
     std::function<void(const storage::LoadProgress&)> progress;
     std::function<bool()> stop_requested;
-    std::optional<std::size_t> max_open_segments;  // see storage/open_files.h
+    std::optional<std::size_t> max_open_segments;  // see storage/segment/open_files.h
   };
   // Opens the directories (formatting empty ones), replays metadata, loads logs and takes leadership. When it returns,
   // requests succeed; listening is the caller's. A partition whose log still recovers (partitions().loading() says how

@@ -7,7 +7,7 @@
 #include "base/types.h"
 #include "base/uuid.h"
 #include "broker/metadata/image.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::broker {
 

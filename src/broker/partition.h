@@ -19,7 +19,7 @@
 #include "base/types.h"
 #include "broker/metadata/image.h"
 #include "protocol/error_code.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::broker {
 

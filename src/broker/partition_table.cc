@@ -7,7 +7,7 @@
 #include <set>
 
 #include "broker/metadata/broker_lifecycle.h"
-#include "storage/open_files.h"
+#include "storage/segment/open_files.h"
 
 namespace cordwood::broker {
 namespace {

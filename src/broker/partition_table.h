@@ -19,7 +19,7 @@
 #include "broker/metadata/image.h"
 #include "broker/partition.h"
 #include "broker/partition_warnings.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::broker {
 

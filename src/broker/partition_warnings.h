@@ -7,7 +7,7 @@
 #include <cstddef>
 
 #include "base/log.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::broker {
 

@@ -4,7 +4,7 @@
 #include "base/result.h"
 #include "protocol/error_code.h"
 #include "record/validation.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::broker {
 

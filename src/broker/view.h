@@ -18,7 +18,7 @@
 #include "broker/metadata/image.h"
 #include "broker/partition.h"
 #include "storage/cleaner/log_cleaner.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::broker {
 

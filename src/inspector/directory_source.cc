@@ -15,9 +15,9 @@
 #include "inspector/views/retention_walk.h"
 #include "io/overlay_file_system.h"
 #include "offline/session_clock.h"
-#include "storage/log_loader.h"
-#include "storage/partition_log.h"
-#include "storage/unfinished_files.h"
+#include "storage/recovery/log_loader.h"
+#include "storage/log/partition_log.h"
+#include "storage/recovery/unfinished_files.h"
 
 namespace cordwood::inspector {
 namespace {

@@ -16,7 +16,7 @@
 #include "inspector/source.h"
 #include "io/file_system.h"
 #include "offline/data_directory.h"
-#include "storage/open_files.h"
+#include "storage/segment/open_files.h"
 
 namespace cordwood::inspector {
 

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "inspector/api.h"
-#include "storage/lookup_trace.h"
-#include "storage/retention.h"
+#include "storage/index/lookup_trace.h"
+#include "storage/log/retention.h"
 
 namespace cordwood::inspector {
 

@@ -8,7 +8,7 @@
 #include "base/types.h"
 #include "inspector/api.h"
 #include "inspector/source.h"
-#include "storage/retention.h"
+#include "storage/log/retention.h"
 
 namespace cordwood::inspector {
 

@@ -18,7 +18,7 @@
 #include "storage/check/partition_check.h"
 #include "storage/cleaner/log_cleaner.h"
 #include "storage/log_config.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::inspector {
 

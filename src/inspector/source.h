@@ -15,7 +15,7 @@
 #include "base/uuid.h"
 #include "inspector/api.h"
 #include "inspector/partition_at.h"
-#include "storage/retention.h"
+#include "storage/log/retention.h"
 
 namespace cordwood::inspector {
 

@@ -12,7 +12,7 @@
 #include "broker/broker.h"
 #include "broker/config.h"
 #include "net/server.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::node {
 

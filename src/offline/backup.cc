@@ -16,9 +16,9 @@
 #include "offline/named_paths.h"
 #include "offline/record_walk.h"
 #include "offline/rendering.h"
-#include "storage/batch_scan.h"
+#include "storage/segment/batch_scan.h"
 #include "storage/directory_files.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 namespace {

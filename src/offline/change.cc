@@ -24,8 +24,8 @@
 #include "storage/cleaner/cleaning_pass.h"
 #include "storage/cleaner/log_cleaner.h"
 #include "storage/cleaner/offset_map.h"
-#include "storage/retention.h"
-#include "storage/segment_file_name.h"
+#include "storage/log/retention.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 namespace {

@@ -12,9 +12,9 @@
 #include "offline/broker_directories.h"
 #include "offline/named_paths.h"
 #include "storage/checkpoint_file.h"
-#include "storage/damaged_files.h"
+#include "storage/recovery/damaged_files.h"
 #include "storage/java_properties.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 #include "storage/text_number.h"
 
 namespace cordwood::offline {

@@ -6,7 +6,7 @@
 #include "cli/help.h"
 #include "offline/data_directory.h"
 #include "offline/rendering.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 namespace {

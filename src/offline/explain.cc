@@ -18,9 +18,9 @@
 #include "offline/trial_start.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/directory_files.h"
-#include "storage/lookup_trace.h"
-#include "storage/recovery_verdict.h"
-#include "storage/retention.h"
+#include "storage/index/lookup_trace.h"
+#include "storage/recovery/recovery_verdict.h"
+#include "storage/log/retention.h"
 
 namespace cordwood::offline {
 namespace {

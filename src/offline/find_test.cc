@@ -3,7 +3,7 @@
 
 #include "offline/offline_testing.h"
 #include "offline/record_walk.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 

@@ -16,10 +16,10 @@
 #include "offline/rendering.h"
 #include "offline/topic_takeover.h"
 #include "storage/checkpoint_file.h"
-#include "storage/damaged_files.h"
+#include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
-#include "storage/orphaned_aborts.h"
-#include "storage/segment_file_name.h"
+#include "storage/recovery/orphaned_aborts.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 namespace {

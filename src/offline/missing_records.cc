@@ -7,7 +7,7 @@
 
 #include "broker/directory_claim.h"
 #include "storage/directory_files.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 namespace {

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "storage/directory_files.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 

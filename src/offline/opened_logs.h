@@ -14,7 +14,7 @@
 #include "io/file_system.h"
 #include "offline/data_directory.h"
 #include "offline/session_clock.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::offline {
 

@@ -8,10 +8,10 @@
 #include "storage/check/finished_directory.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
-#include "storage/index_builder.h"
-#include "storage/log_loader.h"
-#include "storage/segment_file_name.h"
-#include "storage/txn_index_audit.h"
+#include "storage/index/index_builder.h"
+#include "storage/recovery/log_loader.h"
+#include "storage/segment/segment_file_name.h"
+#include "storage/index/txn_index_audit.h"
 
 namespace cordwood::offline {
 namespace {

@@ -17,7 +17,7 @@
 #include "io/file_system.h"
 #include "storage/check/partition_check.h"
 #include "storage/check/salvage.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::offline {
 

@@ -2,7 +2,7 @@
 
 #include "offline/record_walk.h"
 #include "record/batch.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 

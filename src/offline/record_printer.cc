@@ -5,7 +5,7 @@
 
 #include "offline/internal_records.h"
 #include "record/control_record.h"
-#include "storage/retention.h"
+#include "storage/log/retention.h"
 
 namespace cordwood::offline {
 namespace {

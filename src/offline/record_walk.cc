@@ -5,10 +5,10 @@
 #include "base/cpus.h"
 #include "record/legacy.h"
 #include "record/record_walk.h"
-#include "storage/batch_scan.h"
-#include "storage/forward_reader.h"
-#include "storage/readable_batches.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/batch_scan.h"
+#include "storage/segment/forward_reader.h"
+#include "storage/segment/readable_batches.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 namespace {

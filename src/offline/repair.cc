@@ -21,7 +21,7 @@
 #include "offline/session_clock.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 namespace {

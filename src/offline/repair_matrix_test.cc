@@ -14,7 +14,7 @@
 #include "offline/partition_repair.h"
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline::repair_matrix_test {
 namespace {

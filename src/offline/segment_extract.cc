@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "record/builder.h"
-#include "storage/index_builder.h"
-#include "storage/segment_file_name.h"
+#include "storage/index/index_builder.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 namespace {

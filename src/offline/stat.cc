@@ -11,7 +11,7 @@
 #include "offline/transaction_outcomes.h"
 #include "record/record_walk.h"
 #include "storage/cleaner/key_hash.h"
-#include "storage/retention.h"
+#include "storage/log/retention.h"
 
 namespace cordwood::offline {
 namespace {

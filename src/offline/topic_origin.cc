@@ -10,7 +10,7 @@
 #include "broker/metadata/metadata_log.h"
 #include "offline/record_walk.h"
 #include "offline/rendering.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 namespace {

@@ -22,7 +22,7 @@
 #include "base/result.h"
 #include "broker/metadata/controller.h"
 #include "offline/topic_origin.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::offline {
 

@@ -23,7 +23,7 @@
 #include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 namespace {
@@ -197,7 +197,7 @@ class Verify {
       // What was deleted is not closed in order, and no start reads it.
       if (!name || entry.name.ends_with("-delete")) continue;
       const io::Path directory = io::join(place, entry.name);
-      // Nor half a copy of a log that moves (storage/log_move.h).
+      // Nor half a copy of a log that moves (storage/manager/log_move.h).
       if (entry.name.ends_with("-future") && !session_.files.status(io::join(directory, storage::kPartitionMetadata))) continue;
       add_partition(directory, facts, "");
     }

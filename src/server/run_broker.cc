@@ -16,7 +16,7 @@
 #include "net/address.h"
 #include "node/node.h"
 #include "server/process.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::server {
 namespace {

@@ -15,7 +15,7 @@
 #include "record/control_record.h"
 #include "record/record.h"
 #include "record/walk.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::storage::testing_support {
 

@@ -17,9 +17,9 @@
 #include "io/memory_file_system.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
-#include "storage/offset_index.h"
-#include "storage/producer_state.h"
-#include "storage/time_index.h"
+#include "storage/index/offset_index.h"
+#include "storage/producer/producer_state.h"
+#include "storage/index/time_index.h"
 
 namespace cordwood::storage::small_files_golden_test {
 namespace {

@@ -4,10 +4,10 @@
 #include <set>
 
 #include "io/faulty_file_system.h"
-#include "storage/damaged_files.h"
+#include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"
-#include "storage/readable_batches.h"
+#include "storage/segment/readable_batches.h"
 
 namespace cordwood::storage {
 namespace {

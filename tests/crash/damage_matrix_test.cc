@@ -12,9 +12,9 @@
 #include "base/source_path_testing.h"
 #include "storage/check/partition_check.h"
 #include "storage/directory_files.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 #include "storage/log_testing.h"
-#include "storage/readable_batches.h"
+#include "storage/segment/readable_batches.h"
 
 namespace cordwood::storage {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "io/faulty_file_system.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 #include "storage/log_testing.h"
 
 namespace cordwood::storage {

@@ -2,7 +2,7 @@
 //
 //   java -cp '<libs>/*' ProducerStateCases.java [histories] > tests/golden/storage/producer_state_cases.txt
 //
-// Replayed by src/storage/producer_state_golden_test.cc. One step a line, "<step> -> <answer>":
+// Replayed by src/storage/producer/producer_state_golden_test.cc. One step a line, "<step> -> <answer>":
 //   history                                                     a new state
 //   batch origin pid epoch sequence count offset time txn bump  -> ok | duplicate first last time | refusal
 //   marker origin pid epoch coordinator offset time kind version -> ok | done first last kind lso | refusal

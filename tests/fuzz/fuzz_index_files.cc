@@ -8,8 +8,8 @@
 
 #include "base/check.h"
 #include "io/memory_file_system.h"
-#include "storage/offset_index.h"
-#include "storage/time_index.h"
+#include "storage/index/offset_index.h"
+#include "storage/index/time_index.h"
 
 using namespace cordwood;
 using namespace cordwood::storage;

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
-#include "storage/producer_state.h"
+#include "storage/producer/producer_state.h"
 
 using namespace cordwood;
 using namespace cordwood::storage;

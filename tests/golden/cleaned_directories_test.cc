@@ -13,7 +13,7 @@
 #include "io/memory_file_system.h"
 #include "kafka_expectations.h"
 #include "record/record.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::golden {
 namespace {

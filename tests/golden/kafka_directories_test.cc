@@ -19,8 +19,8 @@
 #include "record/walk.h"
 #include "storage/check/partition_check.h"
 #include "storage/directory_files.h"
-#include "storage/index_builder.h"
-#include "storage/log_manager.h"
+#include "storage/index/index_builder.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::golden {
 namespace {

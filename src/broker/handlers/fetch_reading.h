@@ -10,7 +10,7 @@
 #include "broker/fetch_session.h"
 #include "broker/partition.h"
 #include "protocol/error_code.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::broker {
 

@@ -12,7 +12,7 @@
 #include "broker/metadata/topic_name.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::broker::metadata {
 namespace {

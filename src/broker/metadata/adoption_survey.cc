@@ -8,9 +8,9 @@
 
 #include "broker/groups/coordinator.h"
 #include "record/record.h"
-#include "storage/producer_state.h"
-#include "storage/resuming_scan.h"
-#include "storage/segment_file_name.h"
+#include "storage/producer/producer_state.h"
+#include "storage/segment/resuming_scan.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::broker::metadata {
 namespace {

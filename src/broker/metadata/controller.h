@@ -24,7 +24,7 @@
 #include "broker/metadata/image.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/metadata_record.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::broker::metadata {
 

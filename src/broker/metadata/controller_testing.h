@@ -12,7 +12,7 @@
 #include "broker/config.h"
 #include "broker/metadata/controller.h"
 #include "io/memory_file_system.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::broker::metadata {
 

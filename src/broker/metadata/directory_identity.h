@@ -13,7 +13,7 @@
 #include "base/result.h"
 #include "broker/metadata/controller.h"
 #include "broker/metadata/metadata_record.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::broker::metadata {
 

@@ -18,7 +18,7 @@
 #include "broker/metadata/metadata_retention.h"
 #include "broker/metadata/quorum_state.h"
 #include "broker/metadata/snapshot.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::broker::metadata {
 

@@ -15,7 +15,7 @@
 
 #include "base/types.h"
 #include "broker/metadata/snapshot.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::broker::metadata {
 

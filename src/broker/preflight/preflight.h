@@ -12,7 +12,7 @@
 #include "broker/metadata/image.h"
 #include "broker/preflight/finding.h"
 #include "io/file_system.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::broker::preflight {
 

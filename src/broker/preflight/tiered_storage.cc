@@ -8,7 +8,7 @@
 
 #include "broker/configs/topic_config_keys.h"
 #include "storage/checkpoint_file.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::broker::preflight {
 namespace {

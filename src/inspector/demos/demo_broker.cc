@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "broker/config.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::inspector::demos {
 

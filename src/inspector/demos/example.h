@@ -12,7 +12,7 @@
 #include "base/result.h"
 #include "inspector/api.h"
 #include "inspector/demos/stage.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::inspector::demos {
 

@@ -13,8 +13,8 @@
 #include "inspector/demos/scripts.h"
 #include "inspector/demos/stage.h"
 #include "inspector/engine_values.h"
-#include "storage/lookup_trace.h"
-#include "storage/segment.h"
+#include "storage/index/lookup_trace.h"
+#include "storage/segment/segment.h"
 
 namespace cordwood::inspector::demos {
 namespace {

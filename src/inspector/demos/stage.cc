@@ -13,12 +13,12 @@
 #include "record/control_record.h"
 #include "record/record.h"
 #include "record/walk.h"
-#include "storage/offset_index.h"
-#include "storage/retention.h"
-#include "storage/segment.h"
-#include "storage/segment_file_name.h"
-#include "storage/time_index.h"
-#include "storage/txn_index.h"
+#include "storage/index/offset_index.h"
+#include "storage/log/retention.h"
+#include "storage/segment/segment.h"
+#include "storage/segment/segment_file_name.h"
+#include "storage/index/time_index.h"
+#include "storage/index/txn_index.h"
 
 namespace cordwood::inspector::demos {
 namespace {

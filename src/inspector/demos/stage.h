@@ -25,7 +25,7 @@
 #include "inspector/api.h"
 #include "io/memory_file_system.h"
 #include "record/compression.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::inspector::demos {
 

@@ -10,7 +10,7 @@
 #include "inspector/views/views.h"
 #include "offline/rendering.h"
 #include "storage/cleaner/cleanable.h"
-#include "storage/retention.h"
+#include "storage/log/retention.h"
 
 namespace cordwood::inspector {
 namespace {

@@ -5,9 +5,9 @@
 #include "inspector/views/partition_files.h"
 #include "inspector/views/views.h"
 #include "storage/directory_files.h"
-#include "storage/index_check.h"
-#include "storage/retention.h"
-#include "storage/segment_file_name.h"
+#include "storage/index/index_check.h"
+#include "storage/log/retention.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::inspector {
 namespace {

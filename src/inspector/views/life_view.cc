@@ -12,8 +12,8 @@
 #include "offline/rendering.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/directory_files.h"
-#include "storage/retention.h"
-#include "storage/segment_file_name.h"
+#include "storage/log/retention.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::inspector {
 namespace {

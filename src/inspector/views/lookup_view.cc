@@ -4,8 +4,8 @@
 #include "inspector/engine_values.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/views.h"
-#include "storage/lookup_trace.h"
-#include "storage/retention.h"
+#include "storage/index/lookup_trace.h"
+#include "storage/log/retention.h"
 
 namespace cordwood::inspector {
 namespace {

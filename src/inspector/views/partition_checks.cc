@@ -6,7 +6,7 @@
 #include <iterator>
 #include <utility>
 
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::inspector {
 

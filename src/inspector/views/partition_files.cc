@@ -13,10 +13,10 @@
 #include "record/record_walk.h"
 #include "record/walk.h"
 #include "storage/directory_files.h"
-#include "storage/index_check.h"
-#include "storage/index_search.h"
-#include "storage/retention.h"
-#include "storage/segment_file_name.h"
+#include "storage/index/index_check.h"
+#include "storage/index/index_search.h"
+#include "storage/log/retention.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::inspector {
 namespace {

@@ -22,11 +22,11 @@
 #include "io/file_system.h"
 #include "record/batch.h"
 #include "record/record.h"
-#include "storage/batch_scan.h"
-#include "storage/offset_index.h"
-#include "storage/segment.h"
-#include "storage/time_index.h"
-#include "storage/txn_index.h"
+#include "storage/segment/batch_scan.h"
+#include "storage/index/offset_index.h"
+#include "storage/segment/segment.h"
+#include "storage/index/time_index.h"
+#include "storage/index/txn_index.h"
 
 namespace cordwood::inspector {
 

@@ -16,10 +16,10 @@
 #include "offline/rendering.h"
 #include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
-#include "storage/damaged_files.h"
+#include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
-#include "storage/producer_state.h"
-#include "storage/segment_file_name.h"
+#include "storage/producer/producer_state.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::inspector {
 namespace {

@@ -10,7 +10,7 @@
 #include "inspector/views/views.h"
 #include "offline/rendering.h"
 #include "storage/directory_files.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::inspector {
 namespace {

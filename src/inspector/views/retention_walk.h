@@ -9,7 +9,7 @@
 #include "base/types.h"
 #include "inspector/partition_at.h"
 #include "inspector/views/partition_files.h"
-#include "storage/retention.h"
+#include "storage/log/retention.h"
 
 namespace cordwood::inspector {
 

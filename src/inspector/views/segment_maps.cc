@@ -8,10 +8,10 @@
 #include "record/legacy.h"
 #include "record/walk.h"
 #include "storage/directory_files.h"
-#include "storage/index_check.h"
-#include "storage/lookup_trace.h"
-#include "storage/readable_batches.h"
-#include "storage/segment_file_name.h"
+#include "storage/index/index_check.h"
+#include "storage/index/lookup_trace.h"
+#include "storage/segment/readable_batches.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::inspector {
 namespace {

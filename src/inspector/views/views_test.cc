@@ -14,7 +14,7 @@
 #include "record/legacy.h"
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"
-#include "storage/lookup_trace.h"
+#include "storage/index/lookup_trace.h"
 
 namespace cordwood::inspector::views_test {
 namespace {

@@ -7,8 +7,8 @@
 #include "base/crc32c.h"
 #include "offline/dump/kafka_records.h"
 #include "offline/records/message_json.h"
-#include "storage/forward_reader.h"
-#include "storage/txn_index.h"
+#include "storage/segment/forward_reader.h"
+#include "storage/index/txn_index.h"
 
 namespace cordwood::offline {
 namespace {

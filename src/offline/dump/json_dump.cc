@@ -8,7 +8,7 @@
 #include "offline/rendering.h"
 #include "record/batch.h"
 #include "record/legacy.h"
-#include "storage/forward_reader.h"
+#include "storage/segment/forward_reader.h"
 
 namespace cordwood::offline {
 namespace {

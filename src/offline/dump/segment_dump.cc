@@ -9,7 +9,7 @@
 
 #include "base/mutex.h"
 #include "offline/dump/kafka_records.h"
-#include "storage/forward_reader.h"
+#include "storage/segment/forward_reader.h"
 
 namespace cordwood::offline {
 namespace {

@@ -11,7 +11,7 @@
 #include "storage/check/offset_ranges.h"
 #include "storage/check/segment_layout.h"
 #include "storage/directory_files.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
 namespace {

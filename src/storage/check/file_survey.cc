@@ -5,8 +5,8 @@
 #include "record/legacy.h"
 #include "record/record_walk.h"
 #include "record/walk.h"
-#include "storage/forward_reader.h"
-#include "storage/readable_batches.h"
+#include "storage/segment/forward_reader.h"
+#include "storage/segment/readable_batches.h"
 
 namespace cordwood::storage {
 namespace {

@@ -20,7 +20,7 @@
 #include "storage/check/lost_offsets.h"
 #include "storage/check/partition_check.h"
 #include "storage/check/salvage.h"
-#include "storage/txn_index.h"
+#include "storage/index/txn_index.h"
 
 namespace cordwood::storage {
 

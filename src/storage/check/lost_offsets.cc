@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
 namespace {

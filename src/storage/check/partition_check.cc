@@ -12,13 +12,13 @@
 #include "storage/check/finished_directory.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
-#include "storage/forward_reader.h"
-#include "storage/index_followers.h"
-#include "storage/producer_state.h"
-#include "storage/readable_batches.h"
-#include "storage/segment_file_name.h"
-#include "storage/segment_split.h"
-#include "storage/txn_index_audit.h"
+#include "storage/segment/forward_reader.h"
+#include "storage/index/index_followers.h"
+#include "storage/producer/producer_state.h"
+#include "storage/segment/readable_batches.h"
+#include "storage/segment/segment_file_name.h"
+#include "storage/recovery/segment_split.h"
+#include "storage/index/txn_index_audit.h"
 
 namespace cordwood::storage {
 namespace {

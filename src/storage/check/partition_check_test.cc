@@ -6,7 +6,7 @@
 
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage::partition_check_test {
 namespace {

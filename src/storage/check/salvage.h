@@ -19,7 +19,7 @@
 #include "base/types.h"
 #include "io/file_system.h"
 #include "storage/check/partition_check.h"
-#include "storage/txn_index.h"
+#include "storage/index/txn_index.h"
 
 namespace cordwood::storage {
 

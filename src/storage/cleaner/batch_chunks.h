@@ -7,7 +7,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "io/file_system.h"
-#include "storage/forward_reader.h"
+#include "storage/segment/forward_reader.h"
 
 namespace cordwood::storage {
 

@@ -18,10 +18,10 @@
 #include "record/legacy.h"
 #include "record/record.h"
 #include "record/record_walk.h"
-#include "storage/batch_scan.h"
+#include "storage/segment/batch_scan.h"
 #include "storage/cleaner/offset_map.h"
 #include "storage/cleaner/transaction_tracker.h"
-#include "storage/producer_state.h"
+#include "storage/producer/producer_state.h"
 
 namespace cordwood::storage {
 

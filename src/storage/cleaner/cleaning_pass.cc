@@ -10,7 +10,7 @@
 #include "storage/cleaner/offset_map_builder.h"
 #include "storage/cleaner/segment_groups.h"
 #include "storage/cleaner/segment_rewriter.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
 namespace {

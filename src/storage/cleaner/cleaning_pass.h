@@ -14,7 +14,7 @@
 #include "base/types.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/cleaner/offset_map.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::storage {
 

@@ -5,7 +5,7 @@
 
 #include "io/faulty_file_system.h"
 #include "storage/cleaner/cleaner_testing.h"
-#include "storage/segment.h"
+#include "storage/segment/segment.h"
 
 namespace cordwood::storage::cleaning_pass_test {
 namespace {

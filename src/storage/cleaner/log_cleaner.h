@@ -22,7 +22,7 @@
 #include "storage/cleaner/cleaning_pass.h"
 #include "storage/cleaner/io_throttle.h"
 #include "storage/cleaner/offset_map.h"
-#include "storage/partition_log.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::storage {
 

@@ -2,7 +2,7 @@
 
 #include "io/faulty_file_system.h"
 #include "storage/cleaner/cleaner_testing.h"
-#include "storage/log_manager.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::storage::log_cleaner_test {
 namespace {

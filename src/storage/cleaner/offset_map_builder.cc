@@ -7,7 +7,7 @@
 #include "record/legacy.h"
 #include "record/walk.h"
 #include "storage/cleaner/batch_chunks.h"
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
 

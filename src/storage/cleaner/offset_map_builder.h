@@ -17,7 +17,7 @@
 #include "record/record_walk.h"
 #include "storage/cleaner/offset_map.h"
 #include "storage/cleaner/transaction_tracker.h"
-#include "storage/segment.h"
+#include "storage/segment/segment.h"
 
 namespace cordwood::storage {
 

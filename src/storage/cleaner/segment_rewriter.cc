@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "storage/segment_file_name.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
 

@@ -9,8 +9,8 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "storage/cleaner/batch_filter.h"
-#include "storage/partition_log.h"
-#include "storage/segment.h"
+#include "storage/log/partition_log.h"
+#include "storage/segment/segment.h"
 
 namespace cordwood::storage {
 

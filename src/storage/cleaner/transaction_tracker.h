@@ -15,7 +15,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "record/batch.h"
-#include "storage/txn_index.h"
+#include "storage/index/txn_index.h"
 
 namespace cordwood::storage {
 

@@ -29,8 +29,8 @@
 #include "record/validation.h"
 #include "record/walk.h"
 #include "storage/check/partition_check.h"
-#include "storage/damaged_files.h"
-#include "storage/log_manager.h"
+#include "storage/recovery/damaged_files.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::storage {
 namespace {
