@@ -4,7 +4,7 @@
 
 #include <ctime>
 
-#include "base/log_escape.h"
+#include "base/text/log_escape.h"
 
 namespace cordwood {
 namespace {

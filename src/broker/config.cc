@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <set>
 
-#include "base/edit_distance.h"
-#include "base/properties.h"
+#include "base/text/edit_distance.h"
+#include "base/text/properties.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/config_bindings.h"
 #include "broker/configs/listeners.h"

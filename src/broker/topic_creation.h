@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/metadata/topic_decisions.h"
+#include "broker/metadata/controller/topic_decisions.h"
 #include "protocol/error_code.h"
 
 namespace cordwood::broker {

@@ -16,7 +16,7 @@
 #include "base/types.h"
 #include "broker/configs/config_entry.h"
 #include "broker/metadata/image.h"
-#include "broker/partition.h"
+#include "broker/replication/partition.h"
 #include "storage/cleaner/log_cleaner.h"
 #include "storage/manager/log_manager.h"
 

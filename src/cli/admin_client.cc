@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <span>
 
-#include "base/properties.h"
-#include "base/text_encoding.h"
+#include "base/text/properties.h"
+#include "base/text/text_encoding.h"
 
 namespace cordwood::cli {
 namespace {

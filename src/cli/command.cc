@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/edit_distance.h"
+#include "base/text/edit_distance.h"
 
 namespace cordwood::cli {
 CommandList::CommandList(std::vector<const Command*> commands) : commands_(std::move(commands)) {

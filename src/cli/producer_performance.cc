@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <limits>
 
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "base/uuid.h"
 #include "cli/argparse.h"
 #include "cli/client_config.h"

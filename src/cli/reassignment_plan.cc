@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "cli/input/partition_json.h"
 #include "cli/java_text.h"
 #include "cli/kafka_tool.h"

@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "broker/directory_claim.h"
-#include "broker/metadata/metadata_log.h"
+#include "broker/metadata/log/metadata_log.h"
 #include "broker/metadata/topic_name.h"
 #include "inspector/settings_text.h"
 #include "inspector/views/partition_checks.h"

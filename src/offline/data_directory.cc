@@ -6,9 +6,9 @@
 #include <charconv>
 
 #include "base/log.h"
-#include "base/properties.h"
+#include "base/text/properties.h"
 #include "broker/configs/topic_configs.h"
-#include "broker/metadata/metadata_log.h"
+#include "broker/metadata/log/metadata_log.h"
 #include "offline/broker_directories.h"
 #include "offline/named_paths.h"
 #include "storage/checkpoint_file.h"

@@ -8,11 +8,11 @@
 
 #include <boost/json.hpp>
 
-#include "base/properties.h"
-#include "base/text_encoding.h"
+#include "base/text/properties.h"
+#include "base/text/text_encoding.h"
 #include "broker/configs/placeholders.h"
 #include "broker/metadata/features.h"
-#include "broker/metadata/snapshot.h"
+#include "broker/metadata/log/snapshot.h"
 #include "cli/argparse.h"
 #include "offline/dump/java_text.h"
 #include "offline/rendering.h"

@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "broker/configs/topic_configs.h"
-#include "broker/metadata/metadata_log.h"
+#include "broker/metadata/log/metadata_log.h"
 #include "offline/record_walk.h"
 #include "offline/rendering.h"
 #include "storage/segment/segment_file_name.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "broker/metadata/adoption.h"
+#include "broker/metadata/controller/adoption.h"
 #include "broker/metadata/image.h"
 #include "io/file_system.h"
 

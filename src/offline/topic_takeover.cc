@@ -6,8 +6,8 @@
 #include <future>
 #include <iterator>
 
-#include "broker/metadata/adoption.h"
-#include "broker/metadata/adoption_survey.h"
+#include "broker/metadata/controller/adoption.h"
+#include "broker/metadata/controller/adoption_survey.h"
 #include "offline/producer_renumbering.h"
 #include "storage/directory_files.h"
 

@@ -20,7 +20,7 @@
 
 #include "base/random.h"
 #include "base/result.h"
-#include "broker/metadata/controller.h"
+#include "broker/metadata/controller/controller.h"
 #include "offline/topic_origin.h"
 #include "storage/manager/log_manager.h"
 

@@ -14,8 +14,8 @@
 #include <variant>
 
 #include "base/bytes.h"
-#include "base/log_escape.h"
-#include "base/properties.h"
+#include "base/text/log_escape.h"
+#include "base/text/properties.h"
 #include "broker/config.h"
 #include "broker/configs/config_value.h"
 #include "server/command_line.h"

@@ -4,8 +4,8 @@
 #include <span>
 
 #include "base/log.h"
-#include "broker/metadata/metadata_log.h"
-#include "broker/metadata/snapshot.h"
+#include "broker/metadata/log/metadata_log.h"
+#include "broker/metadata/log/snapshot.h"
 #include "io/memory_file_system.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "cli/input/offset_table.h"
 
 using namespace cordwood;

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/log.h"
-#include "base/properties.h"
+#include "base/text/properties.h"
 #include "broker/config.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/topic_configs.h"

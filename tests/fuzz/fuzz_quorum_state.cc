@@ -4,7 +4,7 @@
 #include <span>
 
 #include "base/bytes.h"
-#include "broker/metadata/quorum_state.h"
+#include "broker/metadata/log/quorum_state.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace cordwood;

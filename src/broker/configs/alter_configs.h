@@ -12,7 +12,7 @@
 #include "broker/config.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/metadata_record.h"
-#include "broker/metadata/placement.h"
+#include "broker/metadata/controller/placement.h"
 
 namespace cordwood::broker::configs {
 

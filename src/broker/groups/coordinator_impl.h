@@ -14,7 +14,7 @@
 #include "broker/groups/group.h"
 #include "broker/groups/preserved_groups.h"
 #include "broker/groups/record_codec.h"
-#include "broker/partition.h"
+#include "broker/replication/partition.h"
 
 namespace cordwood::broker::groups {
 

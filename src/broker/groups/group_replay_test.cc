@@ -5,7 +5,7 @@
 #include "broker/broker_testing.h"
 #include "broker/groups/coordinator.h"
 #include "broker/groups/record_codec.h"
-#include "broker/partition.h"
+#include "broker/replication/partition.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/find_coordinator.h"
 #include "record/builder.h"

@@ -21,7 +21,7 @@
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/topic_name.h"
-#include "broker/partition.h"
+#include "broker/replication/partition.h"
 #include "broker/storage_errors.h"
 #include "record/batch.h"
 #include "record/walk.h"

@@ -13,7 +13,7 @@
 
 #include "broker/authorizer.h"
 #include "broker/broker.h"
-#include "broker/fetch_session.h"
+#include "broker/replication/fetch_session.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/fetch_reading.h"
 #include "broker/handlers/parked_fetches.h"

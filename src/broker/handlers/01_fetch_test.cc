@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/broker_testing.h"
-#include "broker/fetch_session.h"
+#include "broker/replication/fetch_session.h"
 #include "broker/handlers/parked_fetches.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/delete_topics.h"

@@ -8,7 +8,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
-#include "broker/metadata/topic_decisions.h"
+#include "broker/metadata/controller/topic_decisions.h"
 #include "protocol/messages/delete_topics.h"
 
 namespace cordwood::broker {

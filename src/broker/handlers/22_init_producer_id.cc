@@ -7,7 +7,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/producer_ids.h"
+#include "broker/transactions/producer_ids.h"
 #include "protocol/messages/init_producer_id.h"
 
 namespace cordwood::broker {

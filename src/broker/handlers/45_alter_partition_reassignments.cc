@@ -5,7 +5,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
-#include "broker/metadata/reassignment.h"
+#include "broker/metadata/controller/reassignment.h"
 #include "protocol/messages/alter_partition_reassignments.h"
 
 namespace cordwood::broker {

@@ -6,7 +6,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/bounded_response.h"
-#include "broker/metadata/reassignment.h"
+#include "broker/metadata/controller/reassignment.h"
 #include "protocol/messages/list_partition_reassignments.h"
 
 namespace cordwood::broker {

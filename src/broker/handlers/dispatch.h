@@ -10,7 +10,7 @@
 #include "broker/exchange.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/request_worker.h"
-#include "broker/metadata/controller.h"
+#include "broker/metadata/controller/controller.h"
 
 namespace cordwood::broker {
 

@@ -10,7 +10,7 @@
 
 #include "base/source_path_testing.h"
 #include "broker/broker_testing.h"
-#include "broker/fetch_session.h"
+#include "broker/replication/fetch_session.h"
 #include "broker/handlers/scratch.h"
 #include "protocol/messages/describe_configs.h"
 #include "protocol/messages/list_offsets.h"

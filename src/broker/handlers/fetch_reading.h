@@ -7,8 +7,8 @@
 #include <string>
 
 #include "broker/broker.h"
-#include "broker/fetch_session.h"
-#include "broker/partition.h"
+#include "broker/replication/fetch_session.h"
+#include "broker/replication/partition.h"
 #include "protocol/error_code.h"
 #include "storage/log/partition_log.h"
 

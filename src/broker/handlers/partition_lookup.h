@@ -10,7 +10,7 @@
 
 #include "broker/broker.h"
 #include "broker/exchange.h"
-#include "broker/partition.h"
+#include "broker/replication/partition.h"
 #include "protocol/error_code.h"
 
 namespace cordwood::broker {

@@ -17,7 +17,7 @@
 
 #include "base/executor.h"
 #include "base/mutex.h"
-#include "broker/partition.h"
+#include "broker/replication/partition.h"
 #include "protocol/exchange.h"
 
 namespace cordwood::broker {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "broker/metadata/control_record.h"
+#include "broker/metadata/log/control_record.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/metadata_record.h"
 

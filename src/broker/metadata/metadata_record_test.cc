@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "broker/metadata/control_record.h"
+#include "broker/metadata/log/control_record.h"
 #include "broker/metadata/random_metadata_records_testing.h"
 
 namespace cordwood::broker::metadata::metadata_record_test {

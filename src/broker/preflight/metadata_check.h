@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "broker/metadata/metadata_log.h"
+#include "broker/metadata/log/metadata_log.h"
 #include "broker/preflight/directory_survey.h"
 #include "broker/preflight/finding.h"
 

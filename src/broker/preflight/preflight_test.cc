@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "base/source_path_testing.h"
-#include "broker/metadata/controller_testing.h"
+#include "broker/metadata/controller/controller_testing.h"
 #include "io/memory_file_system.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"

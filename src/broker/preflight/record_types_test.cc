@@ -15,7 +15,7 @@
 #include "broker/groups/record_codec.h"
 #include "broker/metadata/apply.h"
 #include "broker/metadata/random_metadata_records_testing.h"
-#include "broker/metadata/snapshot.h"
+#include "broker/metadata/log/snapshot.h"
 #include "broker/preflight/settings_check.h"
 #include "broker/preflight/unserved_state.h"
 

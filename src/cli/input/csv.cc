@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 
 namespace cordwood::cli {
 namespace {

@@ -8,8 +8,8 @@
 #include <utility>
 #include <variant>
 
-#include "base/edit_distance.h"
-#include "base/text_encoding.h"
+#include "base/text/edit_distance.h"
+#include "base/text/text_encoding.h"
 #include "cli/input/whole_number.h"
 
 namespace cordwood::cli {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <variant>
 
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "cli/input/csv.h"
 #include "cli/input/whole_number.h"
 

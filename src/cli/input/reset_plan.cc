@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "cli/input/offset_table.h"
 
 namespace cordwood::cli {

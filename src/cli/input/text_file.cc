@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 
 namespace cordwood::cli {
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "cli/command.h"
 
 namespace cordwood::cli {

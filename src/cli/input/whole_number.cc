@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 
 namespace cordwood::cli {
 namespace {

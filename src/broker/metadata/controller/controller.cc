@@ -1,0 +1,620 @@
+#include "broker/metadata/controller/controller.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <deque>
+#include <future>
+#include <set>
+
+#include "base/mutex.h"
+#include "broker/metadata/apply.h"
+#include "broker/metadata/controller/broker_lifecycle.h"
+#include "broker/metadata/controller/deferred_start.h"
+#include "broker/metadata/controller/directory_identity.h"
+#include "broker/metadata/features.h"
+#include "broker/metadata/log/metadata_log.h"
+#include "broker/metadata/log/start_reserve.h"
+#include "storage/directory_files.h"
+#include "storage/full_disk.h"
+
+namespace cordwood::broker::metadata {
+namespace {
+
+constexpr std::int32_t kProducerIdBlock = 1000;
+constexpr DurationMs kHousekeepingInterval{60'000};
+constexpr DurationMs kDiskCheckInterval{1'000};
+
+Error closed_error() { return Error{Errc::closed, "the controller has shut down"}; }
+
+}  // namespace
+
+struct Controller::Impl {
+  using ImagePtr = std::shared_ptr<const Image>;
+
+  Impl(storage::LogEnvironment environment, storage::LogManager& log_manager, ControllerOptions controller_options)
+      : env(environment), logs(log_manager), options(std::move(controller_options)),
+        executor(*environment.clock, "controller") {}
+
+  storage::LogEnvironment env;
+  storage::LogManager& logs;
+  ControllerOptions options;
+  DirectoryIdentity identity;
+  std::atomic<std::int32_t> epoch = 0;  // the raft epoch of new records
+  LastStop last_stop = LastStop::unclean;
+
+  // The controller's thread alone, after open().
+  std::unique_ptr<MetadataLog> log;
+  std::vector<Listener> listeners;
+  std::optional<Error> ended;  // shut down, or the metadata log failed
+  ImagePtr logged;             // what the log holds; differs from the published image while the start is deferred
+  std::int32_t own_epoch = 0;  // the raft epoch that this start begins
+  bool voters_in_log = false;
+  bool transaction_left_open = false;  // by the previous process
+  bool start_is_deferred = false;
+  bool serving = false;  // from unfence() on
+  bool reported_full_disk = false;
+
+  Mutex mu;
+  ImagePtr published GUARDED_BY(mu) = std::make_shared<Image>();
+  std::deque<Decide> waiting GUARDED_BY(mu);
+  bool drain_posted GUARDED_BY(mu) = false;
+
+  // Last: its thread must end before anything above goes away.
+  ThreadExecutor executor;
+
+  ImagePtr image() {
+    MutexLock lock(mu);
+    return published;
+  }
+
+  void publish(const ImagePtr& next) {
+    ImagePtr before;
+    {
+      MutexLock lock(mu);
+      before = std::exchange(published, next);
+    }
+    for (const Listener& listener : listeners) listener(*before, next);
+  }
+
+  BrokerIdentity this_broker() {
+    BrokerIdentity us;
+    us.node_id = options.node_id;
+    us.incarnation = Uuid::random(*env.random);
+    us.listeners = options.listeners;
+    us.controller_listener = options.controller_listener;
+    us.rack = options.rack;
+    us.log_dirs = online_directories();
+    return us;
+  }
+
+  std::vector<Uuid> online_directories() const {
+    std::vector<Uuid> ids;
+    for (const storage::LogDirectory& directory : logs.directories()) {
+      if (!directory.offline) ids.push_back(directory.id);
+    }
+    return ids;
+  }
+
+  std::set<Uuid> offline_directories() const {
+    std::set<Uuid> ids;
+    for (const storage::LogDirectory& directory : logs.directories()) {
+      if (directory.offline) ids.insert(directory.id);
+    }
+    return ids;
+  }
+
+  // --- opening ---
+
+  Result<void> open() {
+    identity = TRY(identify_directories(env, logs, options));
+    LoadedMetadata loaded = TRY(load_metadata(*env.fs, identity.metadata_dir, *env.logger));
+    TRY(check_sole_voter(loaded, options.node_id, identity.metadata_directory_id));
+    std::vector<MetadataRecord> first_records = TRY(bootstrap_records(loaded));
+    last_stop = how_it_was_left(loaded.image);
+
+    log = TRY(MetadataLog::open(env, loaded, options.log));
+    epoch = std::max(loaded.walk.last_epoch, loaded.image.epoch);
+    own_epoch = loaded.epoch + 1;
+    voters_in_log = loaded.voters_in_log;
+    transaction_left_open = loaded.in_transaction;
+    logged = std::make_shared<Image>(std::move(loaded.image));
+    if (!loaded.has_records) {
+      // A new cluster exists only once its first records are written, so this start cannot be deferred.
+      TRY(begin_epoch());
+      TRY(write(std::move(first_records), Atomic::no));
+    } else if (has_space_beyond_reserve(max_size_of_start(*logged))) {
+      TRY(defer_if_full(begin_epoch()));
+    } else {
+      start_is_deferred = true;
+    }
+    publish(logged);
+    return {};
+  }
+
+  // What a log without any record starts with. Also refuses feature levels above ours, before anything is written.
+  Result<std::vector<MetadataRecord>> bootstrap_records(const LoadedMetadata& loaded) {
+    std::map<std::string, std::int16_t> features = loaded.image.features;
+    if (!loaded.has_records) {
+      Image first = TRY(image_of(SnapshotContent{{}, {}, loaded.bootstrap}, {}));
+      features = first.features;
+    }
+    if (loaded.image.kraft_version > 0) features[std::string(kKRaftVersion)] = loaded.image.kraft_version;
+    TRY(check_finalized_features(features, loaded.directory));
+    if (loaded.has_records) return std::vector<MetadataRecord>{};
+
+    std::vector<MetadataRecord> records = loaded.bootstrap;
+    for (MetadataRecord& record : identity.adopted) {
+      records.push_back(record_for(features[std::string(kMetadataVersion)], std::move(record.body)));
+    }
+    if (features[std::string(kElrVersion)] >= 1) {
+      // With ELR the cluster-wide value must exist; it starts as the static one.
+      auto given = options.broker_defaults.find("min.insync.replicas");
+      records.push_back({ConfigRecord{static_cast<std::int8_t>(ResourceType::broker), "", "min.insync.replicas",
+                                      given == options.broker_defaults.end() ? "1" : given->second},
+                         0});
+    }
+    if (features[std::string(kMetadataVersion)] >= kMetadataTransactionsFrom) {
+      records.insert(records.begin(), {BeginTransactionRecord{"Bootstrap records"}, 0});
+      records.push_back({EndTransactionRecord{}, 0});
+    }
+    return records;
+  }
+
+  // Clean when every directory says so with the epoch under which this broker was registered.
+  LastStop how_it_was_left(const Image& image) const {
+    auto broker = image.brokers.find(options.node_id);
+    if (broker == image.brokers.end()) return LastStop::unclean;
+    bool clean = std::ranges::all_of(logs.directories(), [&](const storage::LogDirectory& directory) {
+      return directory.clean_shutdown && directory.clean_shutdown->broker_epoch == broker->second.epoch;
+    });
+    return clean ? LastStop::clean : LastStop::unclean;
+  }
+
+  // Opens the new epoch: LEADER_CHANGE, the voters where the log does not have them as they are, then what is left from
+  // before. Not flushed: nobody is told of it before unfence().
+  Result<void> begin_epoch() {
+    if (epoch == own_epoch) return {};
+    QuorumState state;
+    state.version = logged->kraft_version >= 1 ? 1 : 0;
+    state.leader = options.node_id;
+    state.leader_epoch = own_epoch;
+    if (state.version == 0) state.voters = {options.node_id};
+    // If the file stays behind, the log's epoch counts, in Kafka too.
+    TRY(storage::found_room(write_quorum_state(*env.fs, log->log()->directory(), state)));
+
+    ImageBuilder builder(*logged);
+    std::vector<ControlRecord> control;
+    LeaderChangeMessage leader;
+    leader.leader_id = options.node_id.value;
+    leader.voters.push_back({options.node_id.value, {}});
+    leader.granting_voters.push_back({options.node_id.value, {}});
+    control.push_back(std::move(leader));
+    if (builder.image().kraft_version >= 1) {
+      std::vector<Voter> voters = builder.image().voters;
+      std::vector<Endpoint> endpoints{options.controller_listener};
+      endpoints.front().security_protocol = 0;
+      bool moved = voters.front().endpoints != endpoints;
+      if (moved || !voters_in_log) {
+        voters.front().endpoints = endpoints;
+        control.push_back(KRaftVersionRecord{0, builder.image().kraft_version});
+        control.push_back(to_record(voters));
+      }
+    }
+    const Result<void> written = log->append(std::span<const ControlRecord>(control), own_epoch);
+    if (!written) return append_failed(written.error());
+    epoch = own_epoch;
+    for (const ControlRecord& record : control) builder.apply(record);
+    builder.set_position(log->end(), epoch);
+    logged = std::make_shared<Image>(builder.take());
+    return abort_open_transaction();
+  }
+
+  // Its records were held back by the replay and are gone with it; the log must say so too.
+  Result<void> abort_open_transaction() {
+    if (!transaction_left_open) return {};
+    std::vector<MetadataRecord> abort{{AbortTransactionRecord{"Controller failover"}, 0}};
+    const auto written = log->append(std::move(abort), epoch, 0, Atomic::no);
+    if (!written) return append_failed(written.error());
+    transaction_left_open = false;
+    auto next = std::make_shared<Image>(*logged);
+    next->next_offset = log->end();
+    logged = std::move(next);
+    return {};
+  }
+
+  // --- committing, on the controller's thread ---
+
+  void fail(const Error& why) {
+    if (ended) return;
+    ended = Error{Errc::closed, fmt::format("the metadata log failed: {}", why.message())};
+    env.logger->error("The metadata log failed, nothing can be changed any more: {}", why.message());
+    log->close_abruptly();
+    if (!identity.is_separate) return logs.mark_offline(identity.metadata_dir, why);
+    if (options.on_directory_failure) options.on_directory_failure();
+  }
+
+  // A full disk is no failure as long as no batch of the operation has reached the log.
+  Error append_failed(const Error& why) {
+    if (why.code == Errc::no_space && log->end() == logged->next_offset) return why;
+    fail(why);
+    return *ended;
+  }
+
+  // Appends one operation and advances `logged`. Not durable and not published yet.
+  Result<void> write(std::vector<MetadataRecord> records, Atomic atomic) {
+    if (ended) return *ended;
+    if (records.empty()) return {};
+    TRY(abort_open_transaction());
+    // Applied before it is written: records that contradict the image must never reach the log.
+    Image next = TRY(apply(*logged, records, epoch));
+    const auto written = log->append(std::move(records), epoch, logged->metadata_version(), atomic);
+    if (!written) return append_failed(written.error());
+    next.next_offset = log->end();
+    logged = std::make_shared<Image>(std::move(next));
+    return {};
+  }
+
+  bool has_space_beyond_reserve(ByteCount size) {
+    return claim_metadata_space(*env.fs, identity.metadata_dir, size + kKeptForDeletions);
+  }
+
+  // Appends a submitted change if the disk has space for it, and returns the image to publish after it.
+  Result<ImagePtr> append(std::vector<MetadataRecord> records) {
+    if (ended) return *ended;
+    const ByteCount size = max_size_in_log(records);
+    const Error full{Errc::no_space, fmt::format("the disk of the metadata log in {} is full", identity.metadata_dir)};
+    if (may_free_space(records)) {
+      const auto attempt = [&]() -> Result<void> {
+        if (!claim_metadata_space(*env.fs, identity.metadata_dir, size)) return full;
+        return write(records, Atomic::yes);
+      };
+      // A directory that Kafka filled has no reserve. The last resort is the block of a file that neither broker needs.
+      if (!TRY(storage::found_room(attempt()))) {
+        if (!env.fs->remove_file(io::join(log->log()->directory(), kQuorumStateFile))) return full;
+        TRY(attempt());
+      }
+    } else {
+      if (!has_space_beyond_reserve(size)) return full;
+      TRY(write(std::move(records), Atomic::yes));
+      reported_full_disk = false;
+    }
+    return image_to_publish();
+  }
+
+  void report_rejection(const Error& why) {
+    if (ended) return;
+    if (why.code != Errc::no_space) return env.logger->error("A metadata change was refused: {}", why.message());
+    if (std::exchange(reported_full_disk, true)) return;
+    env.logger->error("Metadata changes fail with KAFKA_STORAGE_ERROR: {}. Delete topics or records, or free some space",
+                      why.message());
+  }
+
+  Result<void> flush() {
+    if (ended) return *ended;
+    Result<void> flushed = log->flush();
+    if (flushed) return {};
+    fail(flushed.error());
+    return *ended;
+  }
+
+  struct Done {
+    std::function<void(const Result<ImagePtr>&)> function;
+    ImagePtr image;                // after its records; the one before when it has none
+    std::optional<Error> refused;  // it alone, by apply() or for lack of space
+    bool changed = false;
+  };
+
+  // Runs everything that waits: decides one after the other, each on the image of the one before, writes all, flushes
+  // once, then publishes and reports in order.
+  void drain() {
+    std::deque<Decide> batch;
+    {
+      MutexLock lock(mu);
+      batch.swap(waiting);
+      drain_posted = false;
+    }
+    ImagePtr pending = image();
+    std::vector<Done> results;
+    bool wrote = false;
+    for (Decide& decide : batch) {
+      Decision decision = decide(*pending);
+      Done& result = results.emplace_back(Done{std::move(decision.done), pending, std::nullopt, false});
+      if (decision.records.empty()) continue;
+      Result<ImagePtr> next = append(std::move(decision.records));
+      if (!next) {
+        report_rejection(next.error());
+        result.refused = next.error();
+        continue;
+      }
+      result.image = pending = *next;
+      result.changed = true;
+      wrote = true;
+    }
+    std::optional<Error> lost = ended;
+    if (wrote && !lost) {
+      if (Result<void> flushed = flush(); !flushed) lost = flushed.error();
+    }
+    for (Done& result : results) {
+      Result<ImagePtr> outcome = result.image;
+      if (lost) outcome = *lost;
+      if (result.refused) outcome = *result.refused;
+      if (outcome && result.changed) publish(result.image);
+      if (result.function) result.function(outcome);
+    }
+    if (wrote && !lost && snapshot_is_due()) take_snapshot();
+  }
+
+  bool snapshot_is_due() const {
+    if (start_is_deferred) return false;
+    if (log->bytes_since_snapshot() >= options.snapshot_after_bytes) return true;
+    return options.snapshot_after_ms > DurationMs{0} && log->bytes_since_snapshot() > ByteCount{0} &&
+           env.clock->monotonic() - log->last_snapshot_at() >= to_ns(options.snapshot_after_ms);
+  }
+
+  void take_snapshot() {
+    Result<void> written = log->write_snapshot(*logged);
+    if (!written) {
+      // The log is whole without it; the next change tries again.
+      env.logger->warn("No snapshot of the metadata could be written: {}", written.error().message());
+      return;
+    }
+    env.logger->info("Wrote a snapshot of the metadata up to offset {}", image()->next_offset);
+    apply_retention();
+  }
+
+  void apply_retention() {
+    if (Result<void> applied = log->apply_retention(); !applied) fail(applied.error());
+  }
+
+  void keep_house() {
+    complete_deferred_start();
+    if (ended) return;
+    if (snapshot_is_due()) {
+      take_snapshot();
+    } else {
+      apply_retention();
+    }
+  }
+
+  void keep_house_every_minute() {
+    executor.schedule(env.clock->monotonic() + to_ns(kHousekeepingInterval), [this] {
+      keep_house();
+      keep_house_every_minute();
+    });
+  }
+
+  void check_disk_every_second() {
+    if (ended || (!start_is_deferred && !identity.is_separate)) return;
+    executor.schedule(env.clock->monotonic() + to_ns(kDiskCheckInterval), [this] {
+      // Appends to a deleted file would still succeed. LogManager makes the same check for the log directories.
+      if (const Result<bool> exists = env.fs->exists(identity.metadata_dir); identity.is_separate && exists && !*exists) {
+        fail(Error{Errc::not_found, fmt::format("{} has vanished", identity.metadata_dir)});
+      }
+      complete_deferred_start();
+      check_disk_every_second();
+    });
+  }
+
+  void submit(Decide decide) {
+    bool post = false;
+    {
+      MutexLock lock(mu);
+      waiting.push_back(std::move(decide));
+      post = !std::exchange(drain_posted, true);
+    }
+    if (post) executor.post([this] { drain(); });
+  }
+
+  // Runs `operation` on the controller's thread and waits for it.
+  template <class Operation>
+  auto run(Operation operation) {
+    std::promise<decltype(operation())> promise;
+    auto outcome = promise.get_future();
+    executor.post([&] { promise.set_value(operation()); });
+    return outcome.get();
+  }
+
+  // --- start and stop ---
+
+  // One operation of the broker's own life, not flushed.
+  Result<void> step(std::vector<MetadataRecord> records) {
+    TRY(write(std::move(records), Atomic::no));
+    if (!start_is_deferred && logged != image()) publish(logged);
+    return {};
+  }
+
+  // A start can be deferred after any of its operations, just as it can be killed there.
+  Result<void> defer_if_full(const Result<void>& written) {
+    if (!TRY(storage::found_room(written))) start_is_deferred = true;
+    return {};
+  }
+
+  DirectoryOf directory_of() {
+    return [this](const TopicPartition& partition) -> std::optional<Uuid> {
+      if (std::optional<Uuid> lies = logs.directory_of(partition)) return lies;
+      // It may have been opened in between.
+      return logs.is_loading(partition) ? kUnassignedDirectory : logs.directory_of(partition);
+    };
+  }
+
+  Result<ImagePtr> image_to_publish() {
+    if (!start_is_deferred || !serving) return logged;
+    Result<Image> image = provisional_image(*logged, this_broker(), last_stop, directory_of(), offline_directories());
+    if (image) return ImagePtr(std::make_shared<Image>(std::move(*image)));
+    fail(image.error());
+    return *ended;
+  }
+
+  Result<void> write_registration() {
+    BrokerIdentity us = this_broker();
+    BrokerIdentity controller = us;
+    controller.incarnation = Uuid::random(*env.random);
+    TRY(step(controller_registration(*logged, controller)));
+    TRY(step(fence_the_dead(*logged, options.node_id)));
+    return step(broker_registration(*logged, us, last_stop));
+  }
+
+  Result<void> write_unfencing() {
+    std::vector<MetadataRecord> records = unfencing(*logged, options.node_id, directory_of(), offline_directories());
+    if (records.empty() && !ended) return Error{Errc::invalid, "this broker has not registered"};
+    return write(std::move(records), Atomic::no);
+  }
+
+  Result<void> register_broker() {
+    if (start_is_deferred) return {};
+    return defer_if_full(write_registration());
+  }
+
+  Result<void> unfence() {
+    if (!start_is_deferred) TRY(defer_if_full(write_unfencing()));
+    TRY(flush());
+    serving = true;
+    publish(TRY(image_to_publish()));
+    if (start_is_deferred) {
+      env.logger->warn("The disk of the metadata log in {} is too full to record this start. Partitions are served under "
+                       "their previous leader epochs until there is space. Delete topics or records, or free some space",
+                       identity.metadata_dir);
+    }
+    keep_house_every_minute();
+    check_disk_every_second();
+    return {};
+  }
+
+  // Publishes only the final image, so that clients never see the partitions without a leader.
+  void complete_deferred_start() {
+    if (ended || !start_is_deferred || !serving || !has_space_beyond_reserve(max_size_of_start(*logged))) return;
+    Result<void> written = begin_epoch();
+    if (written) written = write_registration();
+    if (written) written = write_unfencing();
+    if (!written && written.error().code != Errc::no_space) fail(written.error());
+    if (!flush()) return;
+    if (written) {
+      start_is_deferred = false;
+      env.logger->info("The metadata log has space again: this start is recorded and the leader epochs have advanced");
+    }
+    if (const Result<ImagePtr> next = image_to_publish()) publish(*next);
+  }
+
+  // Without these records the next start fences the broker itself, as it does after a kill.
+  Result<void> write_stop() {
+    if (start_is_deferred) return {};
+    std::vector<MetadataRecord> records = controlled_shutdown(*logged, options.node_id);
+    if (!has_space_beyond_reserve(max_size_in_log(records))) return {};
+    TRY(step(std::move(records)));
+    return step(final_fencing(*logged, options.node_id));
+  }
+
+  Result<std::int64_t> shut_down() {
+    if (ended) return *ended;
+    TRY(storage::found_room(write_stop()));
+    TRY(flush());
+    // The stored registration is that of an earlier process. If it stopped uncleanly, the next start must still know.
+    const std::int64_t broker_epoch = start_is_deferred && last_stop == LastStop::unclean ? -1 : epoch_of(*logged);
+    ended = closed_error();
+    TRY(log->close_cleanly());
+    if (identity.is_separate) {
+      // Kafka removes the file too. One that stays does no harm.
+      env.fs->remove_file(io::join(identity.metadata_dir, storage::kLockFile)).has_value();
+      identity.lock.reset();
+    }
+    return broker_epoch;
+  }
+
+  std::int64_t epoch_of(const Image& of) const {
+    auto broker = of.brokers.find(options.node_id);
+    return broker == of.brokers.end() ? -1 : broker->second.epoch;
+  }
+};
+
+Controller::Controller(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+Controller::~Controller() {
+  impl_->executor.stop();
+  if (!impl_->ended) impl_->log->close_abruptly();
+}
+
+Result<std::unique_ptr<Controller>> Controller::open(storage::LogEnvironment environment, storage::LogManager& logs,
+                                                     ControllerOptions options) {
+  auto impl = std::make_unique<Impl>(environment, logs, std::move(options));
+  if (const Result<void> opened = impl->open(); !opened) {
+    if (opened.error().code != Errc::no_space) return opened.error();
+    return Error{Errc::no_space, fmt::format("{}. The metadata log cannot be created on a full disk: free a few megabytes, "
+                                             "or set metadata.log.dir to a formatted directory on another disk",
+                                             opened.error().message())};
+  }
+  return std::unique_ptr<Controller>(new Controller(std::move(impl)));
+}
+
+std::shared_ptr<const Image> Controller::image() const { return impl_->image(); }
+const std::string& Controller::cluster_id() const { return impl_->identity.cluster_id; }
+NodeId Controller::node_id() const { return impl_->options.node_id; }
+std::int32_t Controller::epoch() const { return impl_->epoch; }
+const std::string& Controller::metadata_dir() const { return impl_->identity.metadata_dir; }
+std::int64_t Controller::broker_epoch() const { return impl_->epoch_of(*impl_->image()); }
+std::shared_ptr<const storage::PartitionLog> Controller::metadata_log() const { return impl_->log->log(); }
+
+std::vector<Uuid> Controller::online_directories() const { return impl_->online_directories(); }
+
+void Controller::add_listener(Listener listener) {
+  impl_->run([&] {
+    impl_->listeners.push_back(std::move(listener));
+    return 0;
+  });
+}
+
+void Controller::submit(Decide decide) { impl_->submit(std::move(decide)); }
+
+Result<void> Controller::register_broker() {
+  return impl_->run([this] { return impl_->register_broker(); });
+}
+
+Result<void> Controller::unfence() {
+  return impl_->run([this] { return impl_->unfence(); });
+}
+
+void Controller::keep_house() {
+  impl_->run([this] {
+    impl_->keep_house();
+    return 0;
+  });
+}
+
+Result<std::int64_t> Controller::shut_down() {
+  return impl_->run([this] { return impl_->shut_down(); });
+}
+
+void Controller::log_moved(TopicPartition partition, Uuid directory) {
+  impl_->submit([this, partition = std::move(partition), directory](const Image& image) {
+    return Decision{directory_change(image, impl_->options.node_id, partition, directory), {}};
+  });
+}
+
+void Controller::directory_failed(Uuid directory) {
+  impl_->submit([this, directory](const Image& image) {
+    return Decision{directory_failure(image, impl_->options.node_id, directory), {}};
+  });
+}
+
+void Controller::allocate_producer_ids(std::function<void(Result<ProducerIdBlock>)> done) {
+  impl_->submit([this, done = std::move(done)](const Image& image) {
+    ProducerIdBlock block{image.next_producer_id, kProducerIdBlock};
+    ProducerIdsRecord record;
+    record.broker_id = impl_->options.node_id.value;
+    record.broker_epoch = impl_->epoch_of(image);
+    record.next_producer_id = block.first + block.size;
+    Decision decision;
+    decision.records.push_back(record_for(image.metadata_version(), std::move(record)));
+    decision.done = [done, block](const Result<std::shared_ptr<const Image>>& outcome) {
+      if (outcome) {
+        done(block);
+      } else {
+        done(outcome.error());
+      }
+    };
+    return decision;
+  });
+}
+
+}  // namespace cordwood::broker::metadata

@@ -1,0 +1,39 @@
+// broker/replication/partition_warnings.h — warns about what a start finds in partitions that clients would otherwise meet unaware.
+//
+// Each kind of warning names at most kMaxNamed partitions. The rest are counted, and summarize() logs their number.
+// Thread safety: one thread at a time.
+#pragma once
+
+#include <cstddef>
+
+#include "base/log.h"
+#include "storage/manager/log_manager.h"
+
+namespace cordwood::broker {
+
+class PartitionWarnings {
+ public:
+  static constexpr std::size_t kMaxNamed = 100;
+
+  explicit PartitionWarnings(Logger& logger) : logger_(logger) {}
+
+  // Warns if the log holds an open transaction. Cordwood has no transaction coordinator that would end it.
+  void check_open_transactions(const storage::PartitionLog& log);
+  // Warns that an empty log has taken the place of one that had records.
+  void report_lost_log(const TopicPartition& partition, const storage::LogManager::LostLog& lost);
+  // Logs how many partitions were not named since the last call.
+  void summarize();
+
+ private:
+  struct Tally {
+    std::size_t named = 0;
+    std::size_t unnamed = 0;
+    bool may_name_next();
+  };
+
+  Logger& logger_;
+  Tally open_transactions_;
+  Tally lost_logs_;
+};
+
+}  // namespace cordwood::broker
