@@ -3,14 +3,14 @@
 #include <gtest/gtest.h>
 
 #include "cli/completion.h"
-#include "cli/configs_words.h"
-#include "cli/feature_levels.h"
-#include "cli/java_regex.h"
+#include "cli/topics/configs_words.h"
+#include "cli/cluster/feature_levels.h"
+#include "cli/support/java_regex.h"
 #include "cli/java_text.h"
-#include "cli/kafka_tool.h"
-#include "cli/partition_filter.h"
-#include "cli/topic_lines.h"
-#include "cli/topics_words.h"
+#include "cli/support/kafka_tool.h"
+#include "cli/support/partition_filter.h"
+#include "cli/topics/topic_lines.h"
+#include "cli/topics/topics_words.h"
 
 namespace cordwood::cli::admin_tools_test {
 namespace {

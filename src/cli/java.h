@@ -1,5 +1,5 @@
 // cli/java.h — what Java's library makes visible in the output of Kafka's tools: its readings of times.
-// Its exceptions are cli/java_error.h, its texts cli/java_text.h, the order of its hash maps client/java_order.h.
+// Its exceptions are cli/support/java_error.h, its texts cli/java_text.h, the order of its hash maps client/java_order.h.
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 
 #include <utility>
 
-#include "cli/java_error.h"
+#include "cli/support/java_error.h"
 
 namespace cordwood::cli::java_test {
 namespace {

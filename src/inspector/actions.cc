@@ -7,9 +7,9 @@
 #include <chrono>
 
 #include "broker/view.h"
-#include "client/groups.h"
-#include "client/producer.h"
-#include "client/topics.h"
+#include "client/admin/groups.h"
+#include "client/producer/producer.h"
+#include "client/admin/topics.h"
 
 namespace cordwood::inspector {
 namespace {

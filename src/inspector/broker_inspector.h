@@ -14,7 +14,7 @@
 #include "broker/broker.h"
 #include "broker/view.h"
 #include "inspector/http_server.h"
-#include "inspector/live_source.h"
+#include "inspector/sources/live_source.h"
 #include "inspector/service.h"
 
 namespace cordwood::inspector {

@@ -7,7 +7,7 @@
 
 #include "base/types.h"
 #include "inspector/api.h"
-#include "inspector/source.h"
+#include "inspector/sources/source.h"
 #include "storage/log/retention.h"
 
 namespace cordwood::inspector {

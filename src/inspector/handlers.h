@@ -8,7 +8,7 @@
 #include "inspector/actions.h"
 #include "inspector/api.h"
 #include "inspector/demos/demos.h"
-#include "inspector/source.h"
+#include "inspector/sources/source.h"
 
 namespace cordwood::inspector {
 

@@ -8,7 +8,7 @@
 #include "cli/help.h"
 #include "inspector/broker_inspector.h"
 #include "inspector/commands.h"
-#include "inspector/directory_source.h"
+#include "inspector/sources/directory_source.h"
 #include "inspector/http_server.h"
 #include "inspector/service.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/clock.h"
 #include "broker/view.h"
-#include "inspector/source.h"
+#include "inspector/sources/source.h"
 
 namespace cordwood::inspector {
 

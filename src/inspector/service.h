@@ -13,7 +13,7 @@
 #include "inspector/guard.h"
 #include "inspector/handlers.h"
 #include "inspector/http_server.h"
-#include "inspector/source.h"
+#include "inspector/sources/source.h"
 #include "inspector/ticker.h"
 
 namespace cordwood::inspector {

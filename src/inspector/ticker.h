@@ -15,7 +15,7 @@
 #include "base/clock.h"
 #include "inspector/api.h"
 #include "inspector/http_server.h"
-#include "inspector/source.h"
+#include "inspector/sources/source.h"
 
 namespace cordwood::inspector {
 

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "offline/backup_manifest.h"
+#include "offline/backup/backup_manifest.h"
 
 using namespace cordwood;
 

@@ -9,9 +9,9 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "cli/client_config.h"
-#include "cli/line_reader.h"
-#include "cli/message_formatter.h"
+#include "cli/support/client_config.h"
+#include "cli/console/line_reader.h"
+#include "cli/console/message_formatter.h"
 #include "cli/session_testing.h"
 
 using namespace cordwood;

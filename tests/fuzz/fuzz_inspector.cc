@@ -12,7 +12,7 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/random.h"
-#include "inspector/directory_source.h"
+#include "inspector/sources/directory_source.h"
 #include "inspector/service.h"
 #include "io/memory_file_system.h"
 #include "record/builder.h"

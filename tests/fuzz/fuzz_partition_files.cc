@@ -11,7 +11,7 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "io/memory_file_system.h"
-#include "offline/partition_repair.h"
+#include "offline/check/partition_repair.h"
 #include "storage/cleaner/cleaning_pass.h"
 
 using namespace cordwood;

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "cli/reassignment_plan.h"
+#include "cli/cluster/reassignment_plan.h"
 
 using namespace cordwood;
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "cli/input/text_file.h"
-#include "cli/java_error.h"
+#include "cli/support/java_error.h"
 #include "cli/session.h"
 
 namespace cordwood::cli {

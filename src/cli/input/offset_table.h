@@ -18,7 +18,7 @@
 
 #include "cli/input/text_file.h"
 #include "cli/input/topic_catalog.h"
-#include "cli/java_error.h"
+#include "cli/support/java_error.h"
 
 namespace cordwood::cli {
 

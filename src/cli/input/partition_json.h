@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "cli/input/json_file.h"
-#include "client/partition_leaders.h"
+#include "client/admin/partition_leaders.h"
 
 namespace cordwood::cli {
 

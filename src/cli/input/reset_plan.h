@@ -12,8 +12,8 @@
 
 #include "cli/input/text_file.h"
 #include "cli/input/topic_catalog.h"
-#include "cli/java_error.h"
-#include "client/groups.h"
+#include "cli/support/java_error.h"
+#include "client/admin/groups.h"
 
 namespace cordwood::cli {
 

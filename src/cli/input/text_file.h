@@ -7,7 +7,7 @@
 
 #include "base/result.h"
 #include "base/types.h"
-#include "cli/java_error.h"
+#include "cli/support/java_error.h"
 #include "cli/session.h"
 
 namespace cordwood::cli {

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/partitioner.h"
+#include "client/producer/partitioner.h"
 
 namespace cordwood::inspector::demos_test {
 namespace {

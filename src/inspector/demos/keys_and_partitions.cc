@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/partitioner.h"
+#include "client/producer/partitioner.h"
 #include "inspector/demos/scripts.h"
 #include "inspector/demos/stage.h"
 

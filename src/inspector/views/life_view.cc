@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "client/partitioner.h"
-#include "inspector/settings_text.h"
+#include "client/producer/partitioner.h"
+#include "inspector/sources/settings_text.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/records_view.h"
 #include "inspector/views/retention_walk.h"

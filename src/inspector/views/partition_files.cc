@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <functional>
 
-#include "client/partitioner.h"
+#include "client/producer/partitioner.h"
 #include "offline/internal_records.h"
 #include "offline/rendering.h"
 #include "record/control_record.h"

@@ -17,7 +17,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "inspector/api.h"
-#include "inspector/partition_at.h"
+#include "inspector/sources/partition_at.h"
 #include "inspector/views/secrets.h"
 #include "io/file_system.h"
 #include "record/batch.h"

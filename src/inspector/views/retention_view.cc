@@ -4,7 +4,7 @@
 
 #include "inspector/engine_values.h"
 #include "broker/metadata/topic_name.h"
-#include "inspector/settings_text.h"
+#include "inspector/sources/settings_text.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/retention_walk.h"
 #include "inspector/views/views.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/types.h"
-#include "inspector/partition_at.h"
+#include "inspector/sources/partition_at.h"
 #include "inspector/views/partition_files.h"
 #include "storage/log/retention.h"
 

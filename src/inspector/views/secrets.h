@@ -10,7 +10,7 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "inspector/partition_at.h"
+#include "inspector/sources/partition_at.h"
 #include "record/record.h"
 
 namespace cordwood::inspector {

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "inspector/api.h"
-#include "inspector/partition_at.h"
+#include "inspector/sources/partition_at.h"
 
 namespace cordwood::inspector {
 

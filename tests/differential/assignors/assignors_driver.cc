@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/assignors.h"
+#include "client/consumer/assignors.h"
 
 namespace {
 using namespace cordwood;

@@ -1,0 +1,349 @@
+// backup DIR TO, backup --verify TO: log directories copied with a manifest, and checked. restore.cc puts them back.
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <map>
+#include <mutex>
+#include <set>
+
+#include "cli/command.h"
+#include "cli/help.h"
+#include "offline/backup/backup_manifest.h"
+#include "offline/data_directory.h"
+#include "offline/file_copy.h"
+#include "offline/file_modes.h"
+#include "offline/named_paths.h"
+#include "offline/record_walk.h"
+#include "offline/rendering.h"
+#include "storage/segment/batch_scan.h"
+#include "storage/directory_files.h"
+#include "storage/segment/segment_file_name.h"
+
+namespace cordwood::offline {
+namespace {
+
+using cli::Options;
+using cli::Session;
+
+constexpr cli::OptionSpec kBackupOptions[] = {
+    {.name = "verify", .help = "check a backup against its manifest instead; the one word is the backup"},
+    {.name = "copy", .help = "copy closed segments too, where else they are linked on the same file system"},
+    {.name = "json", .help = "JSON lines"},
+    {.name = "help", .help = "this text", .letter = 'h'},
+};
+constexpr cli::Positional kBackupPositionals[] = {
+    {.name = "DIR", .help = "a log directory, several with commas; all of one broker"},
+    {.name = "TO", .help = "where the backup is made: absent or empty", .required = false},
+};
+constexpr cli::Grammar kBackupGrammar{.habit = cli::Habit::own, .options = kBackupOptions, .positionals = kBackupPositionals};
+
+// What a start after a crash checks, and cuts in place where it finds damage: a link to it would be cut too.
+std::set<io::Path> segments_to_recover(const DataDirectory& data) {
+  std::set<io::Path> files;
+  for (const PartitionOnDisk& partition : data.partitions) {
+    const LogDirOnDisk& log_dir = data.log_dirs[partition.log_dir];
+    if (log_dir.clean || log_dir.in_use) continue;
+    for (auto segment = partition.segments.rbegin(); segment != partition.segments.rend(); ++segment) {
+      files.insert(partition.log_file(*segment));
+      if (segment->base_offset <= partition.recovery_point.value_or(Offset{0})) break;
+    }
+  }
+  return files;
+}
+
+// Behind the last whole batch of a segment, or the last before damage.
+Result<Offset> end_offset_of(io::FileSystem& fs, const io::Path& path, Offset base_offset) {
+  const std::shared_ptr<io::File> log = TRY(fs.open(path, io::OpenMode::read));
+  storage::BatchScan scan(*log, FilePosition{0}, FilePosition{TRY(log->size()).value});
+  Offset end = base_offset;
+  while (true) {
+    const Result<std::optional<storage::BatchInfo>> batch = scan.next();
+    if (!batch && batch.error().code != Errc::corrupt) return batch.error();
+    if (!batch || !*batch) return end;
+    end = std::max(end, Offset{record::add_wrapping((*batch)->last_offset.value, 1)});
+  }
+}
+
+// `files` has the segments of each partition in their order.
+Result<void> note_offsets(io::FileSystem& fs, const io::Path& backup, std::vector<BackupFile>& files) {
+  std::map<std::string_view, Offset> following;  // by directory
+  for (auto file = files.rbegin(); file != files.rend(); ++file) {
+    const storage::SegmentFileName name = storage::parse_segment_file_name(io::file_name(file->name));
+    if (name.kind != storage::SegmentFileKind::log || !name.offset) continue;
+    const auto [end, is_last] = following.try_emplace(io::parent_of(file->name));
+    if (is_last) end->second = TRY(end_offset_of(fs, io::join(backup, file->name), *name.offset));
+    file->offsets = SegmentOffsets{*name.offset, std::exchange(end->second, *name.offset)};
+  }
+  return {};
+}
+
+class Backup {
+  static constexpr int kMostRounds = 10;
+
+ public:
+  Backup(Session& session, const DataDirectory& data, io::Path to, bool may_link)
+      : session_(session), data_(data), to_(std::move(to)), may_link_(may_link) {}
+
+  Result<int> run(bool json) {
+    TRY(expect_nothing_at(session_.files, to_));
+    const io::Path& first_log_dir = data_.log_dirs.front().path;
+    if (!TRY(session_.files.exists(to_))) TRY(create_directory_like(session_.files, first_log_dir, to_));
+    std::vector<io::Path> made;
+    for (std::size_t i = 0; i < data_.log_dirs.size(); ++i) {
+      made.push_back(io::join(to_, fmt::format("{}", i)));
+      const Result<void> listed = list(data_.log_dirs[i].path, fmt::format("{}", i), i, 0);
+      if (!listed) return undo(session_.files, made, listed.error());
+    }
+    ByteCount total{0};
+    for (const Task& task : tasks_) total += task.size;
+    Progress progress(session_, "backup", total);
+    std::mutex mu;
+    const auto copy_from = [&](std::size_t first) {
+      return on_all_cores(tasks_.size() - first, [&](std::size_t i) -> Result<void> {
+        Task& task = tasks_[first + i];
+        TRY(do_task(task));
+        const std::lock_guard lock(mu);
+        progress.advance(task.size);
+        if (session_.interrupted) return Error{Errc::closed, "interrupted"};
+        return {};
+      });
+    };
+    Result<void> copied = copy_from(0);
+    for (int round = 0; copied && data_.in_use(); ++round) {
+      const Result<std::size_t> first = begin_again_where_cleaned();
+      if (first && *first == tasks_.size()) break;
+      copied = !first ? Result<void>(first.error()) : round < kMostRounds ? copy_from(*first) : Error{Errc::limit, "the broker cleans its logs faster than they are copied"};
+    }
+    progress.clear();
+    if (!copied) return undo(session_.files, made, copied.error());
+    BackupManifest manifest;
+    manifest.created = session_.clock.now();
+    manifest.log_dirs = static_cast<int>(data_.log_dirs.size());
+    // A separate metadata directory never has the marker of a clean shutdown.
+    const auto is_clean = [](const LogDirOnDisk& log_dir) { return log_dir.clean || log_dir.is_metadata_only; };
+    manifest.clean = !data_.in_use() && std::ranges::all_of(data_.log_dirs, is_clean);
+    if (data_.log_dirs.front().meta) manifest.cluster_id = data_.log_dirs.front().meta->cluster_id;
+    std::int64_t linked = 0;
+    ByteCount bytes{0};
+    for (const Task& task : tasks_) {
+      if (task.is_gone) continue;
+      manifest.files.push_back({task.name, task.result.size, task.result.crc});
+      bytes += task.result.size;
+      if (task.was_linked) ++linked;
+    }
+    TRY(note_offsets(session_.files, to_, manifest.files));
+    TRY(sync_names());
+    TRY(io::write_file_atomically(session_.files, io::join(to_, kManifest), as_bytes(to_text(manifest))));
+    // The manifest lists the topics, so it is as private as the listing of the log directory.
+    if (const auto mode = mode_for_copy(session_.files, first_log_dir, CopyUse::backup)) {
+      TRY(set_mode(io::join(to_, kManifest), FileMode{mode->bits & 0666}));
+    }
+    const auto files = static_cast<std::int64_t>(manifest.files.size());
+    if (json) {
+      std::string out;
+      JsonLine line(out);
+      line.text("backup", to_).number("files", files).number("bytes", bytes.value).number("linked_files", linked).boolean("clean", manifest.clean);
+      line.end();
+      session_.out.write(out);
+    } else {
+      session_.out.print("{}, {}, {} of them links; the directories were {}\n", counted(files, "file"), human_size(bytes), linked,
+                         manifest.clean ? "stopped cleanly" : "not stopped cleanly: a start on the backup recovers");
+    }
+    return 0;
+  }
+
+ private:
+  struct Task {
+    io::Path from;
+    std::string name;  // in the backup
+    ByteCount size;    // at the time of the listing
+    std::size_t log_dir = 0;
+    bool is_closed = false;  // the .log of a closed segment
+    bool is_gone = false;  // it left the directory meanwhile
+    bool was_linked = false;
+    CopiedFile result;
+  };
+
+  Result<void> list(const io::Path& directory, const std::string& name, std::size_t log_dir, int depth) {
+    TRY(create_directory_like(session_.files, directory, io::join(to_, name)));
+    const auto files = current_files(session_.files, directory);
+    if (!files && files.error().code == Errc::not_found && depth > 0) return {};
+    if (!files) return files.error();
+    std::optional<Offset> active;
+    for (const io::DirectoryEntry& entry : files->entries) {
+      const storage::SegmentFileName parsed = storage::parse_segment_file_name(entry.name);
+      if (parsed.kind == storage::SegmentFileKind::log && parsed.offset) active = std::max(active.value_or(*parsed.offset), *parsed.offset);
+    }
+    for (const io::DirectoryEntry& entry : files->entries) {
+      const io::Path path = files->path_of(directory, entry.name);
+      const std::string to = name + "/" + entry.name;
+      if (may_enter(entry, depth == 0 ? Inside::log_dir : Inside::partition)) {
+        const auto partition = storage::parse_partition_directory(entry.name);
+        const bool leaves = depth == 0 && partition && partition->kind != storage::PartitionDirectoryName::Kind::current;
+        if (!leaves) TRY(list(path, to, log_dir, depth + 1));
+        continue;
+      }
+      TRY(expect_reachable(directory, entry));
+      if (entry.kind != io::DirectoryEntry::Kind::file) continue;
+      const storage::SegmentFileName parsed = storage::parse_segment_file_name(entry.name);
+      if (parsed.state != storage::SegmentFileState::current || entry.name.ends_with(".tmp")) continue;
+      if (depth == 0 && (entry.name == storage::kLockFile || (entry.name == storage::kCleanShutdown && data_.log_dirs[log_dir].in_use))) continue;
+      const auto status = session_.files.status(path);
+      if (!status) continue;
+      const bool closed = parsed.kind == storage::SegmentFileKind::log && parsed.offset && active && *parsed.offset < *active;
+      tasks_.push_back({path, to, status->size, log_dir, closed, false, false, {}});
+    }
+    return {};
+  }
+
+  // A cleaner puts one segment in the place of several. Of a partition where that happened meanwhile the copy may have the old file of
+  // one and miss the others: all of it is listed anew, behind the other tasks. Answers where those begin. Retention takes segments from
+  // the front, and does no harm.
+  Result<std::size_t> begin_again_where_cleaned() {
+    std::map<std::string, Task> cleaned;  // by the partition's name in the backup: any of its tasks
+    std::set<std::string> has_older;
+    for (const Task& task : tasks_) {
+      if (!task.is_closed) continue;
+      const std::string partition(io::parent_of(task.name));
+      const auto status = session_.files.status(task.from);
+      if (!status && status.error().code != Errc::not_found) return status.error();
+      const bool is_cleaned = status ? status->size != task.size : has_older.contains(partition) || task.from.ends_with(storage::kSwapSuffix);
+      if (status) has_older.insert(partition);
+      if (is_cleaned) cleaned.emplace(partition, task);
+    }
+    std::erase_if(tasks_, [&](const Task& task) { return cleaned.contains(std::string(io::parent_of(task.name))); });
+    const std::size_t first = tasks_.size();
+    for (const auto& [partition, task] : cleaned) {
+      TRY(session_.files.remove_directory_tree(io::join(to_, partition)));
+      TRY(list(io::Path(io::parent_of(task.from)), partition, task.log_dir, 1));
+    }
+    return first;
+  }
+
+  // Before the manifest says that the files are there.
+  Result<void> sync_names() {
+    std::set<io::Path> directories;
+    for (const Task& task : tasks_) directories.insert(io::join(to_, io::parent_of(task.name)));
+    for (const io::Path& directory : directories) TRY(session_.files.sync_directory(directory));
+    return {};
+  }
+
+  Result<void> do_task(Task& task) {
+    const io::Path to = io::join(to_, task.name);
+    Result<CopiedFile> done = Error{Errc::io, ""};
+    task.was_linked = task.is_closed && may_link_ && !may_be_cut_.contains(task.from) &&
+                      ::linkat(AT_FDCWD, task.from.c_str(), AT_FDCWD, to.c_str(), AT_SYMLINK_FOLLOW) == 0;
+    if (task.was_linked) {
+      done = copy_file(session_.files, to, {}, task.size);
+    } else {
+      done = copy_file(session_.files, task.from, to, task.size);
+    }
+    if (!done && done.error().code == Errc::not_found) {
+      task.is_gone = true;
+      return {};
+    }
+    task.result = TRY(std::move(done));
+    return {};
+  }
+
+  Session& session_;
+  const DataDirectory& data_;
+  const io::Path to_;
+  const bool may_link_;
+  const std::set<io::Path> may_be_cut_ = segments_to_recover(data_);
+  std::vector<Task> tasks_;
+};
+
+Result<int> verify_backup(Session& session, const io::Path& backup, bool json) {
+  const BackupManifest manifest = TRY(read_manifest(session.files, backup));
+  ByteCount total{0};
+  for (const BackupFile& file : manifest.files) total += file.size;
+  Progress progress(session, "verify", total);
+  std::mutex mu;
+  std::vector<std::string> wrong(manifest.files.size());
+  const auto check = [&](std::size_t i) -> Result<void> {
+    const BackupFile& file = manifest.files[i];
+    const io::Path path = io::join(backup, file.name);
+    const auto status = session.files.status(path);
+    if (!status) {
+      wrong[i] = status.error().message();
+    } else if (status->size != file.size) {
+      wrong[i] = fmt::format("{} bytes instead of {}", status->size, file.size);
+    } else if (const auto read = copy_file(session.files, path, {}, file.size); !read) {
+      wrong[i] = read.error().message();
+    } else if (read->crc != file.crc || read->size != file.size) {
+      wrong[i] = fmt::format("its checksum is {:#010x} instead of {:#010x}", read->crc, file.crc);
+    }
+    const std::lock_guard lock(mu);
+    progress.advance(file.size);
+    return {};
+  };
+  TRY(on_all_cores(manifest.files.size(), check));
+  progress.clear();
+  std::int64_t bad = 0;
+  for (std::size_t i = 0; i < wrong.size(); ++i) {
+    if (wrong[i].empty()) continue;
+    ++bad;
+    if (json) {
+      std::string out;
+      JsonLine line(out);
+      line.text("file", manifest.files[i].name).text("says", wrong[i]);
+      line.end();
+      session.out.write(out);
+    } else {
+      session.out.print("{}: {}\n", manifest.files[i].name, wrong[i]);
+    }
+  }
+  if (!json) session.out.print("{}, {}: {}\n", counted(static_cast<std::int64_t>(manifest.files.size()), "file"), human_size(total), bad == 0 ? "all are as they were" : fmt::format("{} not as it should be", counted(bad, "file")));
+  return bad == 0 ? 0 : 1;
+}
+
+void tell_absent_log_dirs(Session& session, const DataDirectory& data) {
+  const auto registered = data.image->brokers.find(data.config.node_id);
+  if (registered == data.image->brokers.end()) return;
+  for (const Uuid& id : registered->second.log_dirs) {
+    const auto is_it = [&](const LogDirOnDisk& log_dir) { return log_dir.meta && log_dir.meta->directory_id == id; };
+    if (std::ranges::any_of(data.log_dirs, is_it)) continue;
+    session.err.print("cordwood backup: the broker's log directory with directory.id={} is not named, and is left out\n", id.to_string());
+  }
+}
+
+Result<int> backup_directory(const Options& options, Session& session) {
+  const std::vector<std::string>& words = options.words();
+  if (options.has("verify")) {
+    if (words.size() != 1) return Error{Errc::invalid, "--verify wants one word: the backup"};
+    return verify_backup(session, words.front(), options.has("json"));
+  }
+  if (words.size() != 2) return Error{Errc::invalid, "it takes two words: what is backed up, and where to"};
+  const DataDirectory data = TRY(open_data_directory(session.files, words.front()));
+  for (const LogDirOnDisk& log_dir : data.log_dirs) {
+    if (!log_dir.is_whole) return Error{Errc::invalid, fmt::format("a whole log directory is needed: {}", log_dir.path)};
+    TRY(expect_outside(session.files, words[1], log_dir.path));
+  }
+  for (const std::string& warning : data.warnings) session.err.print("cordwood backup: {}\n", warning);
+  if (data.in_use()) session.err.print("cordwood backup: a broker is using the directory: the backup is as a crash of it would be\n");
+  tell_absent_log_dirs(session, data);
+  if (data.metadata_dir.empty() && !data.log_dirs.front().is_of_zookeeper) {
+    session.err.print("cordwood backup: there is no metadata log here. If it is in a separate directory, name that too: "
+                      "DIR,METADATA\n");
+  }
+  // Links are the kernel's: another file system under the session has none.
+  const bool may_link = !options.has("copy") && dynamic_cast<io::PosixFileSystem*>(&session.files) != nullptr;
+  return Backup(session, data, words[1], may_link).run(options.has("json"));
+}
+
+int run_backup(const cli::Command& self, const cli::Words& words, Session& session) { return cli::run_own(self, words, session, backup_directory); }
+
+}  // namespace
+
+extern const cli::Command backup_command{
+    .name = "backup",
+    .summary = "copy log directories with a manifest, or check such a copy",
+    .details = "Closed segments are hard links where the file system allows it: they take no room until the broker removes its own name. "
+               "A copy of a running broker's directory is what a crash at that time would leave; logs that are cleaned meanwhile are copied again.",
+    .grammar = &kBackupGrammar,
+    .run = run_backup,
+};
+
+}  // namespace cordwood::offline

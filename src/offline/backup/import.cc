@@ -1,0 +1,280 @@
+// import DIR PARTITION…: partition directories from elsewhere become topics of a stopped directory.
+//
+// Copied first, then named in the metadata log by the controller itself: a crash between the two leaves directories that nobody
+// knows, which the next start keeps as strays. The logs are recovered from their first batch on before the command ends.
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "cli/command.h"
+#include "cli/help.h"
+#include "offline/data_directory.h"
+#include "offline/file_copy.h"
+#include "offline/file_modes.h"
+#include "offline/opened_logs.h"
+#include "offline/preflight_gate.h"
+#include "offline/rendering.h"
+#include "offline/backup/topic_takeover.h"
+#include "storage/checkpoint_file.h"
+#include "storage/recovery/damaged_files.h"
+#include "storage/directory_files.h"
+#include "storage/recovery/orphaned_aborts.h"
+#include "storage/segment/segment_file_name.h"
+
+namespace cordwood::offline {
+namespace {
+
+namespace metadata = broker::metadata;
+using cli::Options;
+using cli::Session;
+
+constexpr cli::OptionSpec kImportOptions[] = {
+    {.name = "keep-all", .help = "drop the topics' own retention and cleanup.policy, so that no record is removed"},
+    {.name = "json", .help = "JSON lines"},
+    {.name = "help", .help = "this text", .letter = 'h'},
+};
+constexpr cli::Positional kImportPositionals[] = {
+    {.name = "DIR", .help = "the log directory that takes them, with its metadata log; its broker is stopped"},
+    {.name = "PARTITION", .help = "a partition directory from elsewhere: …/orders-0", .repeatable = true},
+};
+constexpr cli::Grammar kImportGrammar{.habit = cli::Habit::own, .options = kImportOptions, .positionals = kImportPositionals};
+
+struct Imported {
+  io::Path from;
+  TopicPartition partition;
+  std::optional<Uuid> topic_id;  // as its directory has it
+  io::Path log_dir;              // where its checkpoints and metadata log are, if it still has any
+};
+
+// A partition directory may be a link in its log directory, or be named through a link from elsewhere.
+Result<io::Path> log_dir_of_source(io::FileSystem& fs, const io::Path& path) {
+  const io::Path parent(io::parent_of(path));
+  if (TRY(fs.exists(io::join(parent, storage::kMetaProperties)))) return parent;
+  const io::Path target = TRY(fs.canonical(path));
+  return io::file_name(target) == io::file_name(path) ? io::Path(io::parent_of(target)) : parent;
+}
+
+// A corrupt partition.metadata counts as an absent one, as it does at a start.
+Result<std::optional<Uuid>> topic_id_of_source(io::FileSystem& fs, const io::Path& path) {
+  Result<std::optional<Uuid>> id = storage::read_partition_metadata(fs, path);
+  if (!id && id.error().code == Errc::corrupt) return std::optional<Uuid>();
+  return id;
+}
+
+Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirectory& data, const std::vector<std::string>& paths) {
+  std::vector<Imported> sources;
+  for (std::string path : paths) {
+    while (path.size() > 1 && path.back() == '/') path.pop_back();
+    const auto name = storage::parse_partition_directory(io::file_name(path));
+    const bool usable = name && (name->kind == storage::PartitionDirectoryName::Kind::current ||
+                                 name->kind == storage::PartitionDirectoryName::Kind::stray);
+    if (!usable) return Error{Errc::invalid, fmt::format("{} is no partition directory", path)};
+    if (!TRY(fs.status(path)).is_directory) return Error{Errc::invalid, fmt::format("{} is no directory", path)};
+    if (storage::partition_of_cut(TRY(fs.canonical(path)))) {
+      return Error{Errc::invalid, fmt::format("{} is a cut: cordwood find --format segment makes a partition directory of it", path)};
+    }
+    if (const std::vector<std::string> orphans = TRY(storage::find_orphaned_aborts(fs, path)); !orphans.empty()) {
+      return Error{Errc::corrupt, fmt::format("{}: the segment of {} is missing, so the copy would show aborted records. "
+                                              "Run `cordwood repair` on the partition first", path, orphans.front())};
+    }
+    Imported source{path, name->partition};
+    source.topic_id = TRY(topic_id_of_source(fs, path));
+    source.log_dir = TRY(log_dir_of_source(fs, path));
+    if (data.image->topic(source.partition.topic) != nullptr) {
+      return Error{Errc::exists, fmt::format("there is a topic {} already", source.partition.topic)};
+    }
+    if (source.topic_id && data.image->topic(*source.topic_id) != nullptr) {
+      return Error{Errc::exists, fmt::format("the topic id {} of {} belongs to topic {} already", source.topic_id->to_string(), path,
+                                             data.image->topic(*source.topic_id)->name)};
+    }
+    const io::Path target = io::join(data.first_partition_dir(), source.partition.to_string());
+    if (TRY(fs.exists(target))) return Error{Errc::exists, fmt::format("{} is there already", target)};
+    for (const Imported& other : sources) {
+      if (other.partition == source.partition) return Error{Errc::invalid, fmt::format("{} and {} are the same partition", other.from, path)};
+    }
+    sources.push_back(std::move(source));
+  }
+  return sources;
+}
+
+// Batches and leader epochs. Recovery rebuilds the indexes and producer snapshots, which may name renumbered producers.
+bool is_imported(std::string_view name) {
+  const storage::SegmentFileName parsed = storage::parse_segment_file_name(name);
+  if (parsed.state != storage::SegmentFileState::current) return false;
+  if (parsed.kind == storage::SegmentFileKind::log) return parsed.offset.has_value();
+  return name == storage::kLeaderEpochCheckpoint;
+}
+
+Result<void> copy_partitions(io::FileSystem& fs, const io::Path& log_dir, const std::vector<Imported>& sources,
+                             Random& random) {
+  std::map<TopicPartition, io::Path> copies;
+  for (const Imported& source : sources) {
+    const io::Path target = io::join(log_dir, source.partition.to_string());
+    TRY(create_directory_like(fs, source.from, target));
+    const CurrentFiles files = TRY(current_files(fs, source.from));
+    for (const io::DirectoryEntry& entry : files.entries) {
+      if (entry.kind != io::DirectoryEntry::Kind::file || !is_imported(entry.name)) continue;
+      const io::Path from = files.path_of(source.from, entry.name);
+      const ByteCount size = TRY(fs.status(from)).size;
+      TRY(copy_file(fs, from, io::join(target, entry.name), size, CopyUse::broker));
+    }
+    if (source.topic_id) TRY(storage::write_partition_metadata(fs, target, *source.topic_id));
+    TRY(fs.sync_directory(target));
+    copies.emplace(source.partition, target);
+  }
+  TRY(write_missing_topic_ids(fs, copies, nullptr, random));
+  return fs.sync_directory(log_dir);
+}
+
+// A deleted topic of the same name may have left entries. Its log start would hide imported records, and its recovery
+// point would leave them unchecked.
+Result<void> remove_checkpoint_entries(io::FileSystem& fs, const io::Path& log_dir,
+                                       const std::vector<Imported>& sources) {
+  for (const char* name : {storage::kLogStartCheckpoint, storage::kRecoveryPointCheckpoint,
+                           storage::kReplicationCheckpoint, storage::kCleanerCheckpoint}) {
+    const io::Path path = io::join(log_dir, name);
+    Result<storage::OffsetsByPartition> offsets = storage::read_offset_checkpoint(fs, path);
+    if (!offsets) continue;  // Loading the logs reports this, and uses none of the entries.
+    std::size_t removed = 0;
+    for (const Imported& source : sources) removed += offsets->erase(source.partition);
+    if (removed > 0) TRY(storage::write_offset_checkpoint(fs, path, *offsets));
+  }
+  return {};
+}
+
+// Returns the metadata of the log directories that the partitions are in, if they are still in one.
+std::vector<std::shared_ptr<const metadata::Image>> origins_of(Session& session, const std::vector<Imported>& sources) {
+  std::set<io::Path> log_dirs;
+  for (const Imported& source : sources) log_dirs.insert(source.log_dir);
+  std::vector<std::shared_ptr<const metadata::Image>> origins;
+  for (const io::Path& log_dir : log_dirs) {
+    const auto image = read_origin_metadata(session.files, log_dir);
+    if (image && *image) origins.push_back(*image);
+    if (image) continue;
+    session.err.print("cordwood import: the metadata log in {} is not used: {}\n", log_dir, image.error().message());
+  }
+  return origins;
+}
+
+Result<void> take_over_sources(Session& session, TopicTakeover& takeover, const io::Path& log_dir,
+                               const std::vector<Imported>& sources, OwnRetention retention) {
+  io::FileSystem& fs = session.files;
+  const auto prepare = [&]() -> Result<std::vector<std::string>> {
+    TRY(copy_partitions(fs, log_dir, sources, session.random));
+    TRY(remove_checkpoint_entries(fs, log_dir, sources));
+    // Without the mark every log is checked from its recovery point on, and the imported ones from their first batch.
+    TRY(storage::remove_clean_shutdown(fs, log_dir));
+    std::set<std::string> topics;
+    for (const Imported& source : sources) topics.insert(source.partition.topic);
+    return takeover.prepare(topics, origins_of(session, sources), retention);
+  };
+  const Result<std::vector<std::string>> notes = prepare();
+  if (!notes) {
+    // A copy that the metadata does not name would block the next attempt.
+    for (const Imported& source : sources) {
+      TRY(fs.remove_directory_tree(io::join(log_dir, source.partition.to_string())));
+    }
+    return notes.error();
+  }
+  TRY(takeover.commit());
+  for (const std::string& note : *notes) session.err.print("cordwood import: {}\n", note);
+  return {};
+}
+
+void warn_of_open_transactions(Session& session, const storage::PartitionLog& log) {
+  for (const storage::ProducerEntry& producer : log.active_producers()) {
+    if (!producer.current_txn_first_offset) continue;
+    session.err.print(
+        "cordwood import: {}: producer {} has an open transaction at offset {}. Consumers with "
+        "isolation.level=read_committed stop there.\n",
+        log.partition().to_string(), producer.producer_id, *producer.current_txn_first_offset);
+  }
+}
+
+// Records that were deleted stay deleted. Only the log directory that the partition lies in knows of them, if it still lies in one.
+Result<void> keep_log_start(io::FileSystem& fs, const Imported& source, storage::PartitionLog& log) {
+  // The line of a stray's name is about the partition that came after it.
+  if (io::file_name(source.from) != source.partition.to_string()) return {};
+  const auto starts = TRY(storage::read_offset_checkpoint(fs, io::join(source.log_dir, storage::kLogStartCheckpoint)));
+  const auto start = starts.find(source.partition);
+  if (start == starts.end()) return {};
+  log.set_high_watermark(log.log_end_offset());
+  return log.advance_log_start(start->second);
+}
+
+Result<int> import_directories(const Options& options, Session& session) {
+  if (options.words().size() < 2) return Error{Errc::invalid, "no partition directory is named"};
+  io::FileSystem& fs = session.files;
+  const DataDirectory data = TRY(open_data_directory(fs, options.words().front()));
+  if (data.metadata_dir.empty()) {
+    return Error{Errc::invalid, "there is no metadata log here. If it is in a separate directory, name that too: "
+                                "DIR,METADATA. Format a new directory first (cordwood storage format)"};
+  }
+  if (data.in_use()) return Error{Errc::locked, fmt::format("{} is in use by another process", data.log_dirs.front().path)};
+  TRY(require_safe_metadata_change(session, data));
+  const auto sources = TRY(import_sources(fs, data, {options.words().begin() + 1, options.words().end()}));
+  std::vector<io::Path> source_dirs;
+  for (const Imported& source : sources) source_dirs.push_back(source.from);
+  TRY(require_complete_partitions(session, source_dirs));
+  const io::Path& log_dir = data.first_partition_dir();
+  const OwnRetention retention = options.has("keep-all") ? OwnRetention::drop : OwnRetention::carry_over;
+  OpenedLogs::Wish wish;
+  wish.before_load = [&](storage::LogManager& manager, const storage::LogEnvironment& environment) -> Result<void> {
+    TopicTakeover takeover = TRY(TopicTakeover::open(environment, manager, data.config.node_id, data.metadata_dir));
+    return take_over_sources(session, takeover, log_dir, sources, retention);
+  };
+  const auto logs = TRY(OpenedLogs::open(fs, session, data, std::move(wish)));
+  for (const std::string& line : logs->complaints()) {
+    if (!line.ends_with("missing: rebuilt")) session.err.print("cordwood import: {}\n", line);
+  }
+  int code = 0;
+  for (const Imported& source : sources) {
+    const auto log = TRY(logs->find(source.partition));
+    const auto is_hole = [](const storage::RecoveryVerdict& verdict) { return verdict.finding == storage::RecoveryFinding::hole; };
+    if (std::ranges::any_of(log->recovery().verdicts, is_hole)) {
+      session.err.print("cordwood import: {} is damaged, and its copy was cut: cordwood repair --output keeps what lies behind\n", source.from);
+      code = 1;
+    }
+    if (const Result<void> kept = keep_log_start(fs, source, *log); !kept) {
+      session.err.print("cordwood import: {}: deleted records may be back: {}\n", source.partition.to_string(), kept.error().message());
+    }
+    warn_of_open_transactions(session, *log);
+    const std::string topic_id = log->topic_id().value_or(kZeroUuid).to_string();
+    if (options.has("json")) {
+      std::string out;
+      JsonLine line(out);
+      line.text("topic", source.partition.topic).number("partition", source.partition.partition.value);
+      line.text("topic_id", topic_id).number("log_start_offset", log->log_start_offset().value);
+      line.number("log_end_offset", log->log_end_offset().value).number("size_bytes", log->size().value);
+      line.end();
+      session.out.write(out);
+    } else {
+      session.out.print("{}: offsets {} to {}, {}, topic id {}\n", source.partition.to_string(),
+                        log->log_start_offset(), log->log_end_offset(), human_size(log->size()), topic_id);
+    }
+  }
+  TRY(logs->close());
+  for (const Imported& source : sources) {
+    TRY(copy_file_modes(fs, source.from, io::join(log_dir, source.partition.to_string())));
+  }
+  return code;
+}
+
+int run_import(const cli::Command& self, const cli::Words& words, Session& session) { return cli::run_own(self, words, session, import_directories); }
+
+}  // namespace
+
+extern const cli::Command import_command{
+    .name = "import",
+    .summary = "make topics of partition directories from elsewhere",
+    .details =
+        "The directories are copied into the first log directory and keep their modes. The topics keep their ids; "
+        "no topic of that name or id may exist. If a metadata log lies beside the directories, the topics also "
+        "keep their partition count and their own settings. No default of the broker removes their records: "
+        "unless a topic has its own values, it gets retention.ms=-1, retention.bytes=-1 and "
+        "cleanup.policy=delete. Producer ids that this broker has already handed out are replaced in the copy.",
+    .grammar = &kImportGrammar,
+    .run = run_import,
+};
+
+}  // namespace cordwood::offline

@@ -1,0 +1,109 @@
+#include "offline/backup/topic_takeover.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <future>
+#include <iterator>
+
+#include "broker/metadata/controller/adoption.h"
+#include "broker/metadata/controller/adoption_survey.h"
+#include "offline/backup/producer_renumbering.h"
+#include "storage/directory_files.h"
+
+namespace cordwood::offline {
+
+Result<void> write_missing_topic_ids(io::FileSystem& fs, const std::map<TopicPartition, io::Path>& directories,
+                                     const broker::metadata::Image* origin, Random& random) {
+  std::map<std::string, Uuid> ids;
+  std::vector<TopicPartition> without_id;
+  for (const auto& [partition, directory] : directories) {
+    const Result<std::optional<Uuid>> id = storage::read_partition_metadata(fs, directory);
+    if (!id && id.error().code != Errc::corrupt) return id.error();
+    if (id && *id) {
+      ids.emplace(partition.topic, **id);
+    } else {
+      without_id.push_back(partition);
+    }
+  }
+  for (const TopicPartition& partition : without_id) {
+    if (!ids.contains(partition.topic)) {
+      const auto original = origin == nullptr ? nullptr : origin->topic(partition.topic);
+      ids.emplace(partition.topic, original ? original->id : Uuid::random(random));
+    }
+    TRY(storage::write_partition_metadata(fs, directories.at(partition), ids.at(partition.topic)));
+  }
+  return {};
+}
+
+Result<TopicTakeover> TopicTakeover::open(const storage::LogEnvironment& environment, storage::LogManager& logs,
+                                          NodeId node_id, const io::Path& metadata_dir) {
+  broker::metadata::ControllerOptions options;
+  options.node_id = node_id;
+  options.metadata_dir = metadata_dir;
+  auto controller = TRY(broker::metadata::Controller::open(environment, logs, std::move(options)));
+  return TopicTakeover(*environment.fs, logs, std::move(controller));
+}
+
+Result<std::vector<std::string>> TopicTakeover::prepare(
+    const std::set<std::string>& topics, std::span<const std::shared_ptr<const broker::metadata::Image>> origins,
+    OwnRetention retention) {
+  using broker::metadata::AdoptedTopic;
+  const std::shared_ptr<const broker::metadata::Image> image = controller_->image();
+  const auto is_wanted = [&](const std::string& name) { return topics.contains(name); };
+  std::vector<AdoptedTopic> adopted = TRY(broker::metadata::find_topics_to_adopt(*fs_, *logs_, is_wanted));
+
+  std::vector<std::string> notes;
+  std::set<Uuid> ids;
+  std::int64_t first_free_id = image->next_producer_id;
+  for (AdoptedTopic& topic : adopted) {
+    if (image->topic(topic.name) || image->topic(topic.id) || !ids.insert(topic.id).second) {
+      return Error{Errc::exists, fmt::format("another topic already has the name {} or its id {}. Rename the partition "
+                                             "directories, or delete their partition.metadata to get a new id.",
+                                             topic.name, topic.id.to_string())};
+    }
+    const auto origin =
+        std::ranges::find_if(origins, [&](const auto& known) { return known->topic(topic.id) != nullptr; });
+    if (origin == origins.end()) {
+      notes.push_back(describe_unknown_origin(topic.name));
+    } else {
+      std::vector<std::string> more = TRY(apply_origin(*fs_, **origin, retention, topic));
+      std::ranges::move(more, std::back_inserter(notes));
+    }
+    first_free_id = std::max(first_free_id, broker::metadata::producer_id_block_start(topic.next_producer_id));
+  }
+
+  ProducerRenumbering renumbering(image->next_producer_id, first_free_id);
+  const NodeId node_id = controller_->node_id();
+  for (const AdoptedTopic& topic : adopted) {
+    for (const auto& [index, partition] : topic.partitions) TRY(renumbering.renumber(*fs_, partition.path));
+    std::ranges::move(broker::metadata::records_of_adopted_topic(topic, node_id, image->metadata_version()),
+                      std::back_inserter(records_));
+  }
+  if (renumbering.next_free_id() > image->next_producer_id) {
+    const std::int64_t next = broker::metadata::producer_id_block_start(renumbering.next_free_id());
+    records_.push_back(broker::metadata::next_producer_id_record(next, node_id, image->metadata_version()));
+  }
+  return notes;
+}
+
+Result<void> TopicTakeover::commit() {
+  using broker::metadata::Image;
+  std::promise<Result<void>> committed;
+  controller_->submit([&](const Image&) {
+    broker::metadata::Controller::Decision decision;
+    decision.records = std::move(records_);
+    decision.done = [&](const Result<std::shared_ptr<const Image>>& outcome) {
+      committed.set_value(outcome ? Result<void>() : Result<void>(outcome.error()));
+    };
+    return decision;
+  });
+  const Result<void> outcome = committed.get_future().get();
+  // This also waits until the controller's thread has left the callback that refers to `committed`.
+  const Result<std::int64_t> closed = controller_->shut_down();
+  if (!outcome) return outcome.error();
+  if (!closed) return closed.error();
+  return {};
+}
+
+}  // namespace cordwood::offline

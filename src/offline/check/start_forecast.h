@@ -1,0 +1,42 @@
+// What `verify` learns about the next start from looking at all directories of a broker together: the findings of the
+// preflight check and of a trial start, missing partitions, and open transactions.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "broker/config.h"
+#include "broker/preflight/finding.h"
+#include "cli/session.h"
+#include "offline/check/missing_records.h"
+#include "storage/check/partition_check.h"
+
+namespace cordwood::offline {
+
+struct StartForecast {
+  broker::preflight::Findings findings;
+  std::vector<MissingRecords> missing_partitions;
+  // For each partition directory that the trial start opened: one note per open transaction.
+  std::map<io::Path, broker::preflight::Findings> open_transactions;
+  // Partition directories whose topic the metadata log knows as not compacted.
+  std::set<io::Path> gapless_logs;
+};
+
+// `directories` may belong to several brokers. A directory that is in use only gets the preflight check.
+StartForecast forecast_start(cli::Session& session, std::span<const io::Path> directories,
+                             const broker::Config& settings);
+
+// Returns one note per open transaction of a single log, which it opens with all changes kept in memory. Returns none
+// if the log cannot be opened.
+broker::preflight::Findings find_open_transactions(cli::Session& session, const io::Path& partition_dir,
+                                                   const storage::CheckContext& context);
+
+// Returns the finding as one line of text, or as a line of JSON with the fields of verify's other findings.
+std::string finding_as_text(const broker::preflight::Finding& finding);
+std::string finding_as_json(const broker::preflight::Finding& finding);
+
+}  // namespace cordwood::offline

@@ -1,0 +1,373 @@
+// cordwood verify: whether log directories, partition directories or single files are what they should be. Reads only.
+//
+// Exit code 0: nothing is damaged. 1: something is, or a start would be rejected. 2: something could not be looked at.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+#include <utility>
+
+#include "base/cpus.h"
+#include "cli/help.h"
+#include "offline/data_directory.h"
+#include "offline/dump/java_text.h"
+#include "offline/check/missing_records.h"
+#include "offline/named_paths.h"
+#include "offline/rendering.h"
+#include "offline/check/start_forecast.h"
+#include "offline/check/trial_start.h"
+#include "storage/check/partition_check.h"
+#include "storage/checkpoint_file.h"
+#include "storage/directory_files.h"
+#include "storage/segment/segment_file_name.h"
+
+namespace cordwood::offline {
+namespace {
+
+using storage::CheckFinding;
+
+constexpr cli::OptionSpec kVerifyOptions[] = {
+    {.name = "config", .argument = "FILE", .help = "server.properties of the broker, to check it too", .letter = 'c'},
+    {.name = "deep", .help = "look at every record too; compressed batches are inflated"},
+    {.name = "help", .help = "this text", .letter = 'h'},
+    {.name = "json", .help = "a JSON object a line: one for each thing found, one for each partition"},
+    {.name = "threads", .argument = "N", .help = "look at so many partitions at a time; as many as there are cores by default"},
+};
+constexpr cli::Positional kVerifyPlaces[] = {{.name = "DIR|FILE", .help = "a log directory, a partition directory, or a file of one", .repeatable = true}};
+constexpr cli::Grammar kVerifyGrammar{.options = kVerifyOptions, .positionals = kVerifyPlaces};
+
+struct VerifyTask {
+  io::Path directory;
+  std::string only_file;  // empty: all
+  storage::CheckContext context;
+  std::shared_ptr<const Checkpoints> checkpoints = nullptr;  // of its log directory
+};
+
+struct VerifyOutcome {
+  Result<storage::PartitionCheck> check = storage::PartitionCheck();
+  bool is_done = false;
+};
+
+// What one log directory tells of all its partitions.
+struct DirectoryFacts {
+  bool is_in_use = false;
+  std::shared_ptr<const Checkpoints> checkpoints;
+};
+
+std::string json_of(const io::Path& directory, const CheckFinding& finding) {
+  std::string text = "{\"directory\":";
+  append_json_string(text, directory);
+  text += ",\"file\":";
+  append_json_string(text, finding.file);
+  text += fmt::format(",\"weight\":\"{}\",\"finding\":\"{}\"", finding.weight == CheckFinding::Weight::damage ? "damage" : "note",
+                      storage::to_string(finding.finding));
+  if (finding.position) text += fmt::format(",\"position\":\"{}\",\"bytes\":\"{}\"", *finding.position, finding.bytes);
+  if (finding.first_offset) text += fmt::format(",\"first_offset\":\"{}\"", *finding.first_offset);
+  if (finding.end_offset) text += fmt::format(",\"end_offset\":\"{}\"", *finding.end_offset);
+  text += fmt::format(",\"at_next_start\":\"{}\",\"why\":", to_string(finding.at_next_start));
+  append_json_string(text, finding.why);
+  text += ",\"kafka\":";
+  append_json_string(text, finding.kafka);
+  return text + "}\n";
+}
+
+constexpr const char* kFilesOfALogDir[] = {storage::kMetaProperties, storage::kRecoveryPointCheckpoint, storage::kLogStartCheckpoint,
+                                           storage::kReplicationCheckpoint, storage::kCleanerCheckpoint};
+
+bool is_file_of_a_log_dir(std::string_view name) { return std::ranges::find(kFilesOfALogDir, name) != std::end(kFilesOfALogDir); }
+
+bool is_file_of_a_log(std::string_view name) {
+  return storage::parse_segment_file_name(name).kind != storage::SegmentFileKind::other || name == storage::kPartitionMetadata ||
+         name == storage::kLeaderEpochCheckpoint;
+}
+
+class Verify {
+ public:
+  Verify(const cli::Options& options, cli::Session& session) : options_(options), session_(session), is_json_(options.has("json")) {}
+
+  Result<int> run() {
+    std::vector<io::Path> places;
+    for (const std::string& word : options_.words()) std::ranges::move(named_paths(session_.files, word), std::back_inserter(places));
+    if (places.empty()) return Error{Errc::invalid, "no directory and no file is named"};
+    auto threads = options_.int_value("threads");
+    if (!threads) return Error{Errc::invalid, threads.mistake().message};
+    if (threads->has_value() && **threads < 1) return Error{Errc::invalid, "--threads must be 1 or more"};
+    const auto config_file = options_.value("config");
+    if (!config_file) return Error{Errc::invalid, config_file.mistake().message};
+    for (const io::Path& place : places) add_place(place);
+    TRY(look_at_start(*config_file));
+    const auto cores = available_cpus();
+    look(threads->value_or(cores));
+    if (!is_json_) {
+      std::string outcome = damages_ > 0 ? counted(damages_, "damaged place") : "";
+      if (is_start_rejected_) outcome += outcome.empty() ? "a start is refused" : "; a start is refused";
+      if (outcome.empty() && !could_not_look_) outcome = "no damage";
+      if (could_not_look_) outcome += outcome.empty() ? "not all could be looked at" : "; not all could be looked at";
+      session_.out.print("{}, {}, {}: {}\n", counted(static_cast<std::int64_t>(tasks_.size()), "partition"), counted(batches_, "batch", "batches"),
+                         human_size(ByteCount{bytes_}), outcome);
+    }
+    const std::int64_t missing = std::ssize(forecast_.missing_partitions);
+    if (damages_ > missing && !is_json_) session_.err.print("cordwood verify: `cordwood repair --dry-run` says what of it can be kept\n");
+    if (missing > 0 && !is_json_) {
+      session_.err.print("cordwood verify: repair cannot bring back a missing partition; put a copy back before a start\n");
+    }
+    if (could_not_look_) return 2;
+    return damages_ > 0 || is_start_rejected_ ? 1 : 0;
+  }
+
+ private:
+  Result<void> look_at_start(const std::optional<std::string>& config_file) {
+    broker::Config settings;
+    if (config_file) {
+      for (const auto& finding : TRY(check_config_file(session_.files, *config_file))) found(finding);
+      // If even the settings for logs are unusable, that was just reported, and the defaults serve for the rest.
+      if (auto read = read_log_settings(session_.files, *config_file)) settings = *std::move(read);
+    }
+    forecast_ = forecast_start(session_, log_dirs_, settings);
+    for (const auto& finding : forecast_.findings) found(finding);
+    for (const MissingRecords& missing : forecast_.missing_partitions) found(missing.log_dir, missing.finding);
+    return {};
+  }
+
+  // Reports what the files of a log cannot show by themselves: missing segments and open transactions.
+  void look_at_whole_log(const VerifyTask& task, const storage::PartitionCheck& check) {
+    const auto name = storage::parse_partition_directory(io::file_name(task.directory));
+    const bool is_current = name && name->kind == storage::PartitionDirectoryName::Kind::current;
+    if (!is_current || task.context.is_in_use || !task.only_file.empty()) return;
+    const MayHaveGaps may_have_gaps{!forecast_.gapless_logs.contains(task.directory)};
+    for (const auto& finding : find_missing_segments(name->partition, check, *task.checkpoints, may_have_gaps)) {
+      found(io::Path(io::parent_of(task.directory)), finding);
+    }
+    const auto known = forecast_.open_transactions.find(task.directory);
+    const auto transactions = known != forecast_.open_transactions.end()
+                                  ? known->second
+                                  : find_open_transactions(session_, task.directory, task.context);
+    for (const auto& finding : transactions) found(finding);
+  }
+
+  void found(const broker::preflight::Finding& finding) {
+    // An I/O error or an interruption leaves open whether the start would succeed.
+    const bool is_inconclusive = finding.code == Errc::io || finding.code == Errc::closed;
+    if (finding.rejects_start()) (is_inconclusive ? could_not_look_ : is_start_rejected_) = true;
+    session_.out.write(is_json_ ? finding_as_json(finding) : finding_as_text(finding));
+  }
+
+  void fail(const io::Path& place, const Error& error) {
+    session_.err.print("cordwood verify: {}: {}\n", place, error.message());
+    could_not_look_ = true;
+  }
+
+  void add_place(const std::string& named) {
+    const io::Path place = java_path(named);
+    const auto status = session_.files.status(place);
+    if (!status) return fail(place, status.error());
+    if (!status->is_directory) {
+      const io::Path directory(io::parent_of(place));
+      if (is_file_of_a_log_dir(io::file_name(place))) return look_at_file_of_log_dir(directory, io::file_name(place));
+      if (!is_file_of_a_log(io::file_name(place))) return fail(place, Error{Errc::invalid, "by its name no file of a log"});
+      add_partition(directory, facts_of(io::Path(io::parent_of(directory)), Say::no), std::string(io::file_name(place)));
+      return;
+    }
+    const auto entries = session_.files.list(place);
+    if (!entries) return fail(place, entries.error());
+    for (const io::DirectoryEntry& entry : *entries) {
+      if (const Result<void> reachable = expect_reachable(place, entry); !reachable) fail(place, reachable.error());
+    }
+    const bool is_partition = std::ranges::any_of(*entries, [](const io::DirectoryEntry& entry) {
+      return entry.kind == io::DirectoryEntry::Kind::file && storage::parse_segment_file_name(entry.name).offset.has_value();
+    });
+    if (is_partition) {
+      add_partition(place, facts_of(io::Path(io::parent_of(place)), Say::no), "");
+      return;
+    }
+    const bool is_log_dir = std::ranges::any_of(*entries, [](const io::DirectoryEntry& entry) { return entry.name == storage::kMetaProperties; });
+    if (!is_log_dir && std::ranges::none_of(*entries, [&](const io::DirectoryEntry& entry) { return is_partition_with_files(place, entry); })) {
+      return fail(place, Error{Errc::not_found, "no log directory: it has neither meta.properties nor a partition with files of a log"});
+    }
+    const DirectoryFacts facts = facts_of(place, Say::yes);
+    // No start is expected on a directory of a broker in ZooKeeper mode; it gets a note instead.
+    if (!read_zookeeper_meta_properties(session_.files, place)) log_dirs_.push_back(place);
+    for (const io::DirectoryEntry& entry : *entries) {
+      if (entry.kind == io::DirectoryEntry::Kind::file || entry.kind == io::DirectoryEntry::Kind::other) continue;
+      const auto name = storage::parse_partition_directory(entry.name);
+      // What was deleted is not closed in order, and no start reads it.
+      if (!name || entry.name.ends_with("-delete")) continue;
+      const io::Path directory = io::join(place, entry.name);
+      // Nor half a copy of a log that moves (storage/manager/log_move.h).
+      if (entry.name.ends_with("-future") && !session_.files.status(io::join(directory, storage::kPartitionMetadata))) continue;
+      add_partition(directory, facts, "");
+    }
+  }
+
+  bool is_partition_with_files(const io::Path& log_dir, const io::DirectoryEntry& entry) const {
+    if (entry.kind == io::DirectoryEntry::Kind::file || !storage::parse_partition_directory(entry.name)) return false;
+    const auto files = session_.files.list(io::join(log_dir, entry.name));
+    return files && std::ranges::any_of(*files, [](const io::DirectoryEntry& file) { return is_file_of_a_log(file.name); });
+  }
+
+  void add_partition(const io::Path& directory, const DirectoryFacts& facts, std::string only_file) {
+    VerifyTask task{directory, std::move(only_file), {}};
+    task.context.is_in_use = facts.is_in_use;
+    task.checkpoints = facts.checkpoints;
+    const Checkpoints& checkpoints = *facts.checkpoints;
+    task.context.last_stop = checkpoints.has_clean_shutdown ? storage::StopKind::clean : storage::StopKind::unclean;
+    task.context.depth = options_.has("deep") ? storage::CheckDepth::records : storage::CheckDepth::batches;
+    task.context.bytes_done = &bytes_done_;
+    task.context.interrupted = &session_.interrupted;
+    if (const auto name = storage::parse_partition_directory(io::file_name(directory))) {
+      if (const auto point = checkpoints.recovery_points.find(name->partition); point != checkpoints.recovery_points.end()) {
+        task.context.recovery_point = point->second;
+      }
+      if (const auto start = checkpoints.log_starts.find(name->partition); start != checkpoints.log_starts.end()) task.context.log_start = start->second;
+    }
+    tasks_.push_back(std::move(task));
+  }
+
+  enum class Say { no, yes };
+
+  DirectoryFacts facts_of(const io::Path& directory, Say say) {
+    DirectoryFacts facts;
+    const Result<bool> locked = session_.files.is_locked(io::join(directory, storage::kLockFile));
+    facts.is_in_use = locked && *locked;
+    if (facts.is_in_use && say == Say::yes) {
+      session_.err.print("cordwood verify: {} is in use: what is being written may look unfinished\n", directory);
+    }
+    facts.checkpoints = std::make_shared<const Checkpoints>(Checkpoints::read(session_.files, directory));
+    if (say == Say::no) return facts;
+    for (const char* name : kFilesOfALogDir) look_at_file_of_log_dir(directory, name);
+    return facts;
+  }
+
+  void look_at_file_of_log_dir(const io::Path& directory, std::string_view name) {
+    if (name == storage::kMetaProperties && read_zookeeper_meta_properties(session_.files, directory)) {
+      return found(directory, {.weight = CheckFinding::Weight::note, .file = std::string(name), .finding = storage::RecoveryFinding::unreadable,
+                               .why = "of a broker in ZooKeeper mode: what cordwood restore makes of a backup can be started on",
+                               .at_next_start = storage::RecoveryAction::refused});
+    }
+    const auto finding = storage::check_file_of_log_dir(session_.files, directory, name);
+    if (!finding) return fail(io::join(directory, name), finding.error());
+    if (*finding) found(directory, **finding);
+  }
+
+  // The crew looks, and whatever it finds is told here, in order, as soon as it is there.
+  void look(std::int32_t threads) {
+    outcomes_.resize(tasks_.size());
+    for (const VerifyTask& task : tasks_) bytes_to_do_ += size_of(task);
+    std::size_t next = 0;
+    std::size_t working = std::min<std::size_t>(static_cast<std::size_t>(threads), tasks_.size());
+    std::mutex mu;
+    std::condition_variable changed;
+    const auto work = [&] {
+      std::unique_lock lock(mu);
+      while (next < tasks_.size() && !session_.interrupted) {
+        const std::size_t i = next++;
+        lock.unlock();
+        Result<storage::PartitionCheck> check = storage::check_partition(session_.files, tasks_[i].directory, tasks_[i].context);
+        lock.lock();
+        outcomes_[i] = {std::move(check), true};
+        changed.notify_one();
+      }
+      --working;
+      changed.notify_one();
+    };
+    std::vector<std::jthread> crew;
+    for (std::size_t i = working; i > 0; --i) crew.emplace_back(work);
+    Progress progress(session_, "verify", ByteCount{bytes_to_do_});
+    ByteCount shown;
+    for (std::size_t i = 0; i < tasks_.size(); ++i) {
+      std::unique_lock lock(mu);
+      while (!changed.wait_for(lock, std::chrono::milliseconds(250), [&] { return outcomes_[i].is_done || working == 0; })) {
+        const ByteCount done{bytes_done_};
+        progress.advance(done - std::exchange(shown, done));
+      }
+      lock.unlock();
+      progress.clear();
+      tell(tasks_[i], outcomes_[i]);
+      session_.out.flush();
+    }
+  }
+
+  std::int64_t size_of(const VerifyTask& task) const {
+    std::int64_t size = 0;
+    const auto entries = session_.files.list(task.directory);
+    if (!entries) return 0;
+    for (const io::DirectoryEntry& entry : *entries) {
+      if (!entry.name.ends_with(storage::kLogSuffix)) continue;
+      if (const auto status = session_.files.status(io::join(task.directory, entry.name))) size += status->size.value;
+    }
+    return size;
+  }
+
+  void tell(const VerifyTask& task, const VerifyOutcome& outcome) {
+    if (!outcome.is_done) {
+      could_not_look_ = true;
+      return;
+    }
+    if (!outcome.check) return fail(task.directory, outcome.check.error());
+    const storage::PartitionCheck& check = *outcome.check;
+    batches_ += check.batches;
+    bytes_ += check.bytes.value;
+    const std::string_view stem = before_first_dot(task.only_file);
+    for (const CheckFinding& finding : check.findings) {
+      if (task.only_file.empty() || (task.only_file.ends_with(storage::kLogSuffix) ? before_first_dot(finding.file) == stem : finding.file == task.only_file)) {
+        found(task.directory, finding);
+      }
+    }
+    look_at_whole_log(task, check);
+    if (!is_json_) return;
+    std::string line = "{\"directory\":";
+    append_json_string(line, task.directory);
+    session_.out.print("{},\"segments\":{},\"batches\":\"{}\",\"records\":\"{}\",\"bytes\":\"{}\",\"log_start\":\"{}\",\"log_end\":\"{}\",\"damaged\":{}}}\n",
+                       line, check.segments, check.batches, check.records, check.bytes, check.log_start, check.log_end, check.is_damaged());
+  }
+
+  void found(const io::Path& directory, const CheckFinding& finding) {
+    if (finding.weight == CheckFinding::Weight::damage) ++damages_;
+    if (is_json_) {
+      session_.out.write(json_of(directory, finding));
+    } else {
+      session_.out.print("{}/{}\n", directory, storage::describe(finding));
+    }
+  }
+
+  const cli::Options& options_;
+  cli::Session& session_;
+  const bool is_json_;
+  std::vector<VerifyTask> tasks_;
+  std::vector<VerifyOutcome> outcomes_;
+  std::atomic<std::int64_t> bytes_done_ = 0;
+  std::int64_t bytes_to_do_ = 0;
+  std::int64_t batches_ = 0;
+  std::int64_t bytes_ = 0;
+  std::int64_t damages_ = 0;
+  bool could_not_look_ = false;
+  std::vector<io::Path> log_dirs_;  // those that were named as a whole
+  StartForecast forecast_;
+  bool is_start_rejected_ = false;
+};
+
+Result<int> verify(const cli::Options& options, cli::Session& session) { return Verify(options, session).run(); }
+
+int run_verify(const cli::Command& self, const cli::Words& words, cli::Session& session) {
+  return cli::run_own(self, words, session, verify, 2);
+}
+
+}  // namespace
+
+extern const cli::Command verify_command;
+const cli::Command verify_command{
+    .name = "verify",
+    .summary = "look for damage in log directories, partition directories or files",
+    .details = "Reads only. Every batch's checksum and offsets, both indexes, producer snapshots, epochs and checkpoints; for each thing found "
+               "it says what the next start would do about it. Log directories are also compared with their checkpoints "
+               "and metadata log, and a start is tried in memory; name a separate metadata directory too. Exit code 0: "
+               "no damage, 1: damage, or a start is refused, 2: something could not be looked at.",
+    .grammar = &kVerifyGrammar,
+    .run = run_verify,
+};
+
+}  // namespace cordwood::offline
