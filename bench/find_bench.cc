@@ -1,6 +1,6 @@
 // How long does `find` take to search 1 GiB of records in the page cache, by all cores?
 //   find_bench <folder> <MiB> <rounds>    makes <folder>/bench-0 when it is absent: values of 200 bytes, 64 in a batch
-#include "cli/command.h"
+#include "command/command.h"
 #include "measuring.h"
 #include "offline/commands.h"
 #include "record/builder.h"

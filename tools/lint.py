@@ -32,9 +32,11 @@ LAYERS = {
     "broker": {"base", "io", "record", "protocol", "storage"},
     "node": {"base", "io", "protocol", "storage", "net", "broker"},
     "client": {"base", "record", "protocol", "net"},
-    "cli": {"base", "io", "record", "protocol", "client"},
-    "offline": {"base", "io", "record", "storage", "protocol", "broker", "cli"},
-    "inspector": {"base", "io", "record", "storage", "protocol", "broker", "client", "cli", "offline"},
+    "command": {"base", "io"},
+    "datadir": {"base", "io", "record", "protocol", "storage", "broker"},
+    "cli": {"base", "io", "record", "protocol", "client", "command"},
+    "offline": {"base", "io", "record", "protocol", "storage", "broker", "client", "command", "datadir"},
+    "inspector": {"base", "io", "record", "protocol", "storage", "broker", "client", "command", "datadir"},
     "server": None,  # sees everything
 }
 # Single headers beyond a row.

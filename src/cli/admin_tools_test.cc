@@ -2,11 +2,11 @@
 // tests/differential/cli.
 #include <gtest/gtest.h>
 
-#include "cli/completion.h"
+#include "command/completion.h"
 #include "cli/topics/configs_words.h"
 #include "cli/cluster/feature_levels.h"
 #include "cli/support/java_regex.h"
-#include "cli/java_text.h"
+#include "command/java_text.h"
 #include "cli/support/kafka_tool.h"
 #include "cli/support/partition_filter.h"
 #include "cli/topics/topic_lines.h"

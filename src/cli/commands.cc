@@ -1,4 +1,5 @@
-#include "cli/command.h"
+#include "cli/commands.h"
+
 #include "cli/refused_tools.h"
 
 namespace cordwood::cli {

@@ -4,8 +4,8 @@
 #include <array>
 #include <cerrno>
 
-#include "cli/command.h"
-#include "cli/help.h"
+#include "command/command.h"
+#include "command/help.h"
 
 namespace cordwood::cli {
 namespace {

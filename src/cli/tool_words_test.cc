@@ -1,7 +1,7 @@
 // What commands say of words that make no sense, before they look for a broker: texts, stream and exit code of Kafka 4.4.0's tools.
 #include <gtest/gtest.h>
 
-#include "cli/session_testing.h"
+#include "command/session_testing.h"
 
 namespace cordwood::cli {
 

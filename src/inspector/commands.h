@@ -3,7 +3,7 @@
 
 #include <span>
 
-#include "cli/command.h"
+#include "command/command.h"
 
 namespace cordwood::inspector {
 

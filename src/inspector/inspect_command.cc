@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "base/mutex.h"
-#include "cli/help.h"
+#include "command/help.h"
 #include "inspector/broker_inspector.h"
 #include "inspector/commands.h"
 #include "inspector/sources/directory_source.h"

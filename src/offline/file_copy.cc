@@ -9,7 +9,7 @@
 #include <thread>
 
 #include "base/crc32c.h"
-#include "offline/record_walk.h"
+#include "datadir/record_walk.h"
 
 namespace cordwood::offline {
 namespace {

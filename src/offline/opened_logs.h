@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "base/log.h"
-#include "cli/session.h"
+#include "command/session.h"
 #include "io/file_system.h"
-#include "offline/data_directory.h"
-#include "offline/session_clock.h"
+#include "datadir/data_directory.h"
+#include "datadir/session_clock.h"
 #include "storage/manager/log_manager.h"
 
 namespace cordwood::offline {

@@ -7,7 +7,7 @@
 
 #include "broker/preflight/preflight.h"
 #include "broker/preflight/tiered_storage.h"
-#include "offline/broker_directories.h"
+#include "datadir/broker_directories.h"
 
 namespace cordwood::offline {
 namespace {

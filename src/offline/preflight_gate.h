@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "cli/session.h"
-#include "offline/data_directory.h"
+#include "command/session.h"
+#include "datadir/data_directory.h"
 
 namespace cordwood::offline {
 

@@ -7,7 +7,7 @@
 
 #include "base/sha2.h"
 #include "offline/dump/java_text.h"
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 
 namespace cordwood::offline {
 namespace {

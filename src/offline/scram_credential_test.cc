@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "offline/records/message_json.h"
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 
 namespace cordwood::offline::scram_credential_test {
 namespace {

@@ -13,9 +13,9 @@
 #include "broker/configs/placeholders.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/log/snapshot.h"
-#include "cli/argparse.h"
+#include "command/argparse.h"
 #include "offline/dump/java_text.h"
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 #include "offline/scram_credential.h"
 #include "storage/directory_files.h"
 

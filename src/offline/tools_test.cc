@@ -8,7 +8,7 @@
 #include "io/gated_file_system_testing.h"
 #include "io/temporary_directory_testing.h"
 #include "offline/backup/backup_manifest.h"
-#include "offline/data_directory.h"
+#include "datadir/data_directory.h"
 #include "offline/offline_testing.h"
 
 namespace cordwood::offline {

@@ -9,7 +9,8 @@
 
 #include "base/clock.h"
 #include "base/random.h"
-#include "cli/command.h"
+#include "cli/commands.h"
+#include "command/command.h"
 #include "inspector/commands.h"
 #include "io/file_system.h"
 #include "offline/commands.h"

@@ -6,7 +6,7 @@
 #include <cerrno>
 
 #include "base/clock.h"
-#include "cli/help.h"
+#include "command/help.h"
 #include "server/command_line.h"
 #include "server/run_broker.h"
 #include "server/stop_brokers.h"

@@ -6,8 +6,8 @@
 
 #include "base/result.h"
 #include "base/types.h"
-#include "cli/options.h"
-#include "cli/session.h"
+#include "command/options.h"
+#include "command/session.h"
 #include "io/file_system.h"
 
 namespace cordwood::server {

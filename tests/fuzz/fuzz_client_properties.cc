@@ -12,7 +12,7 @@
 #include "cli/support/client_config.h"
 #include "cli/console/line_reader.h"
 #include "cli/console/message_formatter.h"
-#include "cli/session_testing.h"
+#include "command/session_testing.h"
 
 using namespace cordwood;
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/command.h"
+#include "command/command.h"
 #include "io/memory_file_system.h"
 #include "offline/offline_testing.h"
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/command.h"
+#include "command/command.h"
 #include "io/memory_file_system.h"
 #include "offline/commands.h"
 #include "offline/offline_testing.h"

@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 
 #include "cli/support/api_versions.h"
-#include "cli/command.h"
+#include "command/command.h"
 #include "cli/support/kafka_tool.h"
 
 namespace cordwood::cli {

@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "cli/support/api_versions.h"
-#include "cli/argparse.h"
-#include "cli/command.h"
+#include "command/argparse.h"
+#include "command/command.h"
 #include "cli/support/kafka_tool.h"
 #include "client/admin/call.h"
 #include "protocol/messages/describe_cluster.h"

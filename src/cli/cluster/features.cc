@@ -7,10 +7,10 @@
 
 #include <boost/json.hpp>
 
-#include "cli/argparse.h"
-#include "cli/command.h"
+#include "command/argparse.h"
+#include "command/command.h"
 #include "cli/cluster/feature_levels.h"
-#include "cli/java_text.h"
+#include "command/java_text.h"
 #include "cli/support/kafka_tool.h"
 #include "client/admin/call.h"
 #include "protocol/messages/api_versions.h"

@@ -6,11 +6,11 @@
 #include <map>
 #include <set>
 
-#include "cli/command.h"
+#include "command/command.h"
 #include "cli/input/partition_json.h"
 #include "cli/support/kafka_tool.h"
 #include "client/admin/call.h"
-#include "client/java_order.h"
+#include "base/text/java_order.h"
 #include "client/admin/partition_leaders.h"
 #include "protocol/messages/elect_leaders.h"
 
@@ -133,7 +133,7 @@ client::Outcome<Elections> elect(client::Cluster& cluster, std::int8_t type, con
 }
 
 std::string election_names(std::vector<PartitionKey> keys) {
-  client::order_as_java(keys, [](const PartitionKey& key) { return client::java_hash_code(key.first, key.second); });
+  order_as_java(keys, [](const PartitionKey& key) { return java_hash_code(key.first, key.second); });
   std::vector<std::string> names;
   for (const PartitionKey& key : keys) names.push_back(partition_name(key));
   return fmt::format("{}", fmt::join(names, ", "));

@@ -5,8 +5,8 @@
 
 #include <boost/json.hpp>
 
-#include "cli/argparse.h"
-#include "cli/command.h"
+#include "command/argparse.h"
+#include "command/command.h"
 #include "cli/support/json_rows.h"
 #include "cli/support/kafka_tool.h"
 #include "cli/cluster/quorum_changes.h"

@@ -6,7 +6,7 @@
 #include <charconv>
 #include <map>
 
-#include "cli/java_text.h"
+#include "command/java_text.h"
 #include "cli/support/kafka_tool.h"
 #include "client/admin/call.h"
 #include "protocol/messages/add_raft_voter.h"

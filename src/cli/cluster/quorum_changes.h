@@ -7,8 +7,8 @@
 #include "base/uuid.h"
 #include "cli/support/admin_client.h"
 #include "cli/support/java_error.h"
-#include "cli/options.h"
-#include "cli/session.h"
+#include "command/options.h"
+#include "command/session.h"
 
 namespace cordwood::cli {
 

@@ -4,7 +4,7 @@
 
 #include "cli/support/json_rows.h"
 #include "cli/refused_tools.h"
-#include "cli/session_testing.h"
+#include "command/session_testing.h"
 
 namespace cordwood::cli::quorum_changes_test {
 namespace {

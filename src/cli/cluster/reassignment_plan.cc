@@ -7,7 +7,7 @@
 
 #include "base/text/text_encoding.h"
 #include "cli/input/partition_json.h"
-#include "cli/java_text.h"
+#include "command/java_text.h"
 #include "cli/support/kafka_tool.h"
 
 namespace cordwood::cli {

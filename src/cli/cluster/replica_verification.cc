@@ -6,12 +6,12 @@
 #include <boost/json.hpp>
 #include <map>
 
-#include "cli/command.h"
+#include "command/command.h"
 #include "cli/support/java_regex.h"
 #include "cli/support/kafka_tool.h"
 #include "cli/cluster/replica_comparison.h"
 #include "client/admin/groups.h"
-#include "client/java_order.h"
+#include "base/text/java_order.h"
 #include "client/admin/topics.h"
 #include "protocol/messages/fetch.h"
 
@@ -126,7 +126,7 @@ class ReplicaVerification {
           partition.answers.push_back({.replica = replica, .batches = {}});
         }
       }
-      client::order_as_java(partition.answers, [](const ReplicaAnswer& answer) { return answer.replica; });
+      order_as_java(partition.answers, [](const ReplicaAnswer& answer) { return answer.replica; });
     }
   }
 
@@ -235,8 +235,8 @@ Tried<std::vector<ReplicatedPartition>> partitions_to_verify(const ReplicaWords&
       partitions.push_back({.key = {topic.name, partition.partition}, .replicas = partition.replicas});
     }
   }
-  client::order_as_java(partitions, [](const ReplicatedPartition& one) {
-    return client::java_hash_code(one.key.topic, one.key.partition);
+  order_as_java(partitions, [](const ReplicatedPartition& one) {
+    return java_hash_code(one.key.topic, one.key.partition);
   });
   return partitions;
 }

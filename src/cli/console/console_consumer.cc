@@ -8,7 +8,7 @@
 
 #include "cli/support/client_config.h"
 #include "cli/support/client_log.h"
-#include "cli/command.h"
+#include "command/command.h"
 #include "cli/support/java_regex.h"
 #include "cli/console/message_formatter.h"
 #include "cli/support/watched_output.h"

@@ -9,7 +9,7 @@
 
 #include "cli/support/client_config.h"
 #include "cli/support/client_log.h"
-#include "cli/command.h"
+#include "command/command.h"
 #include "cli/console/line_reader.h"
 #include "client/node_links.h"
 #include "client/producer/producer.h"

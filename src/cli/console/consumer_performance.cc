@@ -6,7 +6,7 @@
 
 #include "cli/support/client_config.h"
 #include "cli/support/client_log.h"
-#include "cli/command.h"
+#include "command/command.h"
 #include "cli/input/text_file.h"
 #include "cli/support/java_regex.h"
 #include "cli/support/json_rows.h"

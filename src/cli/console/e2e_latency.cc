@@ -7,8 +7,8 @@
 
 #include "cli/support/client_config.h"
 #include "cli/support/client_log.h"
-#include "cli/command.h"
-#include "cli/java_text.h"
+#include "command/command.h"
+#include "command/java_text.h"
 #include "cli/support/json_rows.h"
 #include "cli/support/kafka_tool.h"
 #include "client/admin/call.h"

@@ -7,7 +7,7 @@
 #include <bit>
 
 #include "broker/groups/group_records.h"
-#include "cli/java_text.h"
+#include "command/java_text.h"
 #include "protocol/wire.h"
 
 namespace cordwood::cli {

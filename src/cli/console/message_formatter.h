@@ -9,7 +9,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "cli/support/admin_client.h"
-#include "cli/session.h"
+#include "command/session.h"
 #include "client/consumer/consumer.h"
 
 namespace cordwood::cli {

@@ -8,10 +8,10 @@
 
 #include "base/text/text_encoding.h"
 #include "base/uuid.h"
-#include "cli/argparse.h"
+#include "command/argparse.h"
 #include "cli/support/client_config.h"
 #include "cli/support/client_log.h"
-#include "cli/command.h"
+#include "command/command.h"
 #include "cli/input/text_file.h"
 #include "cli/support/java_error.h"
 #include "cli/support/json_rows.h"

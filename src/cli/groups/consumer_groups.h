@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "cli/support/java_error.h"
-#include "cli/options.h"
-#include "cli/session.h"
+#include "command/options.h"
+#include "command/session.h"
 #include "client/admin/groups.h"
 
 namespace cordwood::cli {

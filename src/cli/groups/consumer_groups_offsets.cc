@@ -9,9 +9,9 @@
 #include "cli/groups/consumer_groups.h"
 #include "cli/input/csv.h"
 #include "cli/input/reset_plan.h"
-#include "cli/java.h"
+#include "cli/support/java.h"
 #include "cli/support/json_rows.h"
-#include "client/java_order.h"
+#include "base/text/java_order.h"
 
 namespace cordwood::cli {
 namespace {
@@ -23,7 +23,7 @@ using GroupOffsets = std::vector<std::pair<GroupPartition, std::int64_t>>;  // i
 using Found = std::map<GroupPartition, client::FoundOffset>;
 
 std::int32_t hash_of(const GroupPartition& key) {
-  return client::java_hash_code(key.topic, key.partition);
+  return java_hash_code(key.topic, key.partition);
 }
 
 std::vector<std::string> split_at_commas(std::string_view text) {
@@ -47,7 +47,7 @@ class Resetter {
     for (std::string& group : groups) {
       if (std::ranges::find(distinct, group) == distinct.end()) distinct.push_back(std::move(group));
     }
-    distinct = client::in_java_order(std::move(distinct), [](const std::string& id) { return client::java_hash_code(id); });
+    distinct = in_java_order(std::move(distinct), [](const std::string& id) { return java_hash_code(id); });
     if (command_.options.has("from-file")) {
       if (auto stop = read_plan({distinct.begin(), distinct.end()})) return stop;
     }
@@ -88,7 +88,7 @@ class Resetter {
     if (command_.options.has("from-file")) return from_file(group, offsets);
     std::vector<GroupPartition> partitions;
     if (auto stop = partitions_to_reset(group, partitions)) return stop;
-    partitions = client::in_java_order(std::move(partitions), hash_of);
+    partitions = in_java_order(std::move(partitions), hash_of);
     const Options& options = command_.options;
     if (options.has("to-offset")) return to_offset(partitions, offsets);
     if (options.has("to-earliest")) return to_time(partitions, client::kEarliestTimestamp, offsets);
@@ -209,7 +209,7 @@ class Resetter {
     for (const GroupPartition& key : partitions) {
       if (!found[key]) behind.push_back(key);
     }
-    for (const GroupPartition& key : client::in_java_order(behind, hash_of)) {
+    for (const GroupPartition& key : in_java_order(behind, hash_of)) {
       command_.remarks().print("\nWarn: Partition {} from topic {} is empty. Falling back to latest known offset.\n",
                                  key.partition, key.topic);
     }
@@ -277,7 +277,7 @@ class Resetter {
       print_error(command_.remarks(), fmt::format("No reset plan for group {} found.", group));
       return {};
     }
-    wanted = client::in_java_order(std::move(wanted), [](const auto& offset) { return hash_of(offset.first); });
+    wanted = in_java_order(std::move(wanted), [](const auto& offset) { return hash_of(offset.first); });
     return within_range(wanted, offsets);
   }
 

@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "cli/command.h"
-#include "cli/session_testing.h"
+#include "command/command.h"
+#include "command/session_testing.h"
 
 namespace cordwood::cli {
 extern const Command consumer_groups_command;

@@ -9,7 +9,7 @@
 #include <set>
 
 #include "cli/support/admin_client.h"
-#include "cli/argparse.h"
+#include "command/argparse.h"
 #include "cli/support/json_rows.h"
 #include "cli/support/kafka_tool.h"
 #include "client/admin/groups.h"

@@ -15,7 +15,7 @@
 
 #include "cli/input/text_file.h"
 #include "cli/support/java_error.h"
-#include "cli/session.h"
+#include "command/session.h"
 
 namespace cordwood::cli {
 

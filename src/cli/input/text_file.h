@@ -8,7 +8,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "cli/support/java_error.h"
-#include "cli/session.h"
+#include "command/session.h"
 
 namespace cordwood::cli {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/text/text_encoding.h"
-#include "cli/command.h"
+#include "command/command.h"
 
 namespace cordwood::cli {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "cli/session.h"
+#include "command/session.h"
 #include "client/cluster.h"
 
 namespace cordwood::cli {

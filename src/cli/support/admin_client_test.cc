@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "cli/session_testing.h"
+#include "command/session_testing.h"
 
 namespace cordwood::cli::admin_client_test {
 namespace {

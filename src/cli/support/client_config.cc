@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "cli/java.h"
+#include "cli/support/java.h"
 #include "record/batch.h"
 
 namespace cordwood::cli {

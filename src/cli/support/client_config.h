@@ -7,8 +7,8 @@
 
 #include "base/result.h"
 #include "cli/support/admin_client.h"
-#include "cli/options.h"
-#include "cli/session.h"
+#include "command/options.h"
+#include "command/session.h"
 #include "client/consumer/consumer.h"
 #include "client/producer/producer.h"
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cli/support/admin_client.h"
-#include "cli/session.h"
+#include "command/session.h"
 #include "client/consumer/consumer.h"
 #include "client/producer/producer.h"
 

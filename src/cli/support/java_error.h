@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "cli/options.h"
+#include "command/options.h"
 #include "client/failure.h"
 
 namespace cordwood::cli {

@@ -5,7 +5,7 @@
 #include <cmath>
 
 #include "base/check.h"
-#include "cli/java_text.h"
+#include "command/java_text.h"
 
 namespace cordwood::cli {
 namespace {

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "cli/support/admin_client.h"
-#include "cli/command.h"
+#include "command/command.h"
 #include "cli/support/java_error.h"
 
 namespace cordwood::cli {

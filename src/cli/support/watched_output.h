@@ -6,7 +6,7 @@
 
 #include "base/executor.h"
 #include "base/mutex.h"
-#include "cli/session.h"
+#include "command/session.h"
 
 namespace cordwood::cli {
 

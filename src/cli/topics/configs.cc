@@ -5,13 +5,13 @@
 
 #include <boost/json.hpp>
 
-#include "cli/command.h"
+#include "command/command.h"
 #include "cli/topics/configs_words.h"
 #include "cli/support/kafka_tool.h"
 #include "cli/topics/quota_lines.h"
 #include "client/admin/call.h"
 #include "client/admin/configs.h"
-#include "client/java_order.h"
+#include "base/text/java_order.h"
 #include "client/admin/topics.h"
 #include "protocol/messages/list_groups.h"
 
@@ -78,7 +78,7 @@ Tried<std::vector<std::string>> all_names(client::Cluster& cluster, ConfigResour
   switch (type) {
     case ConfigResourceType::topic:
       for (const auto& topic : NEED(tried_get(client::list_topics(cluster)))) names.push_back(topic.name);
-      client::order_as_java(names, [](const std::string& name) { return client::java_hash_code(name); });
+      order_as_java(names, [](const std::string& name) { return java_hash_code(name); });
       return names;
     case ConfigResourceType::broker:
     case ConfigResourceType::broker_logger:
@@ -97,7 +97,7 @@ Tried<std::vector<std::string>> all_names(client::Cluster& cluster, ConfigResour
   }
   std::ranges::sort(names);
   names.erase(std::unique(names.begin(), names.end()), names.end());
-  client::order_as_java(names, [](const std::string& name) { return client::java_hash_code(name); });
+  order_as_java(names, [](const std::string& name) { return java_hash_code(name); });
   return names;
 }
 

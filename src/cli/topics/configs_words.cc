@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "cli/java_text.h"
+#include "command/java_text.h"
 #include "cli/support/kafka_tool.h"
 
 namespace cordwood::cli {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/command.h"
+#include "command/command.h"
 #include "cli/support/java_error.h"
 
 namespace cordwood::cli {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
-#include "cli/command.h"
+#include "command/command.h"
 #include "cli/input/partition_json.h"
 #include "cli/input/topic_catalog.h"
 #include "cli/support/kafka_tool.h"

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
-#include "cli/command.h"
-#include "cli/java_text.h"
+#include "command/command.h"
+#include "command/java_text.h"
 #include "cli/support/kafka_tool.h"
 #include "cli/support/partition_filter.h"
 #include "client/admin/partition_leaders.h"

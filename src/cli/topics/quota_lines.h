@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/topics/configs_words.h"
-#include "cli/session.h"
+#include "command/session.h"
 #include "client/cluster.h"
 
 namespace cordwood::cli {

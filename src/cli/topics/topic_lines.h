@@ -8,7 +8,7 @@
 
 #include <boost/json.hpp>
 
-#include "cli/options.h"
+#include "command/options.h"
 #include "client/admin/configs.h"
 #include "client/admin/reassignments.h"
 #include "client/admin/topics.h"

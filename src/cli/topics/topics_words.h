@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/command.h"
+#include "command/command.h"
 #include "cli/support/java_error.h"
 
 namespace cordwood::cli {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/java_order.h"
+#include "base/text/java_order.h"
 #include "protocol/messages/consumer_group_describe.h"
 #include "protocol/messages/delete_groups.h"
 #include "protocol/messages/describe_groups.h"

@@ -6,7 +6,7 @@
 #include <limits>
 #include <utility>
 
-#include "client/java_order.h"
+#include "base/text/java_order.h"
 #include "protocol/messages/list_offsets.h"
 #include "record/batch.h"
 #include "record/control_record.h"

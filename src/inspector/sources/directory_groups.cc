@@ -7,7 +7,7 @@
 
 #include "broker/groups/group_replay.h"
 #include "inspector/sources/live_source.h"
-#include "offline/record_walk.h"
+#include "datadir/record_walk.h"
 
 namespace cordwood::inspector {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "inspector/sources/source.h"
 #include "io/file_system.h"
-#include "offline/data_directory.h"
+#include "datadir/data_directory.h"
 
 namespace cordwood::inspector {
 

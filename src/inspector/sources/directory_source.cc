@@ -14,7 +14,7 @@
 #include "inspector/views/partition_files.h"
 #include "inspector/views/retention_walk.h"
 #include "io/overlay_file_system.h"
-#include "offline/session_clock.h"
+#include "datadir/session_clock.h"
 #include "storage/recovery/log_loader.h"
 #include "storage/log/partition_log.h"
 #include "storage/recovery/unfinished_files.h"

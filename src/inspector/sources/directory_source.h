@@ -15,7 +15,7 @@
 #include "inspector/sources/directory_groups.h"
 #include "inspector/sources/source.h"
 #include "io/file_system.h"
-#include "offline/data_directory.h"
+#include "datadir/data_directory.h"
 #include "storage/segment/open_files.h"
 
 namespace cordwood::inspector {

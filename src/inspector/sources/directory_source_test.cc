@@ -12,7 +12,7 @@
 #include "inspector/service.h"
 #include "io/gated_file_system_testing.h"
 #include "io/memory_file_system.h"
-#include "offline/offline_testing.h"
+#include "datadir/datadir_testing.h"
 
 namespace cordwood::inspector::directory_source_test {
 namespace {

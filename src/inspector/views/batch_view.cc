@@ -6,7 +6,7 @@
 #include "base/crc32c.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/views.h"
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 #include "record/legacy.h"
 #include "record/record_walk.h"
 #include "record/walk.h"

@@ -8,7 +8,7 @@
 #include "inspector/views/partition_files.h"
 #include "inspector/views/records_view.h"
 #include "inspector/views/views.h"
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/log/retention.h"
 

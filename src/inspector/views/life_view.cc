@@ -9,7 +9,7 @@
 #include "inspector/views/records_view.h"
 #include "inspector/views/retention_walk.h"
 #include "inspector/views/views.h"
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/directory_files.h"
 #include "storage/log/retention.h"

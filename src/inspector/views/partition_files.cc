@@ -6,8 +6,8 @@
 #include <functional>
 
 #include "client/producer/partitioner.h"
-#include "offline/internal_records.h"
-#include "offline/rendering.h"
+#include "datadir/internal_records.h"
+#include "datadir/rendering.h"
 #include "record/control_record.h"
 #include "record/legacy.h"
 #include "record/record_walk.h"

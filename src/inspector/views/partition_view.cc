@@ -13,7 +13,7 @@
 #include "inspector/views/retention_walk.h"
 #include "inspector/views/segment_maps.h"
 #include "inspector/views/views.h"
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 #include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
 #include "storage/recovery/damaged_files.h"

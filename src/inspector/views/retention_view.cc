@@ -8,7 +8,7 @@
 #include "inspector/views/partition_files.h"
 #include "inspector/views/retention_walk.h"
 #include "inspector/views/views.h"
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 #include "storage/directory_files.h"
 #include "storage/segment/segment_file_name.h"
 

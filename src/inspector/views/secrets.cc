@@ -7,7 +7,7 @@
 #include "broker/configs/group_configs.h"
 #include "broker/configs/topic_config_keys.h"
 #include "broker/metadata/metadata_record.h"
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 #include "record/walk.h"
 
 namespace cordwood::inspector {

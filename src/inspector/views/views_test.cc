@@ -10,7 +10,7 @@
 #include "inspector/views/partition_checks.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/segment_maps.h"
-#include "offline/offline_testing.h"
+#include "datadir/datadir_testing.h"
 #include "record/legacy.h"
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"

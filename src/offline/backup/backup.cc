@@ -7,15 +7,16 @@
 #include <mutex>
 #include <set>
 
-#include "cli/command.h"
-#include "cli/help.h"
+#include "command/command.h"
+#include "command/help.h"
 #include "offline/backup/backup_manifest.h"
-#include "offline/data_directory.h"
+#include "datadir/data_directory.h"
 #include "offline/file_copy.h"
 #include "offline/file_modes.h"
-#include "offline/named_paths.h"
-#include "offline/record_walk.h"
-#include "offline/rendering.h"
+#include "datadir/named_paths.h"
+#include "datadir/record_walk.h"
+#include "datadir/rendering.h"
+#include "offline/progress.h"
 #include "storage/segment/batch_scan.h"
 #include "storage/directory_files.h"
 #include "storage/segment/segment_file_name.h"

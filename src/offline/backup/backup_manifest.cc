@@ -2,7 +2,7 @@
 
 #include <boost/json.hpp>
 
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 
 namespace cordwood::offline {
 namespace {

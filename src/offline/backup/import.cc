@@ -6,14 +6,14 @@
 #include <map>
 #include <set>
 
-#include "cli/command.h"
-#include "cli/help.h"
-#include "offline/data_directory.h"
+#include "command/command.h"
+#include "command/help.h"
+#include "datadir/data_directory.h"
 #include "offline/file_copy.h"
 #include "offline/file_modes.h"
 #include "offline/opened_logs.h"
 #include "offline/preflight_gate.h"
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 #include "offline/backup/topic_takeover.h"
 #include "storage/checkpoint_file.h"
 #include "storage/recovery/damaged_files.h"

@@ -1,6 +1,6 @@
 #include "offline/backup/producer_renumbering.h"
 
-#include "offline/record_walk.h"
+#include "datadir/record_walk.h"
 #include "record/batch.h"
 #include "storage/segment/segment_file_name.h"
 

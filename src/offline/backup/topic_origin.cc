@@ -8,8 +8,8 @@
 #include "base/log.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/log/metadata_log.h"
-#include "offline/record_walk.h"
-#include "offline/rendering.h"
+#include "datadir/record_walk.h"
+#include "datadir/rendering.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {

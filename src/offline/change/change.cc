@@ -10,13 +10,13 @@
 
 #include "broker/configs/cleaner_options.h"
 #include "broker/directory_claim.h"
-#include "cli/command.h"
-#include "cli/help.h"
-#include "cli/inspector_client.h"
+#include "command/command.h"
+#include "command/help.h"
+#include "offline/change/inspector_client.h"
 #include "io/overlay_file_system.h"
 #include "offline/change/change_report.h"
 #include "offline/change/change_running.h"
-#include "offline/data_directory.h"
+#include "datadir/data_directory.h"
 #include "offline/opened_logs.h"
 #include "storage/check/partition_check.h"
 #include "storage/cleaner/cleanable.h"
@@ -265,7 +265,7 @@ Result<int> ask_the_broker(const Options& options, Session& session, std::string
   if (!token) return Error{Errc::invalid, token.mistake().message};
   if (options.has("config")) return Error{Errc::invalid, "--config is for directories: a running broker has its own settings"};
   RunningChange wanted{.command = command,
-                       .inspector = TRY(cli::parse_inspector_address(url)),
+                       .inspector = TRY(parse_inspector_address(url)),
                        .choices = options.words(),
                        .json = options.has("json"),
                        .force = command == "compact" && options.has("force"),

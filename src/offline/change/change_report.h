@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/types.h"
-#include "cli/session.h"
-#include "offline/rendering.h"
+#include "command/session.h"
+#include "datadir/rendering.h"
 
 namespace cordwood::offline {
 

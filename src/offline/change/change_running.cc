@@ -6,7 +6,7 @@
 
 #include "broker/metadata/topic_name.h"
 #include "offline/change/change_report.h"
-#include "offline/data_directory.h"
+#include "datadir/data_directory.h"
 #include "storage/directory_files.h"
 
 namespace cordwood::offline {
@@ -35,7 +35,7 @@ Result<bool> flag_of(const boost::json::object& object, std::string_view field) 
 }
 
 // All partitions of the broker that may be changed, by topic and number: not the metadata log, which the inspector shows as well.
-Result<std::vector<TopicPartition>> list_partitions(cli::InspectorClient& inspector) {
+Result<std::vector<TopicPartition>> list_partitions(InspectorClient& inspector) {
   constexpr std::int64_t kMostPartitions = 10'000'000;
   std::vector<TopicPartition> partitions;
   std::int64_t from = 0;
@@ -61,13 +61,13 @@ Result<std::vector<TopicPartition>> list_partitions(cli::InspectorClient& inspec
 }
 
 // The list of topics may be a second old: those that are named and not in it are asked for.
-Result<void> add_named(cli::InspectorClient& inspector, const std::vector<std::string>& choices, std::vector<TopicPartition>& there) {
+Result<void> add_named(InspectorClient& inspector, const std::vector<std::string>& choices, std::vector<TopicPartition>& there) {
   for (const std::string& text : choices) {
     std::vector<std::string> names{TRY(parse_choice(text)).topic};
     if (const auto directory = storage::parse_partition_directory(text)) names.push_back(directory->partition.topic);
     for (const std::string& name : names) {
       if (name.empty() || name.ends_with('*') || std::ranges::find(there, name, &TopicPartition::topic) != there.end()) continue;
-      const auto topic = inspector.get("/api/v1/topics/" + cli::encode_path_word(name));
+      const auto topic = inspector.get("/api/v1/topics/" + encode_path_word(name));
       if (!topic && topic.error().code == Errc::not_found) continue;
       if (!topic) return topic.error();
       const boost::json::value* partitions = topic->if_contains("partitions");
@@ -81,11 +81,11 @@ Result<void> add_named(cli::InspectorClient& inspector, const std::vector<std::s
 
 class Change {
  public:
-  Change(const RunningChange& change, cli::InspectorClient& inspector, cli::Session& session)
+  Change(const RunningChange& change, InspectorClient& inspector, cli::Session& session)
       : change_(change), inspector_(inspector), report_{session, change.command, change.json} {}
 
   Result<void> partition(const TopicPartition& partition) {
-    const std::string path = fmt::format("/api/v1/topics/{}/partitions/{}", cli::encode_path_word(partition.topic), partition.partition);
+    const std::string path = fmt::format("/api/v1/topics/{}/partitions/{}", encode_path_word(partition.topic), partition.partition);
     if (change_.command == "retain") return retain(partition, path);
     if (change_.command == "compact") return compact(partition, path);
     return post(partition, path);
@@ -124,7 +124,7 @@ class Change {
   }
 
   const RunningChange& change_;
-  cli::InspectorClient& inspector_;
+  InspectorClient& inspector_;
   ChangeReport report_;
 };
 
@@ -134,8 +134,8 @@ Result<int> change_running(const RunningChange& change, cli::Session& session) {
   if (change.dry_run && change.command != "retain" && change.command != "compact") {
     return Error{Errc::invalid, "a running broker can only be asked beforehand what 'retain' and 'compact' would do"};
   }
-  cli::InspectorClient inspector(change.inspector, session);
-  TRY(inspector.check_broker(change.dry_run ? cli::Wanted::a_look : cli::Wanted::changes));
+  InspectorClient inspector(change.inspector, session);
+  TRY(inspector.check_broker(change.dry_run ? Wanted::a_look : Wanted::changes));
   std::vector<TopicPartition> there = TRY(list_partitions(inspector));
   TRY(add_named(inspector, change.choices, there));
   const std::vector<PartitionChoice> choices = TRY(parse_choices(change.choices, there));

@@ -7,14 +7,14 @@
 #include <vector>
 
 #include "base/result.h"
-#include "cli/inspector_client.h"
-#include "cli/session.h"
+#include "offline/change/inspector_client.h"
+#include "command/session.h"
 
 namespace cordwood::offline {
 
 struct RunningChange {
   std::string_view command;  // "roll", "retain", "compact", "reindex": the endpoint's word as well
-  cli::InspectorAddress inspector;
+  InspectorAddress inspector;
   std::vector<std::string> choices;  // as parse_choice() takes them; empty: all partitions
   bool json = false;
   bool force = false;    // compact

@@ -7,13 +7,13 @@
 #include <array>
 
 #include "broker/broker.h"
-#include "cli/command.h"
-#include "cli/help.h"
+#include "command/command.h"
+#include "command/help.h"
 #include "io/overlay_file_system.h"
-#include "offline/broker_directories.h"
-#include "offline/data_directory.h"
+#include "datadir/broker_directories.h"
+#include "datadir/data_directory.h"
 #include "offline/opened_logs.h"
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 #include "offline/check/start_forecast.h"
 #include "offline/check/trial_start.h"
 #include "storage/cleaner/cleanable.h"

@@ -10,15 +10,16 @@
 #include <map>
 #include <set>
 
-#include "cli/command.h"
-#include "cli/help.h"
-#include "offline/data_directory.h"
+#include "command/command.h"
+#include "command/help.h"
+#include "datadir/data_directory.h"
 #include "offline/file_copy.h"
-#include "offline/named_paths.h"
+#include "datadir/named_paths.h"
 #include "offline/check/partition_repair.h"
 #include "offline/preflight_gate.h"
-#include "offline/rendering.h"
-#include "offline/session_clock.h"
+#include "datadir/rendering.h"
+#include "datadir/session_clock.h"
+#include "offline/progress.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/segment/segment_file_name.h"

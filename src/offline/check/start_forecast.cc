@@ -7,8 +7,8 @@
 #include "broker/broker.h"
 #include "broker/directory_claim.h"
 #include "broker/preflight/directory_survey.h"
-#include "offline/broker_directories.h"
-#include "offline/rendering.h"
+#include "datadir/broker_directories.h"
+#include "datadir/rendering.h"
 #include "offline/check/trial_start.h"
 
 namespace cordwood::offline {

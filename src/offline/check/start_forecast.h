@@ -11,7 +11,7 @@
 
 #include "broker/config.h"
 #include "broker/preflight/finding.h"
-#include "cli/session.h"
+#include "command/session.h"
 #include "offline/check/missing_records.h"
 #include "storage/check/partition_check.h"
 

@@ -9,9 +9,9 @@
 #include "base/log.h"
 #include "broker/config.h"
 #include "broker/preflight/preflight.h"
-#include "cli/session.h"
+#include "command/session.h"
 #include "io/overlay_file_system.h"
-#include "offline/session_clock.h"
+#include "datadir/session_clock.h"
 
 namespace cordwood::broker {
 class Broker;

@@ -3,12 +3,12 @@
 
 #include <algorithm>
 
-#include "cli/command.h"
+#include "command/command.h"
 #include "offline/dump/index_dump.h"
 #include "offline/dump/json_dump.h"
 #include "offline/dump/kafka_records.h"
 #include "offline/dump/segment_dump.h"
-#include "offline/record_walk.h"
+#include "datadir/record_walk.h"
 
 namespace cordwood::offline {
 namespace {

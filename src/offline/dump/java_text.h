@@ -1,11 +1,11 @@
-// offline/dump/java_text.h — what the dump takes of cli/java_text.h, and names of files as Kafka's tool cuts them.
+// offline/dump/java_text.h — what the dump takes of command/java_text.h, and names of files as Kafka's tool cuts them.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <string_view>
 
-#include "cli/java_text.h"
+#include "command/java_text.h"
 
 namespace cordwood::offline {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "offline/dump/kafka_records.h"
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 #include "record/batch.h"
 #include "record/legacy.h"
 #include "storage/segment/forward_reader.h"

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "cli/session.h"
+#include "command/session.h"
 
 namespace cordwood::offline {
 

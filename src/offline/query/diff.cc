@@ -8,11 +8,12 @@
 
 #include "base/mutex.h"
 #include "base/random.h"
-#include "cli/command.h"
-#include "cli/help.h"
-#include "offline/data_directory.h"
-#include "offline/record_walk.h"
-#include "offline/rendering.h"
+#include "command/command.h"
+#include "command/help.h"
+#include "datadir/data_directory.h"
+#include "datadir/record_walk.h"
+#include "datadir/rendering.h"
+#include "offline/progress.h"
 #include "storage/cleaner/key_hash.h"
 
 namespace cordwood::offline {

@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <map>
 
-#include "cli/command.h"
-#include "cli/help.h"
-#include "offline/data_directory.h"
-#include "offline/rendering.h"
+#include "command/command.h"
+#include "command/help.h"
+#include "datadir/data_directory.h"
+#include "datadir/rendering.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {

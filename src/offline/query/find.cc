@@ -1,15 +1,17 @@
 // find DIR [TOPIC[:PARTITION]…]: the records that satisfy all that is asked for, in the order of the logs, read by all cores.
 #include <algorithm>
 
-#include "cli/command.h"
-#include "cli/help.h"
-#include "offline/data_directory.h"
+#include "command/command.h"
+#include "command/help.h"
+#include "datadir/data_directory.h"
+#include "offline/progress.h"
+#include "offline/query/chosen_partitions.h"
 #include "offline/query/record_filter.h"
 #include "offline/query/record_printer.h"
-#include "offline/record_walk.h"
-#include "offline/rendering.h"
+#include "datadir/record_walk.h"
+#include "datadir/rendering.h"
 #include "offline/query/segment_extract.h"
-#include "offline/transaction_outcomes.h"
+#include "datadir/transaction_outcomes.h"
 #include "record/record_walk.h"
 
 namespace cordwood::offline {

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "offline/offline_testing.h"
-#include "offline/record_walk.h"
+#include "datadir/record_walk.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {

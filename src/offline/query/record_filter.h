@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/types.h"
-#include "offline/record_walk.h"
+#include "datadir/record_walk.h"
 #include "offline/query/regular_expression.h"
 #include "record/batch.h"
 #include "record/record.h"

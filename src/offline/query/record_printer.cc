@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "offline/internal_records.h"
+#include "datadir/internal_records.h"
 #include "record/control_record.h"
 #include "storage/log/retention.h"
 

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "base/types.h"
-#include "offline/rendering.h"
-#include "offline/transaction_outcomes.h"
+#include "datadir/rendering.h"
+#include "datadir/transaction_outcomes.h"
 #include "record/batch.h"
 #include "record/record.h"
 

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <re2/re2.h>
 
-#include "offline/rendering.h"
+#include "datadir/rendering.h"
 
 namespace cordwood::offline {
 namespace {

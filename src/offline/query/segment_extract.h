@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "io/file_system.h"
-#include "offline/data_directory.h"
+#include "datadir/data_directory.h"
 #include "record/batch.h"
 #include "record/record.h"
 #include "storage/checkpoint_file.h"

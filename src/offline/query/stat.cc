@@ -3,12 +3,14 @@
 #include <map>
 #include <unordered_map>
 
-#include "cli/command.h"
-#include "cli/help.h"
-#include "offline/data_directory.h"
-#include "offline/record_walk.h"
-#include "offline/rendering.h"
-#include "offline/transaction_outcomes.h"
+#include "command/command.h"
+#include "command/help.h"
+#include "datadir/data_directory.h"
+#include "datadir/record_walk.h"
+#include "datadir/rendering.h"
+#include "datadir/transaction_outcomes.h"
+#include "offline/progress.h"
+#include "offline/query/chosen_partitions.h"
 #include "record/record_walk.h"
 #include "storage/cleaner/key_hash.h"
 #include "storage/log/retention.h"

@@ -1,0 +1,310 @@
+#include "datadir/rendering.h"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <charconv>
+#include <cmath>
+
+#include "datadir/date_time.h"
+
+namespace cordwood::offline {
+namespace {
+
+constexpr std::string_view kHexDigits = "0123456789abcdef";
+constexpr std::string_view kBase64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+// The length of the UTF-8 sequence at the front of `text`, 0 when there is none.
+std::size_t sequence_length(std::string_view text) {
+  const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
+  const unsigned char lead = byte(0);
+  if (lead < 0x80) return 1;
+  std::size_t length = 0;
+  std::uint32_t point = 0;
+  if (lead >= 0xc2 && lead <= 0xdf) {
+    length = 2;
+    point = lead & 0x1fU;
+  } else if ((lead & 0xf0) == 0xe0) {
+    length = 3;
+    point = lead & 0x0fU;
+  } else if (lead >= 0xf0 && lead <= 0xf4) {
+    length = 4;
+    point = lead & 0x07U;
+  }
+  if (length == 0 || text.size() < length) return 0;
+  for (std::size_t i = 1; i < length; ++i) {
+    if ((byte(i) & 0xc0) != 0x80) return 0;
+    point = (point << 6) | (byte(i) & 0x3fU);
+  }
+  const bool surrogate = point >= 0xd800 && point <= 0xdfff;
+  const bool overlong = (length == 3 && point < 0x800) || (length == 4 && (point < 0x10000 || point > 0x10ffff));
+  return surrogate || overlong ? 0 : length;
+}
+
+int hex_value(char digit) {
+  if (digit >= '0' && digit <= '9') return digit - '0';
+  if (digit >= 'a' && digit <= 'f') return digit - 'a' + 10;
+  if (digit >= 'A' && digit <= 'F') return digit - 'A' + 10;
+  return -1;
+}
+
+template <class Number>
+std::optional<Number> parse_whole(std::string_view text) {
+  Number number{};
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return {};
+  return number;
+}
+
+// C0 controls, DEL and C1 controls: a terminal acts on these instead of showing them. `character` is valid UTF-8.
+bool is_control_character(std::string_view character) {
+  const auto first = static_cast<unsigned char>(character.front());
+  return first < 0x20 || first == 0x7f || (first == 0xc2 && static_cast<unsigned char>(character.back()) < 0xa0);
+}
+
+// The last byte of a control character is its code point.
+void append_json_escape(std::string& out, std::string_view control_character) {
+  fmt::format_to(std::back_inserter(out), "\\u{:04x}", static_cast<unsigned char>(control_character.back()));
+}
+
+}  // namespace
+
+Result<ByteForm> parse_byte_form(std::string_view name) {
+  if (name == "text") return ByteForm::text;
+  if (name == "hex") return ByteForm::hex;
+  if (name == "base64") return ByteForm::base64;
+  if (name == "json") return ByteForm::json;
+  return Error{Errc::invalid, fmt::format("'{}' is none of text, hex, base64, json", name)};
+}
+
+void append_hex(std::string& out, BytesView bytes) {
+  for (const std::byte byte : bytes) {
+    out += kHexDigits[static_cast<std::size_t>(byte) >> 4];
+    out += kHexDigits[static_cast<std::size_t>(byte) & 15];
+  }
+}
+
+void append_base64(std::string& out, BytesView bytes) {
+  for (std::size_t i = 0; i < bytes.size(); i += 3) {
+    const std::size_t count = std::min<std::size_t>(3, bytes.size() - i);
+    std::uint32_t group = 0;
+    for (std::size_t k = 0; k < 3; ++k) group = (group << 8) | (k < count ? static_cast<std::uint32_t>(bytes[i + k]) : 0U);
+    for (std::size_t k = 0; k < 4; ++k) out += k <= count ? kBase64Digits[(group >> (18 - 6 * k)) & 63] : '=';
+  }
+}
+
+void append_escaped(std::string& out, BytesView bytes) {
+  std::string_view text = as_text(bytes);
+  while (!text.empty()) {
+    const std::size_t length = sequence_length(text);
+    const char first = text.front();
+    if (first == '\\') {
+      out += "\\\\";
+    } else if (first == '\n') {
+      out += "\\n";
+    } else if (first == '\r') {
+      out += "\\r";
+    } else if (first == '\t') {
+      out += "\\t";
+    } else if (length == 0 || is_control_character(text.substr(0, length))) {
+      for (std::size_t i = 0; i < std::max<std::size_t>(length, 1); ++i) {
+        fmt::format_to(std::back_inserter(out), "\\x{:02x}", static_cast<unsigned char>(text[i]));
+      }
+    } else {
+      out += text.substr(0, length);
+    }
+    text.remove_prefix(std::max<std::size_t>(length, 1));
+  }
+}
+
+void append_json_string(std::string& out, std::string_view text) {
+  out += '"';
+  while (!text.empty()) {
+    const char first = text.front();
+    std::size_t length = 1;
+    if (first == '"' || first == '\\') {
+      out += '\\';
+      out += first;
+    } else if (first == '\n') {
+      out += "\\n";
+    } else if (first == '\t') {
+      out += "\\t";
+    } else if (first >= ' ' && first <= '~') {
+      out += first;
+    } else if (length = sequence_length(text); length == 0) {
+      length = 1;
+      out += "\xef\xbf\xbd";
+    } else if (is_control_character(text.substr(0, length))) {
+      append_json_escape(out, text.substr(0, length));
+    } else {
+      out += text.substr(0, length);
+    }
+    text.remove_prefix(length);
+  }
+  out += '"';
+}
+
+void append_for_terminal(std::string& out, std::string_view text) {
+  while (!text.empty()) {
+    const std::string_view character = text.substr(0, std::max<std::size_t>(sequence_length(text), 1));
+    if (character == "\n" || character == "\t" || character == "\\") {
+      out += character;
+    } else {
+      append_escaped(out, as_bytes(character));
+    }
+    text.remove_prefix(character.size());
+  }
+}
+
+void append_compact_json(std::string& out, std::string_view json) {
+  bool in_string = false;
+  while (!json.empty()) {
+    const char first = json.front();
+    const std::string_view token = json.substr(0, first == '\\' ? 2 : std::max<std::size_t>(sequence_length(json), 1));
+    json.remove_prefix(token.size());
+    if (first == '"') in_string = !in_string;
+    if (!in_string && (first == ' ' || first == '\t' || first == '\n' || first == '\r')) continue;
+    if (is_control_character(token)) {
+      append_json_escape(out, token);
+    } else {
+      out += token;
+    }
+  }
+}
+
+bool is_utf8(std::string_view text) {
+  while (!text.empty()) {
+    const std::size_t length = sequence_length(text);
+    if (length == 0) return false;
+    text.remove_prefix(length);
+  }
+  return true;
+}
+
+bool is_json(BytesView bytes) {
+  boost::json::error_code error;
+  boost::json::stream_parser parser;
+  parser.write(reinterpret_cast<const char*>(bytes.data()), bytes.size(), error);
+  if (!error) parser.finish(error);
+  return !error;
+}
+
+Result<ByteVector> parse_hex(std::string_view text) {
+  ByteVector bytes;
+  for (std::size_t i = 0; i + 1 < text.size() + 1; i += 2) {
+    const int high = i < text.size() ? hex_value(text[i]) : -1;
+    const int low = i + 1 < text.size() ? hex_value(text[i + 1]) : -1;
+    if (high < 0 || low < 0) return Error{Errc::invalid, fmt::format("'{}' is not hexadecimal", text)};
+    bytes.push_back(static_cast<std::byte>(high * 16 + low));
+  }
+  return bytes;
+}
+
+Result<ByteVector> parse_base64(std::string_view text) {
+  ByteVector bytes;
+  std::uint32_t bits = 0;
+  int count = 0;
+  std::string_view digits = text;
+  while (digits.ends_with('=')) digits.remove_suffix(1);
+  for (char c : digits) {
+    if (c == '-') c = '+';
+    if (c == '_') c = '/';
+    const std::size_t value = kBase64Digits.find(c);
+    if (value == std::string_view::npos) return Error{Errc::invalid, fmt::format("'{}' is not base64", text)};
+    bits = (bits << 6) | static_cast<std::uint32_t>(value);
+    count += 6;
+    if (count >= 8) {
+      count -= 8;
+      bytes.push_back(static_cast<std::byte>((bits >> count) & 0xff));
+    }
+  }
+  return bytes;
+}
+
+Result<TimestampMs> parse_time(std::string_view text, TimestampMs now) {
+  const auto wrong = [&] {
+    return Error{Errc::invalid, fmt::format("'{}' is no time: 2026-01-31T23:59:59Z, 2026-01-31T23:59+01:00, "
+                                            "milliseconds, or -2h", text)};
+  };
+  if (const auto date = parse_date_time(text)) return *date;
+  if (text.size() > 2 && text.front() == '-' && (text.back() < '0' || text.back() > '9')) {
+    const auto count = parse_whole<std::int64_t>(text.substr(1, text.size() - 2));
+    std::int64_t unit = 0;
+    if (text.back() == 's') unit = 1000;
+    if (text.back() == 'm') unit = 60'000;
+    if (text.back() == 'h') unit = 3'600'000;
+    if (text.back() == 'd') unit = 86'400'000;
+    if (!count || unit == 0 || *count < 0 || *count > 1'000'000'000) return wrong();
+    return now - DurationMs{*count * unit};
+  }
+  const auto ms = parse_whole<std::int64_t>(text);
+  if (!ms) return wrong();
+  return TimestampMs{*ms};
+}
+
+Result<ByteCount> parse_size(std::string_view text) {
+  std::int64_t unit = 1;
+  std::string_view digits = text;
+  if (!digits.empty()) {
+    const char last = static_cast<char>(std::tolower(static_cast<unsigned char>(digits.back())));
+    if (last == 'k') unit = KiB;
+    if (last == 'm') unit = MiB;
+    if (last == 'g') unit = GiB;
+    if (unit != 1) digits.remove_suffix(1);
+  }
+  const auto count = parse_whole<std::int64_t>(digits);
+  if (!count || *count < 0 || *count > INT64_MAX / unit) return Error{Errc::invalid, fmt::format("'{}' is no size: 512, 64k, 10m, 1g", text)};
+  return ByteCount{*count * unit};
+}
+
+std::string human_size(ByteCount size) {
+  const auto bytes = static_cast<double>(size.value);
+  if (size.value < KiB) return fmt::format("{} B", size);
+  if (size.value < MiB) return fmt::format("{:.1f} KiB", bytes / KiB);
+  if (size.value < GiB) return fmt::format("{:.1f} MiB", bytes / MiB);
+  return fmt::format("{:.1f} GiB", bytes / GiB);
+}
+
+std::string counted(std::int64_t count, std::string_view one, std::string_view many) {
+  if (count == 1) return fmt::format("1 {}", one);
+  return many.empty() ? fmt::format("{} {}s", count, one) : fmt::format("{} {}", count, many);
+}
+
+void JsonLine::name(std::string_view key) {
+  if (!first_) out_ += ',';
+  first_ = false;
+  append_json_string(out_, key);
+  out_ += ':';
+}
+
+JsonLine& JsonLine::text(std::string_view key, std::string_view value) {
+  name(key);
+  append_json_string(out_, value);
+  return *this;
+}
+
+JsonLine& JsonLine::number(std::string_view key, std::int64_t value) {
+  name(key);
+  fmt::format_to(std::back_inserter(out_), "{}", value);
+  return *this;
+}
+
+JsonLine& JsonLine::real(std::string_view key, double value) {
+  name(key);
+  if (std::isfinite(value)) {
+    fmt::format_to(std::back_inserter(out_), "{:.6g}", value);
+  } else {
+    out_ += "null";
+  }
+  return *this;
+}
+
+JsonLine& JsonLine::boolean(std::string_view key, bool value) { return raw(key, value ? "true" : "false"); }
+JsonLine& JsonLine::null(std::string_view key) { return raw(key, "null"); }
+
+JsonLine& JsonLine::raw(std::string_view key, std::string_view json) {
+  name(key);
+  out_ += json;
+  return *this;
+}
+
+}  // namespace cordwood::offline

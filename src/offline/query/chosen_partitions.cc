@@ -1,0 +1,16 @@
+#include "offline/query/chosen_partitions.h"
+
+namespace cordwood::offline {
+
+Result<ChosenPartitions> open_chosen(cli::Session& session, std::string_view command,
+                                     const std::vector<std::string>& words) {
+  ChosenPartitions chosen{TRY(open_data_directory(session.files, words.front())), {}};
+  chosen.partitions = TRY(choose(chosen.data, {words.begin() + 1, words.end()}));
+  for (const std::string& warning : chosen.data.warnings) session.err.print("cordwood {}: {}\n", command, warning);
+  if (chosen.data.in_use())
+    session.err.print("cordwood {}: a broker is using the directory: what it writes meanwhile may be missing\n",
+                      command);
+  return chosen;
+}
+
+}  // namespace cordwood::offline
