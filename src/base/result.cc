@@ -40,33 +40,7 @@ Error system_error(std::string what, int sys_errno) {
   return Error{code, std::move(what), sys_errno};
 }
 
-namespace result_detail {
-
-BoxedError::BoxedError(Error&& error) : error_(new Error(std::move(error))), is_set_(true) {}
-
-BoxedError::BoxedError(const Error& error) : error_(new Error(error)), is_set_(true) {}
-
-BoxedError::BoxedError(const BoxedError& other)
-    : error_(other.error_ == nullptr ? nullptr : new Error(*other.error_)), is_set_(other.is_set_) {}
-
-BoxedError& BoxedError::operator=(BoxedError other) noexcept {
-  std::swap(error_, other.error_);
-  is_set_ = other.is_set_;
-  return *this;
-}
-
-Error& BoxedError::get() const {
-  CHECK(error_ != nullptr, "error() of a Result that {}", is_set_ ? "was moved from" : "has a value");
-  return *error_;
-}
-
-void BoxedError::destroy(Error* error) noexcept { delete error; }
-
-void BoxedError::fail_for_value() const noexcept {
-  check_detail::fail(__FILE__, __LINE__, "has_value()", "value() of an error: " + get().message());
-}
-
-}  // namespace result_detail
+template class result_detail::Boxed<Error>;
 
 namespace check_detail {
 void fail(const char* file, int line, const char* condition, const std::string& message) {

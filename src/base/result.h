@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstring>
+#include <functional>
 #include <new>
 #include <optional>
 #include <string>
@@ -47,50 +48,89 @@ Error system_error(std::string what, int sys_errno);
 
 namespace result_detail {
 
-// The Error of a Result, or none. It lies on the heap and is made, copied and freed out of line: errors are rare, but the places
-// that hand one on are thousands, and each of them is the move of a pointer so.
-class BoxedError {
+// The error of a Result, or none. It lives on the heap and is created, copied and freed out of line. Errors are rare,
+// but thousands of places pass one on, and each of them then only moves a pointer.
+template <class E>
+class Boxed {
  public:
-  BoxedError() = default;
-  [[gnu::cold]] explicit BoxedError(Error&& error);
-  [[gnu::cold]] explicit BoxedError(const Error& error);
-  BoxedError(const BoxedError& other);
-  // What was an error stays one, though it has nothing to say any more.
-  BoxedError(BoxedError&& other) noexcept : error_(other.error_), is_set_(other.is_set_) { other.error_ = nullptr; }
-  BoxedError& operator=(BoxedError other) noexcept;
-  ~BoxedError() {
+  Boxed() = default;
+  [[gnu::cold, gnu::noinline]] explicit Boxed(E&& error);
+  [[gnu::cold, gnu::noinline]] explicit Boxed(const E& error);
+  [[gnu::noinline]] Boxed(const Boxed& other);
+  // A moved-from error still counts as an error, but has no content.
+  Boxed(Boxed&& other) noexcept : error_(other.error_), is_set_(other.is_set_) { other.error_ = nullptr; }
+  [[gnu::noinline]] Boxed& operator=(Boxed other) noexcept;
+  ~Boxed() {
     if (error_ != nullptr) destroy(error_);
   }
 
   bool is_set() const { return is_set_; }
   // There must be one that was not moved away (checked).
-  [[gnu::cold]] Error& get() const;
+  [[gnu::cold, gnu::noinline]] E& get() const;
   void check_is_none() const {
     if (is_set_) fail_for_value();
   }
 
  private:
-  [[gnu::cold]] static void destroy(Error* error) noexcept;
-  [[noreturn]] void fail_for_value() const noexcept;
+  [[gnu::cold, gnu::noinline]] static void destroy(E* error) noexcept;
+  [[noreturn, gnu::noinline]] void fail_for_value() const noexcept;
 
-  Error* error_ = nullptr;
+  E* error_ = nullptr;
   bool is_set_ = false;
 };
+
+template <class E>
+Boxed<E>::Boxed(E&& error) : error_(new E(std::move(error))), is_set_(true) {}
+
+template <class E>
+Boxed<E>::Boxed(const E& error) : error_(new E(error)), is_set_(true) {}
+
+template <class E>
+Boxed<E>::Boxed(const Boxed& other)
+    : error_(other.error_ == nullptr ? nullptr : new E(*other.error_)), is_set_(other.is_set_) {}
+
+template <class E>
+Boxed<E>& Boxed<E>::operator=(Boxed other) noexcept {
+  std::swap(error_, other.error_);
+  is_set_ = other.is_set_;
+  return *this;
+}
+
+template <class E>
+E& Boxed<E>::get() const {
+  CHECK(error_ != nullptr, "error() of a Result that {}", is_set_ ? "was moved from" : "has a value");
+  return *error_;
+}
+
+template <class E>
+void Boxed<E>::destroy(E* error) noexcept {
+  delete error;
+}
+
+template <class E>
+void Boxed<E>::fail_for_value() const noexcept {
+  check_detail::fail(__FILE__, __LINE__, "has_value()",
+                     "value() of an error: " + std::invoke(&E::message, get()));
+}
+
+extern template class Boxed<Error>;
+using BoxedError = Boxed<Error>;
 
 template <class T, class... Others>
 concept NoneOf = (!std::is_same_v<std::remove_cvref_t<T>, Others> && ...);
 
 }  // namespace result_detail
 
-template <class T>
+// E is the type of the error. It has a member `message`, either a string or a function that returns one.
+template <class T, class E = Error>
 class [[nodiscard]] Result {
  public:
   using value_type = T;
   Result(T value) : value_(std::move(value)) {}
-  Result(Error&& error) : error_(std::move(error)) {}
-  Result(const Error& error) : error_(error) {}
-  Result(result_detail::BoxedError&& error) noexcept : error_(std::move(error)) {}
-  template <result_detail::NoneOf<Result, T, Error, result_detail::BoxedError> U>
+  Result(E&& error) : error_(std::move(error)) {}
+  Result(const E& error) : error_(error) {}
+  Result(result_detail::Boxed<E>&& error) noexcept : error_(std::move(error)) {}
+  template <result_detail::NoneOf<Result, T, E, result_detail::Boxed<E>> U>
     requires std::is_constructible_v<T, U&&>
   Result(U&& value) : value_(T(std::forward<U>(value))) {}
 
@@ -131,36 +171,36 @@ class [[nodiscard]] Result {
   T* operator->() { return &value(); }
   const T* operator->() const { return &value(); }
   // There must be an error (checked).
-  const Error& error() const { return error_.get(); }
-  Error& error() { return error_.get(); }
+  const E& error() const { return error_.get(); }
+  E& error() { return error_.get(); }
   // For TRY: what a Result of any other type is made of.
-  result_detail::BoxedError&& boxed_error() && { return std::move(error_); }
+  result_detail::Boxed<E>&& boxed_error() && { return std::move(error_); }
 
  private:
   // No std::variant, which takes the compiler several times as long for each T.
   union {
     T value_;
   };
-  result_detail::BoxedError error_;
+  result_detail::Boxed<E> error_;
 };
 
-template <>
-class [[nodiscard]] Result<void> {
+template <class E>
+class [[nodiscard]] Result<void, E> {
  public:
   using value_type = void;
   Result() = default;
-  Result(Error&& error) : error_(std::move(error)) {}
-  Result(const Error& error) : error_(error) {}
-  Result(result_detail::BoxedError&& error) noexcept : error_(std::move(error)) {}
+  Result(E&& error) : error_(std::move(error)) {}
+  Result(const E& error) : error_(error) {}
+  Result(result_detail::Boxed<E>&& error) noexcept : error_(std::move(error)) {}
   bool has_value() const { return !error_.is_set(); }
   explicit operator bool() const { return has_value(); }
   void value() const { error_.check_is_none(); }
-  const Error& error() const { return error_.get(); }
-  Error& error() { return error_.get(); }
-  result_detail::BoxedError&& boxed_error() && { return std::move(error_); }
+  const E& error() const { return error_.get(); }
+  E& error() { return error_.get(); }
+  result_detail::Boxed<E>&& boxed_error() && { return std::move(error_); }
 
  private:
-  result_detail::BoxedError error_;
+  result_detail::Boxed<E> error_;
 };
 
 }  // namespace cordwood

@@ -136,15 +136,15 @@ Link* Cluster::link_to(std::int32_t id) {
 // Failures: NETWORK_EXCEPTION (told to the listener already), UNSUPPORTED_VERSION.
 Outcome<Link*> Cluster::connect(const Node& node, MonotonicNs deadline) {
   Outcome<Link> opened = open_link(node, options_, clock_, deadline, listener_, FailedHandshake::quiet);
-  if (!opened) return opened.failure();
+  if (!opened) return opened.error();
   auto& link = links_[node.id];
   link = std::make_unique<Link>(*std::move(opened));
   return link.get();
 }
 
 Outcome<Link*> Cluster::any(std::string_view call, MonotonicNs deadline) {
-  Link* link = ATTEMPT(any_link(call, deadline));
-  if (options_.endpoints == Endpoints::controllers && nodes_.empty()) ATTEMPT(learn_controllers(*link));
+  Link* link = TRY(any_link(call, deadline));
+  if (options_.endpoints == Endpoints::controllers && nodes_.empty()) TRY(learn_controllers(*link));
   return link;
 }
 
@@ -162,7 +162,7 @@ Outcome<Link*> Cluster::any_link(std::string_view call, MonotonicNs deadline) {
     if (candidates.empty()) candidates = bootstrap_;
     for (const Node& node : candidates) {
       auto link = connect(node, deadline);
-      if (link || link.failure().code == ErrorCode::UNSUPPORTED_VERSION) return link;
+      if (link || link.error().code == ErrorCode::UNSUPPORTED_VERSION) return link;
       if (remaining(deadline).value == 0) return no_node(call);
     }
     // All brokers known from metadata are gone: the addresses given may lead to others.
@@ -185,7 +185,7 @@ Outcome<Nothing> Cluster::learn_controllers(Link& link) {
   protocol::DescribeClusterRequest request;
   request.endpoint_type = static_cast<std::int8_t>(Endpoints::controllers);
   auto answer = link.ask<protocol::DescribeClusterResponse>(request);
-  if (!answer) return answer.failure();
+  if (!answer) return answer.error();
   if ((*answer)->error_code != ErrorCode::NONE) {
     Failure failure = failure_of((*answer)->error_code, (*answer)->error_message);
     listener_.wrong_endpoint(failure);
@@ -205,12 +205,12 @@ Outcome<protocol::MetadataResponse> Cluster::metadata(const std::optional<std::v
       return Failure{ErrorCode::UNSUPPORTED_ENDPOINT_TYPE,
                      "This Admin API is not yet supported when communicating directly with the controller quorum."};
     }
-    Link* link = ATTEMPT(any(call, deadline));
-    ATTEMPT(learn_controllers(*link));
+    Link* link = TRY(any(call, deadline));
+    TRY(learn_controllers(*link));
     return protocol::MetadataResponse{};
   }
   for (int attempt = 0;; ++attempt) {
-    Link* link = ATTEMPT(any(call, deadline));
+    Link* link = TRY(any(call, deadline));
     protocol::MetadataRequest request;
     request.allow_auto_topic_creation = false;
     if (topics) {
@@ -222,8 +222,8 @@ Outcome<protocol::MetadataResponse> Cluster::metadata(const std::optional<std::v
       learn(**answer);
       return std::move(answer->message);
     }
-    if (!protocol::is_retriable(answer.failure().code)) return answer.failure();
-    ATTEMPT(back_off(attempt, call, deadline));
+    if (!protocol::is_retriable(answer.error().code)) return answer.error();
+    TRY(back_off(attempt, call, deadline));
   }
 }
 
@@ -234,20 +234,20 @@ Outcome<Link*> Cluster::broker(std::int32_t id, std::string_view call, Monotonic
     auto node = nodes_.find(id);
     if (node != nodes_.end()) {
       auto link = connect(Node(node->second), deadline);
-      if (link || link.failure().code == ErrorCode::UNSUPPORTED_VERSION) return link;
+      if (link || link.error().code == ErrorCode::UNSUPPORTED_VERSION) return link;
     }
     if (remaining(deadline).value == 0 || !options_.pause(smaller(wait, remaining(deadline)))) return no_node(call);
     wait = smaller({wait.value * 2}, options_.reconnect_backoff_max);
     if (remaining(deadline).value == 0) return no_node(call);
     auto fresh = metadata(std::vector<std::string>(), call, deadline);
-    if (!fresh) return fresh.failure();
+    if (!fresh) return fresh.error();
   }
 }
 
 Outcome<Link*> Cluster::controller(std::string_view call, MonotonicNs deadline) {
   if (controller_id_ < 0 || !nodes_.contains(controller_id_)) {
     auto fresh = metadata(std::vector<std::string>(), call, deadline);
-    if (!fresh) return fresh.failure();
+    if (!fresh) return fresh.error();
   }
   if (!nodes_.contains(controller_id_)) return any(call, deadline);
   return broker(controller_id_, call, deadline);
@@ -258,7 +258,7 @@ Outcome<Link*> Cluster::coordinator(CoordinatorType type, const std::string& key
     if (auto known = coordinators_.find({type, key}); known != coordinators_.end()) {
       return broker(known->second, call, deadline);
     }
-    Link* link = ATTEMPT(any(call, deadline));
+    Link* link = TRY(any(call, deadline));
     protocol::FindCoordinatorRequest request;
     request.key = key;
     request.key_type = static_cast<std::int8_t>(type);
@@ -266,7 +266,7 @@ Outcome<Link*> Cluster::coordinator(CoordinatorType type, const std::string& key
     auto answer = link->ask<protocol::FindCoordinatorResponse>(request);
     Failure failure;
     if (!answer) {
-      failure = answer.failure();
+      failure = answer.error();
     } else {
       ErrorCode code = (*answer)->error_code;
       std::optional<std::string> message = (*answer)->error_message;
@@ -285,7 +285,7 @@ Outcome<Link*> Cluster::coordinator(CoordinatorType type, const std::string& key
       failure = failure_of(code, message);
     }
     if (!protocol::is_retriable(failure.code)) return failure;
-    ATTEMPT(back_off(attempt, call, deadline));
+    TRY(back_off(attempt, call, deadline));
   }
 }
 

@@ -61,7 +61,7 @@ TEST(Cluster, TriesAnUnreachableBrokerUntilTheTimeIsOver) {
   Cluster cluster(options, clock, told);
   auto link = cluster.any("listTopics", cluster.deadline());
   ASSERT_FALSE(link);
-  EXPECT_EQ(link.failure(), (Failure{protocol::ErrorCode::REQUEST_TIMED_OUT,
+  EXPECT_EQ(link.error(), (Failure{protocol::ErrorCode::REQUEST_TIMED_OUT,
                                      "Timed out waiting for a node assignment. Call: listTopics"}));
   EXPECT_EQ(pauses, (std::vector<std::int64_t>{50, 100, 200, 400, 250}));
   EXPECT_EQ(told.lines, std::vector<std::string>(5, "-1 /127.0.0.1:1"));
@@ -83,7 +83,7 @@ TEST(Cluster, TellsTimesAndTriesOfACallThatIsGivenUp) {
   clock.advance({850});
   auto over = cluster.back_off(3, "x(api=METADATA)", deadline);
   ASSERT_FALSE(over);
-  EXPECT_EQ(over.failure().message, "Call(callName=x(api=METADATA), deadlineMs=1700000001000, tries=4, nextAllowedTryMs=1700000001800) timed out at "
+  EXPECT_EQ(over.error().message, "Call(callName=x(api=METADATA), deadlineMs=1700000001000, tries=4, nextAllowedTryMs=1700000001800) timed out at "
                                     "1700000001000 after 4 attempt(s)");
 }
 

@@ -6,8 +6,8 @@
 
 #include <string>
 #include <utility>
-#include <variant>
 
+#include "base/result.h"
 #include "protocol/error_code.h"
 
 namespace cordwood::client {
@@ -36,33 +36,10 @@ std::string to_java(const Failure& failure);
 
 // A value, or the Failure that came instead.
 template <class T>
-class [[nodiscard]] Outcome {
- public:
-  Outcome(T value) : state_(std::in_place_index<0>, std::move(value)) {}
-  Outcome(Failure failure) : state_(std::in_place_index<1>, std::move(failure)) {}
-  bool has_value() const { return state_.index() == 0; }
-  explicit operator bool() const { return has_value(); }
-  T& operator*() & { return std::get<0>(state_); }
-  const T& operator*() const& { return std::get<0>(state_); }
-  T operator*() && { return std::get<0>(std::move(state_)); }
-  T* operator->() { return &std::get<0>(state_); }
-  const T* operator->() const { return &std::get<0>(state_); }
-  const Failure& failure() const { return std::get<1>(state_); }
-
- private:
-  std::variant<T, Failure> state_;
-};
+using Outcome = Result<T, Failure>;
 
 struct Nothing {
   bool operator==(const Nothing&) const = default;
 };
 
 }  // namespace cordwood::client
-
-// ATTEMPT(expression) is the value of an Outcome; a failure leaves the enclosing function, handed to its caller.
-#define ATTEMPT(...)                                           \
-  ({                                                           \
-    auto attempt_ = (__VA_ARGS__);                             \
-    if (!attempt_) return attempt_.failure();                  \
-    *std::move(attempt_);                                      \
-  })

@@ -41,14 +41,14 @@ const Node* Lookup::leader_of(const TopicPartition& partition) const {
 
 Outcome<Lookup> look_up(Cluster& cluster, const std::optional<std::vector<std::string>>& topics, bool create,
                         MonotonicNs deadline) {
-  Link* link = ATTEMPT(cluster.any("metadata", deadline));
+  Link* link = TRY(cluster.any("metadata", deadline));
   protocol::MetadataRequest request;
   request.allow_auto_topic_creation = create;
   if (topics) {
     request.topics.emplace();
     for (const std::string& topic : *topics) request.topics->push_back({{}, topic});
   }
-  auto answer = ATTEMPT(link->ask<protocol::MetadataResponse>(request, kNewestMetadata));
+  auto answer = TRY(link->ask<protocol::MetadataResponse>(request, kNewestMetadata));
   Lookup lookup;
   // Ours count from 1.
   lookup.correlation_id = link->connection().last_correlation_id() - 1;

@@ -62,7 +62,7 @@ int run_own(const Command& command, const Words& words, Session& session, Result
             int failure) {
   auto options = parse_options(*command.grammar, words);
   if (!options) {
-    complain(command, options.mistake(), session);
+    complain(command, options.error(), session);
     return failure;
   }
   if (command.grammar->find("help") != nullptr && options->has("help")) {

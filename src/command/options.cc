@@ -228,7 +228,7 @@ Parsed<Options> parse_options(const Grammar& grammar, std::span<const std::strin
     }
     if (option == nullptr) return unrecognized(habit, word, name);
     auto value = value_of(habit, *option, std::move(attached), words);
-    if (!value) return value.mistake();
+    if (!value) return value.error();
     if (habit == Habit::own && *value && !option->choices.empty() &&
         std::ranges::find(option->choices, **value) == option->choices.end()) {
       return ParseMistake{
@@ -284,7 +284,7 @@ Parsed<std::optional<std::string>> Options::value(std::string_view name) const {
 template <class Value>
 Parsed<std::optional<Value>> Options::number(std::string_view name) const {
   auto text = value(name);
-  if (!text) return text.mistake();
+  if (!text) return text.error();
   if (!*text) return std::optional<Value>();
   auto parsed = parse_number<Value>(**text);
   if (parsed) return parsed;

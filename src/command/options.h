@@ -95,20 +95,7 @@ struct ParseMistake {
 };
 
 template <class T>
-class [[nodiscard]] Parsed {
- public:
-  Parsed(T value) : state_(std::in_place_index<0>, std::move(value)) {}
-  Parsed(ParseMistake mistake) : state_(std::in_place_index<1>, std::move(mistake)) {}
-  explicit operator bool() const { return state_.index() == 0; }
-  const T& operator*() const& { return std::get<0>(state_); }
-  T& operator*() & { return std::get<0>(state_); }
-  T operator*() && { return std::move(std::get<0>(state_)); }
-  T* operator->() { return &std::get<0>(state_); }
-  const ParseMistake& mistake() const { return std::get<1>(state_); }
-
- private:
-  std::variant<T, ParseMistake> state_;
-};
+using Parsed = Result<T, ParseMistake>;
 
 // The words of one command line, matched. Names are those of the grammar: asking for another one is a bug of ours.
 class Options {

@@ -36,22 +36,22 @@ TEST(JoptsimpleOptions, TakeValuesFromTheNextWordOrBehindAnEqualsSign) {
 TEST(JoptsimpleOptions, TellMistakesAsTheOriginalDoes) {
   auto unknown = parse(kKafka, {"--li"});
   ASSERT_FALSE(unknown);
-  EXPECT_EQ(unknown.mistake().message, "li is not a recognized option");
-  EXPECT_EQ(unknown.mistake().java_class(), "joptsimple.UnrecognizedOptionException");
+  EXPECT_EQ(unknown.error().message, "li is not a recognized option");
+  EXPECT_EQ(unknown.error().java_class(), "joptsimple.UnrecognizedOptionException");
   auto missing = parse(kKafka, {"--topic"});
   ASSERT_FALSE(missing);
-  EXPECT_EQ(missing.mistake().message, "Option topic requires an argument");
+  EXPECT_EQ(missing.error().message, "Option topic requires an argument");
   auto twice = parse(kKafka, {"--topic", "a", "--topic", "b"});
   ASSERT_TRUE(twice);
   auto value = twice->value("topic");
   ASSERT_FALSE(value);
-  EXPECT_EQ(value.mistake().message, "Found multiple arguments for option topic, but you asked for only one");
+  EXPECT_EQ(value.error().message, "Found multiple arguments for option topic, but you asked for only one");
   for (const char* text : {"abc", "", "1.5", "2147483648", "0x10", "+-1"}) {
     auto options = parse(kKafka, {"--partitions", text});
     ASSERT_TRUE(options);
     auto number = options->int_value("partitions");
     ASSERT_FALSE(number) << text;
-    EXPECT_EQ(number.mistake().message, fmt::format("Cannot parse argument '{}' of option partitions", text));
+    EXPECT_EQ(number.error().message, fmt::format("Cannot parse argument '{}' of option partitions", text));
   }
 }
 
@@ -75,13 +75,13 @@ TEST(OwnOptions, KnowLettersAndPositionals) {
 }
 
 TEST(OwnOptions, TellMistakes) {
-  EXPECT_EQ(parse(kOwn, {"--tpoic", "a"}).mistake().message, "unknown option '--tpoic'");
-  EXPECT_EQ(parse(kOwn, {"-x", "dir"}).mistake().message, "unknown option '-x'");
-  EXPECT_EQ(parse(kOwn, {"dir", "--topic"}).mistake().message, "'--topic' needs NAME behind it");
-  EXPECT_EQ(parse(kOwn, {"dir", "--list=1"}).mistake().message, "'--list' takes no value");
-  EXPECT_EQ(parse(kOwn, {"dir", "--colour", "blue"}).mistake().message, "'--colour blue': choose one of red, green");
-  EXPECT_EQ(parse(kOwn, {}).mistake().message, "DIR is missing");
-  EXPECT_EQ(parse(kOwn, {"a", "b"}).mistake().message, "'b' is one word too many");
+  EXPECT_EQ(parse(kOwn, {"--tpoic", "a"}).error().message, "unknown option '--tpoic'");
+  EXPECT_EQ(parse(kOwn, {"-x", "dir"}).error().message, "unknown option '-x'");
+  EXPECT_EQ(parse(kOwn, {"dir", "--topic"}).error().message, "'--topic' needs NAME behind it");
+  EXPECT_EQ(parse(kOwn, {"dir", "--list=1"}).error().message, "'--list' takes no value");
+  EXPECT_EQ(parse(kOwn, {"dir", "--colour", "blue"}).error().message, "'--colour blue': choose one of red, green");
+  EXPECT_EQ(parse(kOwn, {}).error().message, "DIR is missing");
+  EXPECT_EQ(parse(kOwn, {"a", "b"}).error().message, "'b' is one word too many");
   EXPECT_TRUE(parse(kOwn, {"--help"}));
   EXPECT_EQ(parse(kOwn, {"--", "--list"})->words(), (std::vector<std::string>{"--list"}));
 }

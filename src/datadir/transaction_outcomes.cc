@@ -8,8 +8,8 @@
 #include "base/mutex.h"
 #include "datadir/record_walk.h"
 #include "record/control_record.h"
-#include "storage/segment/segment_file_name.h"
 #include "storage/index/txn_index.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
 

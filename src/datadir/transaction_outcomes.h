@@ -17,8 +17,8 @@
 #include "base/mutex.h"
 #include "base/result.h"
 #include "base/types.h"
-#include "io/file_system.h"
 #include "datadir/data_directory.h"
+#include "io/file_system.h"
 #include "record/batch.h"
 
 namespace cordwood::offline {

@@ -119,7 +119,7 @@ Result<api::Done> Actions::add_partitions(const api::AddPartitionsQuery& query, 
   QuietListener listener;
   client::Cluster cluster(TRY(cluster_options()), clock_, listener);
   const auto made = client::create_partitions(cluster, {{query.topic, static_cast<std::int32_t>(body.partitions), {}}});
-  if (!made) return error_of(made.failure());
+  if (!made) return error_of(made.error());
   api::Done done;
   done.says = fmt::format("{} has {} partitions now. Keys that hash to another one go there from now on; records that are there stay where they are.",
                           query.topic, body.partitions);
@@ -161,7 +161,7 @@ Result<api::Done> Actions::reset_offsets(const api::ResetOffsetsQuery& query, co
   client::Cluster cluster(TRY(cluster_options()), clock_, listener);
   client::Groups groups(cluster, [](const std::string&, std::string_view) {});
   const auto committed = groups.commit(query.group, offsets, cluster.deadline());
-  if (!committed) return error_of(committed.failure());
+  if (!committed) return error_of(committed.error());
   api::Done done;
   done.says = fmt::format("{} is set: {}.", query.group, said);
   if (offsets.size() == 1) {

@@ -33,9 +33,9 @@ constexpr cli::Grammar kInspectGrammar{.habit = cli::Habit::own, .options = kIns
 
 Result<HttpAddress> address_of(const Options& options) {
   const auto port = options.int_value("port");
-  if (!port) return Error{Errc::invalid, port.mistake().message};
+  if (!port) return Error{Errc::invalid, port.error().message};
   const auto listen = options.value("listen");
-  if (!listen) return Error{Errc::invalid, listen.mistake().message};
+  if (!listen) return Error{Errc::invalid, listen.error().message};
   if (*port && (**port < 0 || **port > 65535)) return Error{Errc::invalid, fmt::format("{} is no port", **port)};
   HttpAddress address{"127.0.0.1", static_cast<std::uint16_t>((*port).value_or(kDefaultPort))};
   if (!*listen) return address;
@@ -58,8 +58,8 @@ class QuietLogger final : public Logger {
 Result<int> inspect_directory(const Options& options, Session& session) {
   const auto config = options.value("config");
   const auto token = options.value("token");
-  if (!config) return Error{Errc::invalid, config.mistake().message};
-  if (!token) return Error{Errc::invalid, token.mistake().message};
+  if (!config) return Error{Errc::invalid, config.error().message};
+  if (!token) return Error{Errc::invalid, token.error().message};
   GuardRules rules;
   if (*token) {
     TRY(check_token(**token));

@@ -10,8 +10,8 @@
 
 #include "base/source_path_testing.h"
 #include "broker/broker_testing.h"
-#include "broker/replication/fetch_session.h"
 #include "broker/handlers/scratch.h"
+#include "broker/replication/fetch_session.h"
 #include "protocol/messages/describe_configs.h"
 #include "protocol/messages/list_offsets.h"
 #include "record/builder.h"

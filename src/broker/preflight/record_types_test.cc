@@ -14,8 +14,8 @@
 #include "broker/configs/topic_config_keys.h"
 #include "broker/groups/record_codec.h"
 #include "broker/metadata/apply.h"
-#include "broker/metadata/random_metadata_records_testing.h"
 #include "broker/metadata/log/snapshot.h"
+#include "broker/metadata/random_metadata_records_testing.h"
 #include "broker/preflight/settings_check.h"
 #include "broker/preflight/unserved_state.h"
 

@@ -1,4 +1,5 @@
-// broker/replication/partition_warnings.h — warns about what a start finds in partitions that clients would otherwise meet unaware.
+// broker/replication/partition_warnings.h — warns about what a start finds in partitions that clients would otherwise
+// meet unaware.
 //
 // Each kind of warning names at most kMaxNamed partitions. The rest are counted, and summarize() logs their number.
 // Thread safety: one thread at a time.

@@ -28,24 +28,24 @@ JavaError nobody_answers(const std::vector<client::HostPort>& servers) {
 }
 
 Tried<std::monostate> print_versions(const Options& options, Session& session) {
-  auto servers = NEED(tried(options.value("bootstrap-server")));
-  auto config = NEED(tried(options.value("command-config")));
+  auto servers = TRY(tried(options.value("bootstrap-server")));
+  auto config = TRY(tried(options.value("command-config")));
   // Kafka's tool has an older client, which tries each server once.
   client::ClusterOptions defaults;
   defaults.client_id = "admin-1";
   auto made = make_admin_client(session, *servers, config.value_or(""), defaults);
-  if (!made) return std::unexpected(made.error().root());
+  if (!made) return made.error().root();
   client::ClusterOptions once = (*made)->cluster.options();
   once.pause = [](DurationMs) { return false; };
   ConnectionLog log(session, fmt::format("LegacyAdminClient clientId={}", once.client_id), ConnectionLog::Bootstrap::told);
   client::Cluster cluster(once, session.clock, log);
   MonotonicNs deadline = cluster.deadline();
-  if (!cluster.metadata(std::vector<std::string>(), "METADATA", deadline)) return std::unexpected(nobody_answers(once.bootstrap));
+  if (!cluster.metadata(std::vector<std::string>(), "METADATA", deadline)) return nobody_answers(once.bootstrap);
   for (const auto& [id, node] : std::map(cluster.nodes())) {
     auto link = cluster.broker(id, "METADATA", deadline);
     if (link && options.has("json")) session.out.print("{}\n", boost::json::serialize(api_versions_json(**link)));
     else if (link) session.out.write(api_versions_text(**link));
-    else session.out.print("{} -> ERROR: {}\n", node_text(node), client::to_java(link.failure()));
+    else session.out.print("{} -> ERROR: {}\n", node_text(node), client::to_java(link.error()));
   }
   return std::monostate{};
 }
@@ -53,7 +53,7 @@ Tried<std::monostate> print_versions(const Options& options, Session& session) {
 int run_api_versions(const Command& self, const Words& words, Session& session) {
   if (words.empty()) return usage_and_exit_code(self, session, kAboutApiVersions);
   auto options = parse_options(*self.grammar, words);
-  if (!options) return print_parse_error(self, session, options.mistake());
+  if (!options) return print_parse_error(self, session, options.error());
   if (auto code = help_or_version(self, *options, session, kAboutApiVersions)) return *code;
   if (auto code = check_required(self, *options, session, {"bootstrap-server"})) return *code;
   auto done = print_versions(*options, session);

@@ -57,16 +57,16 @@ Tried<protocol::DescribeClusterResponse> describe_cluster(client::Cluster& clust
   protocol::DescribeClusterRequest request;
   request.include_fenced_brokers = fenced;
   request.endpoint_type = static_cast<std::int8_t>(cluster.options().endpoints);
-  auto answer = NEED(tried_get(client::ask_any<protocol::DescribeClusterResponse>(cluster, "listNodes", request)));
+  auto answer = TRY(tried_get(client::ask_any<protocol::DescribeClusterResponse>(cluster, "listNodes", request)));
   if (answer->error_code != protocol::ErrorCode::NONE) {
-    return std::unexpected(execution_exception(client::failure_of(answer->error_code, answer->error_message)));
+    return execution_exception(client::failure_of(answer->error_code, answer->error_message));
   }
   return std::move(answer.message);
 }
 
 Tried<std::monostate> list_endpoints(client::Cluster& cluster, bool fenced, bool json, Session& session) {
   constexpr std::size_t kRackWidth = 10;
-  auto described = NEED(describe_cluster(cluster, fenced));
+  auto described = TRY(describe_cluster(cluster, fenced));
   std::size_t host_width = 0;
   std::size_t rack_width = 0;
   for (const auto& broker : described.brokers) {
@@ -107,13 +107,13 @@ Tried<std::monostate> list_endpoints(client::Cluster& cluster, bool fenced, bool
 template <class Request, class Response>
 Tried<std::monostate> unregister(client::Cluster& cluster, std::string_view role, std::string_view title,
                                  const Options& options, Session& session) {
-  const std::int32_t id = NEED(tried(options.int_value("id"))).value_or(0);
+  const std::int32_t id = TRY(tried(options.int_value("id"))).value_or(0);
   auto answer = client::ask_controller<Response>(cluster, fmt::format("unregister{}", title), Request{id});
-  if (!answer && answer.failure().code == protocol::ErrorCode::UNSUPPORTED_VERSION) {
+  if (!answer && answer.error().code == protocol::ErrorCode::UNSUPPORTED_VERSION) {
     session.out.print("The target cluster does not support the {} unregistration API.\n", role);
     return std::monostate{};
   }
-  if (!answer) return std::unexpected(execution_exception(answer.failure()));
+  if (!answer) return execution_exception(answer.error());
   if ((*answer)->error_code == protocol::ErrorCode::NONE) {
     session.out.print("{} {} is no longer registered.\n", title, id);
     return std::monostate{};
@@ -123,26 +123,26 @@ Tried<std::monostate> unregister(client::Cluster& cluster, std::string_view role
            fmt::format("[AdminClient clientId={}] Unregister {} request for {} ID {} failed: {}",
                        cluster.options().client_id, role, role, id, failure.message),
            "org.apache.kafka.clients.admin.KafkaAdminClient");
-  return std::unexpected(execution_exception(failure));
+  return execution_exception(failure);
 }
 
 Tried<std::monostate> act_on_cluster(const Arguments& arguments, Session& session) {
   const Options& options = arguments.command_options;
   std::string_view name = arguments.command->name;
-  auto config = NEED(tried(options.value("command-config")));
+  auto config = TRY(tried(options.value("command-config")));
   if (options.has("config")) {
     session.out.write(
         "Option --config has been deprecated and will be removed in a future version. Use --command-config instead.\n");
-    config = NEED(tried(options.value("config")));
+    config = TRY(tried(options.value("config")));
   }
   if (options.has("include-fenced-brokers") && options.has("bootstrap-controller")) {
-    return std::unexpected(
-        illegal_argument("The option --include-fenced-brokers is only supported with --bootstrap-server option"));
+    return 
+        illegal_argument("The option --include-fenced-brokers is only supported with --bootstrap-server option");
   }
-  auto admin = NEED(make_admin_client(session, options, config.value_or("")));
+  auto admin = TRY(make_admin_client(session, options, config.value_or("")));
   client::Cluster& cluster = admin->cluster;
   if (name == "cluster-id") {
-    auto described = NEED(describe_cluster(cluster, false));
+    auto described = TRY(describe_cluster(cluster, false));
     if (options.has("json"))
       session.out.print("{}\n", boost::json::serialize(boost::json::object{{"clusterId", described.cluster_id}}));
     else
@@ -160,9 +160,9 @@ Tried<std::monostate> act_on_cluster(const Arguments& arguments, Session& sessio
         cluster, "controller", "Controller", options, session);
   }
   MonotonicNs deadline = cluster.deadline();
-  NEED(tried_get(cluster.metadata(std::vector<std::string>(), "listNodes", deadline)));
+  TRY(tried_get(cluster.metadata(std::vector<std::string>(), "listNodes", deadline)));
   for (const auto& [id, node] : std::map(cluster.nodes())) {
-    client::Link* link = NEED(tried_get(cluster.broker(id, "listNodes", deadline)));
+    client::Link* link = TRY(tried_get(cluster.broker(id, "listNodes", deadline)));
     if (options.has("json"))
       session.out.print("{}\n", boost::json::serialize(api_versions_json(*link)));
     else

@@ -80,8 +80,8 @@ Tried<Done> describe_features(const Options& options, client::Cluster& cluster, 
   protocol::ApiVersionsRequest request;
   request.client_software_name = "cordwood";
   request.client_software_version = session.version;
-  auto node = NEED(tried(options.int_value("node-id")));
-  auto answer = NEED(tried_get(node ? client::ask_broker<protocol::ApiVersionsResponse>(cluster, *node, "describeFeatures", request)
+  auto node = TRY(tried(options.int_value("node-id")));
+  auto answer = TRY(tried_get(node ? client::ask_broker<protocol::ApiVersionsResponse>(cluster, *node, "describeFeatures", request)
                                     : client::ask_any<protocol::ApiVersionsResponse>(cluster, "describeFeatures", request)));
   boost::json::array array;
   std::map<std::string, const protocol::ApiVersionsResponse::SupportedFeature*> sorted;
@@ -107,13 +107,13 @@ Tried<Done> describe_features(const Options& options, client::Cluster& cluster, 
 Tried<std::pair<std::string, std::int16_t>> parse_feature(std::string_view text) {
   auto equals = text.find('=');
   if (equals == std::string_view::npos) {
-    return std::unexpected(terse_exception(fmt::format("Can't parse feature=level string {}: equals sign not found.", text)));
+    return terse_exception(fmt::format("Can't parse feature=level string {}: equals sign not found.", text));
   }
   std::string_view number = java_trimmed(text.substr(equals + 1));
   auto level = parse_java_int(number);
   if (!level || !std::in_range<std::int16_t>(*level)) {
-    return std::unexpected(
-        terse_exception(fmt::format("Can't parse feature=level string {}: unable to parse {} as a short.", text, number)));
+    return 
+        terse_exception(fmt::format("Can't parse feature=level string {}: unable to parse {} as a short.", text, number));
   }
   return std::pair(std::string(java_trimmed(text.substr(0, equals))), static_cast<std::int16_t>(*level));
 }
@@ -122,36 +122,36 @@ using Levels = std::map<std::string, std::int16_t>;
 
 Tried<const Release*> named_release(std::string_view name) {
   const Release* release = find_release(name);
-  if (release == nullptr) return std::unexpected(terse_exception(unknown_release_text(name)));
+  if (release == nullptr) return terse_exception(unknown_release_text(name));
   return release;
 }
 
 // What upgrade and downgrade are to do.
 Tried<Levels> wanted_levels(const Options& options, std::string_view action, Session& session) {
   Levels levels;
-  auto release_name = NEED(tried(options.value("release-version")));
-  auto metadata = NEED(tried(options.value("metadata")));
+  auto release_name = TRY(tried(options.value("release-version")));
+  auto metadata = TRY(tried(options.value("metadata")));
   auto features = options.values("feature");
   if (release_name) {
     if (metadata || !features.empty()) {
-      return std::unexpected(terse_exception("Can not specify `release-version` with other feature flags."));
+      return terse_exception("Can not specify `release-version` with other feature flags.");
     }
-    const Release* release = NEED(named_release(*release_name));
+    const Release* release = TRY(named_release(*release_name));
     levels[std::string(kMetadataVersion)] = release->metadata_version;
     for (const auto& [feature, level] : feature_levels(*release)) levels[std::string(feature)] = level;
     return levels;
   }
   if (metadata) {
     session.out.write(" `metadata` flag is deprecated and may be removed in a future release.\n");
-    levels[std::string(kMetadataVersion)] = NEED(named_release(*metadata))->metadata_version;
+    levels[std::string(kMetadataVersion)] = TRY(named_release(*metadata))->metadata_version;
   }
   for (const std::string& text : features) {
-    auto [feature, level] = NEED(parse_feature(text));
+    auto [feature, level] = TRY(parse_feature(text));
     if (!levels.emplace(feature, level).second) {
-      return std::unexpected(terse_exception(fmt::format("Feature {} was specified more than once.", feature)));
+      return terse_exception(fmt::format("Feature {} was specified more than once.", feature));
     }
   }
-  if (levels.empty()) return std::unexpected(terse_exception(fmt::format("You must specify at least one feature to {}", action)));
+  if (levels.empty()) return terse_exception(fmt::format("You must specify at least one feature to {}", action));
   return levels;
 }
 
@@ -161,12 +161,12 @@ Tried<Done> update_features(const Options& options, std::string_view action, cli
   if (action == "disable") {
     for (const std::string& feature : options.values("feature")) {
       if (!levels.emplace(feature, std::int16_t{0}).second) {
-        return std::unexpected(terse_exception(fmt::format("Feature {} was specified more than once.", feature)));
+        return terse_exception(fmt::format("Feature {} was specified more than once.", feature));
       }
     }
-    if (levels.empty()) return std::unexpected(terse_exception("You must specify at least one feature to disable"));
+    if (levels.empty()) return terse_exception("You must specify at least one feature to disable");
   } else {
-    levels = NEED(wanted_levels(options, action, session));
+    levels = TRY(wanted_levels(options, action, session));
   }
   bool dry_run = options.has("dry-run");
   protocol::UpdateFeaturesRequest request;
@@ -181,7 +181,7 @@ Tried<Done> update_features(const Options& options, std::string_view action, cli
   for (const auto& [feature, level] : levels) {
     client::Failure failure{protocol::ErrorCode::NONE, ""};
     if (!answer) {
-      failure = answer.failure();  // as if each had been answered with it
+      failure = answer.error();  // as if each had been answered with it
     } else if ((*answer)->error_code != protocol::ErrorCode::NONE) {
       failure = client::failure_of((*answer)->error_code, (*answer)->error_message);
     } else {
@@ -199,12 +199,12 @@ Tried<Done> update_features(const Options& options, std::string_view action, cli
     }
   }
   if (failed == 0) return Done{};
-  return std::unexpected(terse_exception(fmt::format("{} out of {} operation(s) failed.", failed, levels.size())));
+  return terse_exception(fmt::format("{} out of {} operation(s) failed.", failed, levels.size()));
 }
 
 Tried<Done> print_mapping(const Options& options, Session& session) {
-  auto name = NEED(tried(options.value("release-version")));
-  const Release* release = name ? NEED(named_release(*name)) : &newest_release();
+  auto name = TRY(tried(options.value("release-version")));
+  const Release* release = name ? TRY(named_release(*name)) : &newest_release();
   if (options.has("json")) {
     boost::json::object object{{std::string(kMetadataVersion), release->metadata_version}};
     for (const auto& [feature, level] : feature_levels(*release)) object[std::string(feature)] = level;
@@ -231,12 +231,12 @@ std::optional<Dependency> dependency_of(std::string_view feature, std::int16_t l
 Tried<Done> print_dependencies(const Options& options, Session& session) {
   boost::json::array array;
   for (const std::string& text : options.values("feature")) {
-    auto [feature, level] = NEED(parse_feature(text));
+    auto [feature, level] = TRY(parse_feature(text));
     auto highest = highest_level(feature);
-    if (!highest) return std::unexpected(terse_exception(fmt::format("Unknown feature: {}", feature)));
+    if (!highest) return terse_exception(fmt::format("Unknown feature: {}", feature));
     constexpr std::int16_t kOldestMetadataVersion = 7;
     bool known = feature == kMetadataVersion ? level >= kOldestMetadataVersion && level <= *highest : level >= 0 && level <= *highest;
-    if (!known) return std::unexpected(terse_exception(fmt::format("No feature:{} with feature level {}", feature, level)));
+    if (!known) return terse_exception(fmt::format("No feature:{} with feature level {}", feature, level));
     const auto needs = dependency_of(feature, level);
     if (options.has("json")) {
       boost::json::object dependencies;
@@ -256,9 +256,9 @@ Tried<Done> print_dependencies(const Options& options, Session& session) {
 }
 
 Tried<Done> act_on_features(const Arguments& arguments, Session& session) {
-  auto config = NEED(tried(arguments.options.value("command-config")));
+  auto config = TRY(tried(arguments.options.value("command-config")));
   auto admin = make_admin_client(session, arguments.options, config.value_or(""));
-  if (!admin) return std::unexpected(terse_exception(admin.error().message));
+  if (!admin) return terse_exception(admin.error().message);
   const Options& options = arguments.command_options;
   std::string_view command = arguments.command->name;
   if (command == "describe") return describe_features(options, (*admin)->cluster, session);

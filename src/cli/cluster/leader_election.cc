@@ -48,14 +48,14 @@ std::string partition_name(const PartitionKey& key) { return fmt::format("{}-{}"
 
 // 0 preferred, 1 unclean.
 Tried<std::int8_t> election_type(const Options& options) {
-  std::string text = *NEED(tried(options.value("election-type")));
+  std::string text = *TRY(tried(options.value("election-type")));
   std::string type = lowered(text);
   if (type == "preferred") return std::int8_t{0};
   if (type == "unclean") return std::int8_t{1};
   JavaError cause{"joptsimple.ValueConversionException", fmt::format("Value [{}] is not one of [[PREFERRED,UNCLEAN]]", text)};
-  return std::unexpected(with_cause({"joptsimple.OptionArgumentConversionException",
+  return with_cause({"joptsimple.OptionArgumentConversionException",
                                      fmt::format("Cannot parse argument '{}' of option election-type", text)},
-                                    cause));
+                                    cause);
 }
 
 Tried<Done> check_election_words(const Options& options) {
@@ -64,18 +64,18 @@ Tried<Done> check_election_words(const Options& options) {
     if (!options.has(name)) missing.push_back(name);
   }
   if (!missing.empty()) {
-    return std::unexpected(admin_command_failed(fmt::format("Missing required option(s): {}", fmt::join(missing, ", "))));
+    return admin_command_failed(fmt::format("Missing required option(s): {}", fmt::join(missing, ", ")));
   }
   constexpr std::string_view kWays[] = {"topic", "all-topic-partitions", "path-to-json-file"};
   if (std::ranges::count_if(kWays, [&](std::string_view way) { return options.has(way); }) != 1) {
-    return std::unexpected(admin_command_failed(
-        fmt::format("One and only one of the following options is required: {}", fmt::join(kWays, ", "))));
+    return admin_command_failed(
+        fmt::format("One and only one of the following options is required: {}", fmt::join(kWays, ", ")));
   }
   if (options.has("topic") && !options.has("partition")) {
-    return std::unexpected(admin_command_failed("Missing required option(s): partition"));
+    return admin_command_failed("Missing required option(s): partition");
   }
   if (!options.has("topic") && options.has("partition")) {
-    return std::unexpected(admin_command_failed("Option partition is only allowed if topic is used"));
+    return admin_command_failed("Option partition is only allowed if topic is used");
   }
   return Done{};
 }
@@ -84,18 +84,18 @@ Tried<Done> check_election_words(const Options& options) {
 Tried<std::optional<std::set<PartitionKey>>> wanted_elections(const Options& options, Session& session) {
   std::set<PartitionKey> wanted;
   if (options.has("all-topic-partitions")) return std::optional<std::set<PartitionKey>>();
-  if (auto topic = NEED(tried(options.value("topic")))) {
-    wanted.emplace(*topic, NEED(tried(options.int_value("partition"))).value_or(0));
+  if (auto topic = TRY(tried(options.value("topic")))) {
+    wanted.emplace(*topic, TRY(tried(options.int_value("partition"))).value_or(0));
     return wanted;
   }
-  auto file = NEED(tried(options.value("path-to-json-file")));
+  auto file = TRY(tried(options.value("path-to-json-file")));
   const Tried<JsonValue> root = read_json_file(session, *file);
-  if (!root && is_input_error(root.error())) return std::unexpected(root.error());
-  if (!root) return std::unexpected(root.error().wrapped("java.lang.RuntimeException"));
-  const JsonValue partitions = NEED(root->field("partitions"));
-  for (const JsonValue& entry : NEED(partitions.elements())) {
-    const PartitionKey key = NEED(json_partition(entry));
-    if (!wanted.insert(key).second) return std::unexpected(repeated_partition_error(entry, key));
+  if (!root && is_input_error(root.error())) return root.error();
+  if (!root) return root.error().wrapped("java.lang.RuntimeException");
+  const JsonValue partitions = TRY(root->field("partitions"));
+  for (const JsonValue& entry : TRY(partitions.elements())) {
+    const PartitionKey key = TRY(json_partition(entry));
+    if (!wanted.insert(key).second) return repeated_partition_error(entry, key);
   }
   return wanted;
 }
@@ -117,7 +117,7 @@ client::Outcome<Elections> elect(client::Cluster& cluster, std::int8_t type, con
       request.topic_partitions->back().partitions.push_back(partition);
     }
   }
-  auto answer = ATTEMPT(client::ask_controller<protocol::ElectLeadersResponse>(cluster, "electLeaders", request));
+  auto answer = TRY(client::ask_controller<protocol::ElectLeadersResponse>(cluster, "electLeaders", request));
   using protocol::ErrorCode;
   if (answer->error_code != ErrorCode::NONE) return client::failure_of(answer->error_code);
   Elections elections;
@@ -176,36 +176,36 @@ int report_elections(const Elections& elections, std::int8_t type, bool json, Se
 }
 
 Tried<int> run_election(const Options& options, Session& session) {
-  NEED(check_election_words(options));
-  std::int8_t type = NEED(election_type(options));
-  auto wanted = NEED(wanted_elections(options, session));
-  auto config = NEED(tried(options.value("command-config")));
+  TRY(check_election_words(options));
+  std::int8_t type = TRY(election_type(options));
+  auto wanted = TRY(wanted_elections(options, session));
+  auto config = TRY(tried(options.value("command-config")));
   if (options.has("admin.config")) {
     session.out.write("Option --admin.config has been deprecated and will be removed in a future version. Use --command-config instead.\n");
     session.out.flush();
-    config = NEED(tried(options.value("admin.config")));
+    config = TRY(tried(options.value("admin.config")));
   }
-  auto servers = NEED(tried(options.value("bootstrap-server")));
+  auto servers = TRY(tried(options.value("bootstrap-server")));
   constexpr DurationMs kPatience{30'000};
   client::ClusterOptions defaults;
   defaults.api_timeout = kPatience;
-  auto admin = NEED(make_admin_client(session, *servers, config.value_or(""), defaults));
+  auto admin = TRY(make_admin_client(session, *servers, config.value_or(""), defaults));
   auto elections = elect(admin->cluster, type, wanted);
   if (elections) return report_elections(*elections, type, options.has("json"), session);
-  if (elections.failure().code == protocol::ErrorCode::REQUEST_TIMED_OUT) {
+  if (elections.error().code == protocol::ErrorCode::REQUEST_TIMED_OUT) {
     constexpr std::string_view kTimeout = "Timeout waiting for election results";
     session.out.print("{}\n", kTimeout);
     session.out.flush();
-    return std::unexpected(with_cause(admin_command_failed(std::string(kTimeout)), java_error(elections.failure())));
+    return with_cause(admin_command_failed(std::string(kTimeout)), java_error(elections.error()));
   }
-  const JavaError failed = execution_exception(elections.failure());
-  return std::unexpected(with_cause({"java.lang.RuntimeException", failed.to_string()}, failed));
+  const JavaError failed = execution_exception(elections.error());
+  return with_cause({"java.lang.RuntimeException", failed.to_string()}, failed);
 }
 
 int run_leader_election(const Command& self, const Words& words, Session& session) {
   if (words.empty()) return usage_and_exit_code(self, session, kAboutElection);
   auto options = parse_options(*self.grammar, words);
-  if (!options) return print_parse_error(self, session, options.mistake());
+  if (!options) return print_parse_error(self, session, options.error());
   if (auto code = help_or_version(self, *options, session, kAboutElection)) return *code;
   auto code = run_election(*options, session);
   return code ? *code : print_with_trace(session, code.error());

@@ -48,26 +48,26 @@ boost::json::object directory_json(client::LogDir directory, const std::set<std:
 }
 
 Tried<int> describe_directories(const Options& options, Session& session) {
-  auto servers = NEED(tried(options.value("bootstrap-server")));
-  auto config = NEED(tried(options.value("command-config")));
+  auto servers = TRY(tried(options.value("bootstrap-server")));
+  auto config = TRY(tried(options.value("command-config")));
   client::ClusterOptions defaults;
   defaults.client_id = "log-dirs-tool";
-  auto admin = NEED(make_admin_client(session, *servers, config.value_or(""), defaults));
+  auto admin = TRY(make_admin_client(session, *servers, config.value_or(""), defaults));
   client::Cluster& cluster = admin->cluster;
   std::set<std::string> topics;
-  std::string topic_list = NEED(tried(options.value("topic-list"))).value_or("");
+  std::string topic_list = TRY(tried(options.value("topic-list"))).value_or("");
   for (std::string& topic : split_as_java(topic_list, ',')) {
     if (!topic.empty()) topics.insert(std::move(topic));
   }
-  NEED(tried_get(cluster.metadata(std::vector<std::string>(), "listNodes", cluster.deadline())));
+  TRY(tried_get(cluster.metadata(std::vector<std::string>(), "listNodes", cluster.deadline())));
   std::set<std::int32_t> existing;
   for (const auto& [id, node] : cluster.nodes()) existing.insert(id);
   std::set<std::int32_t> asked;
-  std::string broker_list = NEED(tried(options.value("broker-list"))).value_or("");
+  std::string broker_list = TRY(tried(options.value("broker-list"))).value_or("");
   for (const std::string& word : split_as_java(broker_list, ',')) {
     if (word.empty()) continue;
     auto id = parse_java_int(word);
-    if (!id) return std::unexpected(number_format(word));
+    if (!id) return number_format(word);
     asked.insert(*id);
   }
   std::vector<std::int32_t> absent;
@@ -83,7 +83,7 @@ Tried<int> describe_directories(const Options& options, Session& session) {
   session.out.flush();
   boost::json::array brokers;
   for (std::int32_t id : asked) {
-    auto directories = NEED(tried_get(client::describe_log_dirs(cluster, id)));
+    auto directories = TRY(tried_get(client::describe_log_dirs(cluster, id)));
     order_as_java(directories, [](const client::LogDir& directory) { return java_hash_code(directory.path); });
     boost::json::array array;
     for (auto& directory : directories) array.push_back(directory_json(std::move(directory), topics));
@@ -97,7 +97,7 @@ Tried<int> describe_directories(const Options& options, Session& session) {
 int run_log_dirs(const Command& self, const Words& words, Session& session) {
   if (words.empty()) return usage_and_exit_code(self, session, kAboutLogDirs);
   auto options = parse_options(*self.grammar, words);
-  if (!options) return print_parse_error(self, session, options.mistake());
+  if (!options) return print_parse_error(self, session, options.error());
   if (auto code = help_or_version(self, *options, session, kAboutLogDirs)) return *code;
   if (auto code = check_required(self, *options, session, {"bootstrap-server", "describe"})) return *code;
   auto code = describe_directories(*options, session);

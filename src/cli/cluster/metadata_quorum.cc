@@ -150,12 +150,12 @@ void print_status(const Quorum& quorum, const Partition& partition, const std::s
 Tried<Done> describe_quorum(const Options& options, client::Cluster& cluster, Session& session);
 
 Tried<Done> act_on_quorum(const Arguments& arguments, Session& session) {
-  auto config = NEED(tried(arguments.options.value("command-config")));
+  auto config = TRY(tried(arguments.options.value("command-config")));
   auto there = session.files.exists(config.value_or("/"));
   if (config && (!there || !*there)) {
-    return std::unexpected(terse_exception(fmt::format("Properties file {} does not exist.", *config)));
+    return terse_exception(fmt::format("Properties file {} does not exist.", *config));
   }
-  auto admin = NEED(make_admin_client(session, arguments.options, config.value_or("")));
+  auto admin = TRY(make_admin_client(session, arguments.options, config.value_or("")));
   const Options& options = arguments.command_options;
   std::string_view command = arguments.command->name;
   if (command == "add-controller") return add_controller(options, config.value_or(""), admin->cluster, session);
@@ -165,28 +165,28 @@ Tried<Done> act_on_quorum(const Arguments& arguments, Session& session) {
 
 Tried<Done> describe_quorum(const Options& options, client::Cluster& cluster, Session& session) {
   if (options.has("status") && options.has("replication")) {
-    return std::unexpected(terse_exception("Only one of --status or --replication should be specified with describe sub-command"));
+    return terse_exception("Only one of --status or --replication should be specified with describe sub-command");
   }
   if (options.has("status") && options.has("human-readable")) {
-    return std::unexpected(terse_exception("The option --human-readable is only supported along with --replication"));
+    return terse_exception("The option --human-readable is only supported along with --replication");
   }
   if (!options.has("status") && !options.has("replication")) {
-    return std::unexpected(terse_exception("One of --status or --replication must be specified with describe sub-command"));
+    return terse_exception("One of --status or --replication must be specified with describe sub-command");
   }
   protocol::DescribeQuorumRequest request;
   request.topics.push_back({std::string(kClusterMetadata), {{0}}});
-  auto answer = NEED(tried_get(client::ask_any<Quorum>(cluster, "describeMetadataQuorum", request)));
+  auto answer = TRY(tried_get(client::ask_any<Quorum>(cluster, "describeMetadataQuorum", request)));
   auto code = answer->error_code;
-  if (code != protocol::ErrorCode::NONE) return std::unexpected(execution_exception(client::failure_of(code, answer->error_message)));
+  if (code != protocol::ErrorCode::NONE) return execution_exception(client::failure_of(code, answer->error_message));
   if (answer->topics.empty() || answer->topics.front().partitions.empty()) {
-    return std::unexpected(execution_exception(client::failure_of(protocol::ErrorCode::UNKNOWN_SERVER_ERROR)));
+    return execution_exception(client::failure_of(protocol::ErrorCode::UNKNOWN_SERVER_ERROR));
   }
   const Partition& partition = answer->topics.front().partitions.front();
   if (options.has("replication")) {
     print_replication(partition, options, session);
     return Done{};
   }
-  NEED(tried_get(cluster.metadata(std::vector<std::string>(), "describeCluster", cluster.deadline())));
+  TRY(tried_get(cluster.metadata(std::vector<std::string>(), "describeCluster", cluster.deadline())));
   print_status(*answer, partition, cluster.cluster_id(), options.has("json"), session);
   return Done{};
 }

@@ -20,8 +20,8 @@ using Done = std::monostate;
 
 constexpr std::string_view kIsItValid = "Is this a valid controller configuration file?";
 
-std::unexpected<JavaError> refuse_change(std::string message) {
-  return std::unexpected(terse_exception(std::move(message)));
+JavaError refuse_change(std::string message) {
+  return terse_exception(std::move(message));
 }
 
 std::vector<std::string> listed_items(std::string_view text) {
@@ -59,13 +59,13 @@ Tried<Uuid> directory_id_of(const std::string& directory, Session& session) {
 // The error that an answer carries, as the client's future has it.
 template <class Response>
 Tried<Done> checked(const client::Outcome<client::Answer<Response>>& answer) {
-  if (!answer) return std::unexpected(execution_exception(answer.failure()));
+  if (!answer) return execution_exception(answer.error());
   if ((*answer)->error_code == protocol::ErrorCode::NONE) return Done{};
-  return std::unexpected(execution_exception(client::failure_of((*answer)->error_code, (*answer)->error_message)));
+  return execution_exception(client::failure_of((*answer)->error_code, (*answer)->error_message));
 }
 
 // Of remove-controller --unregister: what failed, and how the registration can still be taken away.
-std::unexpected<JavaError> still_registered(std::string_view step, std::int32_t id, const JavaError& error) {
+JavaError still_registered(std::string_view step, std::int32_t id, const JavaError& error) {
   return refuse_change(
       fmt::format("Failed to {} {}: {}. To unregister the controller from the cluster, run `kafka-cluster.sh "
                   "unregister-controller --id {}`.",
@@ -83,7 +83,7 @@ Tried<Uuid> parse_directory_id(std::string_view text) {
   constexpr std::string_view kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
   if (auto id = Uuid::parse(text)) return *id;
   constexpr std::size_t kLongest = 24;
-  auto wrong = [](std::string message) { return std::unexpected(illegal_argument(std::move(message))); };
+  auto wrong = [](std::string message) { return illegal_argument(std::move(message)); };
   if (text.size() > kLongest) {
     return wrong(fmt::format("Input string with prefix `{}` is too long to be decoded as a base64 UUID",
                              text.substr(0, kLongest)));
@@ -108,7 +108,7 @@ Tried<NewController> new_controller(const Properties& properties, Session& sessi
   std::string id = property(properties, "node.id");
   if (id.empty()) return refuse_change(fmt::format("node.id not found in configuration file. {}", kIsItValid));
   auto number = parse_java_int(id);
-  if (!number) return std::unexpected(number_format(id));
+  if (!number) return number_format(id);
   if (*number < 0) return refuse_change(fmt::format("node.id was negative in configuration file. {}", kIsItValid));
   controller.id = *number;
   auto roles = listed_items(property(properties, "process.roles"));
@@ -121,7 +121,7 @@ Tried<NewController> new_controller(const Properties& properties, Session& sessi
   if (directory.empty() && !directories.empty()) directory = directories.front();
   if (directory.empty())
     return refuse_change(fmt::format("Neither metadata.log.dir nor log.dirs were found. {}", kIsItValid));
-  controller.directory_id = NEED(directory_id_of(directory, session));
+  controller.directory_id = TRY(directory_id_of(directory, session));
   auto endpoints = endpoints_of(property(properties, "listeners"));
   for (auto& [name, endpoint] : endpoints_of(property(properties, "advertised.listeners"))) endpoints[name] = endpoint;
   for (const std::string& name : listed_items(property(properties, "controller.listener.names"))) {
@@ -143,10 +143,10 @@ Tried<Done> add_controller(const Options& options, const std::string& config, cl
   }
   auto properties = read_properties_file(session, config);
   if (!properties && properties.error().code != Errc::not_found) {
-    return std::unexpected(file_error(properties.error(), config));
+    return file_error(properties.error(), config);
   }
   if (!properties) return refuse_change(fmt::format("Properties file {} does not exist.", config));
-  auto controller = NEED(new_controller(*properties, session));
+  auto controller = TRY(new_controller(*properties, session));
   bool dry = options.has("dry-run");
   if (!dry) {
     protocol::AddRaftVoterRequest request;
@@ -155,7 +155,7 @@ Tried<Done> add_controller(const Options& options, const std::string& config, cl
     request.voter_directory_id = controller.directory_id;
     for (const auto& endpoint : controller.endpoints)
       request.listeners.push_back({endpoint.name, endpoint.host, endpoint.port});
-    NEED(checked(client::ask_any<protocol::AddRaftVoterResponse>(cluster, "addRaftVoter", request)));
+    TRY(checked(client::ask_any<protocol::AddRaftVoterResponse>(cluster, "addRaftVoter", request)));
   }
   std::vector<std::string> texts;
   for (const auto& endpoint : controller.endpoints)
@@ -166,7 +166,7 @@ Tried<Done> add_controller(const Options& options, const std::string& config, cl
 }
 
 Tried<Done> remove_controller(const Options& options, client::Cluster& cluster, Session& session) {
-  std::int32_t id = NEED(tried(options.int_value("controller-id"))).value_or(-1);
+  std::int32_t id = TRY(tried(options.int_value("controller-id"))).value_or(-1);
   if (id < 0) return refuse_change(fmt::format("Invalid negative --controller-id: {}", id));
   auto directory = parse_directory_id(options.values("controller-directory-id").front());
   if (!directory)

@@ -82,54 +82,54 @@ class Reassigner {
       : options_(options), session_(session), cluster_(cluster) {}
 
   Tried<Done> generate() {
-    const JsonValue topics_file = NEED(file("topics-to-move-json-file"));
-    std::string brokers_text = NEED(text("broker-list"));
-    auto brokers = NEED(parse_broker_list(brokers_text));
-    auto topics = NEED(parse_topics_to_move(topics_file));
+    const JsonValue topics_file = TRY(file("topics-to-move-json-file"));
+    std::string brokers_text = TRY(text("broker-list"));
+    auto brokers = TRY(parse_broker_list(brokers_text));
+    auto topics = TRY(parse_topics_to_move(topics_file));
     Assignment current;
     for (const std::string& topic : topics) {
-      for (const auto& partition : NEED(described(topic)).partitions) current[{topic, partition.partition}] = partition.replicas;
+      for (const auto& partition : TRY(described(topic)).partitions) current[{topic, partition.partition}] = partition.replicas;
     }
     std::vector<client::Node> usable;
     bool racks = !options_.has("disable-rack-aware");
-    for (auto& [id, node] : NEED(nodes())) {
+    for (auto& [id, node] : TRY(nodes())) {
       if (!brokers.contains(id)) continue;
       usable.push_back(node);
       if (!racks) usable.back().rack.reset();
     }
     auto without = static_cast<std::size_t>(std::ranges::count_if(usable, [](const client::Node& node) { return !node.rack; }));
     if (racks && without != 0 && without != usable.size()) {
-      return std::unexpected(admin_operation("Not all brokers have rack information. Add --disable-rack-aware in command line to make "
-                                             "replica assignment without rack information."));
+      return admin_operation("Not all brokers have rack information. Add --disable-rack-aware in command line to make "
+                                             "replica assignment without rack information.");
     }
-    auto proposed = NEED(deal_out(current, usable, session_.random));
-    session_.out.print("Current partition replica assignment\n{}\n\n", reassignment_json(current, NEED(directories_of(current))));
+    auto proposed = TRY(deal_out(current, usable, session_.random));
+    session_.out.print("Current partition replica assignment\n{}\n\n", reassignment_json(current, TRY(directories_of(current))));
     session_.out.print("Proposed partition reassignment configuration\n{}\n", reassignment_json(proposed, {}));
     return Done{};
   }
 
   Tried<Done> execute() {
-    const JsonValue plan_file = NEED(file("reassignment-json-file"));
-    Limits limits{NEED(number("throttle", kNoLimit)), NEED(number("replica-alter-log-dirs-throttle", kNoLimit))};
-    DurationMs patience = NEED(timeout());
-    auto plan = NEED(parse_reassignment_plan(plan_file));
-    NEED(check_reassignment_plan(plan, plan_file));
-    auto active = NEED(tried_get(client::list_reassignments(cluster_, {})));
+    const JsonValue plan_file = TRY(file("reassignment-json-file"));
+    Limits limits{TRY(number("throttle", kNoLimit)), TRY(number("replica-alter-log-dirs-throttle", kNoLimit))};
+    DurationMs patience = TRY(timeout());
+    auto plan = TRY(parse_reassignment_plan(plan_file));
+    TRY(check_reassignment_plan(plan, plan_file));
+    auto active = TRY(tried_get(client::list_reassignments(cluster_, {})));
     if (!options_.has("additional") && !active.empty()) {
-      return std::unexpected(terse_exception(
+      return terse_exception(
           "Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a new partition "
           "assignment in addition to the existing one. The --additional flag can also be used to change the throttle by resubmitting the "
-          "current reassignment."));
+          "current reassignment.");
     }
-    NEED(check_brokers(plan));
+    TRY(check_brokers(plan));
     Assignment proposed = plan.assignment();
-    Assignment current = NEED(current_of(proposed));
+    Assignment current = TRY(current_of(proposed));
     session_.out.print("Current partition replica assignment\n\n{}\n\nSave this to use as the --reassignment-json-file option during rollback\n",
-                       reassignment_json(current, NEED(directories_of(current))));
-    NEED(limit_speed(limits, plan, proposed, current, active));
+                       reassignment_json(current, TRY(directories_of(current))));
+    TRY(limit_speed(limits, plan, proposed, current, active));
     client::ReassignmentTargets targets(proposed.begin(), proposed.end());
     auto factor = options_.has("disallow-replication-factor-change") ? client::ReplicationFactor::stays : client::ReplicationFactor::may_change;
-    NEED(begin(targets, factor, "Error reassigning partition(s):"));
+    TRY(begin(targets, factor, "Error reassigning partition(s):"));
     std::vector<PartitionKey> started;
     for (const auto& [key, replicas] : proposed) started.push_back(key);
     session_.out.print("Successfully started partition reassignment{} for {}\n", plural(started.size()), names_text(started));
@@ -137,30 +137,30 @@ class Reassigner {
   }
 
   Tried<Done> verify() {
-    const JsonValue plan_file = NEED(file("reassignment-json-file"));
-    auto plan = NEED(parse_reassignment_plan(plan_file));
+    const JsonValue plan_file = TRY(file("reassignment-json-file"));
+    auto plan = TRY(parse_reassignment_plan(plan_file));
     boost::json::object json;
-    bool partitions_done = NEED(verify_partitions(plan, json));
-    bool moves_done = NEED(verify_moves(plan, json));
+    bool partitions_done = TRY(verify_partitions(plan, json));
+    bool moves_done = TRY(verify_moves(plan, json));
     if (options_.has("json")) session_.out.print("{}\n", boost::json::serialize(json));
     if (!partitions_done || !moves_done || options_.has("preserve-throttles")) return Done{};
     return clear_limits(plan);
   }
 
   Tried<Done> cancel() {
-    const JsonValue plan_file = NEED(file("reassignment-json-file"));
-    DurationMs patience = NEED(timeout());
-    auto plan = NEED(parse_reassignment_plan(plan_file));
+    const JsonValue plan_file = TRY(file("reassignment-json-file"));
+    DurationMs patience = TRY(timeout());
+    auto plan = TRY(parse_reassignment_plan(plan_file));
     std::vector<PartitionKey> wanted;
     for (const auto& [key, replicas] : plan.assignment()) wanted.push_back(key);
     client::ReassignmentTargets targets;
-    for (const auto& [key, reassignment] : NEED(tried_get(client::list_reassignments(cluster_, wanted)))) {
+    for (const auto& [key, reassignment] : TRY(tried_get(client::list_reassignments(cluster_, wanted)))) {
       if (!reassignment.adding.empty() || !reassignment.removing.empty()) targets[key] = std::nullopt;
     }
     if (targets.empty()) {
       session_.out.write("None of the specified partition reassignments are active.\n");
     } else {
-      NEED(begin(targets, client::ReplicationFactor::may_change,
+      TRY(begin(targets, client::ReplicationFactor::may_change,
                  fmt::format("Error cancelling partition reassignment{} for:", plural(targets.size()))));
       std::vector<PartitionKey> cancelled;
       for (const auto& [key, nothing] : targets) cancelled.push_back(key);
@@ -168,17 +168,17 @@ class Reassigner {
     }
     // A replica goes no further when it is told to lie where it is.
     ReplicaDirectories back;
-    for (const auto& [key, places] : NEED(places_of(plan.directories))) {
+    for (const auto& [key, places] : TRY(places_of(plan.directories))) {
       if (places.future && places.current) back[key] = *places.current;
     }
     if (back.empty()) session_.out.write("None of the specified partition moves are active.");
-    else NEED(move_directories(std::move(back), patience));
+    else TRY(move_directories(std::move(back), patience));
     if (options_.has("preserve-throttles")) return Done{};
     return clear_limits(plan);
   }
 
   Tried<Done> list() {
-    auto active = NEED(tried_get(client::list_reassignments(cluster_, {})));
+    auto active = TRY(tried_get(client::list_reassignments(cluster_, {})));
     if (options_.has("json")) {
       boost::json::array array;
       for (const auto& [key, reassignment] : active) {
@@ -204,34 +204,34 @@ class Reassigner {
   }
 
  private:
-  Tried<std::string> text(std::string_view option) { return NEED(tried(options_.value(option))).value_or(""); }
+  Tried<std::string> text(std::string_view option) { return TRY(tried(options_.value(option))).value_or(""); }
   Tried<JsonValue> file(std::string_view option) {
-    std::string path = NEED(text(option));
+    std::string path = TRY(text(option));
     // People save the output of --execute together with the sentence that follows its JSON.
     return read_json_file(session_, path, TrailingText::ignore_prose);
   }
   Tried<std::int64_t> number(std::string_view option, std::int64_t otherwise) {
-    return NEED(tried(options_.long_value(option))).value_or(otherwise);
+    return TRY(tried(options_.long_value(option))).value_or(otherwise);
   }
-  Tried<DurationMs> timeout() { return DurationMs{NEED(number("timeout", kPatienceMs))}; }
+  Tried<DurationMs> timeout() { return DurationMs{TRY(number("timeout", kPatienceMs))}; }
 
   Tried<std::map<std::int32_t, client::Node>> nodes() {
-    NEED(tried_get(cluster_.metadata(std::vector<std::string>(), "describeCluster", cluster_.deadline())));
+    TRY(tried_get(cluster_.metadata(std::vector<std::string>(), "describeCluster", cluster_.deadline())));
     return cluster_.nodes();
   }
 
   Tried<client::TopicDescription> described(const std::string& topic) {
     auto topics = client::describe_topics(cluster_, std::vector<std::string>{topic});
     if (topics) return topics->front();
-    if (topics.failure().code != protocol::ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) return std::unexpected(execution_exception(topics.failure()));
-    return std::unexpected(execution_of(topics.failure().code, fmt::format("Topic {} not found.", topic)));
+    if (topics.error().code != protocol::ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) return execution_exception(topics.error());
+    return execution_of(topics.error().code, fmt::format("Topic {} not found.", topic));
   }
 
   Tried<Done> check_brokers(const ReassignmentPlan& plan) {
-    auto known = NEED(nodes());
+    auto known = TRY(nodes());
     for (const auto& [key, replicas] : plan.partitions) {
       for (std::int32_t broker : replicas) {
-        if (!known.contains(broker)) return std::unexpected(admin_command_failed(fmt::format("Unknown broker id {}", broker)));
+        if (!known.contains(broker)) return admin_command_failed(fmt::format("Unknown broker id {}", broker));
       }
     }
     return Done{};
@@ -246,7 +246,7 @@ class Reassigner {
     order_as_java(topics, [](const std::string& topic) { return java_hash_code(topic); });
     Assignment current;
     for (const std::string& topic : topics) {
-      for (const auto& partition : NEED(described(topic)).partitions) {
+      for (const auto& partition : TRY(described(topic)).partitions) {
         PartitionKey key{topic, partition.partition};
         if (wanted.contains(key)) current[key] = partition.replicas;
       }
@@ -256,8 +256,8 @@ class Reassigner {
       if (!current.contains(key)) absent.push_back(partition_text(key));
     }
     if (absent.empty()) return current;
-    return std::unexpected(execution_of(protocol::ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
-                                        fmt::format("Unable to find partition: {}", fmt::join(absent, ", "))));
+    return execution_of(protocol::ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+                                        fmt::format("Unable to find partition: {}", fmt::join(absent, ", ")));
   }
 
   struct Places {
@@ -274,7 +274,7 @@ class Reassigner {
       places[key];
       if (asked == key.broker) continue;
       asked = key.broker;
-      for (const auto& directory : NEED(tried_get(client::describe_log_dirs(cluster_, key.broker, "describeReplicaLogDirs")))) {
+      for (const auto& directory : TRY(tried_get(client::describe_log_dirs(cluster_, key.broker, "describeReplicaLogDirs")))) {
         for (const auto& replica : directory.replicas) {
           ReplicaKey found{key.broker, replica.partition};
           if (replicas.contains(found)) (replica.is_future ? places[found].future : places[found].current) = directory.path;
@@ -292,7 +292,7 @@ class Reassigner {
       }
     }
     ReplicaDirectories directories;
-    for (auto& [key, places] : NEED(places_of(replicas))) {
+    for (auto& [key, places] : TRY(places_of(replicas))) {
       if (places.current) directories[key] = *std::move(places.current);
     }
     return directories;
@@ -305,9 +305,9 @@ class Reassigner {
     std::optional<client::Failure> failed;
     for (const auto& [resource, settings] : changes) {
       auto changed = client::alter_configs(cluster_, resource, settings);
-      if (!changed && !failed) failed = changed.failure();
+      if (!changed && !failed) failed = changed.error();
     }
-    if (failed) return std::unexpected(execution_exception(*failed));
+    if (failed) return execution_exception(*failed);
     return Done{};
   }
 
@@ -340,19 +340,19 @@ class Reassigner {
     session_.out.write("Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.\n");
     if (between_brokers >= 0) {
       PartitionMoves moves = moves_of(proposed, current, active);
-      NEED(limit_topics(moves));
+      TRY(limit_topics(moves));
       std::set<std::int32_t> brokers;
       for (const auto& [key, move] : moves) {
         brokers.insert(move.sources.begin(), move.sources.end());
         brokers.insert(move.destinations.begin(), move.destinations.end());
       }
-      NEED(limit_brokers(brokers, {kBrokerLimits[0], kBrokerLimits[1]}, between_brokers));
+      TRY(limit_brokers(brokers, {kBrokerLimits[0], kBrokerLimits[1]}, between_brokers));
       session_.out.print("The inter-broker throttle limit was set to {} B/s\n", between_brokers);
     }
     if (between_directories >= 0) {
       std::set<std::int32_t> brokers;
       for (const auto& [key, path] : plan.directories) brokers.insert(key.broker);
-      NEED(limit_brokers(brokers, {kBrokerLimits[2]}, between_directories));
+      TRY(limit_brokers(brokers, {kBrokerLimits[2]}, between_directories));
       session_.out.print("The replica-alter-dir throttle limit was set to {} B/s\n", between_directories);
     }
     return Done{};
@@ -381,7 +381,7 @@ class Reassigner {
     std::vector<std::string> topics;
     std::set<std::int32_t> all_brokers;
     std::set<std::string> all_topics;
-    for (const auto& [id, node] : NEED(nodes())) all_brokers.insert(id);
+    for (const auto& [id, node] : TRY(nodes())) all_brokers.insert(id);
     for (const auto& [key, replicas] : plan.partitions) {
       all_brokers.insert(replicas.begin(), replicas.end());
       all_topics.insert(key.first);
@@ -399,7 +399,7 @@ class Reassigner {
       for (const std::string& key : keys) change.second.push_back({key, client::ConfigChange::Operation::remove, {}});
     };
     for (std::int32_t broker : brokers) clear({client::ConfigResourceType::broker, fmt::format("{}", broker)}, kBrokerLimits);
-    NEED(change_settings(changes));
+    TRY(change_settings(changes));
     if (tells) session_.out.print("Clearing topic-level throttles on topic{} {}\n", plural(topics.size()), fmt::join(topics, ","));
     session_.out.flush();
     changes.clear();
@@ -413,11 +413,11 @@ class Reassigner {
     std::map<PartitionKey, client::Failure> refused;
     auto answer = client::alter_reassignments(cluster_, targets, factor);
     if (answer) refused = *std::move(answer);
-    else for (const auto& [key, replicas] : targets) refused[key] = answer.failure();
+    else for (const auto& [key, replicas] : targets) refused[key] = answer.error();
     if (refused.empty()) return Done{};
     std::string message(failed);
     for (const auto& [key, failure] : refused) message += fmt::format("\n{}: {}", partition_text(key), failure.message);
-    return std::unexpected(terse_exception(std::move(message)));
+    return terse_exception(std::move(message));
   }
 
   // A replica that has just come to a broker is not there yet: it is tried again until the time is over.
@@ -426,14 +426,14 @@ class Reassigner {
     if (pending.empty()) return Done{};
     MonotonicNs end = session_.clock.monotonic() + to_ns(patience);
     while (true) {
-      for (const ReplicaKey& key : NEED(try_to_move(pending))) pending.erase(key);
+      for (const ReplicaKey& key : TRY(try_to_move(pending))) pending.erase(key);
       if (pending.empty()) return Done{};
       if (session_.clock.monotonic() >= end || !pause(session_, kPause)) break;
     }
     std::vector<std::string> names;
     for (const auto& [key, path] : pending) names.push_back(key.to_string());
-    return std::unexpected(terse_exception(fmt::format("Timed out before log directory move{} could be started for: {}",
-                                                       plural(names.size()), fmt::join(names, ","))));
+    return terse_exception(fmt::format("Timed out before log directory move{} could be started for: {}",
+                                                       plural(names.size()), fmt::join(names, ",")));
   }
 
   Tried<std::vector<ReplicaKey>> try_to_move(const ReplicaDirectories& pending) {
@@ -444,7 +444,7 @@ class Reassigner {
       auto codes = client::alter_replica_log_dirs(cluster_, broker, directories);
       for (const auto& [key, path] : directories) {
         if (!codes) {
-          answers[{broker, key}] = codes.failure();
+          answers[{broker, key}] = codes.error();
           continue;
         }
         auto code = codes->find(key);
@@ -462,8 +462,8 @@ class Reassigner {
                            partition_text(key.partition), key.broker);
         begun.push_back(key);
       } else if (answer.code != protocol::ErrorCode::REPLICA_NOT_AVAILABLE) {
-        return std::unexpected(with_cause(admin_command_failed(fmt::format("Failed to alter dir for {}", key.to_string())),
-                                          execution_exception(answer)));
+        return with_cause(admin_command_failed(fmt::format("Failed to alter dir for {}", key.to_string())),
+                                          execution_exception(answer));
       }
     }
     return begun;
@@ -473,15 +473,15 @@ class Reassigner {
 
   // Whether nothing goes on any more, in the whole cluster.
   Tried<bool> verify_partitions(const ReassignmentPlan& plan, boost::json::object& json) {
-    auto active = NEED(tried_get(client::list_reassignments(cluster_, {})));
+    auto active = TRY(tried_get(client::list_reassignments(cluster_, {})));
     Assignment targets = plan.assignment();
     std::map<std::string, client::TopicDescription> topics;
     for (const auto& [key, replicas] : targets) {
       if (active.contains(key) || topics.contains(key.first)) continue;
       auto topic = client::describe_topics(cluster_, std::vector<std::string>{key.first});
       if (topic) topics[key.first] = topic->front();
-      else if (topic.failure().code == protocol::ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) topics[key.first];
-      else return std::unexpected(execution_exception(topic.failure()));
+      else if (topic.error().code == protocol::ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) topics[key.first];
+      else return execution_exception(topic.error());
     }
     std::string text = "Status of partition reassignment:\n";
     auto& array = json["partitions"].emplace_array();
@@ -510,7 +510,7 @@ class Reassigner {
     std::vector<std::string> lines;
     auto& array = json["logDirs"].emplace_array();
     auto or_null = [](const std::optional<std::string>& path) { return path ? boost::json::value(*path) : boost::json::value(); };
-    for (const auto& [key, places] : NEED(places_of(plan.directories))) {
+    for (const auto& [key, places] : TRY(places_of(plan.directories))) {
       const std::string& target = plan.directories.at(key);
       std::string where = fmt::format("Partition {} on broker {}", partition_text(key.partition), key.broker);
       if (!places.current && !places.future) {
@@ -597,12 +597,12 @@ std::variant<const ReassignAction*, int> chosen_action(const Command& self, cons
 
 Tried<Done> act_on_partitions(const ReassignAction& action, const Options& options, Session& session) {
   const bool of_controllers = options.has("bootstrap-controller");
-  auto servers = NEED(tried(options.value(of_controllers ? "bootstrap-controller" : "bootstrap-server")));
-  auto config = NEED(tried(options.value("command-config")));
+  auto servers = TRY(tried(options.value(of_controllers ? "bootstrap-controller" : "bootstrap-server")));
+  auto config = TRY(tried(options.value("command-config")));
   client::ClusterOptions defaults;
   defaults.client_id = "reassign-partitions-tool";
   if (of_controllers) defaults.endpoints = client::Endpoints::controllers;
-  auto admin = NEED(make_admin_client(session, *servers, config.value_or(""), defaults));
+  auto admin = TRY(make_admin_client(session, *servers, config.value_or(""), defaults));
   Reassigner reassigner(options, session, admin->cluster);
   return (reassigner.*action.run)();
 }
@@ -611,8 +611,8 @@ int run_reassign_partitions(const Command& self, const Words& words, Session& se
   if (words.empty()) return usage_and_exit_code(self, session, kAboutReassignment);
   auto options = parse_options(*self.grammar, words);
   if (!options) {
-    session.err.print("Exception in thread \"main\" {}", java_error(options.mistake()).stack_trace());
-    suggest_option(self, session, options.mistake());
+    session.err.print("Exception in thread \"main\" {}", java_error(options.error()).stack_trace());
+    suggest_option(self, session, options.error());
     return 1;
   }
   if (auto code = help_or_version(self, *options, session, kAboutReassignment)) return *code;

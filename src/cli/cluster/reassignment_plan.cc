@@ -18,8 +18,8 @@ constexpr std::string_view kAnyDirectory = "any";
 
 // The list under `name` of a file of version 1; empty when the file has none.
 Tried<std::vector<JsonValue>> list_of_file(const JsonValue& root, std::string_view name) {
-  NEED(check_json_version(root));
-  const std::optional<JsonValue> list = NEED(root.optional_field(name));
+  TRY(check_json_version(root));
+  const std::optional<JsonValue> list = TRY(root.optional_field(name));
   if (!list) return std::vector<JsonValue>();
   return list->elements();
 }
@@ -114,20 +114,20 @@ std::string ReplicaKey::to_string() const { return fmt::format("{}-{}", partitio
 
 Tried<ReassignmentPlan> parse_reassignment_plan(const JsonValue& root) {
   ReassignmentPlan plan;
-  for (const JsonValue& entry : NEED(list_of_file(root, "partitions"))) {
-    PartitionKey key = NEED(json_partition(entry));
-    const JsonValue replica_list = NEED(entry.field("replicas"));
+  for (const JsonValue& entry : TRY(list_of_file(root, "partitions"))) {
+    PartitionKey key = TRY(json_partition(entry));
+    const JsonValue replica_list = TRY(entry.field("replicas"));
     std::vector<std::int32_t> replicas;
-    for (const JsonValue& replica : NEED(replica_list.elements())) replicas.push_back(NEED(replica.int32()));
-    if (const std::optional<JsonValue> log_dirs = NEED(entry.optional_field("log_dirs"))) {
-      const std::vector<JsonValue> directories = NEED(log_dirs->elements());
+    for (const JsonValue& replica : TRY(replica_list.elements())) replicas.push_back(TRY(replica.int32()));
+    if (const std::optional<JsonValue> log_dirs = TRY(entry.optional_field("log_dirs"))) {
+      const std::vector<JsonValue> directories = TRY(log_dirs->elements());
       if (directories.size() != replicas.size()) {
-        return std::unexpected(log_dirs->error(
+        return log_dirs->error(
             fmt::format("\"log_dirs\" has size {}, but \"replicas\" has size {}. List one directory per replica.",
-                        directories.size(), replicas.size())));
+                        directories.size(), replicas.size()));
       }
       for (std::size_t i = 0; i < replicas.size(); ++i) {
-        std::string directory = NEED(directories[i].string());
+        std::string directory = TRY(directories[i].string());
         if (directory != kAnyDirectory) plan.directories[{replicas[i], key}] = std::move(directory);
       }
     }
@@ -138,16 +138,16 @@ Tried<ReassignmentPlan> parse_reassignment_plan(const JsonValue& root) {
 }
 
 Tried<std::monostate> check_reassignment_plan(const ReassignmentPlan& plan, const JsonValue& root) {
-  if (plan.partitions.empty()) return std::unexpected(root.error("\"partitions\" must list at least one partition."));
+  if (plan.partitions.empty()) return root.error("\"partitions\" must list at least one partition.");
   std::set<PartitionKey> seen;
   for (std::size_t i = 0; i < plan.partitions.size(); ++i) {
     const auto& [key, replicas] = plan.partitions[i];
     const JsonValue& entry = plan.entries[i];
-    if (replicas.empty()) return std::unexpected(entry.error("\"replicas\" must list at least one broker."));
-    if (!seen.insert(key).second) return std::unexpected(repeated_partition_error(entry, key));
+    if (replicas.empty()) return entry.error("\"replicas\" must list at least one broker.");
+    if (!seen.insert(key).second) return repeated_partition_error(entry, key);
     if (const auto twice = duplicates(replicas); !twice.empty()) {
-      return std::unexpected(
-          entry.error(fmt::format("duplicate broker {} in \"replicas\". List each broker once.", twice.front())));
+      return 
+          entry.error(fmt::format("duplicate broker {} in \"replicas\". List each broker once.", twice.front()));
     }
   }
   return std::monostate{};
@@ -169,11 +169,11 @@ std::string reassignment_json(const Assignment& assignment, const ReplicaDirecto
 Tried<std::vector<std::string>> parse_topics_to_move(const JsonValue& root) {
   std::vector<std::string> topics;
   std::set<std::string> seen;
-  for (const JsonValue& entry : NEED(list_of_file(root, "topics"))) {
-    topics.push_back(NEED(json_topic(entry)));
+  for (const JsonValue& entry : TRY(list_of_file(root, "topics"))) {
+    topics.push_back(TRY(json_topic(entry)));
     if (!seen.insert(topics.back()).second) {
-      return std::unexpected(entry.error(
-          fmt::format("duplicate entry for topic {}. List each topic once.", quote_for_message(topics.back()))));
+      return entry.error(
+          fmt::format("duplicate entry for topic {}. List each topic once.", quote_for_message(topics.back())));
     }
   }
   return topics;
@@ -183,12 +183,12 @@ Tried<std::set<std::int32_t>> parse_broker_list(std::string_view text) {
   std::vector<std::int32_t> brokers;
   for (const std::string& word : split_as_java(text, ',')) {
     auto id = parse_java_int(word);
-    if (!id) return std::unexpected(number_format(word));
+    if (!id) return number_format(word);
     brokers.push_back(*id);
   }
   if (auto twice = duplicates(brokers); !twice.empty()) {
-    return std::unexpected(
-        admin_command_failed(fmt::format("Broker list contains duplicate entries: [{}]", fmt::join(twice, ", "))));
+    return 
+        admin_command_failed(fmt::format("Broker list contains duplicate entries: [{}]", fmt::join(twice, ", ")));
   }
   return std::set<std::int32_t>(brokers.begin(), brokers.end());
 }
@@ -203,7 +203,7 @@ Tried<Assignment> deal_out(const Assignment& current, const std::vector<client::
       topic = key.first;
       factor = replicas.size();
       auto refuse = [](std::string message) {
-        return std::unexpected(JavaError{"org.apache.kafka.common.errors.InvalidReplicationFactorException", std::move(message)});
+        return JavaError{"org.apache.kafka.common.errors.InvalidReplicationFactorException", std::move(message)};
       };
       if (brokers.empty()) return refuse("All brokers are currently fenced, or have all their log directories cordoned.");
       if (factor > brokers.size()) {

@@ -49,7 +49,7 @@ TEST(ReassignmentPlan, ErrorsNameLineAndColumn) {
   };
   for (const Case& c : cases) {
     auto plan = parse_reassignment_plan(json(c.text));
-    auto checked = plan ? check_reassignment_plan(*plan, json(c.text)) : std::unexpected(plan.error());
+    auto checked = plan ? check_reassignment_plan(*plan, json(c.text)) : plan.error();
     ASSERT_FALSE(checked) << c.text;
     EXPECT_EQ(checked.error().message, c.message);
   }

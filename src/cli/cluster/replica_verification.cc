@@ -223,11 +223,11 @@ class ReplicaVerification {
 Tried<std::vector<ReplicatedPartition>> partitions_to_verify(const ReplicaWords& words, client::Cluster& cluster) {
   const auto filter = compile_topic_filter(words.topics);
   const auto wanted = [&](const client::TopicListing& topic) { return !filter || filter->matches(topic.name); };
-  const auto topics = NEED(tried_get(client::describe_wanted_topics(cluster, wanted)));
+  const auto topics = TRY(tried_get(client::describe_wanted_topics(cluster, wanted)));
   // A wrong expression is told only where there is a topic to try it on.
   if (!filter && !topics.empty()) {
-    return std::unexpected(
-        JavaError{"java.lang.RuntimeException", fmt::format("{} is an invalid regex", words.topics)});
+    return 
+        JavaError{"java.lang.RuntimeException", fmt::format("{} is an invalid regex", words.topics)};
   }
   std::vector<ReplicatedPartition> partitions;
   for (const auto& topic : topics) {
@@ -245,14 +245,14 @@ Tried<std::monostate> find_starts(const ReplicaWords& words, client::Cluster& cl
                                   std::vector<ReplicatedPartition>& partitions) {
   std::map<client::GroupPartition, std::int64_t> wanted;
   for (const ReplicatedPartition& partition : partitions) wanted[partition.key] = words.time;
-  auto offsets = NEED(tried(
+  auto offsets = TRY(tried(
       client::Groups(cluster, [](const std::string&, std::string_view) {}).offsets_at(wanted, cluster.deadline())));
   for (ReplicatedPartition& partition : partitions) {
     client::FoundOffset offset = offsets[partition.key];
     if (!offset) {
-      return std::unexpected(
+      return 
           JavaError{"java.lang.IllegalArgumentException",
-                    fmt::format("{} has no record of the time {} or later", partition.key.to_string(), words.time)});
+                    fmt::format("{} has no record of the time {} or later", partition.key.to_string(), words.time)};
     }
     partition.next = *offset;
   }
@@ -261,27 +261,27 @@ Tried<std::monostate> find_starts(const ReplicaWords& words, client::Cluster& cl
 
 Tried<int> verify_replicas(const Command& self, const Options& options, Session& session) {
   ReplicaWords words;
-  const std::string servers = NEED(tried(options.value("broker-list"))).value_or("");
+  const std::string servers = TRY(tried(options.value("broker-list"))).value_or("");
   if (!client::parse_bootstrap_servers(servers)) {
     return usage_and_exit_code(self, session,
                                servers.empty() ? "Error while validating the bootstrap address\n"
                                                : "Please provide valid host:port like host1:9091,host2:9092\n");
   }
-  auto admin = NEED(make_admin_client(session, servers, ""));
-  words.topics = NEED(tried(options.value("topics-include"))).value_or(words.topics);
+  auto admin = TRY(make_admin_client(session, servers, ""));
+  words.topics = TRY(tried(options.value("topics-include"))).value_or(words.topics);
   words.json = options.has("json");
-  auto partitions = NEED(partitions_to_verify(words, admin->cluster));
+  auto partitions = TRY(partitions_to_verify(words, admin->cluster));
   if (partitions.empty()) {
     log_line(session, Level::error,
              "No topics found. [topics-include] if specified, is either filtering out all topics or there is no topic.",
              kReplicaLogger);
     return 1;
   }
-  words.time = NEED(tried(options.long_value("time"))).value_or(words.time);
-  NEED(find_starts(words, admin->cluster, partitions));
-  words.report_interval_ms = NEED(tried(options.long_value("report-interval-ms"))).value_or(words.report_interval_ms);
-  words.fetch_size = NEED(tried(options.int_value("fetch-size"))).value_or(words.fetch_size);
-  words.max_wait_ms = NEED(tried(options.int_value("max-wait-ms"))).value_or(words.max_wait_ms);
+  words.time = TRY(tried(options.long_value("time"))).value_or(words.time);
+  TRY(find_starts(words, admin->cluster, partitions));
+  words.report_interval_ms = TRY(tried(options.long_value("report-interval-ms"))).value_or(words.report_interval_ms);
+  words.fetch_size = TRY(tried(options.int_value("fetch-size"))).value_or(words.fetch_size);
+  words.max_wait_ms = TRY(tried(options.int_value("max-wait-ms"))).value_or(words.max_wait_ms);
   return ReplicaVerification(words, admin->cluster, std::move(partitions), session).run();
 }
 
@@ -289,7 +289,7 @@ int run_replica_verification(const Command& self, const Words& words, Session& s
   log_line(session, Level::warn, "This tool is deprecated and may be removed in a future major release.",
            kReplicaLogger);
   auto options = parse_options(*self.grammar, words);
-  if (!options) return print_parse_error(self, session, options.mistake());
+  if (!options) return print_parse_error(self, session, options.error());
   if (auto code = help_or_version(self, *options, session, kAboutReplicas)) return *code;
   if (auto code = check_required(self, *options, session, {"broker-list"})) return *code;
   auto done = verify_replicas(self, *options, session);

@@ -103,7 +103,7 @@ std::variant<Properties, int> consumer_properties(const Options& options, std::s
   Properties properties;
   auto path = options.value(file);
   if (path && !*path && !old_file.empty()) path = options.value(old_file);
-  if (!path) return fail_consumer(session, mistake_in_java(path.mistake(), ""));
+  if (!path) return fail_consumer(session, mistake_in_java(path.error(), ""));
   if (*path) {
     auto read = read_properties_file(session, **path);
     if (!read && read.error().code == Errc::not_found) {
@@ -128,7 +128,7 @@ std::optional<int> choose_group(const Options& options, Properties& consumer, co
     if (std::ranges::find(ids, id) == ids.end()) ids.push_back(id);
   };
   auto group = options.value("group");
-  if (!group) return fail_consumer(session, mistake_in_java(group.mistake(), ""));
+  if (!group) return fail_consumer(session, mistake_in_java(group.error(), ""));
   if (*group) note(**group);
   if (has_property(from_line, "group.id")) note(property(from_line, "group.id"));
   if (has_property(from_file, "group.id")) note(property(from_file, "group.id"));
@@ -153,7 +153,7 @@ std::optional<int> choose_group(const Options& options, Properties& consumer, co
 
 ConsumerWords read_consumer_words(const Words& words, Session& session) {
   auto parsed = parse_options(kConsumerGrammar, words);
-  if (!parsed) return refuse_consumer_words(session, parsed.mistake().message);
+  if (!parsed) return refuse_consumer_words(session, parsed.error().message);
   ConsoleConsumerSettings settings{*std::move(parsed), {}, {}, {}, {}, {}, {}};
   const Options& options = settings.options;
   if (words.empty() || options.has("help")) {
@@ -165,7 +165,7 @@ ConsumerWords read_consumer_words(const Words& words, Session& session) {
     return 0;
   }
   for (std::string_view name : {"topic", "include", "bootstrap-server", "offset", "formatter", "isolation-level"}) {
-    if (auto value = options.value(name); !value) return fail_consumer(session, mistake_in_java(value.mistake(), ""));
+    if (auto value = options.value(name); !value) return fail_consumer(session, mistake_in_java(value.error(), ""));
   }
   settings.topic = *options.value("topic");
   settings.include = *options.value("include");
@@ -175,7 +175,7 @@ ConsumerWords read_consumer_words(const Words& words, Session& session) {
   auto partition = options.int_value("partition");
   if (!partition) {
     session.err.print("Exception in thread \"main\" {}\n",
-                      mistake_in_java(partition.mistake(), options.values("partition").front()));
+                      mistake_in_java(partition.error(), options.values("partition").front()));
     return 1;
   }
   settings.partition = *partition;
@@ -306,7 +306,7 @@ class RecordPrinter {
       if (mistake_) return mistake_;
       if (session_.interrupted || session_.out.failed()) break;
       if (!got) {
-        const client::Failure& failure = got.failure();
+        const client::Failure& failure = got.error();
         // The protocol has no code for it, as no broker says it.
         const bool has_no_position = failure.message.starts_with("Undefined offset with no reset policy");
         end_with(has_no_position ? fmt::format("org.apache.kafka.clients.consumer.NoOffsetForPartitionException: {}",
@@ -380,7 +380,7 @@ int run_console_consumer(const Command&, const Words& words, Session& session) {
   }
   auto timeout = words_of.long_value("timeout-ms");
   if (!timeout)
-    return fail_consumer(session, mistake_in_java(timeout.mistake(), words_of.values("timeout-ms").front()));
+    return fail_consumer(session, mistake_in_java(timeout.error(), words_of.values("timeout-ms").front()));
   ConsumerLog log(session, cluster->client_id, options->group.group_id);
   client::Consumer consumer(*std::move(cluster), *std::move(options), session.clock, log);
   if (settings.partition) {
@@ -410,7 +410,7 @@ int run_console_consumer(const Command&, const Words& words, Session& session) {
   auto most = words_of.int_value("max-messages");
   std::optional<std::string> exception;
   if (!most) {
-    exception = mistake_in_java(most.mistake(), words_of.values("max-messages").front());
+    exception = mistake_in_java(most.error(), words_of.values("max-messages").front());
   } else {
     std::optional<std::int64_t> limit;
     if (*most && **most != -1) limit = **most;

@@ -104,7 +104,7 @@ struct ConsoleProducerSettings {
 // What the words of the line mean; or the exit code, when the program ends here.
 std::variant<ConsoleProducerSettings, int> read_producer_words(const Words& words, Session& session) {
   auto parsed = parse_options(kProducerGrammar, words);
-  if (!parsed) return refuse_producer_words(session, parsed.mistake().message);
+  if (!parsed) return refuse_producer_words(session, parsed.error().message);
   const Options& options = *parsed;
   if (words.empty() || options.has("help")) {
     return refuse_producer_words(session, "This tool helps to read data from standard input and publish it to Kafka.");
@@ -136,12 +136,12 @@ std::variant<ConsoleProducerSettings, int> read_producer_words(const Words& word
                       name.until, name.new_name);
   }
   auto bootstrap = options.value("bootstrap-server");
-  if (!bootstrap) return fail_producer(session, bootstrap.mistake().message);
+  if (!bootstrap) return fail_producer(session, bootstrap.error().message);
   if (!*bootstrap) return refuse_producer_words(session, "Error while validating the bootstrap address\n");
 
   ConsoleProducerSettings settings;
   auto topic = options.value("topic");
-  if (!topic) return fail_producer(session, topic.mistake().message);
+  if (!topic) return fail_producer(session, topic.error().message);
   settings.topic = **topic;
   settings.sync = options.has("sync");
 
@@ -151,7 +151,7 @@ std::variant<ConsoleProducerSettings, int> read_producer_words(const Words& word
     Properties properties;
     auto path = options.value(file_option);
     if (path && !*path && !old_file.empty()) path = options.value(old_file);
-    if (!path) return fail_producer(session, path.mistake().message);
+    if (!path) return fail_producer(session, path.error().message);
     if (*path) {
       auto file = read_properties_file(session, **path);
       if (!file && file.error().code == Errc::not_found) {
@@ -174,24 +174,24 @@ std::variant<ConsoleProducerSettings, int> read_producer_words(const Words& word
   set_property(settings.producer, "bootstrap.servers", **bootstrap);
   if (options.has("compression-codec")) {
     auto codec = options.value("compression-codec");
-    if (!codec) return fail_producer(session, codec.mistake().message);
+    if (!codec) return fail_producer(session, codec.error().message);
     set_property(settings.producer, "compression.type", codec->value_or("gzip"));
   } else {
     set_property(settings.producer, "compression.type", "none");
   }
   if (!has_property(settings.producer, "client.id")) set_property(settings.producer, "client.id", "console-producer");
   auto acks = options.value("request-required-acks");
-  if (!acks) return fail_producer(session, acks.mistake().message);
+  if (!acks) return fail_producer(session, acks.error().message);
   if (*acks || !has_property(settings.producer, "acks")) set_property(settings.producer, "acks", acks->value_or("-1"));
   for (const NumberOption& number : kNumberOptions) {
     std::optional<std::string> value;
     if (number.is_long) {
       auto given = options.long_value(number.option);
-      if (!given) return fail_producer(session, given.mistake().message);
+      if (!given) return fail_producer(session, given.error().message);
       if (*given) value = std::to_string(**given);
     } else {
       auto given = options.int_value(number.option);
-      if (!given) return fail_producer(session, given.mistake().message);
+      if (!given) return fail_producer(session, given.error().message);
       if (*given) value = std::to_string(**given);
     }
     if (value) {
@@ -201,7 +201,7 @@ std::variant<ConsoleProducerSettings, int> read_producer_words(const Words& word
     }
   }
   auto reader_class = options.value("line-reader");
-  if (!reader_class) return fail_producer(session, reader_class.mistake().message);
+  if (!reader_class) return fail_producer(session, reader_class.error().message);
   if (*reader_class && **reader_class != kLineReaderClass) {
     return fail_producer(session, fmt::format("java.lang.ClassNotFoundException: {}", **reader_class));
   }

@@ -186,7 +186,7 @@ class ReadingReport {
 
 int run_consumer_perf_test(const Command&, const Words& words, Session& session) {
   auto parsed = parse_options(kPerfConsumerGrammar, words);
-  if (!parsed) return refuse_perf_consumer_words(session, parsed.mistake().message);
+  if (!parsed) return refuse_perf_consumer_words(session, parsed.error().message);
   const Options& options = *parsed;
   if (words.empty() || options.has("help")) {
     return refuse_perf_consumer_words(session, "This tool is used to verify the consumer performance.");
@@ -226,7 +226,7 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
     if (!value) {
       std::string cause =
           fmt::format("java.lang.NumberFormatException: For input string: \"{}\"", options.values(names[i]).front());
-      return fail(value.mistake().message, value.mistake().java_class(),
+      return fail(value.error().message, value.error().java_class(),
                   fmt::format("Caused by: joptsimple.internal.ReflectionException: {}\nCaused by: {}\n", cause, cause));
     }
     if (*value) numbers[i] = **value;
@@ -289,7 +289,7 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
     });
     now.at = session.clock.now();
     now.joining = consumer.joining_time();
-    if (!got) return fail(got.failure().message, client::java_class_of(got.failure().code));
+    if (!got) return fail(got.error().message, client::java_class_of(got.error().code));
     if (*got > 0) last_record = now.at;
     if (*got > 0 && (now.at - reported.at).value >= interval_ms) {
       report.progress({reported, now});

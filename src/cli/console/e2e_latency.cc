@@ -150,7 +150,7 @@ class LatencyTest {
   Tried<std::monostate> run() {
     std::vector<double> latencies_ms;
     for (std::int32_t i = 0; i < words_.records && !session_.interrupted; ++i) {
-      const std::int64_t taken_ns = NEED(one_record());
+      const std::int64_t taken_ns = TRY(one_record());
       latencies_ms.push_back(static_cast<double>(taken_ns) / 1e6);
       constexpr std::int32_t kRecordsBetweenLines = 1000;
       if (i % kRecordsBetweenLines == 0) print_progress(i, latencies_ms.back());
@@ -201,13 +201,13 @@ class LatencyTest {
     producer_.send(words_.topic, {}, record, [&](const client::Delivery& delivery) { delivered = delivery; });
     producer_.flush();
     if (!delivered)
-      return std::unexpected(JavaError{"org.apache.kafka.common.errors.InterruptException", "interrupted"});
+      return JavaError{"org.apache.kafka.common.errors.InterruptException", "interrupted"};
     if (delivered->failure) {
       JavaError cause = java_error(*delivered->failure);
       if (!delivered->java_class.empty()) cause.java_class = delivered->java_class;
       std::string text = cause.to_string();
-      return std::unexpected(
-          with_cause({"java.util.concurrent.ExecutionException", std::move(text)}, std::move(cause)));
+      return 
+          with_cause({"java.util.concurrent.ExecutionException", std::move(text)}, std::move(cause));
     }
     constexpr DurationMs kPatience{60'000};
     std::int64_t count = 0;
@@ -219,15 +219,15 @@ class LatencyTest {
         if (!mistake) mistake = mistake_in_record(sent, consumed.record);
         return record::Walk::go_on;
       });
-      if (!polled) return std::unexpected(java_error(polled.failure()));
+      if (!polled) return java_error(polled.error());
     }
     std::int64_t taken = (session_.clock.monotonic() - begun).value;
     if (count == 0)
-      return std::unexpected(unexpected_record("poll() timed out before finding a result (timeout:[60000ms])"));
-    if (mistake) return std::unexpected(*std::move(mistake));
+      return unexpected_record("poll() timed out before finding a result (timeout:[60000ms])");
+    if (mistake) return *std::move(mistake);
     if (count > 1) {
-      return std::unexpected(
-          unexpected_record(fmt::format("Only one result was expected during this test. We found [{}]", count)));
+      return 
+          unexpected_record(fmt::format("Only one result was expected during this test. We found [{}]", count));
     }
     return taken;
   }
@@ -248,20 +248,20 @@ Tried<std::monostate> create_latency_topic(const std::string& topic, client::Clu
   if (made) return std::monostate{};
   remarks.print("Creation of topic {} failed\n", topic);
   remarks.flush();
-  return std::unexpected(execution_exception(made.failure()));
+  return execution_exception(made.error());
 }
 
 // The topic's partitions; it is made when it is not there.
 Tried<std::vector<TopicPartition>> partitions_to_read(const std::string& topic, client::Cluster& cluster,
                                                       Output& remarks) {
   const auto wanted = [&](const client::TopicListing& listed) { return listed.name == topic; };
-  auto found = NEED(tried_get(client::describe_wanted_topics(cluster, wanted)));
-  if (found.empty()) NEED(create_latency_topic(topic, cluster, remarks));
+  auto found = TRY(tried_get(client::describe_wanted_topics(cluster, wanted)));
+  if (found.empty()) TRY(create_latency_topic(topic, cluster, remarks));
   // A topic that was just made may not be known everywhere yet.
   const MonotonicNs deadline = cluster.deadline();
   for (int attempt = 0; found.empty(); ++attempt) {
-    if (attempt > 0) NEED(tried(cluster.back_off(attempt, "describeTopics", deadline)));
-    found = NEED(tried(client::describe_wanted_topics(cluster, wanted)));
+    if (attempt > 0) TRY(tried(cluster.back_off(attempt, "describeTopics", deadline)));
+    found = TRY(tried(client::describe_wanted_topics(cluster, wanted)));
   }
   std::vector<TopicPartition> partitions;
   for (const auto& partition : found.front().partitions)
@@ -276,13 +276,13 @@ JavaError not_constructed(std::string_view what, const Error& error) {
 
 Tried<std::monostate> measure(const LatencyWords& words, const Options& options, Session& session) {
   Properties properties;
-  std::string config = NEED(tried(options.value("command-config"))).value_or("");
+  std::string config = TRY(tried(options.value("command-config"))).value_or("");
   if (!config.empty()) {
     auto file = read_properties_file(session, config);
-    if (!file) return std::unexpected(file_error(file.error(), config));
+    if (!file) return file_error(file.error(), config);
     properties = *std::move(file);
   }
-  std::string servers = NEED(tried(options.value("bootstrap-server"))).value_or("");
+  std::string servers = TRY(tried(options.value("bootstrap-server"))).value_or("");
   set_property(properties, "bootstrap.servers", servers);
   Properties of_consumer = properties;
   set_property(of_consumer, "group.id", fmt::format("test-group-{}", session.clock.now().value));
@@ -292,19 +292,19 @@ Tried<std::monostate> measure(const LatencyWords& words, const Options& options,
   Properties of_producer = properties;
   set_property(of_producer, "linger.ms", "0");
   set_property(of_producer, "max.block.ms", fmt::format("{}", INT64_MAX / 2'000'000));  // for ever
-  set_property(of_producer, "acks", NEED(tried(options.value("producer-acks"))).value_or(""));
+  set_property(of_producer, "acks", TRY(tried(options.value("producer-acks"))).value_or(""));
 
   auto consumer_settings = consumer_options(of_consumer);
-  if (!consumer_settings) return std::unexpected(not_constructed("consumer", consumer_settings.error()));
+  if (!consumer_settings) return not_constructed("consumer", consumer_settings.error());
   auto consumer_cluster = client_cluster(of_consumer, session);
-  if (!consumer_cluster) return std::unexpected(not_constructed("consumer", consumer_cluster.error()));
+  if (!consumer_cluster) return not_constructed("consumer", consumer_cluster.error());
   auto producer_settings = producer_options(of_producer);
-  if (!producer_settings) return std::unexpected(not_constructed("producer", producer_settings.error()));
+  if (!producer_settings) return not_constructed("producer", producer_settings.error());
   auto producer_cluster = client_cluster(of_producer, session);
-  if (!producer_cluster) return std::unexpected(not_constructed("producer", producer_cluster.error()));
+  if (!producer_cluster) return not_constructed("producer", producer_cluster.error());
 
-  auto admin = NEED(make_admin_client(session, servers, config));
-  auto partitions = NEED(partitions_to_read(words.topic, admin->cluster, words.json ? session.err : session.out));
+  auto admin = TRY(make_admin_client(session, servers, config));
+  auto partitions = TRY(partitions_to_read(words.topic, admin->cluster, words.json ? session.err : session.out));
   ConsumerLog consumer_log(session, consumer_cluster->client_id, consumer_settings->group.group_id);
   client::Consumer consumer(*std::move(consumer_cluster), *std::move(consumer_settings), session.clock, consumer_log);
   ProducerLog producer_log(session, producer_cluster->client_id);
@@ -316,7 +316,7 @@ Tried<std::monostate> measure(const LatencyWords& words, const Options& options,
   while (
       std::ranges::any_of(partitions, [&](const TopicPartition& partition) { return !consumer.position(partition); })) {
     auto polled = consumer.poll({10}, [](const client::ConsumedRecord&) { return record::Walk::go_on; });
-    if (!polled) return std::unexpected(java_error(polled.failure()));
+    if (!polled) return java_error(polled.error());
     if (session.interrupted) return std::monostate{};
   }
   return LatencyTest(words, session, producer, consumer).run();
@@ -329,7 +329,7 @@ Tried<std::variant<LatencyWords, int>> read_latency_words(const Command& self, c
     if (name == "command-config") continue;
     if (auto code = check_required(self, options, session, {name})) return *code;
   }
-  std::string acks = NEED(tried(options.value("producer-acks"))).value_or("");
+  std::string acks = TRY(tried(options.value("producer-acks"))).value_or("");
   if (acks != "1" && acks != "all") {
     return usage_and_exit_code(
         self, session,
@@ -338,7 +338,7 @@ Tried<std::variant<LatencyWords, int>> read_latency_words(const Command& self, c
   }
   LatencyWords words;
   words.json = options.has("json");
-  words.topic = NEED(tried(options.value("topic"))).value_or("");
+  words.topic = TRY(tried(options.value("topic"))).value_or("");
   struct Field {
     std::string_view name;
     std::int32_t LatencyWords::* place;
@@ -354,7 +354,7 @@ Tried<std::variant<LatencyWords, int>> read_latency_words(const Command& self, c
       {"num-headers", &LatencyWords::headers, 0, "a non-negative integer"},
   };
   for (const Field& field : kFields) {
-    words.*field.place = NEED(tried(options.int_value(field.name))).value_or(0);
+    words.*field.place = TRY(tried(options.int_value(field.name))).value_or(0);
     if (words.*field.place >= field.lowest) continue;
     return usage_and_exit_code(self, session, fmt::format("Value for --{} must be {}.", field.name, field.rule));
   }
@@ -386,8 +386,8 @@ int run_e2e_latency(const Command& self, const Words& given, Session& session) {
   if (words.empty()) return usage_and_exit_code(self, session, kAboutLatency);
   auto options = parse_options(*self.grammar, words);
   if (!options) {
-    int code = usage_and_exit_code(self, session, options.mistake().message);
-    suggest_option(self, session, options.mistake());
+    int code = usage_and_exit_code(self, session, options.error().message);
+    suggest_option(self, session, options.error());
     return code;
   }
   if (auto code = help_or_version(self, *options, session, kAboutLatency)) return *code;

@@ -344,10 +344,10 @@ class LoadSender {
     for (std::int64_t i = 0; i < settings_.records && !session_.interrupted; ++i) {
       if (i == settings_.warmup) steady_.restart(session_.clock.now());
       send(i);
-      if (transaction_is_due()) NEED(commit());
+      if (transaction_is_due()) TRY(commit());
       keep_pace(start, i + 1);
     }
-    if (settings_.transaction_duration) NEED(commit());
+    if (settings_.transaction_duration) TRY(commit());
     producer_.flush();
     TimestampMs now = session_.clock.now();
     session_.out.write(settings_.json ? all_.json("summary", now) : all_.summary(" records", now));
@@ -367,11 +367,11 @@ class LoadSender {
     auto committed = producer_.commit_transaction();
     last_commit_ = session_.clock.now();
     if (committed) return std::monostate{};
-    JavaError error = java_error(committed.failure());
-    if (!producer_.transaction_failure()) return std::unexpected(std::move(error));
-    return std::unexpected(with_cause({"org.apache.kafka.common.KafkaException",
+    JavaError error = java_error(committed.error());
+    if (!producer_.transaction_failure()) return std::move(error);
+    return with_cause({"org.apache.kafka.common.KafkaException",
                                        "Cannot execute transactional method because we are in an error state"},
-                                      std::move(error)));
+                                      std::move(error));
   }
 
   void send(std::int64_t number) {
@@ -455,7 +455,7 @@ JavaError refusal_of_transactions(const client::Failure& failure) {
 Tried<std::monostate> send_load(const PerfProducerSettings& settings, client::Producer& producer, Session& session) {
   if (settings.transaction_duration) {
     if (auto begun = producer.begin_transactions(); !begun)
-      return std::unexpected(refusal_of_transactions(begun.failure()));
+      return refusal_of_transactions(begun.error());
   }
   return LoadSender(settings, producer, session).run();
 }

@@ -183,7 +183,7 @@ std::optional<std::vector<std::string>> names_in(std::string_view value, std::sp
 MaybeStop read_filter(GroupsCommand& command, std::string_view option, std::string_view plural, std::string_view noun,
                       std::span<const std::string_view> names, std::vector<std::string>& filter) {
   auto value = command.options.value(option);
-  if (!value) return Stop(java_error(value.mistake()));
+  if (!value) return Stop(java_error(value.error()));
   if (!*value || (*value)->empty()) return {};
   auto found = names_in(**value, names);
   if (!found)
@@ -209,7 +209,7 @@ MaybeStop listed(GroupsCommand& command, const std::vector<std::string>& states,
                  std::vector<client::GroupListing>& listings) {
   if (types.empty()) types = {"Consumer", "Classic"};
   auto answer = command.groups.list(states, types, command.deadline());
-  if (!answer) return Stop(of_listing(answer.failure()));
+  if (!answer) return Stop(of_listing(answer.error()));
   std::erase_if(*answer,
                 [](const auto& group) { return !group.protocol_type.empty() && group.protocol_type != "consumer"; });
   listings = in_java_order(*std::move(answer), [](const auto& group) { return java_hash_code(group.group_id); });
@@ -264,7 +264,7 @@ MaybeStop delete_groups(GroupsCommand& command) {
     if (outcome) {
       done.push_back(group);
     } else {
-      failed.emplace_back(group, outcome.failure());
+      failed.emplace_back(group, outcome.error());
     }
   }
   Output& out = command.session.out;
@@ -299,7 +299,7 @@ MaybeStop act_on_groups(GroupsCommand& command) {
 // What is wrong with --command-config, --timeout or the addresses; else `options` are filled.
 std::optional<JavaError> read_settings(const Options& words, Session& session, client::ClusterOptions& options) {
   auto file = words.value("command-config");
-  if (!file) return java_error(file.mistake());
+  if (!file) return java_error(file.error());
   Properties properties;
   if (*file) {
     auto read = read_properties_file(session, **file);
@@ -309,9 +309,9 @@ std::optional<JavaError> read_settings(const Options& words, Session& session, c
     properties = *std::move(read);
   }
   auto servers = words.value("bootstrap-server");
-  if (!servers) return java_error(servers.mistake());
+  if (!servers) return java_error(servers.error());
   auto timeout = words.int_value("timeout");
-  if (!timeout) return java_error(timeout.mistake());
+  if (!timeout) return java_error(timeout.error());
   auto configured = admin_options(properties);
   if (!configured) return client_not_created(configured.error());
   options = *std::move(configured);
@@ -348,8 +348,8 @@ int usage_mistake(std::string_view message, Session& session) {
 int run_consumer_groups(const Command& self, const Words& words, Session& session) {
   auto options = parse_options(kConsumerGroupsGrammar, words);
   if (!options) {
-    session.err.print("Exception in thread \"main\" {}: {}\n", options.mistake().java_class(),
-                      options.mistake().message);
+    session.err.print("Exception in thread \"main\" {}: {}\n", options.error().java_class(),
+                      options.error().message);
     return 1;
   }
   if (std::vector<std::string> refused = unavailable(*options); !refused.empty()) {

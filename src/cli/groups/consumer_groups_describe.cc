@@ -112,7 +112,7 @@ MaybeStop describe_offsets(GroupsCommand& command, const std::vector<GroupDescri
   std::vector<Described> all;
   for (const GroupDescription& group : groups) {
     auto committed = command.groups.committed(group.group_id, command.deadline());
-    if (!committed) return Stop(runtime_execution(committed.failure()));
+    if (!committed) return Stop(runtime_execution(committed.error()));
     Described described{&group, *std::move(committed), {}, {}};
     std::vector<const DescribedMember*> members;
     for (const DescribedMember& member : group.members) {
@@ -136,7 +136,7 @@ MaybeStop describe_offsets(GroupsCommand& command, const std::vector<GroupDescri
     for (const OffsetRow& row : described.rows) wanted[row.key] = client::kLatestTimestamp;
     if (!wanted.empty()) {
       auto ends = command.groups.offsets_at(wanted, command.deadline());
-      if (!ends) return Stop(runtime_execution(ends.failure()));
+      if (!ends) return Stop(runtime_execution(ends.error()));
       described.ends = *std::move(ends);
     }
     all.push_back(std::move(described));
@@ -249,7 +249,7 @@ MaybeStop describe_groups(GroupsCommand& command) {
   std::vector<GroupDescription> groups;
   for (const std::string& id : ids) {
     auto group = command.groups.describe(id, command.deadline());
-    if (!group) return Stop(execution_exception(group.failure()));
+    if (!group) return Stop(execution_exception(group.error()));
     groups.push_back(*std::move(group));
   }
   if (command.options.has("state")) {

@@ -57,10 +57,10 @@ class Resetter {
       auto description = command_.groups.describe(group, command_.deadline());
       if (description) {
         states[group] = description->state;
-      } else if (description.failure().code == ErrorCode::GROUP_ID_NOT_FOUND) {
+      } else if (description.error().code == ErrorCode::GROUP_ID_NOT_FOUND) {
         states[group] = "Dead";
       } else {
-        return Stop(runtime_execution(description.failure()));
+        return Stop(runtime_execution(description.error()));
       }
     }
     std::vector<std::pair<std::string, GroupOffsets>> results;
@@ -77,7 +77,7 @@ class Resetter {
       if (only_shown || results.back().second.empty()) continue;
       std::map<GroupPartition, std::int64_t> offsets(results.back().second.begin(), results.back().second.end());
       auto committed = command_.groups.commit(group, offsets, command_.deadline());
-      if (!committed) return Stop(runtime_execution(committed.failure()));
+      if (!committed) return Stop(runtime_execution(committed.error()));
     }
     print(results);
     return {};
@@ -106,7 +106,7 @@ class Resetter {
   MaybeStop partitions_to_reset(const std::string& group, std::vector<GroupPartition>& partitions) {
     if (command_.options.has("all-topics")) {
       auto committed = command_.groups.committed(group, command_.deadline());
-      if (!committed) return Stop(runtime_execution(committed.failure()));
+      if (!committed) return Stop(runtime_execution(committed.error()));
       for (const auto& [key, offset] : *committed) partitions.push_back(key);
       return {};
     }
@@ -120,7 +120,7 @@ class Resetter {
       if (auto* mistake = std::get_if<std::string>(&argument)) return Stop(UsageMistake{*mistake});
       const auto& topic = std::get<TopicArgument>(argument);
       auto there = command_.groups.partitions_of(topic.topic, "describeTopics", command_.deadline());
-      if (!there) return Stop(java_error(there.failure()));
+      if (!there) return Stop(java_error(there.error()));
       for (std::int32_t partition : topic.partitions.value_or(*there)) {
         GroupPartition key{topic.topic, partition};
         if (std::ranges::find(*there, partition) == there->end()) missing.push_back(key.to_string());
@@ -139,7 +139,7 @@ class Resetter {
     std::map<GroupPartition, std::int64_t> wanted;
     for (const GroupPartition& key : partitions) wanted[key] = timestamp;
     auto answer = command_.groups.offsets_at(wanted, command_.deadline());
-    if (!answer) return Stop(runtime_execution(answer.failure()));
+    if (!answer) return Stop(runtime_execution(answer.error()));
     found = *std::move(answer);
     return {};
   }
@@ -177,7 +177,7 @@ class Resetter {
 
   MaybeStop to_offset(const std::vector<GroupPartition>& partitions, GroupOffsets& offsets) {
     auto offset = command_.options.long_value("to-offset");
-    if (!offset) return Stop(java_error(offset.mistake()));
+    if (!offset) return Stop(java_error(offset.error()));
     GroupOffsets wanted;
     for (const GroupPartition& key : partitions) wanted.emplace_back(key, offset->value_or(0));
     return within_range(wanted, offsets);
@@ -185,9 +185,9 @@ class Resetter {
 
   MaybeStop shift_by(const std::string& group, const std::vector<GroupPartition>& partitions, GroupOffsets& offsets) {
     auto committed = command_.groups.committed(group, command_.deadline());
-    if (!committed) return Stop(runtime_execution(committed.failure()));
+    if (!committed) return Stop(runtime_execution(committed.error()));
     auto shift = command_.options.long_value("shift-by");
-    if (!shift) return Stop(java_error(shift.mistake()));
+    if (!shift) return Stop(java_error(shift.error()));
     GroupOffsets wanted;
     for (const GroupPartition& key : partitions) {
       auto current = committed->find(key);
@@ -224,7 +224,7 @@ class Resetter {
 
   MaybeStop to_datetime(const std::vector<GroupPartition>& partitions, GroupOffsets& offsets) {
     auto text = command_.options.value("to-datetime");
-    if (!text) return Stop(java_error(text.mistake()));
+    if (!text) return Stop(java_error(text.error()));
     std::string mistake;
     auto time = parse_java_datetime(text->value_or(""), mistake);
     if (!time) return Stop(JavaError{"java.text.ParseException", mistake}.wrapped("java.lang.RuntimeException"));
@@ -233,7 +233,7 @@ class Resetter {
 
   MaybeStop by_duration(const std::vector<GroupPartition>& partitions, GroupOffsets& offsets) {
     auto text = command_.options.value("by-duration");
-    if (!text) return Stop(java_error(text.mistake()));
+    if (!text) return Stop(java_error(text.error()));
     auto duration = parse_java_duration(text->value_or(""));
     if (!duration)
       return Stop(JavaError{"java.time.format.DateTimeParseException", "Text cannot be parsed to a Duration"});
@@ -242,7 +242,7 @@ class Resetter {
 
   MaybeStop to_current(const std::string& group, const std::vector<GroupPartition>& partitions, GroupOffsets& offsets) {
     auto committed = command_.groups.committed(group, command_.deadline());
-    if (!committed) return Stop(runtime_execution(committed.failure()));
+    if (!committed) return Stop(runtime_execution(committed.error()));
     std::vector<GroupPartition> without;
     for (const GroupPartition& key : partitions) {
       if (!committed->contains(key)) without.push_back(key);
@@ -258,11 +258,11 @@ class Resetter {
 
   MaybeStop read_plan(const std::set<std::string>& groups) {
     auto path = command_.options.value("from-file");
-    if (!path) return Stop(java_error(path.mistake()));
+    if (!path) return Stop(java_error(path.error()));
     const Result<TextFile> file = read_text_file(command_.session, path->value_or(""));
     if (!file) return Stop(input_error(file.error().message()));
     const auto topics = fetch_topic_catalog(command_.cluster, "listTopics");
-    if (!topics) return Stop(runtime_execution(topics.failure()));
+    if (!topics) return Stop(runtime_execution(topics.error()));
     const auto selection = command_.options.has("all-groups") ? GroupSelection::all : GroupSelection::named;
     Tried<ResetPlan> plan = make_reset_plan(*file, *topics, groups, selection);
     if (!plan) return Stop(plan.error());
@@ -395,7 +395,7 @@ MaybeStop delete_offsets(GroupsCommand& command) {
     }
     auto there = command.groups.partitions_of(topic.topic, "listNodes", command.deadline());
     if (!there) {
-      bad_topics[topic.topic] = there.failure();
+      bad_topics[topic.topic] = there.error();
       continue;
     }
     for (std::int32_t partition : *there) partitions.insert({topic.topic, partition});
@@ -410,7 +410,7 @@ MaybeStop delete_offsets(GroupsCommand& command) {
         if (code != ErrorCode::NONE && !of_partition) of_partition = code;
       }
     } else {
-      top = answer.failure();
+      top = answer.error();
     }
   } else {
     for (const auto& [topic, failure] : bad_topics) {

@@ -56,13 +56,13 @@ std::optional<std::string> group_type_name(std::string_view text) {
 
 Tried<GroupFilter> read_group_filter(const Options& options) {
   GroupFilter filter;
-  filter.protocol = NEED(tried(options.value("protocol")));
+  filter.protocol = TRY(tried(options.value("protocol")));
   filter.consumers = options.has("consumer");
   if (options.has("share")) filter.type = "Share";
   if (options.has("streams")) filter.type = "Streams";
-  if (auto type = NEED(tried(options.value("group-type")))) {
+  if (auto type = TRY(tried(options.value("group-type")))) {
     filter.type = group_type_name(*type);
-    if (!filter.type) return std::unexpected(illegal_argument("--group-type must be a valid group type."));
+    if (!filter.type) return illegal_argument("--group-type must be a valid group type.");
   }
   return filter;
 }
@@ -89,9 +89,9 @@ Tried<std::monostate> list_all_groups(const Options& options, const GroupFilter&
   auto deadline = cluster.deadline();
   auto groups = asked.list({}, {}, deadline);
   if (!groups) {
-    if (groups.failure().code != protocol::ErrorCode::REQUEST_TIMED_OUT) return std::unexpected(java_error(groups.failure()));
-    return std::unexpected(with_cause({"org.apache.kafka.common.KafkaException", "Failed to find brokers to send ListGroups"},
-                                      java_error(groups.failure())));
+    if (groups.error().code != protocol::ErrorCode::REQUEST_TIMED_OUT) return java_error(groups.error());
+    return with_cause({"org.apache.kafka.common.KafkaException", "Failed to find brokers to send ListGroups"},
+                                      java_error(groups.error()));
   }
   for (auto& group : *groups) group.type = group_type_name(group.type).value_or("Unknown");
   std::erase_if(*groups, [&](const client::GroupListing& group) { return !filter.lets(group); });
@@ -110,11 +110,11 @@ std::optional<int> check_groups_words(const Command& self, const Options& option
 }
 
 Tried<int> list_groups_of_cluster(const Options& options, const GroupFilter& filter, Session& session) {
-  auto config = NEED(tried(options.value("command-config")));
-  auto servers = NEED(tried(options.value("bootstrap-server")));
+  auto config = TRY(tried(options.value("command-config")));
+  auto servers = TRY(tried(options.value("bootstrap-server")));
   auto admin = make_admin_client(session, *servers, config.value_or(""));
-  if (!admin && admin.error().java_class == "java.nio.file.NoSuchFileException") return std::unexpected(admin.error());
-  auto done = admin ? list_all_groups(options, filter, (*admin)->cluster, session) : std::unexpected(admin.error());
+  if (!admin && admin.error().java_class == "java.nio.file.NoSuchFileException") return admin.error();
+  auto done = admin ? list_all_groups(options, filter, (*admin)->cluster, session) : admin.error();
   if (done) return 0;
   session.out.print("Error while executing groups command : {}\n", done.error().message);
   session.out.flush();
@@ -125,8 +125,8 @@ Tried<int> list_groups_of_cluster(const Options& options, const GroupFilter& fil
 int run_groups(const Command& self, const Words& words, Session& session) {
   auto options = parse_options(*self.grammar, words);
   if (!options) {
-    int code = usage_and_exit_code(self, session, options.mistake().message);
-    suggest_option(self, session, options.mistake());
+    int code = usage_and_exit_code(self, session, options.error().message);
+    suggest_option(self, session, options.error());
     return code;
   }
   if (auto code = help_or_version(self, *options, session, kAboutGroups)) return *code;

@@ -118,7 +118,7 @@ class Transactions {
   int list() {
     auto deadline = cluster_.deadline();
     auto metadata = cluster_.metadata(std::vector<std::string>(), "listTransactions(api=METADATA)", deadline);
-    if (!metadata) return fail("Failed to list transactions", metadata.failure());
+    if (!metadata) return fail("Failed to list transactions", metadata.error());
     protocol::ListTransactionsRequest request;
     request.duration_filter = long_of("duration-filter").value_or(-1);
     if (options_.has("transactional-id-pattern"))
@@ -126,7 +126,7 @@ class Transactions {
     std::vector<std::vector<std::string>> rows;
     for (std::int32_t id : brokers()) {
       auto answer = list_at(id, request, deadline);
-      if (!answer) return fail("Failed to list transactions", answer.failure());
+      if (!answer) return fail("Failed to list transactions", answer.error());
       for (const auto& state : answer->transaction_states) {
         rows.push_back({state.transactional_id, fmt::format("{}", id), fmt::format("{}", state.producer_id),
                         state.transaction_state});
@@ -141,7 +141,7 @@ class Transactions {
     std::string what = fmt::format("Failed to describe transaction state of transactional-id `{}`", id);
     std::int32_t coordinator = -1;
     auto state = state_of(id, coordinator);
-    if (!state) return fail(what, state.failure());
+    if (!state) return fail(what, state.error());
     std::vector<std::string> partitions;
     for (const auto& topic : state->topics) {
       for (std::int32_t partition : topic.partitions)
@@ -168,7 +168,7 @@ class Transactions {
     std::string what = fmt::format("Failed to describe producers for partition {} on {}", key.to_string(),
                                    broker ? fmt::format("broker {}", *broker) : "leader");
     auto producers = producers_of(key, broker);
-    if (!producers) return fail(what, producers.failure());
+    if (!producers) return fail(what, producers.error());
     std::vector<std::vector<std::string>> rows;
     for (const Producer& producer : *producers) {
       std::string start =
@@ -191,7 +191,7 @@ class Transactions {
       auto producers = producers_of(key, {});
       if (!producers) {
         return fail(fmt::format("Failed to validate producer state for partition {}", key.to_string()),
-                    producers.failure());
+                    producers.error());
       }
       auto found = std::ranges::find(*producers, *start, &Producer::current_txn_start_offset);
       if (found == producers->end()) {
@@ -217,7 +217,7 @@ class Transactions {
     marker.topics.back().name = key.topic;
     marker.topics.back().partition_indexes = {key.partition};
     auto outcome = write_marker(key, marker);
-    return outcome ? 0 : fail(what, outcome.failure());
+    return outcome ? 0 : fail(what, outcome.error());
   }
 
   int find_hanging() {
@@ -231,11 +231,11 @@ class Transactions {
     std::vector<client::GroupPartition> partitions;
     auto broker = int_of("broker-id");
     if (auto scope = partitions_in_scope(broker, partitions); !scope) {
-      return fail("Failed to list topics", scope.failure());
+      return fail("Failed to list topics", scope.error());
     }
     std::string doing = "Failed to find hanging transactions";
     auto hanging = hanging_in(partitions, broker, doing);
-    if (!hanging) return fail(doing, hanging.failure());
+    if (!hanging) return fail(doing, hanging.error());
     print_table({"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset", "LastTimestamp", "Duration(min)"},
                 *std::move(hanging));
     return 0;
@@ -244,7 +244,7 @@ class Transactions {
   int force_terminate() {
     std::string id = options_.values("transactionalId").front();
     auto fenced = fence(id);
-    return fenced ? 0 : fail(fmt::format("Failed to force terminate transactionalId `{}`", id), fenced.failure());
+    return fenced ? 0 : fail(fmt::format("Failed to force terminate transactionalId `{}`", id), fenced.error());
   }
 
  private:
@@ -279,10 +279,10 @@ class Transactions {
                                                       const protocol::ListTransactionsRequest& request,
                                                       MonotonicNs deadline) {
     for (int attempt = 0;; ++attempt) {
-      client::Link* link = ATTEMPT(cluster_.broker(broker, "listTransactions(api=LIST_TRANSACTIONS)", deadline));
+      client::Link* link = TRY(cluster_.broker(broker, "listTransactions(api=LIST_TRANSACTIONS)", deadline));
       auto answer = link->ask<protocol::ListTransactionsResponse>(request);
-      if (!answer && !protocol::is_retriable(answer.failure().code)) return answer.failure();
-      ErrorCode code = answer ? (*answer)->error_code : answer.failure().code;
+      if (!answer && !protocol::is_retriable(answer.error().code)) return answer.error();
+      ErrorCode code = answer ? (*answer)->error_code : answer.error().code;
       if (answer && code == ErrorCode::NONE) return std::move(answer->message);
       if (!protocol::is_retriable(code)) {
         log_error(
@@ -293,7 +293,7 @@ class Transactions {
             code,
             fmt::format("ListTransactions request sent to broker {} failed with an unexpected exception", broker)};
       }
-      ATTEMPT(cluster_.back_off(attempt, "listTransactions(api=LIST_TRANSACTIONS)", deadline));
+      TRY(cluster_.back_off(attempt, "listTransactions(api=LIST_TRANSACTIONS)", deadline));
     }
   }
 
@@ -301,11 +301,11 @@ class Transactions {
     constexpr std::string_view kCall = "describeTransactions(api=FIND_COORDINATOR)";
     auto deadline = cluster_.deadline();
     for (int attempt = 0;; ++attempt) {
-      client::Link* link = ATTEMPT(cluster_.coordinator(client::CoordinatorType::transaction, id, kCall, deadline));
+      client::Link* link = TRY(cluster_.coordinator(client::CoordinatorType::transaction, id, kCall, deadline));
       coordinator = link->node().id;
       protocol::DescribeTransactionsRequest request;
       request.transactional_ids = {id};
-      auto answer = ATTEMPT(link->ask<protocol::DescribeTransactionsResponse>(request));
+      auto answer = TRY(link->ask<protocol::DescribeTransactionsResponse>(request));
       if (answer->transaction_states.size() != 1) return client::failure_of(ErrorCode::UNKNOWN_SERVER_ERROR);
       const auto& state = answer->transaction_states.front();
       if (state.error_code == ErrorCode::NONE) return state;
@@ -317,7 +317,7 @@ class Transactions {
       }
       if (!protocol::is_retriable(state.error_code)) return client::failure_of(state.error_code);
       cluster_.forget_coordinator(client::CoordinatorType::transaction, id);
-      ATTEMPT(cluster_.back_off(attempt, kCall, deadline));
+      TRY(cluster_.back_off(attempt, kCall, deadline));
     }
   }
 
@@ -327,20 +327,20 @@ class Transactions {
     constexpr std::string_view kFencing = "fenceProducer(api=INIT_PRODUCER_ID)";
     auto deadline = cluster_.deadline();
     for (int attempt = 0;; ++attempt) {
-      client::Link* link = ATTEMPT(cluster_.coordinator(client::CoordinatorType::transaction, id, kFinding, deadline));
+      client::Link* link = TRY(cluster_.coordinator(client::CoordinatorType::transaction, id, kFinding, deadline));
       protocol::InitProducerIdRequest request;
       request.transactional_id = id;
       request.transaction_timeout_ms = static_cast<std::int32_t>(cluster_.options().request_timeout.value);
       request.producer_id = -1;
       request.producer_epoch = -1;
-      auto answer = ATTEMPT(link->ask<protocol::InitProducerIdResponse>(request));
+      auto answer = TRY(link->ask<protocol::InitProducerIdResponse>(request));
       ErrorCode code = answer->error_code;
       if (code == ErrorCode::NONE) return client::Nothing{};
       if (!protocol::is_retriable(code)) return client::failure_of(code);
       if (code == ErrorCode::NOT_COORDINATOR || code == ErrorCode::COORDINATOR_NOT_AVAILABLE) {
         cluster_.forget_coordinator(client::CoordinatorType::transaction, id);
       }
-      ATTEMPT(cluster_.back_off(attempt, kFencing, deadline));
+      TRY(cluster_.back_off(attempt, kFencing, deadline));
     }
   }
 
@@ -348,14 +348,14 @@ class Transactions {
   Outcome<client::Link*> leader_of(const client::GroupPartition& key, std::string_view call, MonotonicNs deadline) {
     std::string looking_up = fmt::format("{}(api=METADATA)", call);
     for (int attempt = 0;; ++attempt) {
-      auto metadata = ATTEMPT(cluster_.metadata(std::vector<std::string>{key.topic}, looking_up, deadline));
+      auto metadata = TRY(cluster_.metadata(std::vector<std::string>{key.topic}, looking_up, deadline));
       for (const auto& topic : metadata.topics) {
         for (const auto& found : topic.partitions) {
           if (found.partition_index == key.partition && found.leader_id >= 0)
             return cluster_.broker(found.leader_id, call, deadline);
         }
       }
-      ATTEMPT(cluster_.back_off(attempt, looking_up, deadline));
+      TRY(cluster_.back_off(attempt, looking_up, deadline));
     }
   }
 
@@ -364,19 +364,19 @@ class Transactions {
     auto deadline = cluster_.deadline();
     for (int attempt = 0;; ++attempt) {
       client::Link* link =
-          broker ? ATTEMPT(cluster_.broker(*broker, kCall, deadline)) : ATTEMPT(leader_of(key, kCall, deadline));
+          broker ? TRY(cluster_.broker(*broker, kCall, deadline)) : TRY(leader_of(key, kCall, deadline));
       protocol::DescribeProducersRequest request;
       request.topics.emplace_back();
       request.topics.back().name = key.topic;
       request.topics.back().partition_indexes = {key.partition};
-      auto answer = ATTEMPT(link->ask<protocol::DescribeProducersResponse>(request));
+      auto answer = TRY(link->ask<protocol::DescribeProducersResponse>(request));
       if (answer->topics.size() != 1 || answer->topics.front().partitions.size() != 1) {
         return client::failure_of(ErrorCode::UNKNOWN_SERVER_ERROR);
       }
       const auto& found = answer->topics.front().partitions.front();
       if (found.error_code == ErrorCode::NONE) return found.active_producers;
       if (!protocol::is_retriable(found.error_code)) return client::failure_of(found.error_code, found.error_message);
-      ATTEMPT(cluster_.back_off(attempt, kCall, deadline));
+      TRY(cluster_.back_off(attempt, kCall, deadline));
     }
   }
 
@@ -385,10 +385,10 @@ class Transactions {
     constexpr std::string_view kCall = "abortTransaction";
     auto deadline = cluster_.deadline();
     for (int attempt = 0;; ++attempt) {
-      client::Link* link = ATTEMPT(leader_of(key, kCall, deadline));
+      client::Link* link = TRY(leader_of(key, kCall, deadline));
       protocol::WriteTxnMarkersRequest request;
       request.markers = {marker};
-      auto answer = ATTEMPT(link->ask<protocol::WriteTxnMarkersResponse>(request));
+      auto answer = TRY(link->ask<protocol::WriteTxnMarkersResponse>(request));
       ErrorCode code = ErrorCode::UNKNOWN_SERVER_ERROR;
       for (const auto& one : answer->markers) {
         for (const auto& topic : one.topics) {
@@ -397,7 +397,7 @@ class Transactions {
       }
       if (code == ErrorCode::NONE) return client::Nothing{};
       if (!protocol::is_retriable(code)) return client::failure_of(code);
-      ATTEMPT(cluster_.back_off(attempt, kCall, deadline));
+      TRY(cluster_.back_off(attempt, kCall, deadline));
     }
   }
 
@@ -409,7 +409,7 @@ class Transactions {
     }
     std::optional<std::vector<std::string>> topics;
     if (options_.has("topic")) topics.emplace(options_.values("topic"));
-    auto metadata = ATTEMPT(cluster_.metadata(topics, topics ? "describeTopics" : "listTopics", cluster_.deadline()));
+    auto metadata = TRY(cluster_.metadata(topics, topics ? "describeTopics" : "listTopics", cluster_.deadline()));
     for (const auto& topic : metadata.topics) {
       if (topic.error_code != ErrorCode::NONE) return client::failure_of(topic.error_code);
       for (const auto& found : topic.partitions) {
@@ -433,7 +433,7 @@ class Transactions {
       if (!producers) {
         doing = fmt::format("Failed to describe producers for {} partitions on broker {}", partitions.size(),
                             broker ? fmt::format("Optional[{}]", *broker) : "Optional.empty");
-        return producers.failure();
+        return producers.error();
       }
       for (const Producer& producer : *producers) {
         if (producer.current_txn_start_offset < 0 || now - producer.last_timestamp <= oldest) continue;
@@ -445,18 +445,18 @@ class Transactions {
     if (candidates.empty()) return rows;
     std::map<std::int64_t, std::string> transactional_ids;
     auto deadline = cluster_.deadline();
-    ATTEMPT(cluster_.metadata(std::vector<std::string>(), "listTransactions(api=METADATA)", deadline));
+    TRY(cluster_.metadata(std::vector<std::string>(), "listTransactions(api=METADATA)", deadline));
     protocol::ListTransactionsRequest request;
     request.producer_id_filters.assign(ids.begin(), ids.end());
     for (std::int32_t id : brokers()) {
-      auto listed = ATTEMPT(list_at(id, request, deadline));
+      auto listed = TRY(list_at(id, request, deadline));
       for (const auto& state : listed.transaction_states) transactional_ids[state.producer_id] = state.transactional_id;
     }
     for (const auto& [key, producer] : candidates) {
       if (auto id = transactional_ids.find(producer.producer_id); id != transactional_ids.end()) {
         std::int32_t coordinator = -1;
         auto state = state_of(id->second, coordinator);
-        if (!state && state.failure().code != ErrorCode::TRANSACTIONAL_ID_NOT_FOUND) return state.failure();
+        if (!state && state.error().code != ErrorCode::TRANSACTIONAL_ID_NOT_FOUND) return state.error();
         bool known = state && std::ranges::any_of(state->topics, [&](const auto& topic) {
                        return topic.topic == key.topic &&
                               std::ranges::find(topic.partitions, key.partition) != topic.partitions.end();

@@ -46,11 +46,11 @@ class JsonFileParser {
  public:
   explicit JsonFileParser(JsonDocument& document) : document_(document), text_(document.file.text) {}
 
-  Tried<std::monostate> parse(TrailingText trailing) {
-    NEED(skip_blanks_and_comments());
+  Tried<void> parse(TrailingText trailing) {
+    TRY(skip_blanks_and_comments());
     if (rest().empty()) return fail("the file is empty. Expected a JSON object.");
-    NEED(parse_value(0));
-    NEED(skip_blanks_and_comments());
+    TRY(parse_value(0));
+    TRY(skip_blanks_and_comments());
     const bool is_prose = rest().find_first_of("{[\"") == std::string_view::npos;
     if (rest().empty() || (trailing == TrailingText::ignore_prose && is_prose)) return {};
     return fail(fmt::format("found {} after the end of the JSON. Keep one JSON object in the file.", describe_next()));
@@ -62,11 +62,9 @@ class JsonFileParser {
 
   std::string_view rest() const { return text_.substr(position_); }
 
-  std::unexpected<JavaError> fail(std::string_view cause) const {
-    return std::unexpected(document_.error_at(position_, cause));
-  }
+  JavaError fail(std::string_view cause) const { return document_.error_at(position_, cause); }
 
-  std::unexpected<JavaError> fail_expecting(std::string_view expected) const {
+  JavaError fail_expecting(std::string_view expected) const {
     const bool wrong_quote = rest().starts_with('\'') || rest().starts_with("\u201C") || rest().starts_with("\u201D") ||
                              rest().starts_with("\u201E") || rest().starts_with("\u2018");
     return fail(fmt::format("expected {} but found {}.{}", expected, describe_next(),
@@ -95,7 +93,7 @@ class JsonFileParser {
     return true;
   }
 
-  Tried<std::monostate> skip_blanks_and_comments() {
+  Tried<void> skip_blanks_and_comments() {
     while (true) {
       if (const std::size_t size = leading_blank_size(rest())) {
         position_ += size;
@@ -111,7 +109,7 @@ class JsonFileParser {
     }
   }
 
-  Tried<std::monostate> parse_value(std::size_t depth) {
+  Tried<void> parse_value(std::size_t depth) {
     if (depth > kMaxDepth) return fail(fmt::format("values are nested more than {} levels deep.", kMaxDepth));
     const std::size_t index = document_.nodes.size();
     if (index == kMaxNodes) return fail(fmt::format("the file has more than {} values. Split it.", kMaxNodes));
@@ -119,13 +117,13 @@ class JsonFileParser {
     document_.nodes.emplace_back();
     if (accept('{')) {
       node.kind = JsonKind::object;
-      NEED(parse_children('}', depth + 1));
+      TRY(parse_children('}', depth + 1));
     } else if (accept('[')) {
       node.kind = JsonKind::array;
-      NEED(parse_children(']', depth + 1));
+      TRY(parse_children(']', depth + 1));
     } else if (rest().starts_with('"')) {
       node.kind = JsonKind::string;
-      node.text = NEED(parse_string());
+      node.text = TRY(parse_string());
     } else {
       node.text = next_word();
       if (node.text == "true" || node.text == "false") {
@@ -142,29 +140,29 @@ class JsonFileParser {
     return {};
   }
 
-  Tried<std::monostate> parse_children(char closing, std::size_t depth) {
+  Tried<void> parse_children(char closing, std::size_t depth) {
     std::set<std::string> keys;
     while (true) {
-      NEED(skip_blanks_and_comments());
+      TRY(skip_blanks_and_comments());
       if (accept(closing)) return {};
-      if (closing == '}') NEED(parse_key(keys, depth));
-      NEED(parse_value(depth));
-      NEED(skip_blanks_and_comments());
+      if (closing == '}') TRY(parse_key(keys, depth));
+      TRY(parse_value(depth));
+      TRY(skip_blanks_and_comments());
       if (accept(closing)) return {};
       if (!accept(',')) return fail_expecting(fmt::format("\",\" or \"{}\"", closing));
     }
   }
 
   // Also consumes the colon after the key.
-  Tried<std::monostate> parse_key(std::set<std::string>& keys, std::size_t depth) {
+  Tried<void> parse_key(std::set<std::string>& keys, std::size_t depth) {
     if (!rest().starts_with('"')) return fail_expecting("a key in double quotes");
-    NEED(parse_value(depth));
+    TRY(parse_value(depth));
     const JsonDocument::Node& key = document_.nodes.back();
     if (!keys.insert(key.text).second) {
       position_ = key.position;
       return fail(fmt::format("the key {} appears twice in this object. Remove one.", quote_for_message(key.text)));
     }
-    NEED(skip_blanks_and_comments());
+    TRY(skip_blanks_and_comments());
     if (!accept(':')) return fail_expecting("\":\"");
     return skip_blanks_and_comments();
   }
@@ -212,7 +210,7 @@ JavaError JsonValue::type_error(std::string_view expected) const {
 
 Tried<std::optional<JsonValue>> JsonValue::optional_field(std::string_view name) const {
   const auto& nodes = document_->nodes;
-  if (nodes[index_].kind != JsonKind::object) return std::unexpected(type_error("an object"));
+  if (nodes[index_].kind != JsonKind::object) return type_error("an object");
   std::optional<std::size_t> misspelled;
   for (std::size_t key = index_ + 1; key < nodes[index_].next_index; key = nodes[key + 1].next_index) {
     if (nodes[key].text == name) {
@@ -223,19 +221,19 @@ Tried<std::optional<JsonValue>> JsonValue::optional_field(std::string_view name)
   }
   if (!misspelled) return std::optional<JsonValue>();
   const JsonDocument::Node& key = nodes[*misspelled];
-  return std::unexpected(document_->error_at(
-      key.position, fmt::format("unknown key {}. Did you mean \"{}\"?", quote_for_message(key.text), name)));
+  return document_->error_at(key.position,
+                             fmt::format("unknown key {}. Did you mean \"{}\"?", quote_for_message(key.text), name));
 }
 
 Tried<JsonValue> JsonValue::field(std::string_view name) const {
-  std::optional<JsonValue> value = NEED(optional_field(name));
-  if (!value) return std::unexpected(error(fmt::format("this object needs a value for \"{}\".", name)));
+  std::optional<JsonValue> value = TRY(optional_field(name));
+  if (!value) return error(fmt::format("this object needs a value for \"{}\".", name));
   return *std::move(value);
 }
 
 Tried<std::vector<JsonValue>> JsonValue::elements() const {
   const auto& nodes = document_->nodes;
-  if (nodes[index_].kind != JsonKind::array) return std::unexpected(type_error("an array"));
+  if (nodes[index_].kind != JsonKind::array) return type_error("an array");
   std::vector<JsonValue> values;
   for (std::size_t i = index_ + 1; i < nodes[index_].next_index; i = nodes[i].next_index) {
     values.emplace_back(document_, i);
@@ -245,28 +243,28 @@ Tried<std::vector<JsonValue>> JsonValue::elements() const {
 
 Tried<std::string> JsonValue::string() const {
   const JsonDocument::Node& node = document_->nodes[index_];
-  if (node.kind != JsonKind::string) return std::unexpected(type_error("a string"));
+  if (node.kind != JsonKind::string) return type_error("a string");
   return node.text;
 }
 
 Tried<std::int64_t> JsonValue::int64() const {
   const JsonDocument::Node& node = document_->nodes[index_];
-  if (!looks_like_number(node.text)) return std::unexpected(type_error("a whole number"));
+  if (!looks_like_number(node.text)) return type_error("a whole number");
   const Result<std::int64_t> number = parse_whole_number(node.text);
-  if (!number) return std::unexpected(error(fmt::format("{} {}.", quote_for_message(node.text), number.error().what)));
+  if (!number) return error(fmt::format("{} {}.", quote_for_message(node.text), number.error().what));
   return *number;
 }
 
 Tried<std::int32_t> JsonValue::int32() const {
-  const std::int64_t number = NEED(int64());
-  if (!std::in_range<std::int32_t>(number)) return std::unexpected(error(fmt::format("{} is too large.", number)));
+  const std::int64_t number = TRY(int64());
+  if (!std::in_range<std::int32_t>(number)) return error(fmt::format("{} is too large.", number));
   return static_cast<std::int32_t>(number);
 }
 
 Tried<JsonValue> parse_json_file(TextFile file, TrailingText trailing) {
   auto document = std::make_shared<JsonDocument>();
   document->file = std::move(file);
-  NEED(JsonFileParser(*document).parse(trailing));
+  TRY(JsonFileParser(*document).parse(trailing));
   return JsonValue(std::move(document), 0);
 }
 
@@ -274,8 +272,8 @@ Tried<JsonValue> read_json_file(Session& session, const std::string& path, Trail
   Result<TextFile> file = read_text_file(session, path);
   if (file) return parse_json_file(*std::move(file), trailing);
   const JavaError cause = file_error(file.error(), path);
-  if (is_input_error(cause)) return std::unexpected(cause);
-  return std::unexpected(with_cause({"java.io.IOException", fmt::format("Unable to read file {}", path)}, cause));
+  if (is_input_error(cause)) return cause;
+  return with_cause({"java.io.IOException", fmt::format("Unable to read file {}", path)}, cause);
 }
 
 }  // namespace cordwood::cli

@@ -6,8 +6,8 @@ namespace cordwood::cli::json_file_test {
 namespace {
 
 Tried<std::int64_t> read_offset(std::string_view text, TrailingText trailing) {
-  const JsonValue root = NEED(parse_json_file({"f", std::string(text)}, trailing));
-  const JsonValue offset = NEED(root.field("offset"));
+  const JsonValue root = TRY(parse_json_file({"f", std::string(text)}, trailing));
+  const JsonValue offset = TRY(root.field("offset"));
   return offset.int64();
 }
 

@@ -121,21 +121,19 @@ class OffsetTableParser {
       : file_(file), topics_(topics), groups_(groups) {}
 
   Tried<std::vector<OffsetTableRow>> parse() {
-    const std::vector<TableLine> lines = NEED(split_lines());
+    const std::vector<TableLine> lines = TRY(split_lines());
     if (!separator_) separator_ = choose_separator(lines);
-    for (const TableLine& line : lines) NEED(parse_line(line));
-    if (title_error_) return std::unexpected(*title_error_);
+    for (const TableLine& line : lines) TRY(parse_line(line));
+    if (title_error_) return *title_error_;
     if (rows_.empty()) {
-      return std::unexpected(file_.error_at(lines.empty() ? 1 : lines.back().number,
-                                            fmt::format("the file has no rows. {}", kRowFormats)));
+      return file_.error_at(lines.empty() ? 1 : lines.back().number,
+                            fmt::format("the file has no rows. {}", kRowFormats));
     }
     return std::move(rows_);
   }
 
  private:
-  std::unexpected<JavaError> fail(const TableLine& line, std::string_view cause) const {
-    return std::unexpected(file_.error_at(line.number, cause));
-  }
+  JavaError fail(const TableLine& line, std::string_view cause) const { return file_.error_at(line.number, cause); }
 
   // Leaves out blank lines and Excel's "sep=" line.
   Tried<std::vector<TableLine>> split_lines() {
@@ -169,7 +167,7 @@ class OffsetTableParser {
     return ',';
   }
 
-  Tried<std::monostate> parse_line(const TableLine& line) {
+  Tried<void> parse_line(const TableLine& line) {
     char separator = *separator_;
     TableCells cells = split_csv_line(line.text, separator);
     if (cells.size() == 1) {
@@ -183,9 +181,9 @@ class OffsetTableParser {
 
     if (trim_blanks(line.text).starts_with('#') && !groups_.contains(cells.front())) {
       if (count_number_cells(cells) >= 2 && is_spreadsheet_error(cells.front())) {
-        return std::unexpected(file_.error_at(
-            line.number, fmt::format("{} is the error value of a spreadsheet formula. Correct or delete this row.",
-                                     quote_for_message(cells.front()))));
+        return file_.error_at(line.number,
+                              fmt::format("{} is the error value of a spreadsheet formula. Correct or delete this row.",
+                                          quote_for_message(cells.front())));
       }
       // "# topic,offset,partition" is a header, and it matters because of its order.
       const bool names_columns = is_header(cells) && HeaderMatches(cells).named_columns() >= 3;
@@ -201,7 +199,7 @@ class OffsetTableParser {
     if (row) {
       rows_.push_back(*row);
     } else if (columns_ || names_topic_and_number) {
-      return std::unexpected(title_error_.value_or(row.error()));
+      return title_error_.value_or(row.error());
     } else if (!title_error_) {
       title_error_ = row.error();
     }
@@ -245,7 +243,7 @@ class OffsetTableParser {
   }
 
   // A header in another language is skipped like a title, unless its one known name contradicts Kafka's column order.
-  Tried<std::monostate> check_title(const TableLine& line, const TableCells& cells) {
+  Tried<void> check_title(const TableLine& line, const TableCells& cells) {
     if (columns_ || separator_ == ' ' || count_filled_cells(cells) < 3) return {};
     const HeaderMatches matches(cells);
     const auto is_misplaced = [&](const std::vector<std::size_t>& found, std::size_t from_end) {
@@ -259,7 +257,7 @@ class OffsetTableParser {
     return {};
   }
 
-  Tried<std::monostate> parse_header(const TableLine& line, const TableCells& cells) {
+  Tried<void> parse_header(const TableLine& line, const TableCells& cells) {
     HeaderMatches matches(cells);
     // Unknown names are fine for the group and the topic if they stand where Kafka's format has them.
     const std::size_t count = cells.size();
@@ -299,7 +297,7 @@ class OffsetTableParser {
     if (!has_header) {
       cells.erase(cells.begin(), std::ranges::find_if(cells, [](const std::string& cell) { return !cell.empty(); }));
     }
-    const OffsetColumns columns = columns_ ? *columns_ : NEED(columns_of_first_row(line, cells));
+    const OffsetColumns columns = columns_ ? *columns_ : TRY(columns_of_first_row(line, cells));
     // Only a header and a real separator make it clear which cells a short row has left out.
     if (cells.size() > columns.count || (cells.size() < columns.count && (!has_header || separator == ' '))) {
       const bool may_be_split_number = cells.size() > columns.count && looks_like_number(cells.back());
@@ -316,18 +314,18 @@ class OffsetTableParser {
                                     quote_for_message(line.text)));
     };
     const auto number = [&](std::string_view name, std::size_t column) -> Tried<std::int64_t> {
-      const std::string cell = NEED(text(name, column));
+      const std::string cell = TRY(text(name, column));
       const Result<std::int64_t> value =
           parse_whole_number(cell, separator == ',' ? CommaMeaning::thousands : CommaMeaning::unknown);
       if (value) return *value;
       return fail(line, fmt::format("the {} {} {}.", name, quote_for_message(cell), value.error().what));
     };
     OffsetTableRow row{.line = line.number};
-    if (columns.group) row.group = NEED(text("group", *columns.group));
-    const std::string topic = NEED(text("topic", columns.topic));
+    if (columns.group) row.group = TRY(text("group", *columns.group));
+    const std::string topic = TRY(text("topic", columns.topic));
     row.topic = trim_blanks(topic);
-    row.partition = NEED(number("partition", columns.partition));
-    row.offset = NEED(number("offset", columns.offset));
+    row.partition = TRY(number("partition", columns.partition));
+    row.offset = TRY(number("offset", columns.offset));
     columns_ = columns;
     return row;
   }

@@ -8,25 +8,25 @@
 
 namespace cordwood::cli {
 
-Tried<std::monostate> check_json_version(const JsonValue& root) {
-  const std::optional<JsonValue> version = NEED(root.optional_field("version"));
+Tried<void> check_json_version(const JsonValue& root) {
+  const std::optional<JsonValue> version = TRY(root.optional_field("version"));
   if (!version) return {};
-  const std::int32_t number = NEED(version->int32());
+  const std::int32_t number = TRY(version->int32());
   if (number == 1) return {};
-  return std::unexpected(version->error(fmt::format("version {} is not supported. Use version 1.", number)));
+  return version->error(fmt::format("version {} is not supported. Use version 1.", number));
 }
 
 Tried<std::string> json_topic(const JsonValue& object) {
-  const JsonValue field = NEED(object.field("topic"));
-  const std::string topic = NEED(field.string());
-  if (trim_blanks(topic).empty()) return std::unexpected(field.error("the topic name is empty."));
+  const JsonValue field = TRY(object.field("topic"));
+  const std::string topic = TRY(field.string());
+  if (trim_blanks(topic).empty()) return field.error("the topic name is empty.");
   return std::string(trim_blanks(topic));
 }
 
 Tried<client::PartitionKey> json_partition(const JsonValue& object) {
-  std::string topic = NEED(json_topic(object));
-  const JsonValue partition = NEED(object.field("partition"));
-  const std::int32_t number = NEED(partition.int32());
+  std::string topic = TRY(json_topic(object));
+  const JsonValue partition = TRY(object.field("partition"));
+  const std::int32_t number = TRY(partition.int32());
   return client::PartitionKey{std::move(topic), number};
 }
 

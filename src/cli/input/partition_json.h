@@ -10,7 +10,7 @@
 namespace cordwood::cli {
 
 // Fails unless the "version" of the top-level object is 1 or missing.
-Tried<std::monostate> check_json_version(const JsonValue& root);
+Tried<void> check_json_version(const JsonValue& root);
 
 // Returns the "topic" of an object. Blanks around it are dropped, because no topic name has any.
 Tried<std::string> json_topic(const JsonValue& object);

@@ -9,10 +9,8 @@ namespace cordwood::cli {
 
 Tried<ResetPlan> make_reset_plan(const TextFile& file, const TopicCatalog& topics, const std::set<std::string>& groups,
                                  GroupSelection selection) {
-  const std::vector<OffsetTableRow> rows = NEED(parse_offset_table(file, topics, groups));
-  const auto fail = [&](const OffsetTableRow& row, std::string_view cause) {
-    return std::unexpected(file.error_at(row.line, cause));
-  };
+  const std::vector<OffsetTableRow> rows = TRY(parse_offset_table(file, topics, groups));
+  const auto fail = [&](const OffsetTableRow& row, std::string_view cause) { return file.error_at(row.line, cause); };
   ResetPlan plan;
   std::map<std::pair<std::string, client::GroupPartition>, const OffsetTableRow*> first_rows;
   std::vector<const OffsetTableRow*> unselected;

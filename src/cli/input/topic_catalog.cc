@@ -36,7 +36,7 @@ std::optional<std::string> TopicCatalog::why_unknown(std::string_view topic, std
 
 client::Outcome<TopicCatalog> fetch_topic_catalog(client::Cluster& cluster, std::string_view call) {
   const auto metadata = cluster.metadata(std::nullopt, call, cluster.deadline());
-  if (!metadata) return metadata.failure();
+  if (!metadata) return metadata.error();
   TopicCatalog catalog;
   for (const auto& topic : metadata->topics) {
     catalog.partition_counts[topic.name.value_or("")] = topic.partitions.size();

@@ -2,7 +2,6 @@
 // print: class, message, cause. Scripts read these lines; the stack frames between them are left out.
 #pragma once
 
-#include <expected>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -28,7 +27,7 @@ struct JavaError {
 };
 
 template <class T>
-using Tried = std::expected<T, JavaError>;
+using Tried = Result<T, JavaError>;
 
 JavaError java_error(const client::Failure& failure);
 // As Java's futures hand on what failed in them.
@@ -45,29 +44,21 @@ JavaError with_cause(JavaError error, JavaError cause);
 
 template <class T>
 Tried<T> tried(client::Outcome<T> outcome) {
-  if (!outcome) return std::unexpected(java_error(outcome.failure()));
+  if (!outcome) return java_error(outcome.error());
   return *std::move(outcome);
 }
 
 // The same wrapped as ExecutionException.
 template <class T>
 Tried<T> tried_get(client::Outcome<T> outcome) {
-  if (!outcome) return std::unexpected(execution_exception(outcome.failure()));
+  if (!outcome) return execution_exception(outcome.error());
   return *std::move(outcome);
 }
 
 template <class T>
 Tried<T> tried(Parsed<T> parsed) {
-  if (!parsed) return std::unexpected(java_error(parsed.mistake()));
+  if (!parsed) return java_error(parsed.error());
   return *std::move(parsed);
 }
 
 }  // namespace cordwood::cli
-
-// NEED(expression) is the value of a Tried; an error leaves the enclosing function, handed to its caller.
-#define NEED(...)                                               \
-  ({                                                            \
-    auto need_ = (__VA_ARGS__);                                 \
-    if (!need_) return std::unexpected(std::move(need_).error()); \
-    *std::move(need_);                                          \
-  })

@@ -48,8 +48,8 @@ JavaError admin_command_failed(std::string message) {
 JavaError admin_operation(std::string message) { return {"org.apache.kafka.tools.AdminOperationException", std::move(message)}; }
 
 Tried<std::unique_ptr<AdminClient>> make_admin_client(Session& session, const Options& servers, const std::string& config_file) {
-  if (const auto brokers = NEED(tried(servers.value("bootstrap-server")))) return make_admin_client(session, *brokers, config_file);
-  const auto controllers = NEED(tried(servers.value("bootstrap-controller")));
+  if (const auto brokers = TRY(tried(servers.value("bootstrap-server")))) return make_admin_client(session, *brokers, config_file);
+  const auto controllers = TRY(tried(servers.value("bootstrap-controller")));
   client::ClusterOptions defaults;
   defaults.endpoints = client::Endpoints::controllers;
   return make_admin_client(session, controllers.value_or(""), config_file, std::move(defaults));
@@ -67,10 +67,10 @@ Tried<std::unique_ptr<AdminClient>> make_admin_client(Session& session, std::str
   Properties properties;
   if (!config_file.empty()) {
     auto read = read_properties_file(session, config_file);
-    if (!read) return std::unexpected(file_error(read.error(), config_file));
+    if (!read) return file_error(read.error(), config_file);
     properties = *std::move(read);
   }
-  auto failed = [](const Error& error) { return std::unexpected(client_not_created(error)); };
+  auto failed = [](const Error& error) { return client_not_created(error); };
   auto options = admin_options(properties, std::move(defaults));
   if (!options) return failed(options.error());
   auto bootstrap = bootstrap_servers(session, servers);

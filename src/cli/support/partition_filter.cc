@@ -18,7 +18,7 @@ bool all_digits(std::string_view text) {
 
 Tried<JavaRegex> PartitionFilter::topic_regex(std::string_view text) {
   auto regex = compile_topic_filter(text.empty() ? ".*" : text);
-  if (!regex) return std::unexpected(JavaError{"java.lang.RuntimeException", regex.error().what});
+  if (!regex) return JavaError{"java.lang.RuntimeException", regex.error().what};
   return *std::move(regex);
 }
 
@@ -30,23 +30,23 @@ Tried<PartitionFilter::Rule> PartitionFilter::parse_rule(std::string_view text) 
   auto dash = numbers.find('-');
   std::string_view first = numbers.substr(0, dash);
   std::string_view second = dash == std::string_view::npos ? "" : numbers.substr(dash + 1);
-  if (!all_digits(first) || !all_digits(second)) return std::unexpected(invalid);
-  Rule rule{NEED(topic_regex(text.substr(0, colon)))};
+  if (!all_digits(first) || !all_digits(second)) return invalid;
+  Rule rule{TRY(topic_regex(text.substr(0, colon)))};
   auto number = [&](std::string_view digits, std::int64_t otherwise) -> Tried<std::int64_t> {
     if (digits.empty()) return otherwise;
     auto value = parse_java_int(digits);
-    if (!value) return std::unexpected(number_format(digits));
+    if (!value) return number_format(digits);
     return *value;
   };
-  rule.from = NEED(number(first, 0));
-  rule.end = NEED(number(second, INT64_MAX));
+  rule.from = TRY(number(first, 0));
+  rule.end = TRY(number(second, INT64_MAX));
   if (dash == std::string_view::npos && !first.empty()) rule.end = rule.from + 1;
   return rule;
 }
 
 Tried<PartitionFilter> PartitionFilter::from_rules(std::string_view text) {
   PartitionFilter filter;
-  for (const std::string& rule : split_as_java(text, ',')) filter.rules_.push_back(NEED(parse_rule(rule)));
+  for (const std::string& rule : split_as_java(text, ',')) filter.rules_.push_back(TRY(parse_rule(rule)));
   return filter;
 }
 
@@ -54,13 +54,13 @@ Tried<PartitionFilter> PartitionFilter::from_topic(std::optional<std::string_vie
                                                    std::optional<std::string_view> partitions) {
   PartitionFilter filter;
   // No topic is all topics; an empty name is none.
-  Rule rule{topic && topic->empty() ? *JavaRegex::compile("") : NEED(topic_regex(topic.value_or("")))};
+  Rule rule{topic && topic->empty() ? *JavaRegex::compile("") : TRY(topic_regex(topic.value_or("")))};
   if (partitions && !partitions->empty()) {
     for (const std::string& word : split_as_java(*partitions, ',')) {
       auto number = parse_java_int(word);
       if (!number) {
-        return std::unexpected(terse_exception(
-            fmt::format("--partitions expects a comma separated list of numeric partition ids, but received: {}", *partitions)));
+        return terse_exception(
+            fmt::format("--partitions expects a comma separated list of numeric partition ids, but received: {}", *partitions));
       }
       rule.only.insert(*number);
     }

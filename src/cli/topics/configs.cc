@@ -59,13 +59,13 @@ std::optional<client::Failure> only_for_brokers(const client::Cluster& cluster) 
 Tried<std::vector<std::string>> group_names(client::Cluster& cluster) {
   if (const auto refused = only_for_brokers(cluster)) {
     const JavaError cause = with_cause({"org.apache.kafka.common.KafkaException", "Failed to find brokers to send ListGroups"}, java_error(*refused));
-    return std::unexpected(with_cause({"java.util.concurrent.ExecutionException", cause.to_string()}, cause));
+    return with_cause({"java.util.concurrent.ExecutionException", cause.to_string()}, cause);
   }
   std::vector<std::string> names;
   MonotonicNs deadline = cluster.deadline();
-  NEED(tried_get(cluster.metadata(std::vector<std::string>(), "listGroups", deadline)));
+  TRY(tried_get(cluster.metadata(std::vector<std::string>(), "listGroups", deadline)));
   for (const auto& [id, node] : std::map(cluster.nodes())) {
-    auto answer = NEED(tried_get(
+    auto answer = TRY(tried_get(
         client::ask_broker<protocol::ListGroupsResponse>(cluster, id, "listGroups", protocol::ListGroupsRequest())));
     for (const auto& group : answer->groups) names.push_back(group.group_id);
   }
@@ -77,21 +77,21 @@ Tried<std::vector<std::string>> all_names(client::Cluster& cluster, ConfigResour
   std::vector<std::string> names;
   switch (type) {
     case ConfigResourceType::topic:
-      for (const auto& topic : NEED(tried_get(client::list_topics(cluster)))) names.push_back(topic.name);
+      for (const auto& topic : TRY(tried_get(client::list_topics(cluster)))) names.push_back(topic.name);
       order_as_java(names, [](const std::string& name) { return java_hash_code(name); });
       return names;
     case ConfigResourceType::broker:
     case ConfigResourceType::broker_logger:
-      NEED(tried_get(cluster.metadata(std::vector<std::string>(), "listNodes", cluster.deadline())));
+      TRY(tried_get(cluster.metadata(std::vector<std::string>(), "listNodes", cluster.deadline())));
       for (const auto& [id, node] : cluster.nodes()) names.push_back(fmt::format("{}", id));
       return names;
-    case ConfigResourceType::group: names = NEED(group_names(cluster)); [[fallthrough]];
+    case ConfigResourceType::group: names = TRY(group_names(cluster)); [[fallthrough]];
     case ConfigResourceType::client_metrics:
-      if (const auto refused = only_for_brokers(cluster)) return std::unexpected(execution_exception(*refused));
+      if (const auto refused = only_for_brokers(cluster)) return execution_exception(*refused);
       auto listed = client::list_config_resources(cluster, type);
       // A broker that does not know the request has no such settings but those of groups.
-      bool unknown = !listed && listed.failure().code == protocol::ErrorCode::UNSUPPORTED_VERSION && type == ConfigResourceType::group;
-      if (!listed && !unknown) return std::unexpected(execution_exception(listed.failure()));
+      bool unknown = !listed && listed.error().code == protocol::ErrorCode::UNSUPPORTED_VERSION && type == ConfigResourceType::group;
+      if (!listed && !unknown) return execution_exception(listed.error());
       if (listed) names.insert(names.end(), listed->begin(), listed->end());
       break;
   }
@@ -123,9 +123,9 @@ boost::json::object entry_json(const client::ConfigEntry& entry) {
 enum class Show { own, all };
 
 Tried<std::vector<client::ConfigEntry>> entries_of(client::Cluster& cluster, const client::ConfigResource& resource, Show show) {
-  auto described = NEED(tried_get(client::describe_configs(cluster, {resource}, client::Synonyms::yes)));
+  auto described = TRY(tried_get(client::describe_configs(cluster, {resource}, client::Synonyms::yes)));
   client::DescribedConfig& config = described.front();
-  if (config.failure.code != protocol::ErrorCode::NONE) return std::unexpected(execution_exception(config.failure));
+  if (config.failure.code != protocol::ErrorCode::NONE) return execution_exception(config.failure);
   auto source = own_source(resource.type, resource.name);
   if (show == Show::own && source) std::erase_if(config.entries, [&](const auto& entry) { return entry.source != *source; });
   std::ranges::sort(config.entries, {}, &client::ConfigEntry::name);
@@ -140,17 +140,17 @@ Tried<Done> describe_resources(const Options& options, const ConfigEntities& ent
   if (!entities.names.empty()) {
     names.push_back(entities.names.front());
     if (show == Show::own && !names.front().empty()) {
-      auto known = NEED(all_names(cluster, type));
+      auto known = TRY(all_names(cluster, type));
       bool is_there = std::ranges::find(known, names.front()) != known.end();
       // A broker that does not list the groups that have settings may tell them when asked for one.
-      if (!is_there && type == ConfigResourceType::group) is_there = !NEED(entries_of(cluster, {type, names.front()}, Show::own)).empty();
+      if (!is_there && type == ConfigResourceType::group) is_there = !TRY(entries_of(cluster, {type, names.front()}, Show::own)).empty();
       if (!is_there) {
         session.out.print("The {} '{}' doesn't exist and doesn't have dynamic config.\n", one_of(type_name), names.front());
         return Done{};
       }
     }
   } else {
-    names = NEED(all_names(cluster, type));
+    names = TRY(all_names(cluster, type));
     if (type == ConfigResourceType::broker) names.emplace_back();
   }
   boost::json::array array;
@@ -163,7 +163,7 @@ Tried<Done> describe_resources(const Options& options, const ConfigEntities& ent
     }
     session.out.flush();
     boost::json::array configs;
-    for (const auto& entry : NEED(entries_of(cluster, {type, name}, show))) {
+    for (const auto& entry : TRY(entries_of(cluster, {type, name}, show))) {
       if (json) configs.push_back(entry_json(entry));
       else session.out.write(entry_line(entry));
     }
@@ -174,27 +174,27 @@ Tried<Done> describe_resources(const Options& options, const ConfigEntities& ent
 }
 
 Tried<Settings> added_settings(const Options& options, Session& session) {
-  if (auto file = NEED(tried(options.value("add-config-file")))) {
+  if (auto file = TRY(tried(options.value("add-config-file")))) {
     auto read = read_properties_file(session, *file);
-    if (!read) return std::unexpected(file_error(read.error(), *file));
+    if (!read) return file_error(read.error(), *file);
     Settings settings;
     for (const auto& [name, value] : *read) {
-      NEED(check_config_name(name));
+      TRY(check_config_name(name));
       settings[name] = value;
     }
     return settings;
   }
-  auto text = NEED(tried(options.value("add-config")));
+  auto text = TRY(tried(options.value("add-config")));
   return text ? parse_added_configs(*text) : Settings();
 }
 
 Tried<std::vector<std::string>> deleted_settings(const Options& options) {
   std::vector<std::string> names;
-  auto text = NEED(tried(options.value("delete-config")));
+  auto text = TRY(tried(options.value("delete-config")));
   if (!text) return names;
   for (const std::string& word : split_as_java(*text, ',')) {
     std::string_view name = java_trimmed(word);
-    NEED(check_config_name(name));
+    TRY(check_config_name(name));
     if (std::ranges::find(names, name) == names.end()) names.emplace_back(name);
   }
   return names;
@@ -202,7 +202,7 @@ Tried<std::vector<std::string>> deleted_settings(const Options& options) {
 
 Tried<Done> check_loggers(client::Cluster& cluster, const std::string& broker, const Settings& added,
                           const std::vector<std::string>& deleted) {
-  auto known = NEED(entries_of(cluster, {ConfigResourceType::broker_logger, broker}, Show::all));
+  auto known = TRY(entries_of(cluster, {ConfigResourceType::broker_logger, broker}, Show::all));
   auto is_known = [&](const std::string& name) { return std::ranges::find(known, name, &client::ConfigEntry::name) != known.end(); };
   std::vector<std::string> unknown;
   for (const std::string& name : deleted) {
@@ -212,23 +212,23 @@ Tried<Done> check_loggers(client::Cluster& cluster, const std::string& broker, c
     if (!is_known(name)) unknown.push_back(name);
   }
   if (unknown.empty()) return Done{};
-  return std::unexpected(JavaError{"org.apache.kafka.common.errors.InvalidConfigurationException",
-                                   fmt::format("Invalid broker logger(s): {}", fmt::join(unknown, ","))});
+  return JavaError{"org.apache.kafka.common.errors.InvalidConfigurationException",
+                                   fmt::format("Invalid broker logger(s): {}", fmt::join(unknown, ","))};
 }
 
 Tried<Done> alter_entity(const Options& options, const ConfigEntities& entities, client::Cluster& cluster, Session& session) {
-  Settings added = NEED(added_settings(options, session));
-  std::vector<std::string> deleted = NEED(deleted_settings(options));
+  Settings added = TRY(added_settings(options, session));
+  std::vector<std::string> deleted = TRY(deleted_settings(options));
   const std::string& type = entities.types.front();
   std::string name = entities.names.empty() ? "" : entities.names.front();
   if (has_limits(type)) {
-    NEED(alter_quota_entities(cluster, entities, added, deleted, session.random));
+    TRY(alter_quota_entities(cluster, entities, added, deleted, session.random));
   } else {
-    if (type == "broker-loggers") NEED(check_loggers(cluster, name, added, deleted));
+    if (type == "broker-loggers") TRY(check_loggers(cluster, name, added, deleted));
     std::vector<client::ConfigChange> changes;
     for (const auto& [key, value] : added) changes.push_back({key, client::ConfigChange::Operation::set, value});
     for (const std::string& key : deleted) changes.push_back({key, client::ConfigChange::Operation::remove, {}});
-    NEED(tried_get(client::alter_configs(cluster, {resource_type(type), name}, changes)));
+    TRY(tried_get(client::alter_configs(cluster, {resource_type(type), name}, changes)));
   }
   if (name.empty()) session.out.print("Completed updating default config for {} in the cluster.\n", type);
   else session.out.print("Completed updating config for {} {}.\n", one_of(type), name);
@@ -236,15 +236,15 @@ Tried<Done> alter_entity(const Options& options, const ConfigEntities& entities,
 }
 
 Tried<Done> manage_configs(const Options& options, const ConfigEntities& entities, Session& session) {
-  NEED(check_configs_words(options, entities));
-  auto config = NEED(tried(options.value("command-config")));
+  TRY(check_configs_words(options, entities));
+  auto config = TRY(tried(options.value("command-config")));
   client::ClusterOptions defaults;
   if (options.has("bootstrap-controller")) defaults.endpoints = client::Endpoints::controllers;
   if (options.has("alter") && !has_limits(entities.types.front())) defaults.api_timeout = kAlterTimeout;
-  const auto servers = NEED(tried(options.value(options.has("bootstrap-server") ? "bootstrap-server" : "bootstrap-controller")));
-  auto admin = NEED(make_admin_client(session, *servers, config.value_or(""), defaults));
+  const auto servers = TRY(tried(options.value(options.has("bootstrap-server") ? "bootstrap-server" : "bootstrap-controller")));
+  auto admin = TRY(make_admin_client(session, *servers, config.value_or(""), defaults));
   if (const auto refused = only_for_brokers(admin->cluster); refused && has_limits(entities.types.front())) {
-    return std::unexpected(execution_exception(*refused));
+    return execution_exception(*refused);
   }
   if (options.has("alter")) return alter_entity(options, entities, admin->cluster, session);
   if (has_limits(entities.types.front())) return describe_quota_entities(admin->cluster, entities, session);
@@ -262,8 +262,8 @@ int run_configs(const Command& self, const Words& words, Session& session) {
   if (words.empty()) return usage_and_exit_code(self, session, kAbout);
   auto options = parse_options(*self.grammar, words);
   if (!options) {
-    session.err.print("{}\n", options.mistake().message);
-    suggest_option(self, session, options.mistake());
+    session.err.print("{}\n", options.error().message);
+    suggest_option(self, session, options.error());
     return 1;
   }
   if (auto code = help_or_version(self, *options, session, kAbout)) return *code;

@@ -137,7 +137,7 @@ ConfigEntities config_entities(const Options& options, const Words& words) {
 }
 
 Tried<std::monostate> check_configs_words(const Options& options, const ConfigEntities& entities) {
-  auto wrong = [](std::string message) { return std::unexpected(illegal_argument(std::move(message))); };
+  auto wrong = [](std::string message) { return illegal_argument(std::move(message)); };
   if (!options.has("bootstrap-server") && !options.has("bootstrap-controller")) {
     return wrong("Either --bootstrap-server or --bootstrap-controller must be specified.");
   }
@@ -161,7 +161,7 @@ Tried<std::monostate> check_config_name(std::string_view name) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-';
   });
   if (good) return std::monostate{};
-  return std::unexpected(illegal_argument(fmt::format("Invalid character found for config key: {}", name)));
+  return illegal_argument(fmt::format("Invalid character found for config key: {}", name));
 }
 
 Tried<Settings> parse_added_configs(std::string_view text) {
@@ -183,13 +183,13 @@ Tried<Settings> parse_added_configs(std::string_view text) {
       ++count;
     }
     if (count != 1) {
-      return std::unexpected(illegal_argument("Invalid entity config: all configs to be added must be in the format \"key=val\" or  "
-                                              "\"key=[val1,val2]\" to group values which contain commas."));
+      return illegal_argument("Invalid entity config: all configs to be added must be in the format \"key=val\" or  "
+                                              "\"key=[val1,val2]\" to group values which contain commas.");
     }
     std::string value(pair.substr(*equals + 1));
     std::erase_if(value, [](char c) { return c == '[' || c == ']'; });
     std::string name(java_trimmed(pair.substr(0, *equals)));
-    NEED(check_config_name(name));
+    TRY(check_config_name(name));
     settings[name] = java_trimmed(value);
     from = at + 1;
   }

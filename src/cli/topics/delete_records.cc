@@ -35,15 +35,15 @@ struct OffsetFile {
 };
 
 Tried<OffsetFile> read_offset_file(Session& session, const std::string& path) {
-  const JsonValue root = NEED(read_json_file(session, path));
-  NEED(check_json_version(root));
-  const JsonValue partitions = NEED(root.field("partitions"));
+  const JsonValue root = TRY(read_json_file(session, path));
+  TRY(check_json_version(root));
+  const JsonValue partitions = TRY(root.field("partitions"));
   OffsetFile file;
-  for (const JsonValue& entry : NEED(partitions.elements())) {
-    const client::PartitionKey key = NEED(json_partition(entry));
-    const JsonValue offset = NEED(entry.field("offset"));
-    const std::int64_t number = NEED(offset.int64());
-    if (!file.offsets.emplace(key, number).second) return std::unexpected(repeated_partition_error(entry, key));
+  for (const JsonValue& entry : TRY(partitions.elements())) {
+    const client::PartitionKey key = TRY(json_partition(entry));
+    const JsonValue offset = TRY(entry.field("offset"));
+    const std::int64_t number = TRY(offset.int64());
+    if (!file.offsets.emplace(key, number).second) return repeated_partition_error(entry, key);
     file.entries.emplace_back(key, entry);
   }
   return file;
@@ -58,7 +58,7 @@ client::AskLeader ask_deletion(const OffsetMap& offsets, const client::Cluster& 
       if (request.topics.empty() || request.topics.back().name != key.first) request.topics.push_back({key.first, {}});
       request.topics.back().partitions.push_back({key.second, offsets.at(key)});
     }
-    auto answer = ATTEMPT(link.ask<protocol::DeleteRecordsResponse>(request));
+    auto answer = TRY(link.ask<protocol::DeleteRecordsResponse>(request));
     std::map<client::PartitionKey, protocol::ErrorCode> outcome;
     for (const auto& topic : answer->topics) {
       for (const auto& partition : topic.partitions) {
@@ -78,18 +78,18 @@ client::AskLeader ask_deletion(const OffsetMap& offsets, const client::Cluster& 
 }
 
 Tried<std::monostate> delete_records(const Options& options, Session& session) {
-  auto servers = NEED(tried(options.value("bootstrap-server")));
-  auto config = NEED(tried(options.value("command-config")));
-  auto admin = NEED(make_admin_client(session, *servers, config.value_or("")));
-  auto file = NEED(tried(options.value("offset-json-file")));
-  const auto [offsets, entries] = NEED(read_offset_file(session, *file));
+  auto servers = TRY(tried(options.value("bootstrap-server")));
+  auto config = TRY(tried(options.value("command-config")));
+  auto admin = TRY(make_admin_client(session, *servers, config.value_or("")));
+  auto file = TRY(tried(options.value("offset-json-file")));
+  const auto [offsets, entries] = TRY(read_offset_file(session, *file));
   constexpr std::string_view kCall = "deleteRecords(api=METADATA)";
   // Deleting cannot be undone, so a mistyped entry stops the command before any record is deleted.
   client::Outcome<TopicCatalog> topics = TopicCatalog();
   if (!entries.empty()) topics = fetch_topic_catalog(admin->cluster, kCall);
   for (const auto& [key, entry] : entries) {
     const auto cause = topics ? topics->why_unknown(key.first, key.second) : std::nullopt;
-    if (cause) return std::unexpected(entry.error(*cause));
+    if (cause) return entry.error(*cause);
   }
   bool json = options.has("json");
   if (!json) session.out.write("Executing records delete operation\n");
@@ -102,7 +102,7 @@ Tried<std::monostate> delete_records(const Options& options, Session& session) {
     outcome = client::ask_leaders(admin->cluster, kCall, keys,
                                   ask_deletion(offsets, admin->cluster, low_watermarks, session));
   } else {
-    for (const auto& key : keys) outcome[key] = topics.failure();
+    for (const auto& key : keys) outcome[key] = topics.error();
   }
   if (json) {
     boost::json::array array;
@@ -129,7 +129,7 @@ Tried<std::monostate> delete_records(const Options& options, Session& session) {
 int run_delete_records(const Command& self, const Words& words, Session& session) {
   if (words.empty()) return usage_and_exit_code(self, session, kAboutDeleteRecords);
   auto options = parse_options(*self.grammar, words);
-  if (!options) return print_parse_error(self, session, options.mistake());
+  if (!options) return print_parse_error(self, session, options.error());
   if (auto code = help_or_version(self, *options, session, kAboutDeleteRecords)) return *code;
   if (auto code = check_required(self, *options, session, {"bootstrap-server", "offset-json-file"})) return *code;
   auto done = delete_records(*options, session);

@@ -47,10 +47,10 @@ Tried<std::int64_t> parse_time(std::string_view text) {
   auto name = std::ranges::find(kNames, text);
   if (name != std::end(kNames)) return -1 - (name - std::begin(kNames));
   if (auto number = parse_java_long(text)) return *number;
-  return std::unexpected(terse_exception(fmt::format(
+  return terse_exception(fmt::format(
       "Malformed time argument {}. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or "
       "earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp",
-      text)));
+      text));
 }
 
 // The lowest version of ListOffsets that knows a special time.
@@ -76,7 +76,7 @@ client::AskLeader ask_offsets(std::int64_t time, const client::Cluster& cluster,
       if (request.topics.empty() || request.topics.back().name != topic) request.topics.push_back({topic, {}});
       request.topics.back().partitions.push_back({.partition_index = partition, .timestamp = time});
     }
-    auto answer = ATTEMPT(link.ask<protocol::ListOffsetsResponse>(request));
+    auto answer = TRY(link.ask<protocol::ListOffsetsResponse>(request));
     std::map<client::PartitionKey, ErrorCode> outcome;
     for (const auto& topic : answer->topics) {
       for (const auto& partition : topic.partitions) {
@@ -105,14 +105,14 @@ Tried<std::vector<client::PartitionKey>> wanted_partitions(const Options& option
     return !(topic.is_internal && options.has("exclude-internal-topics")) && filter.allows_topic(topic.name);
   };
   std::vector<client::PartitionKey> keys;
-  for (const auto& topic : NEED(tried_get(client::describe_wanted_topics(cluster, wanted)))) {
+  for (const auto& topic : TRY(tried_get(client::describe_wanted_topics(cluster, wanted)))) {
     for (const auto& partition : topic.partitions) {
       if (filter.allows(topic.name, partition.partition)) keys.emplace_back(topic.name, partition.partition);
     }
   }
   std::ranges::sort(keys);
   if (keys.empty())
-    return std::unexpected(terse_exception("Could not match any topic-partitions with the specified filters"));
+    return terse_exception("Could not match any topic-partitions with the specified filters");
   return keys;
 }
 
@@ -130,19 +130,19 @@ void print_offsets(const Offsets& offsets, const Options& options, Session& sess
 }
 
 Tried<std::monostate> get_offsets(const Options& options, const std::string& servers, Session& session) {
-  std::string time_text = NEED(tried(options.value("time"))).value_or("latest");
-  std::int64_t time = NEED(parse_time(time_text));
-  auto rules = NEED(tried(options.value("topic-partitions")));
-  auto topic = NEED(tried(options.value("topic")));
-  auto partitions = NEED(tried(options.value("partitions")));
+  std::string time_text = TRY(tried(options.value("time"))).value_or("latest");
+  std::int64_t time = TRY(parse_time(time_text));
+  auto rules = TRY(tried(options.value("topic-partitions")));
+  auto topic = TRY(tried(options.value("topic")));
+  auto partitions = TRY(tried(options.value("partitions")));
   PartitionFilter filter =
-      NEED(rules ? PartitionFilter::from_rules(*rules) : PartitionFilter::from_topic(topic, partitions));
-  auto config = NEED(tried(options.value("command-config")));
+      TRY(rules ? PartitionFilter::from_rules(*rules) : PartitionFilter::from_topic(topic, partitions));
+  auto config = TRY(tried(options.value("command-config")));
   client::ClusterOptions defaults;
   defaults.client_id = "GetOffsetShell";
-  auto admin = NEED(make_admin_client(session, servers, config.value_or(""), defaults));
+  auto admin = TRY(make_admin_client(session, servers, config.value_or(""), defaults));
   client::Cluster& cluster = admin->cluster;
-  auto keys = NEED(wanted_partitions(options, filter, cluster));
+  auto keys = TRY(wanted_partitions(options, filter, cluster));
   Offsets offsets;
   auto outcome =
       client::ask_leaders(cluster, "listOffsets(api=METADATA)", keys, ask_offsets(time, cluster, offsets, session));
@@ -164,14 +164,14 @@ int run_get_offsets(const Command& self, const Words& words, Session& session) {
   if (words.empty()) return usage_and_exit_code(self, session, kAbout);
   auto options = parse_options(*self.grammar, words);
   if (!options) {
-    fail(java_error(options.mistake()), true);
-    suggest_option(self, session, options.mistake());
+    fail(java_error(options.error()), true);
+    suggest_option(self, session, options.error());
     return 1;
   }
   if (auto code = help_or_version(self, *options, session, kAbout)) return *code;
   if (auto code = check_required(self, *options, session, {"bootstrap-server"})) return *code;
   auto servers = options->value("bootstrap-server");
-  if (!servers) return fail(java_error(servers.mistake()), false);
+  if (!servers) return fail(java_error(servers.error()), false);
   if (!client::parse_bootstrap_servers(**servers)) {
     return usage_and_exit_code(self, session, "Please provide valid host:port like host1:9091,host2:9092\n");
   }

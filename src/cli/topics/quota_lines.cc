@@ -46,7 +46,7 @@ std::vector<QuotaMatch> matches_of(const ConfigEntities& entities) {
 }
 
 Tried<std::vector<client::Quota>> quotas_of(client::Cluster& cluster, const ConfigEntities& entities) {
-  auto quotas = NEED(tried_get(client::describe_quotas(cluster, matches_of(entities))));
+  auto quotas = TRY(tried_get(client::describe_quotas(cluster, matches_of(entities))));
   order_as_java(quotas, [](const client::Quota& quota) {
     constexpr std::uint32_t kFactor = 31;
     std::uint32_t hash = kFactor;
@@ -74,9 +74,9 @@ std::string entity_text(const client::Quota& quota) {
 Tried<Done> describe_credentials(client::Cluster& cluster, const ConfigEntities& entities, Session& session) {
   std::optional<std::vector<std::string>> users;
   if (!entities.names.empty()) users = entities.names;
-  for (const auto& user : NEED(tried_get(client::describe_scram(cluster, users)))) {
+  for (const auto& user : TRY(tried_get(client::describe_scram(cluster, users)))) {
     if (user.failure.code == protocol::ErrorCode::RESOURCE_NOT_FOUND) continue;
-    if (user.failure.code != protocol::ErrorCode::NONE) return std::unexpected(execution_exception(user.failure));
+    if (user.failure.code != protocol::ErrorCode::NONE) return execution_exception(user.failure);
     std::vector<std::string> texts;
     for (const auto& [mechanism, iterations] : user.credentials) {
       texts.push_back(fmt::format("{}=iterations={}", kScramNames[mechanism == client::ScramMechanism::sha_256 ? 0 : 1], iterations));
@@ -104,8 +104,8 @@ Tried<Done> check_names(const ConfigEntities& entities, bool users_only, const s
     if (wrong.empty()) continue;
     std::string_view kinds = type == "ips" ? "connection quota" : users_only ? "quota and SCRAM credential" : "quota";
     std::string_view whose = type == "ips" ? "ips" : users_only ? "users" : "clients";
-    return std::unexpected(illegal_argument(fmt::format("Only {} configs can be {} for '{}' using --bootstrap-server. Unexpected config names: {}",
-                                                        kinds, action, whose, fmt::join(wrong, ","))));
+    return illegal_argument(fmt::format("Only {} configs can be {} for '{}' using --bootstrap-server. Unexpected config names: {}",
+                                                        kinds, action, whose, fmt::join(wrong, ",")));
   }
   return Done{};
 }
@@ -132,19 +132,19 @@ Tried<client::NewScram> new_scram(std::string_view mechanism, std::string_view t
   if (!rest.starts_with("password=")) {
     std::string name(mechanism);
     std::ranges::replace(name, '-', '_');
-    return std::unexpected(illegal_argument(fmt::format("Invalid credential property {}={}", name, text)));
+    return illegal_argument(fmt::format("Invalid credential property {}={}", name, text));
   }
   if (iterations < kFewest) {
-    return std::unexpected(illegal_argument(
-        fmt::format("Iterations {} is less than the minimum {} required for {}", iterations, kFewest, mechanism)));
+    return illegal_argument(
+        fmt::format("Iterations {} is less than the minimum {} required for {}", iterations, kFewest, mechanism));
   }
   if (iterations > kMost) {
-    return std::unexpected(illegal_argument(
-        fmt::format("Iterations {} is greater than the maximum {} allowed for {}", iterations, kMost, mechanism)));
+    return illegal_argument(
+        fmt::format("Iterations {} is greater than the maximum {} allowed for {}", iterations, kMost, mechanism));
   }
   constexpr std::string_view kSaltLetters = "0123456789abcdefghijklmnopqrstuvwxyz";
   const std::string_view password = rest.substr(std::string_view("password=").size());
-  if (password.empty()) return std::unexpected(illegal_argument("Empty key"));
+  if (password.empty()) return illegal_argument("Empty key");
   client::NewScram added;
   added.mechanism = scram_mechanism(mechanism);
   added.iterations = iterations;
@@ -157,16 +157,16 @@ Tried<client::NewScram> new_scram(std::string_view mechanism, std::string_view t
 Tried<Done> change_scram(client::Cluster& cluster, const std::string& user, const Settings& added,
                          const std::vector<std::string>& deleted, Random& random) {
   std::vector<client::NewScram> credentials;
-  for (const auto& [mechanism, text] : added) credentials.push_back(NEED(new_scram(mechanism, text, random)));
+  for (const auto& [mechanism, text] : added) credentials.push_back(TRY(new_scram(mechanism, text, random)));
   std::vector<client::ScramMechanism> mechanisms;
   for (const std::string& name : deleted) mechanisms.push_back(scram_mechanism(name));
-  NEED(tried_get(client::alter_scram(cluster, user, credentials, mechanisms)));
+  TRY(tried_get(client::alter_scram(cluster, user, credentials, mechanisms)));
   return Done{};
 }
 
 Tried<Done> alter_limits(client::Cluster& cluster, const ConfigEntities& entities, const Settings& added,
                          const std::vector<std::string>& deleted) {
-  auto quotas = NEED(quotas_of(cluster, entities));
+  auto quotas = TRY(quotas_of(cluster, entities));
   std::vector<std::string> absent;
   for (const std::string& name : deleted) {
     bool is_set = std::ranges::any_of(quotas, [&](const client::Quota& quota) {
@@ -175,15 +175,15 @@ Tried<Done> alter_limits(client::Cluster& cluster, const ConfigEntities& entitie
     if (!is_set) absent.push_back(name);
   }
   if (!absent.empty()) {
-    return std::unexpected(JavaError{"org.apache.kafka.common.errors.InvalidConfigurationException",
-                                     fmt::format("Invalid config(s): {}", fmt::join(absent, ","))});
+    return JavaError{"org.apache.kafka.common.errors.InvalidConfigurationException",
+                                     fmt::format("Invalid config(s): {}", fmt::join(absent, ","))};
   }
   std::vector<client::QuotaChange> changes;
   for (const auto& [name, text] : added) {
     char* end = nullptr;
     double value = std::strtod(text.c_str(), &end);
     if (text.empty() || *end != '\0') {
-      return std::unexpected(illegal_argument(fmt::format("Cannot parse quota configuration value for {}: {}", name, text)));
+      return illegal_argument(fmt::format("Cannot parse quota configuration value for {}: {}", name, text));
     }
     changes.push_back({name, value});
   }
@@ -194,14 +194,14 @@ Tried<Done> alter_limits(client::Cluster& cluster, const ConfigEntities& entitie
     if (i < entities.names.size() && !entities.names[i].empty()) name = entities.names[i];
     entity.emplace_back(quota_type(entities.types[i]), std::move(name));
   }
-  NEED(tried_get(client::alter_quotas(cluster, entity, changes)));
+  TRY(tried_get(client::alter_quotas(cluster, entity, changes)));
   return Done{};
 }
 
 }  // namespace
 
 Tried<Done> describe_quota_entities(client::Cluster& cluster, const ConfigEntities& entities, Session& session) {
-  for (const client::Quota& quota : NEED(quotas_of(cluster, entities))) {
+  for (const client::Quota& quota : TRY(quotas_of(cluster, entities))) {
     std::vector<std::string> values;
     for (const auto& [name, value] : quota.values) values.push_back(fmt::format("{}={}", name, java_double(value)));
     session.out.print("Quota configs for {} are {}\n", entity_text(quota), fmt::join(values, ", "));
@@ -216,17 +216,17 @@ Tried<Done> alter_quota_entities(client::Cluster& cluster, const ConfigEntities&
   bool users_only = entities.types.size() == 1 && entities.types.front() == "users";
   std::vector<std::string> all;
   for (const auto& [name, value] : added) all.push_back(name);
-  NEED(check_names(entities, users_only, all, deleted));
+  TRY(check_names(entities, users_only, all, deleted));
   all.insert(all.end(), deleted.begin(), deleted.end());
   auto is_scram = [](const std::string& name) { return is_among(kScramNames, name); };
   if (std::ranges::none_of(all, is_scram)) return alter_limits(cluster, entities, added, deleted);
   if (is_among(entities.names, "")) {
-    return std::unexpected(illegal_argument(
-        "The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using --bootstrap-server."));
+    return illegal_argument(
+        "The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using --bootstrap-server.");
   }
   if (!std::ranges::all_of(all, is_scram)) {
-    return std::unexpected(illegal_argument(
-        "Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using --bootstrap-server."));
+    return illegal_argument(
+        "Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using --bootstrap-server.");
   }
   return change_scram(cluster, entities.names.front(), added, deleted, random);
 }

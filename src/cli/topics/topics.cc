@@ -26,13 +26,13 @@ constexpr std::string_view kCollisionWarning =
 
 // The topics that --topic and --exclude-internal mean, by name.
 Tried<std::vector<client::TopicListing>> wanted_topics(const Options& options, Cluster& cluster) {
-  auto filter = NEED(tried(options.value("topic")));
-  auto topics = NEED(tried_get(client::list_topics(cluster)));
+  auto filter = TRY(tried(options.value("topic")));
+  auto topics = TRY(tried_get(client::list_topics(cluster)));
   std::ranges::sort(topics, {}, &client::TopicListing::name);
   if (options.has("exclude-internal")) std::erase_if(topics, [](const auto& topic) { return topic.is_internal; });
   if (!filter) return topics;
   auto regex = compile_topic_filter(*filter);
-  if (!regex) return std::unexpected(JavaError{"java.lang.RuntimeException", regex.error().what});
+  if (!regex) return JavaError{"java.lang.RuntimeException", regex.error().what};
   std::erase_if(topics, [&](const auto& topic) { return !regex->matches(topic.name); });
   return topics;
 }
@@ -40,21 +40,21 @@ Tried<std::vector<client::TopicListing>> wanted_topics(const Options& options, C
 // The same as names; one that was asked for must be there unless --if-exists.
 Tried<std::vector<std::string>> existing_topics(const Options& options, Session& session, Cluster& cluster) {
   std::vector<std::string> names;
-  for (auto& topic : NEED(wanted_topics(options, cluster))) names.push_back(std::move(topic.name));
-  auto filter = NEED(tried(options.value("topic")));
+  for (auto& topic : TRY(wanted_topics(options, cluster))) names.push_back(std::move(topic.name));
+  auto filter = TRY(tried(options.value("topic")));
   if (!names.empty() || !filter || filter->empty() || options.has("if-exists")) return names;
   if (session.err.is_terminal()) {
-    auto all = NEED(tried_get(client::list_topics(cluster)));
+    auto all = TRY(tried_get(client::list_topics(cluster)));
     std::vector<std::string_view> known;
     for (const auto& topic : all) known.push_back(topic.name);
     std::vector<std::string> near = nearest_names(*filter, known);
     if (!near.empty()) session.err.print("did you mean {}?\n", fmt::join(near, " or "));
   }
-  return std::unexpected(illegal_argument(fmt::format("Topic '{}' does not exist as expected", *filter)));
+  return illegal_argument(fmt::format("Topic '{}' does not exist as expected", *filter));
 }
 
 Tried<Done> list(const Options& options, Session& session, Cluster& cluster) {
-  auto topics = NEED(wanted_topics(options, cluster));
+  auto topics = TRY(wanted_topics(options, cluster));
   if (options.has("json")) {
     boost::json::array array;
     for (const auto& topic : topics) {
@@ -80,36 +80,36 @@ JavaError of_creation(const client::Failure& failure) {
 
 Tried<Done> create(const Options& options, Session& session, Cluster& cluster) {
   client::NewTopic topic;
-  topic.name = NEED(tried(options.value("topic"))).value_or("");
-  topic.partitions = NEED(tried(options.int_value("partitions")));
-  auto factor = NEED(tried(options.int_value("replication-factor")));
-  auto assignment = NEED(tried(options.value("replica-assignment")));
-  if (assignment && !assignment->empty()) topic.assignment = NEED(parse_replica_assignment(*assignment));
-  topic.configs = NEED(parse_topic_configs(options.values("config")));
+  topic.name = TRY(tried(options.value("topic"))).value_or("");
+  topic.partitions = TRY(tried(options.int_value("partitions")));
+  auto factor = TRY(tried(options.int_value("replication-factor")));
+  auto assignment = TRY(tried(options.value("replica-assignment")));
+  if (assignment && !assignment->empty()) topic.assignment = TRY(parse_replica_assignment(*assignment));
+  topic.configs = TRY(parse_topic_configs(options.values("config")));
   if (topic.name.find_first_of("._") != std::string::npos) session.out.write(kCollisionWarning);
   if (factor && (*factor < 1 || *factor > INT16_MAX)) {
-    return std::unexpected(illegal_argument("The replication factor must be between 1 and 32767 inclusive"));
+    return illegal_argument("The replication factor must be between 1 and 32767 inclusive");
   }
-  if (topic.partitions && *topic.partitions < 1) return std::unexpected(illegal_argument("The partitions must be greater than 0"));
+  if (topic.partitions && *topic.partitions < 1) return illegal_argument("The partitions must be greater than 0");
   if (factor) topic.replication_factor = static_cast<std::int16_t>(*factor);
   auto made = client::create_topic(cluster, topic);
   if (!made) {
-    if (made.failure().code == protocol::ErrorCode::TOPIC_ALREADY_EXISTS && options.has("if-not-exists")) return Done{};
-    return std::unexpected(of_creation(made.failure()));
+    if (made.error().code == protocol::ErrorCode::TOPIC_ALREADY_EXISTS && options.has("if-not-exists")) return Done{};
+    return of_creation(made.error());
   }
   session.out.print("Created topic {}.\n", topic.name);
   return Done{};
 }
 
 Tried<Done> alter(const Options& options, Session& session, Cluster& cluster) {
-  std::int32_t total = NEED(tried(options.int_value("partitions"))).value_or(0);
-  auto text = NEED(tried(options.value("replica-assignment")));
+  std::int32_t total = TRY(tried(options.int_value("partitions"))).value_or(0);
+  auto text = TRY(tried(options.value("replica-assignment")));
   ReplicaAssignment assignment;
-  if (text && !text->empty()) assignment = NEED(parse_replica_assignment(*text));
-  auto names = NEED(existing_topics(options, session, cluster));
+  if (text && !text->empty()) assignment = TRY(parse_replica_assignment(*text));
+  auto names = TRY(existing_topics(options, session, cluster));
   if (names.empty()) return Done{};
   std::vector<client::MorePartitions> wanted;
-  for (const auto& topic : NEED(tried_get(client::describe_topics(cluster, names)))) {
+  for (const auto& topic : TRY(tried_get(client::describe_topics(cluster, names)))) {
     client::MorePartitions more{topic.name, total};
     if (!assignment.empty()) more.assignment.emplace();
     for (const auto& [partition, replicas] : assignment) {
@@ -117,48 +117,48 @@ Tried<Done> alter(const Options& options, Session& session, Cluster& cluster) {
     }
     wanted.push_back(std::move(more));
   }
-  NEED(tried_get(client::create_partitions(cluster, wanted)));
+  TRY(tried_get(client::create_partitions(cluster, wanted)));
   return Done{};
 }
 
 Tried<Done> remove(const Options& options, Session& session, Cluster& cluster) {
-  auto names = NEED(existing_topics(options, session, cluster));
-  if (!names.empty()) NEED(tried_get(client::delete_topics(cluster, names)));
+  auto names = TRY(existing_topics(options, session, cluster));
+  if (!names.empty()) TRY(tried_get(client::delete_topics(cluster, names)));
   return Done{};
 }
 
 // The id that --topic-id names; nothing when there is none or it is zero.
 Tried<std::optional<Uuid>> wanted_id(const Options& options) {
-  auto text = NEED(tried(options.value("topic-id")));
+  auto text = TRY(tried(options.value("topic-id")));
   if (!text) return std::optional<Uuid>();
   auto id = Uuid::parse(*text);
   if (id) return id->is_zero() ? std::optional<Uuid>() : id;
   constexpr std::size_t kLongest = 24;
   if (text->size() > kLongest) {
-    return std::unexpected(illegal_argument(fmt::format("Input string with prefix `{}` is too long to be decoded as a base64 UUID",
-                                                        std::string_view(*text).substr(0, kLongest))));
+    return illegal_argument(fmt::format("Input string with prefix `{}` is too long to be decoded as a base64 UUID",
+                                                        std::string_view(*text).substr(0, kLongest)));
   }
-  return std::unexpected(
+  return 
       illegal_argument(fmt::format("Input string `{}` decoded as {} bytes, which is not equal to the expected 16 bytes of a "
                                    "base64-encoded UUID",
-                                   *text, text->size() * 3 / 4)));
+                                   *text, text->size() * 3 / 4));
 }
 
 Tried<std::vector<client::TopicDescription>> described_topics(const Options& options, Session& session, Cluster& cluster) {
   constexpr std::int32_t kPartitionsPerPage = 2000;
-  if (auto id = NEED(wanted_id(options))) {
-    auto topics = NEED(tried_get(client::list_topics(cluster)));
+  if (auto id = TRY(wanted_id(options))) {
+    auto topics = TRY(tried_get(client::list_topics(cluster)));
     bool there = std::ranges::any_of(topics, [&](const auto& topic) {
       return topic.id == *id && !(topic.is_internal && options.has("exclude-internal"));
     });
     if (there) return tried_get(client::describe_topics(cluster, std::vector{*id}));
     if (options.has("if-exists")) return std::vector<client::TopicDescription>();
-    return std::unexpected(illegal_argument(fmt::format("TopicId '{}' does not exist as expected", id->to_string())));
+    return illegal_argument(fmt::format("TopicId '{}' does not exist as expected", id->to_string()));
   }
-  auto names = NEED(existing_topics(options, session, cluster));
+  auto names = TRY(existing_topics(options, session, cluster));
   if (names.empty()) return std::vector<client::TopicDescription>();
-  std::int32_t page = NEED(tried(options.int_value("partition-size-limit-per-response"))).value_or(kPartitionsPerPage);
-  auto topics = NEED(tried_get(client::describe_topics(cluster, names, page)));
+  std::int32_t page = TRY(tried(options.int_value("partition-size-limit-per-response"))).value_or(kPartitionsPerPage);
+  auto topics = TRY(tried_get(client::describe_topics(cluster, names, page)));
   auto hash = [](const client::TopicDescription& topic) { return java_hash_code(topic.name); };
   order_as_java(topics, hash);
   order_as_java(topics, hash, topics.size());
@@ -175,27 +175,27 @@ Tried<std::map<client::PartitionKey, client::Reassignment>> reassignments_of(con
   auto found = client::list_reassignments(cluster, keys);
   if (found) return *std::move(found);
   using protocol::ErrorCode;
-  if (found.failure().code == ErrorCode::UNSUPPORTED_VERSION || found.failure().code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED) {
+  if (found.error().code == ErrorCode::UNSUPPORTED_VERSION || found.error().code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED) {
     return std::map<client::PartitionKey, client::Reassignment>();
   }
-  return std::unexpected(execution_exception(found.failure()));
+  return execution_exception(found.error());
 }
 
 Tried<Done> describe(const Options& options, Session& session, Cluster& cluster) {
-  auto topics = NEED(described_topics(options, session, cluster));
+  auto topics = TRY(described_topics(options, session, cluster));
   std::vector<client::ConfigResource> resources;
   for (const auto& topic : topics) resources.push_back({client::ConfigResourceType::topic, topic.name});
   std::vector<client::DescribedConfig> configs;
   TopicSurroundings surroundings;
   if (!topics.empty()) {
-    configs = NEED(tried_get(client::describe_configs(cluster, resources, client::Synonyms::yes)));
+    configs = TRY(tried_get(client::describe_configs(cluster, resources, client::Synonyms::yes)));
     for (const auto& [id, node] : cluster.nodes()) surroundings.live_brokers.insert(id);
-    surroundings.reassignments = NEED(reassignments_of(topics, cluster));
+    surroundings.reassignments = TRY(reassignments_of(topics, cluster));
   }
   TopicFilters filters = TopicFilters::from(options);
   boost::json::array array;
   for (std::size_t i = 0; i < topics.size(); ++i) {
-    if (configs[i].failure.code != protocol::ErrorCode::NONE) return std::unexpected(execution_exception(configs[i].failure));
+    if (configs[i].failure.code != protocol::ErrorCode::NONE) return execution_exception(configs[i].failure);
     order_as_java(configs[i].entries, [](const client::ConfigEntry& entry) { return java_hash_code(entry.name); });
     DescribedTopic topic{std::move(topics[i]), std::move(configs[i].entries)};
     if (!options.has("json")) {
@@ -219,14 +219,14 @@ Tried<Done> act(const Options& options, Session& session, Cluster& cluster) {
 int run_topics(const Command& self, const Words& words, Session& session) {
   if (words.empty()) return usage_and_exit_code(self, session, "Create, delete, describe, or change a topic.");
   auto options = parse_options(*self.grammar, words);
-  if (!options) return print_parse_error(self, session, options.mistake());
+  if (!options) return print_parse_error(self, session, options.error());
   auto checked = check_topics_words(self, *options, session);
   if (!checked) return print_with_trace(session, checked.error());
   if (*checked) return **checked;
   auto servers = options->value("bootstrap-server");
   auto config = options->value("command-config");
-  if (!servers) return print_with_trace(session, java_error(servers.mistake()));
-  if (!config) return print_with_trace(session, java_error(config.mistake()));
+  if (!servers) return print_with_trace(session, java_error(servers.error()));
+  if (!config) return print_with_trace(session, java_error(config.error()));
   auto admin = make_admin_client(session, **servers, config->value_or(""));
   if (!admin) return print_with_trace(session, admin.error());
   auto done = act(*options, session, (*admin)->cluster);

@@ -118,7 +118,7 @@ Tried<std::optional<int>> check_topics_words(const Command& self, const Options&
         "delete-config option is no longer supported and deprecated since version 4.0. The config will be fully removed in future "
         "releases.\n");
   }
-  if (!options.has("bootstrap-server")) return std::unexpected(illegal_argument("--bootstrap-server must be specified"));
+  if (!options.has("bootstrap-server")) return illegal_argument("--bootstrap-server must be specified");
   if (auto code = check_required_words(self, options, session)) return code;
   return check_words_together(self, options, session);
 }
@@ -131,18 +131,18 @@ Tried<ReplicaAssignment> parse_replica_assignment(std::string_view text) {
     std::vector<std::int32_t> twice;
     for (const std::string& word : split_as_java(list, ':')) {
       auto id = parse_java_int(java_trimmed(word));
-      if (!id) return std::unexpected(number_format(java_trimmed(word)));
+      if (!id) return number_format(java_trimmed(word));
       if (std::ranges::find(replicas, *id) != replicas.end() && std::ranges::find(twice, *id) == twice.end()) twice.push_back(*id);
       replicas.push_back(*id);
     }
     if (!twice.empty()) {
-      return std::unexpected(
-          admin_command_failed(fmt::format("Partition replica lists may not contain duplicate entries: {}", joined(twice))));
+      return 
+          admin_command_failed(fmt::format("Partition replica lists may not contain duplicate entries: {}", joined(twice)));
     }
     assignment[partition] = std::move(replicas);
     if (assignment[partition].size() != assignment[0].size()) {
-      return std::unexpected(admin_operation(
-          fmt::format("Partition {} has different replication factor: [{}]", partition, joined(assignment[partition], ", "))));
+      return admin_operation(
+          fmt::format("Partition {} has different replication factor: [{}]", partition, joined(assignment[partition], ", ")));
     }
     ++partition;
   }
@@ -154,8 +154,8 @@ Tried<std::vector<std::pair<std::string, std::string>>> parse_topic_configs(cons
   for (const std::string& text : texts) {
     std::vector<std::string> pair = split_as_java(text, '=');
     if (pair.size() != 2) {
-      return std::unexpected(illegal_argument(
-          "requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\"."));
+      return illegal_argument(
+          "requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".");
     }
     std::string name(java_trimmed(pair[0]));
     std::erase_if(configs, [&](const auto& known) { return known.first == name; });

@@ -16,10 +16,10 @@ template <class Response, class Request, class Choose>
 Outcome<Answer<Response>> ask_until_answered(Cluster& cluster, std::string_view call, MonotonicNs deadline, const Request& request,
                                              Choose choose, std::int16_t max_version = Request::kMaxVersion) {
   for (int attempt = 0;; ++attempt) {
-    Link* link = ATTEMPT(choose());
+    Link* link = TRY(choose());
     auto answer = link->template ask<Response>(request, max_version);
-    if (answer || !protocol::is_retriable(answer.failure().code)) return answer;
-    ATTEMPT(cluster.back_off(attempt, call, deadline));
+    if (answer || !protocol::is_retriable(answer.error().code)) return answer;
+    TRY(cluster.back_off(attempt, call, deadline));
   }
 }
 

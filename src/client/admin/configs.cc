@@ -30,7 +30,7 @@ Outcome<std::vector<DescribedConfig>> describe_at(Cluster& cluster, std::optiona
   for (const ConfigResource& resource : resources) {
     request.resources.push_back({static_cast<std::int8_t>(resource.type), resource.name, {}});
   }
-  auto answer = ATTEMPT(broker ? ask_broker<protocol::DescribeConfigsResponse>(cluster, *broker, kCall, request)
+  auto answer = TRY(broker ? ask_broker<protocol::DescribeConfigsResponse>(cluster, *broker, kCall, request)
                                : ask_any<protocol::DescribeConfigsResponse>(cluster, kCall, request));
   std::vector<DescribedConfig> described;
   for (const auto& result : answer->results) {
@@ -76,12 +76,12 @@ Outcome<std::vector<DescribedConfig>> describe_configs(Cluster& cluster, const s
   auto add = [&](std::vector<DescribedConfig> more) { std::ranges::move(more, std::back_inserter(all)); };
   for (const ConfigResource& resource : resources) {
     if (auto broker = broker_of(resource)) {
-      add(ATTEMPT(describe_at(cluster, broker, {resource}, synonyms)));
+      add(TRY(describe_at(cluster, broker, {resource}, synonyms)));
     } else {
       of_any.push_back(resource);
     }
   }
-  if (!of_any.empty()) add(ATTEMPT(describe_at(cluster, {}, of_any, synonyms)));
+  if (!of_any.empty()) add(TRY(describe_at(cluster, {}, of_any, synonyms)));
   std::vector<DescribedConfig> ordered;
   for (const ConfigResource& resource : resources) {
     auto found = std::ranges::find(all, resource, &DescribedConfig::resource);
@@ -105,7 +105,7 @@ Outcome<Nothing> alter_configs(Cluster& cluster, const ConfigResource& resource,
     asked.configs.push_back({change.name, static_cast<std::int8_t>(change.operation), change.value});
   }
   auto broker = broker_of(resource);
-  auto answer = ATTEMPT(broker ? ask_broker<protocol::IncrementalAlterConfigsResponse>(cluster, *broker, kCall, request)
+  auto answer = TRY(broker ? ask_broker<protocol::IncrementalAlterConfigsResponse>(cluster, *broker, kCall, request)
                                : ask_controller<protocol::IncrementalAlterConfigsResponse>(cluster, kCall, request));
   for (const auto& result : answer->responses) {
     if (result.error_code != ErrorCode::NONE) return failure_of(result.error_code, result.error_message);
@@ -116,7 +116,7 @@ Outcome<Nothing> alter_configs(Cluster& cluster, const ConfigResource& resource,
 Outcome<std::vector<std::string>> list_config_resources(Cluster& cluster, ConfigResourceType type) {
   protocol::ListConfigResourcesRequest request;
   request.resource_types.push_back(static_cast<std::int8_t>(type));
-  auto answer = ATTEMPT(ask_any<protocol::ListConfigResourcesResponse>(cluster, "listConfigResources", request));
+  auto answer = TRY(ask_any<protocol::ListConfigResourcesResponse>(cluster, "listConfigResources", request));
   if (answer->error_code != ErrorCode::NONE) return failure_of(answer->error_code);
   std::vector<std::string> names;
   for (const auto& resource : answer->config_resources) {

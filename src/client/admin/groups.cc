@@ -76,11 +76,11 @@ template <class T, class Ask>
 Outcome<T> Groups::at_coordinator(const std::string& group, std::string_view call, MonotonicNs deadline, Ask ask) {
   std::string finding = fmt::format("{}(api=FIND_COORDINATOR)", call);
   for (int attempt = 0;; ++attempt) {
-    Link* link = ATTEMPT(cluster_.coordinator(CoordinatorType::group, group, finding, deadline));
+    Link* link = TRY(cluster_.coordinator(CoordinatorType::group, group, finding, deadline));
     Outcome<T> answer = ask(*link);
-    if (answer || !may_pass(answer.failure().code)) return answer;
-    if (has_moved(answer.failure().code) || link->broken()) cluster_.forget_coordinator(CoordinatorType::group, group);
-    ATTEMPT(cluster_.back_off(attempt, call, deadline));
+    if (answer || !may_pass(answer.error().code)) return answer;
+    if (has_moved(answer.error().code) || link->broken()) cluster_.forget_coordinator(CoordinatorType::group, group);
+    TRY(cluster_.back_off(attempt, call, deadline));
   }
 }
 
@@ -93,18 +93,18 @@ void Groups::log_unexpected(std::string_view request, const std::string& group, 
 
 Outcome<std::vector<GroupListing>> Groups::list(const std::vector<std::string>& states,
                                                 const std::vector<std::string>& types, MonotonicNs deadline) {
-  ATTEMPT(cluster_.metadata(std::vector<std::string>(), "findAllBrokers", deadline));
+  TRY(cluster_.metadata(std::vector<std::string>(), "findAllBrokers", deadline));
   std::vector<GroupListing> listings;
   std::set<std::string> seen;
   std::map<std::int32_t, Node> nodes = cluster_.nodes();
   for (const auto& [id, node] : nodes) {
     for (int attempt = 0;; ++attempt) {
-      Link* link = ATTEMPT(cluster_.broker(id, "listGroups", deadline));
+      Link* link = TRY(cluster_.broker(id, "listGroups", deadline));
       protocol::ListGroupsRequest request;
       request.states_filter = states;
       request.types_filter = types;
       auto answer = link->ask<protocol::ListGroupsResponse>(request);
-      Failure failure = answer ? failure_of((*answer)->error_code) : answer.failure();
+      Failure failure = answer ? failure_of((*answer)->error_code) : answer.error();
       if (failure.code == ErrorCode::NONE) {
         for (const auto& group : (*answer)->groups) {
           if (!seen.insert(group.group_id).second) continue;
@@ -113,7 +113,7 @@ Outcome<std::vector<GroupListing>> Groups::list(const std::vector<std::string>& 
         break;
       }
       if (!may_pass(failure.code)) return failure;
-      ATTEMPT(cluster_.back_off(attempt, "listGroups", deadline));
+      TRY(cluster_.back_off(attempt, "listGroups", deadline));
     }
   }
   return listings;
@@ -172,7 +172,7 @@ Outcome<GroupDescription> Groups::describe(const std::string& group, MonotonicNs
         if (link.version_for<protocol::ConsumerGroupDescribeRequest>()) {
           protocol::ConsumerGroupDescribeRequest request;
           request.group_ids = {group};
-          auto answer = ATTEMPT(link.ask<protocol::ConsumerGroupDescribeResponse>(request));
+          auto answer = TRY(link.ask<protocol::ConsumerGroupDescribeResponse>(request));
           if (answer->groups.size() != 1) return failure_of(ErrorCode::UNKNOWN_SERVER_ERROR);
           const auto& found = answer->groups.front();
           if (found.error_code == ErrorCode::NONE) return description_of(found, link.node());
@@ -185,7 +185,7 @@ Outcome<GroupDescription> Groups::describe(const std::string& group, MonotonicNs
         }
         protocol::DescribeGroupsRequest request;
         request.groups = {group};
-        auto answer = ATTEMPT(link.ask<protocol::DescribeGroupsResponse>(request));
+        auto answer = TRY(link.ask<protocol::DescribeGroupsResponse>(request));
         if (answer->groups.size() != 1) return failure_of(ErrorCode::UNKNOWN_SERVER_ERROR);
         const auto& found = answer->groups.front();
         if (found.error_code == ErrorCode::NONE) return description_of(found, link.node());
@@ -200,7 +200,7 @@ Outcome<Nothing> Groups::remove(const std::string& group, MonotonicNs deadline) 
   return at_coordinator<Nothing>(group, "deleteConsumerGroups", deadline, [&](Link& link) -> Outcome<Nothing> {
     protocol::DeleteGroupsRequest request;
     request.groups_names = {group};
-    auto answer = ATTEMPT(link.ask<protocol::DeleteGroupsResponse>(request));
+    auto answer = TRY(link.ask<protocol::DeleteGroupsResponse>(request));
     if (answer->results.size() != 1) return failure_of(ErrorCode::UNKNOWN_SERVER_ERROR);
     ErrorCode code = answer->results.front().error_code;
     if (code == ErrorCode::NONE) return Nothing{};
@@ -217,7 +217,7 @@ Outcome<std::map<GroupPartition, CommittedOffset>> Groups::committed(const std::
     request.groups.emplace_back();
     request.groups.back().group_id = group;
     request.groups.back().topics.reset();
-    auto answer = ATTEMPT(link.ask<protocol::OffsetFetchResponse>(request, kLastWithTopicNames));
+    auto answer = TRY(link.ask<protocol::OffsetFetchResponse>(request, kLastWithTopicNames));
     Offsets offsets;
     auto add = [&](const auto& topics) {
       for (const auto& topic : topics) {
@@ -249,7 +249,7 @@ Outcome<Nothing> Groups::commit(const std::string& group, const std::map<GroupPa
       topic.partitions.back().committed_offset = offset.second;
       topic.partitions.back().committed_metadata = "";
     });
-    auto answer = ATTEMPT(link.ask<protocol::OffsetCommitResponse>(request, kLastWithTopicNames));
+    auto answer = TRY(link.ask<protocol::OffsetCommitResponse>(request, kLastWithTopicNames));
     for (const auto& topic : answer->topics) {
       for (const auto& partition : topic.partitions) {
         if (partition.error_code != ErrorCode::NONE) return failure_of(partition.error_code);
@@ -271,7 +271,7 @@ Outcome<std::map<GroupPartition, ErrorCode>> Groups::remove_offsets(const std::s
       topic.partitions.emplace_back();
       topic.partitions.back().partition_index = key.partition;
     });
-    auto answer = ATTEMPT(link.ask<protocol::OffsetDeleteResponse>(request));
+    auto answer = TRY(link.ask<protocol::OffsetDeleteResponse>(request));
     if (answer->error_code != ErrorCode::NONE) return failure_of(answer->error_code);
     Codes codes;
     for (const auto& topic : answer->topics) {
@@ -285,7 +285,7 @@ Outcome<std::map<GroupPartition, ErrorCode>> Groups::remove_offsets(const std::s
 Outcome<std::vector<std::int32_t>> Groups::partitions_of(const std::string& topic, std::string_view call,
                                                          MonotonicNs deadline) {
   for (int attempt = 0;; ++attempt) {
-    protocol::MetadataResponse metadata = ATTEMPT(cluster_.metadata(std::vector<std::string>{topic}, call, deadline));
+    protocol::MetadataResponse metadata = TRY(cluster_.metadata(std::vector<std::string>{topic}, call, deadline));
     if (metadata.topics.size() != 1) return failure_of(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
     const auto& found = metadata.topics.front();
     if (found.error_code == ErrorCode::NONE) {
@@ -295,7 +295,7 @@ Outcome<std::vector<std::int32_t>> Groups::partitions_of(const std::string& topi
       return partitions;
     }
     if (found.error_code != ErrorCode::LEADER_NOT_AVAILABLE) return failure_of(found.error_code);
-    ATTEMPT(cluster_.back_off(attempt, call, deadline));
+    TRY(cluster_.back_off(attempt, call, deadline));
   }
 }
 
@@ -314,11 +314,11 @@ Outcome<std::map<GroupPartition, FoundOffset>> Groups::offsets_at(const std::map
   std::map<GroupPartition, FoundOffset> found;
   std::map<GroupPartition, std::int64_t> left = timestamps;
   for (int attempt = 0; !left.empty(); ++attempt) {
-    if (attempt > 0) ATTEMPT(cluster_.back_off(attempt - 1, kCall, deadline));
+    if (attempt > 0) TRY(cluster_.back_off(attempt - 1, kCall, deadline));
     std::set<std::string> topics;
     for (const auto& [key, time] : left) topics.insert(key.topic);
     protocol::MetadataResponse metadata =
-        ATTEMPT(cluster_.metadata(std::vector<std::string>(topics.begin(), topics.end()), kCall, deadline));
+        TRY(cluster_.metadata(std::vector<std::string>(topics.begin(), topics.end()), kCall, deadline));
     std::map<std::int32_t, std::map<GroupPartition, std::int64_t>> by_leader;
     for (const auto& topic : metadata.topics) {
       if (topic.error_code == ErrorCode::INVALID_TOPIC_EXCEPTION) return invalid_topic(topic.name.value_or(""), left);
@@ -328,7 +328,7 @@ Outcome<std::map<GroupPartition, FoundOffset>> Groups::offsets_at(const std::map
       }
     }
     for (const auto& [leader, wanted] : by_leader) {
-      Link* link = ATTEMPT(cluster_.broker(leader, "listOffsets(api=LIST_OFFSETS)", deadline));
+      Link* link = TRY(cluster_.broker(leader, "listOffsets(api=LIST_OFFSETS)", deadline));
       protocol::ListOffsetsRequest request;
       request.replica_id = -1;
       using Topic = protocol::ListOffsetsRequest::Topic;
@@ -339,7 +339,7 @@ Outcome<std::map<GroupPartition, FoundOffset>> Groups::offsets_at(const std::map
       });
       auto answer = link->ask<protocol::ListOffsetsResponse>(request);
       if (!answer) {
-        if (!protocol::is_retriable(answer.failure().code)) return answer.failure();
+        if (!protocol::is_retriable(answer.error().code)) return answer.error();
         continue;
       }
       std::vector<std::pair<GroupPartition, ErrorCode>> refused;

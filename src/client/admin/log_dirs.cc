@@ -8,7 +8,7 @@ namespace cordwood::client {
 
 Outcome<std::vector<LogDir>> describe_log_dirs(Cluster& cluster, std::int32_t broker, std::string_view call) {
   protocol::DescribeLogDirsRequest request;  // of all partitions
-  auto answer = ATTEMPT(ask_broker<protocol::DescribeLogDirsResponse>(cluster, broker, call, request));
+  auto answer = TRY(ask_broker<protocol::DescribeLogDirsResponse>(cluster, broker, call, request));
   if (answer->error_code != protocol::ErrorCode::NONE) return failure_of(answer->error_code);
   std::vector<LogDir> directories;
   for (const auto& result : answer->results) {
@@ -33,7 +33,7 @@ Outcome<std::map<PartitionKey, protocol::ErrorCode>> alter_replica_log_dirs(Clus
     directory.path = path;
     for (auto& [topic, partitions] : topics) directory.topics.push_back({topic, std::move(partitions)});
   }
-  auto answer = ATTEMPT(ask_broker<protocol::AlterReplicaLogDirsResponse>(cluster, broker, "alterReplicaLogDirs", request));
+  auto answer = TRY(ask_broker<protocol::AlterReplicaLogDirsResponse>(cluster, broker, "alterReplicaLogDirs", request));
   std::map<PartitionKey, protocol::ErrorCode> codes;
   for (const auto& topic : answer->results) {
     for (const auto& partition : topic.partitions) codes[{topic.topic_name, partition.partition_index}] = partition.error_code;

@@ -14,7 +14,7 @@ Outcome<ByLeader> leaders_of(Cluster& cluster, std::string_view call, const std:
   for (const auto& [topic, partition] : partitions) {
     if (topics.empty() || topics.back() != topic) topics.push_back(topic);
   }
-  auto metadata = ATTEMPT(cluster.metadata(topics, call, deadline));
+  auto metadata = TRY(cluster.metadata(topics, call, deadline));
   ByLeader leaders;
   for (const auto& topic : metadata.topics) {
     for (const auto& partition : topic.partitions) {
@@ -38,14 +38,14 @@ std::map<PartitionKey, Failure> ask_leaders(Cluster& cluster, std::string_view c
   };
   for (int attempt = 0; !open.empty(); ++attempt) {
     auto leaders = leaders_of(cluster, call, open, deadline);
-    if (!leaders) return give_up(leaders.failure());
+    if (!leaders) return give_up(leaders.error());
     for (const auto& [leader, keys] : *leaders) {
       auto link = cluster.broker(leader, call, deadline);
-      if (!link) return give_up(link.failure());
+      if (!link) return give_up(link.error());
       auto answer = ask(**link, keys);
-      if (!answer && protocol::is_retriable(answer.failure().code)) continue;
+      if (!answer && protocol::is_retriable(answer.error().code)) continue;
       for (const PartitionKey& key : keys) {
-        Failure failure = answer ? Failure{ErrorCode::NONE, ""} : answer.failure();
+        Failure failure = answer ? Failure{ErrorCode::NONE, ""} : answer.error();
         if (answer && (*answer)[key] != ErrorCode::NONE) failure = failure_of((*answer)[key]);
         if (protocol::is_retriable(failure.code)) continue;
         outcome[key] = failure;
@@ -54,7 +54,7 @@ std::map<PartitionKey, Failure> ask_leaders(Cluster& cluster, std::string_view c
     }
     if (open.empty()) break;
     auto waited = cluster.back_off(attempt, call, deadline);
-    if (!waited) return give_up(waited.failure());
+    if (!waited) return give_up(waited.error());
   }
   return outcome;
 }

@@ -19,7 +19,7 @@ Outcome<std::vector<Quota>> describe_quotas(Cluster& cluster, const std::vector<
     component.match_type = static_cast<std::int8_t>(match.kind);
     if (match.kind == QuotaMatch::Kind::exact) component.match = match.name;
   }
-  auto answer = ATTEMPT(ask_any<protocol::DescribeClientQuotasResponse>(cluster, "describeClientQuotas", request));
+  auto answer = TRY(ask_any<protocol::DescribeClientQuotasResponse>(cluster, "describeClientQuotas", request));
   if (answer->error_code != ErrorCode::NONE) return failure_of(answer->error_code, answer->error_message);
   std::vector<Quota> quotas;
   if (!answer->entries) return quotas;
@@ -37,7 +37,7 @@ Outcome<Nothing> alter_quotas(Cluster& cluster, const std::vector<std::pair<std:
   auto& entry = request.entries.emplace_back();
   for (const auto& [type, name] : entity) entry.entity.push_back({type, name});
   for (const QuotaChange& change : changes) entry.ops.push_back({change.key, change.value.value_or(0), !change.value});
-  auto answer = ATTEMPT(ask_controller<protocol::AlterClientQuotasResponse>(cluster, "alterClientQuotas", request));
+  auto answer = TRY(ask_controller<protocol::AlterClientQuotasResponse>(cluster, "alterClientQuotas", request));
   for (const auto& result : answer->entries) {
     if (result.error_code != ErrorCode::NONE) return failure_of(result.error_code, result.error_message);
   }
@@ -50,7 +50,7 @@ Outcome<std::vector<ScramUser>> describe_scram(Cluster& cluster, const std::opti
     request.users.emplace();
     for (const std::string& user : *users) request.users->push_back({user});
   }
-  auto answer = ATTEMPT(
+  auto answer = TRY(
       ask_controller<protocol::DescribeUserScramCredentialsResponse>(cluster, "describeUserScramCredentials", request));
   if (answer->error_code != ErrorCode::NONE) return failure_of(answer->error_code, answer->error_message);
   std::vector<ScramUser> found;
@@ -73,7 +73,7 @@ Outcome<Nothing> alter_scram(Cluster& cluster, const std::string& user, const st
     request.upsertions.push_back({user, static_cast<std::int8_t>(one.mechanism), one.iterations, one.salt, one.salted_password});
   }
   for (ScramMechanism mechanism : deleted) request.deletions.push_back({user, static_cast<std::int8_t>(mechanism)});
-  auto answer = ATTEMPT(ask_controller<protocol::AlterUserScramCredentialsResponse>(cluster, "alterUserScramCredentials", request));
+  auto answer = TRY(ask_controller<protocol::AlterUserScramCredentialsResponse>(cluster, "alterUserScramCredentials", request));
   for (const auto& result : answer->results) {
     if (result.error_code != ErrorCode::NONE) return failure_of(result.error_code, result.error_message);
   }

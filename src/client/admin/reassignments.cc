@@ -15,7 +15,7 @@ Outcome<std::map<PartitionKey, Reassignment>> list_reassignments(Cluster& cluste
     request.topics.emplace();
     for (auto& [topic, numbers] : by_topic) request.topics->push_back({topic, std::move(numbers)});
   }
-  auto answer = ATTEMPT(
+  auto answer = TRY(
       ask_controller<protocol::ListPartitionReassignmentsResponse>(cluster, "listPartitionReassignments", request));
   if (answer->error_code != protocol::ErrorCode::NONE) return failure_of(answer->error_code, answer->error_message);
   std::map<PartitionKey, Reassignment> found;
@@ -36,7 +36,7 @@ Outcome<std::map<PartitionKey, Failure>> alter_reassignments(Cluster& cluster, c
     if (request.topics.empty() || request.topics.back().name != key.first) request.topics.push_back({key.first, {}});
     request.topics.back().partitions.push_back({key.second, replicas});
   }
-  auto answer = ATTEMPT(
+  auto answer = TRY(
       ask_controller<protocol::AlterPartitionReassignmentsResponse>(cluster, "alterPartitionReassignments", request));
   if (answer->error_code != protocol::ErrorCode::NONE) return failure_of(answer->error_code, answer->error_message);
   std::map<PartitionKey, Failure> refused;

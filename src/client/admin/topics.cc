@@ -38,7 +38,7 @@ TopicDescription from_metadata(const Topic& topic) {
 }
 
 Outcome<std::vector<TopicDescription>> by_metadata(Cluster& cluster, const std::vector<std::string>& names) {
-  auto metadata = ATTEMPT(cluster.metadata(names, "describeTopics", cluster.deadline()));
+  auto metadata = TRY(cluster.metadata(names, "describeTopics", cluster.deadline()));
   std::vector<TopicDescription> found;
   for (const std::string& name : names) {
     auto topic = std::ranges::find_if(metadata.topics, [&](const auto& each) { return each.name == name; });
@@ -54,7 +54,7 @@ Outcome<std::vector<TopicDescription>> by_metadata(Cluster& cluster, const std::
 }  // namespace
 
 Outcome<std::vector<TopicListing>> list_topics(Cluster& cluster) {
-  auto metadata = ATTEMPT(cluster.metadata({}, "listTopics", cluster.deadline()));
+  auto metadata = TRY(cluster.metadata({}, "listTopics", cluster.deadline()));
   std::vector<TopicListing> topics;
   for (const auto& topic : metadata.topics)
     topics.push_back({topic.name.value_or(""), topic.topic_id, topic.is_internal});
@@ -70,8 +70,8 @@ Outcome<std::vector<TopicDescription>> describe_topics(Cluster& cluster, const s
   std::ranges::sort(request.topics, {}, &protocol::DescribeTopicPartitionsRequest::Topic::name);
   do {
     auto answer = ask_any<protocol::DescribeTopicPartitionsResponse>(cluster, "describeTopicPartitions", request);
-    if (!answer && answer.failure().code == ErrorCode::UNSUPPORTED_VERSION) return by_metadata(cluster, names);
-    if (!answer) return answer.failure();
+    if (!answer && answer.error().code == ErrorCode::UNSUPPORTED_VERSION) return by_metadata(cluster, names);
+    if (!answer) return answer.error();
     for (const auto& topic : (*answer)->topics) {
       if (topic.error_code != ErrorCode::NONE) return failure_of(topic.error_code);
       TopicDescription& description = found[topic.name.value_or("")];
@@ -105,7 +105,7 @@ Outcome<std::vector<TopicDescription>> describe_topics(Cluster& cluster, const s
   request.allow_auto_topic_creation = false;
   request.topics.emplace();
   for (const Uuid& id : ids) request.topics->push_back({id, {}});
-  auto answer = ATTEMPT(ask_any<protocol::MetadataResponse>(cluster, "describeTopicsWithIds", request));
+  auto answer = TRY(ask_any<protocol::MetadataResponse>(cluster, "describeTopicsWithIds", request));
   std::vector<TopicDescription> found;
   for (const auto& topic : answer->topics) {
     if (topic.error_code != ErrorCode::NONE) return failure_of(topic.error_code);
@@ -117,7 +117,7 @@ Outcome<std::vector<TopicDescription>> describe_topics(Cluster& cluster, const s
 Outcome<std::vector<TopicDescription>> describe_wanted_topics(Cluster& cluster,
                                                               const std::function<bool(const TopicListing&)>& wanted) {
   std::vector<std::string> names;
-  for (const TopicListing& topic : ATTEMPT(list_topics(cluster))) {
+  for (const TopicListing& topic : TRY(list_topics(cluster))) {
     if (wanted(topic)) names.push_back(topic.name);
   }
   if (names.empty()) return std::vector<TopicDescription>();
@@ -137,7 +137,7 @@ Outcome<Nothing> create_topic(Cluster& cluster, const NewTopic& topic) {
       topic.assignment.empty() ? topic.replication_factor.value_or(std::int16_t{-1}) : std::int16_t{-1};
   for (const auto& [partition, replicas] : topic.assignment) asked.assignments.push_back({partition, replicas});
   for (const auto& [name, value] : topic.configs) asked.configs.push_back({name, value});
-  auto answer = ATTEMPT(ask_controller<protocol::CreateTopicsResponse>(cluster, "createTopics", request));
+  auto answer = TRY(ask_controller<protocol::CreateTopicsResponse>(cluster, "createTopics", request));
   for (const auto& made : answer->topics) {
     if (made.error_code != ErrorCode::NONE) return failure_of(made.error_code, made.error_message);
   }
@@ -155,7 +155,7 @@ Outcome<Nothing> create_partitions(Cluster& cluster, const std::vector<MoreParti
     asked.assignments.emplace();
     for (const auto& replicas : *topic.assignment) asked.assignments->push_back({replicas});
   }
-  auto answer = ATTEMPT(ask_controller<protocol::CreatePartitionsResponse>(cluster, "createPartitions", request));
+  auto answer = TRY(ask_controller<protocol::CreatePartitionsResponse>(cluster, "createPartitions", request));
   for (const auto& result : answer->results) {
     if (result.error_code != ErrorCode::NONE) return failure_of(result.error_code, result.error_message);
   }
@@ -169,7 +169,7 @@ Outcome<Nothing> delete_topics(Cluster& cluster, const std::vector<std::string>&
     request.topics.push_back({.name = name});  // from version 6 on
     request.topic_names.push_back(name);
   }
-  auto answer = ATTEMPT(ask_controller<protocol::DeleteTopicsResponse>(cluster, "deleteTopics", request));
+  auto answer = TRY(ask_controller<protocol::DeleteTopicsResponse>(cluster, "deleteTopics", request));
   for (const auto& result : answer->responses) {
     if (result.error_code != ErrorCode::NONE) return failure_of(result.error_code, result.error_message);
   }

@@ -205,7 +205,7 @@ Outcome<Nothing> Consumer::update_group(MonotonicNs deadline) {
   if (learnt_.value == 0) return Nothing{};
   auto lay_out = [&](const std::vector<std::string>& topics) { return layout_to_share(topics); };
   for (;;) {
-    switch (ATTEMPT(member_->step(deadline, lay_out))) {
+    switch (TRY(member_->step(deadline, lay_out))) {
       case GroupMember::Step::nothing:
         return Nothing{};
       case GroupMember::Step::must_revoke:
@@ -217,7 +217,7 @@ Outcome<Nothing> Consumer::update_group(MonotonicNs deadline) {
         }
         break;
       case GroupMember::Step::assigned:
-        ATTEMPT(take_assignment(member_->partitions()));
+        TRY(take_assignment(member_->partitions()));
         break;
     }
   }
@@ -257,9 +257,9 @@ Outcome<Nothing> Consumer::update_positions(MonotonicNs deadline) {
   }
   if (!unknown.empty()) {
     auto committed = member_->committed(unknown, deadline);
-    if (!committed && !protocol::is_retriable(committed.failure().code) &&
-        committed.failure().code != ErrorCode::REBALANCE_IN_PROGRESS) {
-      return committed.failure();
+    if (!committed && !protocol::is_retriable(committed.error().code) &&
+        committed.error().code != ErrorCode::REBALANCE_IN_PROGRESS) {
+      return committed.error();
     }
     for (const TopicPartition& partition : unknown) {
       State& state = states_.at(partition);
@@ -291,7 +291,7 @@ Outcome<Nothing> Consumer::update_positions(MonotonicNs deadline) {
     // Its link is free once the fetch on it was answered.
     if (!requests_.contains(leader->id)) by_leader[leader->id].push_back(partition);
   }
-  for (const auto& [node, partitions] : by_leader) ATTEMPT(reset_positions(node, partitions));
+  for (const auto& [node, partitions] : by_leader) TRY(reset_positions(node, partitions));
   return Nothing{};
 }
 
@@ -323,7 +323,7 @@ Outcome<Nothing> Consumer::reset_positions(std::int32_t node, const std::vector<
   }
   auto answer = (*link)->ask<protocol::ListOffsetsResponse>(request);
   if (!answer) {
-    if (!protocol::is_retriable(answer.failure().code)) return answer.failure();
+    if (!protocol::is_retriable(answer.error().code)) return answer.error();
     links_.drop(node);
     return put_off();
   }
@@ -434,7 +434,7 @@ Outcome<Nothing> Consumer::receive(std::int32_t node) {
       auto state = states_.find(partition);
       if (asked == request.partitions.end() || state == states_.end() || state->second.seek_count != asked->second)
         continue;
-      ATTEMPT(take(partition, got, frame));
+      TRY(take(partition, got, frame));
     }
   }
   return Nothing{};
@@ -554,7 +554,7 @@ Outcome<std::int64_t> Consumer::hand_out(const Visitor& visit) {
   for (const TopicPartition& partition : in_java_order(std::move(present), hash_of)) {
     State& state = states_.at(partition);
     while (!state.fetched.empty()) {
-      bool more = ATTEMPT(hand_out_batches(partition, state, state.fetched.front(), visit, count));
+      bool more = TRY(hand_out_batches(partition, state, state.fetched.front(), visit, count));
       if (!more) return count;
       state.fetched.pop_front();
     }
@@ -578,15 +578,15 @@ DurationMs Consumer::until_due(MonotonicNs deadline) const {
 Outcome<std::int64_t> Consumer::poll(DurationMs patience, const Visitor& visit) {
   const MonotonicNs deadline = clock_.monotonic() + to_ns(patience);
   for (;;) {
-    ATTEMPT(update_metadata(deadline));
-    if (subscribed_) ATTEMPT(update_group(deadline));
+    TRY(update_metadata(deadline));
+    if (subscribed_) TRY(update_group(deadline));
     if (options_.auto_commit && member_ && !states_.empty() && clock_.monotonic() >= next_commit_) {
       next_commit_ = clock_.monotonic() + to_ns(options_.auto_commit_interval);
       commit(left_ms(deadline - clock_.monotonic()));
     }
-    ATTEMPT(update_positions(deadline));
+    TRY(update_positions(deadline));
     send_fetches();
-    std::int64_t count = ATTEMPT(hand_out(visit));
+    std::int64_t count = TRY(hand_out(visit));
     metrics_.records_consumed += count;
     if (count > 0) return count;
     if (clock_.monotonic() >= deadline || !cluster_.options().pause({0})) return 0;
@@ -600,7 +600,7 @@ Outcome<std::int64_t> Consumer::poll(DurationMs patience, const Visitor& visit) 
     if (subscribed_) descriptors.push_back(member_->descriptor());
     std::vector<bool> readable = wait_readable(descriptors, until_due(deadline));
     for (std::size_t i = 0; i < nodes.size(); ++i) {
-      if (readable[i]) ATTEMPT(receive(nodes[i]));
+      if (readable[i]) TRY(receive(nodes[i]));
     }
     const DurationNs patience_for_one = to_ns(cluster_.options().request_timeout + options_.fetch_max_wait);
     for (std::int32_t node : nodes) {

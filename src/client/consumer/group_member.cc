@@ -140,7 +140,7 @@ Outcome<GroupMember::Step> GroupMember::join(MonotonicNs deadline) {
   if (!joining_since_) joining_since_ = clock_.monotonic();
   auto found = coordinator(deadline);
   if (!found) {
-    if (is_fatal(found.failure().code)) return found.failure();
+    if (is_fatal(found.error().code)) return found.error();
     not_before_ = clock_.monotonic() + to_ns(options_.retry_backoff);
     return Step::nothing;
   }
@@ -298,7 +298,7 @@ Outcome<GroupMember::Step> GroupMember::heartbeat(MonotonicNs deadline) {
   const MonotonicNs now = clock_.monotonic();
   next_heartbeat_ = now + to_ns(options_.heartbeat_interval);
   auto found = coordinator(deadline);
-  if (!found) return is_fatal(found.failure().code) ? Outcome<Step>(found.failure()) : Outcome<Step>(Step::nothing);
+  if (!found) return is_fatal(found.error().code) ? Outcome<Step>(found.error()) : Outcome<Step>(Step::nothing);
   protocol::HeartbeatRequest request;
   request.group_id = options_.group_id;
   request.generation_id = generation_;
@@ -338,9 +338,9 @@ Outcome<std::map<TopicPartition, Position>> GroupMember::committed(const std::ve
   for (auto& [topic, indexes] : by_topic) request.topics->push_back({topic, indexes});
   for (int attempt = 0;; ++attempt) {
     if (link_ != nullptr) return failure_of(ErrorCode::REBALANCE_IN_PROGRESS);
-    Link* link = ATTEMPT(coordinator(deadline));
+    Link* link = TRY(coordinator(deadline));
     auto answer = link->ask<protocol::OffsetFetchResponse>(request, kNewestOffsetFetch);
-    ErrorCode code = answer ? (*answer)->error_code : answer.failure().code;
+    ErrorCode code = answer ? (*answer)->error_code : answer.error().code;
     std::map<TopicPartition, Position> positions;
     if (answer) {
       for (const auto& topic : (*answer)->topics) {
@@ -355,7 +355,7 @@ Outcome<std::map<TopicPartition, Position>> GroupMember::committed(const std::ve
     if (code == ErrorCode::NONE) return positions;
     if (!protocol::is_retriable(code)) return failure_of(code);
     if (code == ErrorCode::NOT_COORDINATOR || code == ErrorCode::COORDINATOR_NOT_AVAILABLE) lost_coordinator();
-    ATTEMPT(cluster_.back_off(attempt, "offsetFetch", deadline));
+    TRY(cluster_.back_off(attempt, "offsetFetch", deadline));
   }
 }
 
@@ -379,9 +379,9 @@ Outcome<Nothing> GroupMember::commit(const std::map<TopicPartition, Position>& p
   for (int attempt = 0;; ++attempt) {
     // While a join is under way the coordinator would answer behind it.
     if (link_ != nullptr) return failure_of(ErrorCode::REBALANCE_IN_PROGRESS);
-    Link* link = ATTEMPT(coordinator(deadline));
+    Link* link = TRY(coordinator(deadline));
     auto answer = link->ask<protocol::OffsetCommitResponse>(request, kNewestCommit);
-    ErrorCode code = answer ? ErrorCode::NONE : answer.failure().code;
+    ErrorCode code = answer ? ErrorCode::NONE : answer.error().code;
     if (answer) {
       for (const auto& topic : (*answer)->topics) {
         for (const auto& partition : topic.partitions) {
@@ -392,7 +392,7 @@ Outcome<Nothing> GroupMember::commit(const std::map<TopicPartition, Position>& p
     if (code == ErrorCode::NONE) return Nothing{};
     if (!protocol::is_retriable(code)) return failure_of(code);
     if (code == ErrorCode::NOT_COORDINATOR || code == ErrorCode::COORDINATOR_NOT_AVAILABLE) lost_coordinator();
-    ATTEMPT(cluster_.back_off(attempt, "offsetCommit", deadline));
+    TRY(cluster_.back_off(attempt, "offsetCommit", deadline));
   }
 }
 

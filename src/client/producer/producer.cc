@@ -132,7 +132,7 @@ Outcome<Nothing> Producer::begin_transactions() {
   CHECK(!options_.transactional_id.empty() && options_.idempotence, "transactions need an id and idempotence");
   transactions_.emplace(cluster_, options_.transactional_id);
   identity_ =
-      ATTEMPT(transactions_->initialize(options_.transaction_timeout, clock_.monotonic() + to_ns(options_.max_block)));
+      TRY(transactions_->initialize(options_.transaction_timeout, clock_.monotonic() + to_ns(options_.max_block)));
   return Nothing{};
 }
 
@@ -157,7 +157,7 @@ bool Producer::join_transaction(const TopicPartition& partition, Delivery& refus
   refused.failure = transaction_failure_;
   if (refused.failure) return false;
   auto added = transactions_->add(partition, clock_.monotonic() + to_ns(options_.max_block));
-  if (!added) refused.failure = added.failure();
+  if (!added) refused.failure = added.error();
   return added.has_value();
 }
 
@@ -344,7 +344,7 @@ void Producer::send_request(std::int32_t node, std::vector<UnderWay> batches) {
                                       transactions_ ? kNewestTransactionalProduce : kNewestProduceVersion);
   }
   under_way.version = version.value_or(0);
-  Failure failure = link ? failure_of(ErrorCode::UNSUPPORTED_VERSION) : link.failure();
+  Failure failure = link ? failure_of(ErrorCode::UNSUPPORTED_VERSION) : link.error();
   if (version) {
     auto sent = (*link)->connection().send(request, *version);
     if (sent) count_sent(under_way);

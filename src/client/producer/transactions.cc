@@ -32,20 +32,20 @@ template <class Response, class Request>
 Outcome<Response> Transactions::ask(const Request& request, std::int16_t max_version, MonotonicNs deadline) {
   constexpr int kQuickAttempts = 20;
   for (int attempt = 0;; ++attempt) {
-    Link* link = ATTEMPT(cluster_.coordinator(CoordinatorType::transaction, id_, Request::kName, deadline));
+    Link* link = TRY(cluster_.coordinator(CoordinatorType::transaction, id_, Request::kName, deadline));
     auto answer = link->ask<Response>(request, max_version);
-    const ErrorCode code = answer ? coordinators_verdict(answer->message) : answer.failure().code;
+    const ErrorCode code = answer ? coordinators_verdict(answer->message) : answer.error().code;
     if (code == ErrorCode::NONE) return answer->message;
     const bool busy = code == ErrorCode::CONCURRENT_TRANSACTIONS;
     if (busy && attempt < kQuickAttempts && cluster_.options().pause(kWaitForMarkers)) continue;
     if (!busy && !protocol::is_retriable(code)) return failure_of(code);
     cluster_.forget_coordinator(CoordinatorType::transaction, id_);
-    ATTEMPT(cluster_.back_off(attempt, Request::kName, deadline));
+    TRY(cluster_.back_off(attempt, Request::kName, deadline));
   }
 }
 
 Outcome<ProducerIdentity> Transactions::initialize(DurationMs timeout, MonotonicNs deadline) {
-  const Link* any = ATTEMPT(cluster_.any("initProducerId", deadline));
+  const Link* any = TRY(cluster_.any("initProducerId", deadline));
   if (!any->version_for<protocol::EndTxnRequest>()) {
     return Failure{ErrorCode::UNSUPPORTED_VERSION, "The cluster does not support transactions."};
   }
@@ -53,7 +53,7 @@ Outcome<ProducerIdentity> Transactions::initialize(DurationMs timeout, Monotonic
   request.transactional_id = id_;
   request.transaction_timeout_ms = static_cast<std::int32_t>(timeout.value);
   const auto answer =
-      ATTEMPT(ask<protocol::InitProducerIdResponse>(request, protocol::InitProducerIdRequest::kMaxVersion, deadline));
+      TRY(ask<protocol::InitProducerIdResponse>(request, protocol::InitProducerIdRequest::kMaxVersion, deadline));
   identity_ = {answer.producer_id, answer.producer_epoch};
   return identity_;
 }
@@ -65,7 +65,7 @@ Outcome<Nothing> Transactions::add(const TopicPartition& partition, MonotonicNs 
   request.v3_and_below_producer_id = identity_.id;
   request.v3_and_below_producer_epoch = identity_.epoch;
   request.v3_and_below_topics.push_back({partition.topic, {partition.partition.value}});
-  ATTEMPT(ask<protocol::AddPartitionsToTxnResponse>(request, kNewestAddPartitions, deadline));
+  TRY(ask<protocol::AddPartitionsToTxnResponse>(request, kNewestAddPartitions, deadline));
   partitions_.insert(partition);
   return Nothing{};
 }
@@ -76,7 +76,7 @@ Outcome<Nothing> Transactions::end(TransactionEnd how, MonotonicNs deadline) {
                                         .producer_id = identity_.id,
                                         .producer_epoch = identity_.epoch,
                                         .committed = how == TransactionEnd::commit};
-  ATTEMPT(ask<protocol::EndTxnResponse>(request, kNewestEndTransaction, deadline));
+  TRY(ask<protocol::EndTxnResponse>(request, kNewestEndTransaction, deadline));
   partitions_.clear();
   return Nothing{};
 }

@@ -203,7 +203,7 @@ using ChangeLog = Result<void> (*)(const Changing&, storage::PartitionLog&, cons
 
 Result<int> change_directory(const Options& options, Session& outer, std::string_view command, ChangeLog change) {
   const auto config = options.value("config");
-  if (!config) return Error{Errc::invalid, config.mistake().message};
+  if (!config) return Error{Errc::invalid, config.error().message};
   io::OverlayFileSystem overlay(outer.files, outer.clock);
   const bool dry = options.has("dry-run");
   io::FileSystem& files = dry ? static_cast<io::FileSystem&>(overlay) : outer.files;
@@ -262,7 +262,7 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
 
 Result<int> ask_the_broker(const Options& options, Session& session, std::string_view command, const std::string& url) {
   const auto token = options.value("token");
-  if (!token) return Error{Errc::invalid, token.mistake().message};
+  if (!token) return Error{Errc::invalid, token.error().message};
   if (options.has("config")) return Error{Errc::invalid, "--config is for directories: a running broker has its own settings"};
   RunningChange wanted{.command = command,
                        .inspector = TRY(parse_inspector_address(url)),
@@ -280,7 +280,7 @@ Result<int> ask_the_broker(const Options& options, Session& session, std::string
 
 Result<int> change_anywhere(const Options& options, Session& session, std::string_view command, ChangeLog change) {
   const auto url = options.value("inspector");
-  if (!url) return Error{Errc::invalid, url.mistake().message};
+  if (!url) return Error{Errc::invalid, url.error().message};
   if (*url) return ask_the_broker(options, session, command, **url);
   if (options.has("token")) return Error{Errc::invalid, "--token belongs to --inspector"};
   if (options.words().empty()) return Error{Errc::invalid, "a log directory is missing, or --inspector for a running broker"};

@@ -348,7 +348,7 @@ Result<int> explain_directory(const Options& options, Session& outer) {
   const auto at = options.value("at");
   const auto offset = options.long_value("offset");
   if (!config || !at) return Error{Errc::invalid, "an option is given twice"};
-  if (!offset) return Error{Errc::invalid, offset.mistake().message};
+  if (!offset) return Error{Errc::invalid, offset.error().message};
   const auto timestamp = options.value("timestamp");
   if (!timestamp) return Error{Errc::invalid, "an option is given twice"};
   LookupTarget target;

@@ -90,9 +90,9 @@ class Repair {
     const auto config = options_.value("config");
     const auto output_word = options_.value("output");
     const auto quarantine_word = options_.value("quarantine");
-    if (!config) return Error{Errc::invalid, config.mistake().message};
-    if (!output_word) return Error{Errc::invalid, output_word.mistake().message};
-    if (!quarantine_word) return Error{Errc::invalid, quarantine_word.mistake().message};
+    if (!config) return Error{Errc::invalid, config.error().message};
+    if (!output_word) return Error{Errc::invalid, output_word.error().message};
+    if (!quarantine_word) return Error{Errc::invalid, quarantine_word.error().message};
     const std::optional<std::string> output = *output_word;
     quarantine_ = *quarantine_word;
     if (output && quarantine_) return Error{Errc::invalid, "a copy needs no quarantine: --output or --quarantine"};

@@ -10,8 +10,8 @@
 #include "broker/config.h"
 #include "broker/preflight/preflight.h"
 #include "command/session.h"
-#include "io/overlay_file_system.h"
 #include "datadir/session_clock.h"
+#include "io/overlay_file_system.h"
 
 namespace cordwood::broker {
 class Broker;

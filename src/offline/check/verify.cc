@@ -95,10 +95,10 @@ class Verify {
     for (const std::string& word : options_.words()) std::ranges::move(named_paths(session_.files, word), std::back_inserter(places));
     if (places.empty()) return Error{Errc::invalid, "no directory and no file is named"};
     auto threads = options_.int_value("threads");
-    if (!threads) return Error{Errc::invalid, threads.mistake().message};
+    if (!threads) return Error{Errc::invalid, threads.error().message};
     if (threads->has_value() && **threads < 1) return Error{Errc::invalid, "--threads must be 1 or more"};
     const auto config_file = options_.value("config");
-    if (!config_file) return Error{Errc::invalid, config_file.mistake().message};
+    if (!config_file) return Error{Errc::invalid, config_file.error().message};
     for (const io::Path& place : places) add_place(place);
     TRY(look_at_start(*config_file));
     const auto cores = available_cpus();

@@ -47,18 +47,18 @@ Error dump_mistake(const cli::ParseMistake& mistake) {
 
 Result<std::int32_t> dump_number(const cli::Options& options, std::string_view name, std::int32_t otherwise) {
   auto value = options.int_value(name);
-  if (!value && value.mistake().kind == cli::ParseMistake::Kind::conversion) {
+  if (!value && value.error().kind == cli::ParseMistake::Kind::conversion) {
     const std::string cause = fmt::format("java.lang.NumberFormatException: For input string: \"{}\"", options.values(name).front());
     return kafka_error(fmt::format("{}\nCaused by: joptsimple.internal.ReflectionException: {}\nCaused by: {}",
-                                   dump_mistake(value.mistake()).what, cause, cause));
+                                   dump_mistake(value.error()).what, cause, cause));
   }
-  if (!value) return dump_mistake(value.mistake());
+  if (!value) return dump_mistake(value.error());
   return value->value_or(otherwise);
 }
 
 Result<std::string> dump_class(const cli::Options& options, std::string_view name) {
   auto value = options.value(name);
-  if (!value) return dump_mistake(value.mistake());
+  if (!value) return dump_mistake(value.error());
   return value->value_or(std::string(kDumpStringDecoder));
 }
 
@@ -69,7 +69,7 @@ class DumpLog {
 
   Result<void> run() {
     auto files = options_.value("files");
-    if (!files) return dump_mistake(files.mistake());
+    if (!files) return dump_mistake(files.error());
     io::Path here = TRY(session_.files.canonical("."));
     for (const std::string& name : split(**files)) {
       if (session_.interrupted || out_.failed()) break;
@@ -281,7 +281,7 @@ int uncaught(cli::Session& session, std::string_view exception) {
 
 int run_dump_log(const cli::Command&, const cli::Words& words, cli::Session& session) {
   auto options = cli::parse_options(kDumpGrammar, words);
-  if (!options) return uncaught(session, dump_mistake(options.mistake()).what);
+  if (!options) return uncaught(session, dump_mistake(options.error()).what);
   const auto table = [&](std::string_view message) {
     session.err.print("{}\n", message);
     session.err.write(cli::option_table(kDumpGrammar, session.err.columns()));

@@ -251,7 +251,7 @@ class Comparison {
 Result<int> diff_directories(const Options& options, Session& session) {
   if (options.words().size() < 2) return Error{Errc::invalid, "two directories are compared"};
   auto limit = options.long_value("limit");
-  if (!limit) return Error{Errc::invalid, limit.mistake().message};
+  if (!limit) return Error{Errc::invalid, limit.error().message};
   const std::vector<std::string> choices(options.words().begin() + 2, options.words().end());
   std::map<TopicPartition, std::pair<const PartitionOnDisk*, const PartitionOnDisk*>> pairs;
   const DataDirectory a = TRY(open_data_directory(session.files, options.words()[0]));

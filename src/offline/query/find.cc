@@ -70,7 +70,7 @@ struct FindWish {
 // The value of an option of which only one makes sense.
 template <class T>
 Result<T> find_asked(cli::Parsed<T> parsed) {
-  if (!parsed) return Error{Errc::invalid, parsed.mistake().message};
+  if (!parsed) return Error{Errc::invalid, parsed.error().message};
   return *std::move(parsed);
 }
 

@@ -421,7 +421,7 @@ class StatReport {
 
 Result<int> stat_directory(const Options& options, Session& session) {
   const auto top = options.long_value("top");
-  if (!top) return Error{Errc::invalid, top.mistake().message};
+  if (!top) return Error{Errc::invalid, top.error().message};
   const ChosenPartitions chosen = TRY(open_chosen(session, "stat", options.words()));
   PiecePlan plan(session.files, chosen.partitions);
   Progress progress(session, "stat", plan.total());

@@ -8,12 +8,12 @@
 
 #include "record/builder.h"
 #include "record/control_record.h"
-#include "storage/segment/batch_scan.h"
 #include "storage/check/segment_layout.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
-#include "storage/segment/segment_file_name.h"
 #include "storage/index/txn_index_audit.h"
+#include "storage/segment/batch_scan.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
 namespace {

@@ -10,10 +10,10 @@
 
 #include "base/bytes.h"
 #include "base/types.h"
-#include "storage/segment/batch_scan.h"
 #include "storage/index/index_fault.h"
 #include "storage/index/offset_index.h"
 #include "storage/index/time_index.h"
+#include "storage/segment/batch_scan.h"
 
 namespace cordwood::storage {
 

@@ -37,8 +37,8 @@
 #include "io/file_system.h"
 #include "record/batch.h"
 #include "storage/index/index_fault.h"
-#include "storage/producer/producer_state.h"
 #include "storage/index/txn_index.h"
+#include "storage/producer/producer_state.h"
 
 namespace cordwood::storage {
 

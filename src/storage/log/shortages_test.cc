@@ -4,9 +4,9 @@
 
 #include "base/executor.h"
 #include "io/faulty_file_system.h"
+#include "storage/log_testing.h"
 #include "storage/manager/creation_retries.h"
 #include "storage/manager/log_manager.h"
-#include "storage/log_testing.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage::shortages_test {

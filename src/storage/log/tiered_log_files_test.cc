@@ -2,8 +2,8 @@
 // log's line in log-start-offset-checkpoint, so opening and closing the log must change neither.
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
-#include "storage/manager/log_manager.h"
 #include "storage/log_testing.h"
+#include "storage/manager/log_manager.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage::tiered_log_files_test {

@@ -1,4 +1,5 @@
-// storage/manager/creation_retries.h — the partitions whose log could not be created for lack of descriptors or disk space.
+// storage/manager/creation_retries.h — the partitions whose log could not be created for lack of descriptors or disk
+// space.
 //
 // While a shortage lasts, each round hands out only a few partitions, so that thousands of them cost little. Once any
 // creation has succeeded, the next round hands out all of them. Thread safety: safe for all threads.

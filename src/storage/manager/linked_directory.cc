@@ -1,8 +1,8 @@
 #include "storage/manager/linked_directory.h"
 
 #include "storage/checkpoint_file.h"
-#include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
+#include "storage/recovery/damaged_files.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {

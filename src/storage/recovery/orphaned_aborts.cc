@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
+#include "storage/index/txn_index_audit.h"
 #include "storage/segment/resuming_scan.h"
 #include "storage/segment/segment_file_name.h"
-#include "storage/index/txn_index_audit.h"
 
 namespace cordwood::storage {
 namespace {

@@ -10,9 +10,9 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "io/file_system.h"
+#include "storage/index/txn_index_audit.h"
 #include "storage/log_config.h"
 #include "storage/segment/segment.h"
-#include "storage/index/txn_index_audit.h"
 
 namespace cordwood::storage {
 
