@@ -1,6 +1,6 @@
 """cordwood repair on directories that Kafka wrote, read back through a broker with kcat.
 
-src/offline/check/repair_matrix_test.cc covers every position of a fault. These tests cover the commands and a real client.
+src/offline/check/repair_matrix_test.cc covers every position of a fault. These tests add the commands and a client.
 """
 
 import json
