@@ -4,6 +4,9 @@
 // shared pointer keeps the file readable when its segment is deleted meanwhile.
 #pragma once
 
+#include <cerrno>
+#include <cstddef>
+#include <cstdint>
 #include <memory>
 
 #include "base/bytes.h"
@@ -12,6 +15,14 @@
 
 namespace cordwood {
 
+// Whether a read may wait for the disk. Event loops use cached_only.
+enum class ReadMode : std::uint8_t { may_wait, cached_only };
+
+// The error of a cached_only read that would have to wait. It is not a disk failure: repeat the read with may_wait on
+// a thread that may block.
+inline Error would_wait() { return {Errc::limit, "not cached", EAGAIN}; }
+inline bool is_would_wait(const Error& error) { return error.code == Errc::limit && error.sys_errno == EAGAIN; }
+
 class ByteSource {
  public:
   virtual ~ByteSource() = default;
@@ -19,6 +30,20 @@ class ByteSource {
   virtual int native_fd() const = 0;
   // Fills `into` from `position` on and returns how many bytes there were: fewer than asked only at the end of the file.
   virtual Result<std::size_t> read_at(FilePosition position, MutableBytesView into) const = 0;
+
+  // The defaults of the next three methods suit a source that lives in memory.
+
+  // Whether the range can be read or sent without waiting for the disk. This call does not wait. The result is a
+  // snapshot, and some file systems never report a range as cached.
+  virtual bool is_cached(FilePosition /*position*/, ByteCount /*size*/) const { return true; }
+  // Like read_at(), but fails with would_wait() instead of waiting for the disk. A range that extends beyond the end
+  // of the file may fail in the same way.
+  virtual Result<std::size_t> read_at_if_cached(FilePosition position, MutableBytesView into) const {
+    if (!is_cached(position, ByteCount{static_cast<std::int64_t>(into.size())})) return would_wait();
+    return read_at(position, into);
+  }
+  // Blocks until the range is in the page cache. Bytes beyond the end of the file are ignored. Errors: io.
+  virtual Result<void> prefetch(FilePosition /*position*/, ByteCount /*size*/) const { return {}; }
 };
 
 struct FileRange {

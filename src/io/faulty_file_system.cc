@@ -118,6 +118,8 @@ class FaultyMapping final : public MappedFile {
       : inner_(std::move(inner)), plan_(std::move(plan)), path_(std::move(path)) {}
   MutableBytesView bytes() override { return inner_->bytes(); }
   void survive_faults(std::atomic<bool>& faulted) override { inner_->survive_faults(faulted); }
+  bool is_cached(BytesView part) const override { return inner_->is_cached(part); }
+  void recheck_cache() override { inner_->recheck_cache(); }
   Result<void> sync() override {
     return plan_->run(FileCall::sync, path_, [&] { return inner_->sync(); });
   }
@@ -140,6 +142,11 @@ class FaultyFile final : public File {
     if (!failure) return inner_->read_at(position, into);
     if (failure->shape == Fault::Shape::shorten) TRY(inner_->read_at(position, into.first(into.size() / 2)));
     return std::move(failure->error);
+  }
+  // Neither call counts as a read, so a planned fault hits the same read with or without a prefetch.
+  bool is_cached(FilePosition position, ByteCount size) const override { return inner_->is_cached(position, size); }
+  Result<void> prefetch(FilePosition position, ByteCount size) const override {
+    return inner_->prefetch(position, size);
   }
 
   Result<void> write_at(FilePosition position, BytesView bytes) override {

@@ -45,6 +45,11 @@ class MappedFile {
   // this call such an access sets `faulted` instead, and the whole mapping becomes private memory filled with zeros.
   // `faulted` must outlive the mapping. See io/mapping_guard.h.
   virtual void survive_faults(std::atomic<bool>& /*faulted*/) {}
+  // Whether `part` of bytes() can be read without waiting for the disk. Safe for all threads, and does not wait.
+  // A page that was found in memory is assumed to stay there until recheck_cache(), so that repeated lookups cost no
+  // system call.
+  virtual bool is_cached(BytesView /*part*/) const { return true; }
+  virtual void recheck_cache() {}
 };
 
 // An open file. Reads are safe beside one writer. Closing happens in the destructor, which only logs nothing: use

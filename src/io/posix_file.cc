@@ -43,7 +43,8 @@ std::optional<ByteCount> room_on_ext4(int fd) {
 
 class PosixMapping final : public MappedFile {
  public:
-  PosixMapping(void* start, std::size_t size, Path path) : start_(start), size_(size), path_(std::move(path)) {}
+  PosixMapping(void* start, std::size_t size, Path path)
+      : start_(start), size_(size), path_(std::move(path)), resident_({static_cast<const std::byte*>(start), size}) {}
   ~PosixMapping() override {
     guard_.reset();
     if (size_ > 0) ::munmap(start_, size_);
@@ -59,12 +60,15 @@ class PosixMapping final : public MappedFile {
   void survive_faults(std::atomic<bool>& faulted) override {
     if (size_ > 0) guard_.emplace(bytes(), faulted);
   }
+  bool is_cached(BytesView part) const override { return resident_.contains(part); }
+  void recheck_cache() override { resident_.forget(); }
 
  private:
   void* start_;
   std::size_t size_;
   Path path_;
   std::optional<MappingGuard> guard_;
+  mutable ResidentPages resident_;
 };
 
 }  // namespace
@@ -105,13 +109,36 @@ Result<std::size_t> PosixFile::read_at(FilePosition position, MutableBytesView i
   return done;
 }
 
+bool PosixFile::is_cached(FilePosition position, ByteCount size) const {
+  return cache_.is_cached(fd_.get(), position, size);
+}
+
+Result<std::size_t> PosixFile::read_at_if_cached(FilePosition position, MutableBytesView into) const {
+  if (!cache_.try_read(fd_.get(), position, into)) return would_wait();
+  return into.size();
+}
+
+// Reading is the only way to load a range that waits for it, reports errors and works on every file system.
+Result<void> PosixFile::prefetch(FilePosition position, ByteCount size) const {
+  if (is_cached(position, size)) return {};
+  constexpr std::int64_t kChunkBytes = 256 * KiB;
+  ByteVector chunk;
+  for (std::int64_t done = 0; done < size.value; done += kChunkBytes) {
+    chunk.resize(static_cast<std::size_t>(std::min(kChunkBytes, size.value - done)));
+    if (TRY(read_at(position + ByteCount{done}, chunk)) < chunk.size()) break;
+  }
+  return {};
+}
+
 Result<void> PosixFile::write_at(FilePosition position, BytesView bytes) {
+  const FilePosition start = position;
   while (!bytes.empty()) {
     const ssize_t written = retried([&] { return ::pwrite(fd_.get(), bytes.data(), bytes.size(), position.value); });
     if (written <= 0) return write_failed("pwrite", written, path_);
     bytes = bytes.subspan(static_cast<std::size_t>(written));
     position += ByteCount{written};
   }
+  cache_.note_write(start, position);
   return {};
 }
 
@@ -147,6 +174,7 @@ Result<void> PosixFile::write_at(FilePosition position, std::span<const BytesVie
       }
     }
   }
+  cache_.note_write(position, FilePosition{at});
   return {};
 }
 

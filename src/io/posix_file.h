@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "io/file_system.h"
+#include "io/page_cache.h"
 
 namespace cordwood::io {
 
@@ -40,6 +41,9 @@ class PosixFile final : public File {
 
   int native_fd() const override { return fd_.get(); }
   Result<std::size_t> read_at(FilePosition position, MutableBytesView into) const override;
+  bool is_cached(FilePosition position, ByteCount size) const override;
+  Result<std::size_t> read_at_if_cached(FilePosition position, MutableBytesView into) const override;
+  Result<void> prefetch(FilePosition position, ByteCount size) const override;
   Result<void> write_at(FilePosition position, BytesView bytes) override;
   Result<void> write_at(FilePosition position, std::span<const BytesView> pieces) override;
   Result<ByteCount> size() const override;
@@ -57,6 +61,7 @@ class PosixFile final : public File {
  private:
   UniqueFd fd_;
   Path path_;
+  mutable PageCacheProbe cache_;
 };
 
 }  // namespace cordwood::io

@@ -1,0 +1,79 @@
+// Finds out whether parts of a file are in the kernel's page cache, without waiting for the disk. Private to io/.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/types.h"
+
+namespace cordwood::io {
+
+// The page cache checks of one open file. The probe learns from failed system calls which method works:
+//
+//   file system and kernel          try_read()               is_cached()
+//   ext4, XFS, btrfs                preadv2(RWF_NOWAIT)      cachestat
+//   the same before Linux 6.5       preadv2(RWF_NOWAIT)      mincore
+//   overlayfs, NFS, FUSE            mincore, then pread      mincore
+//   tmpfs                           pread                    always true
+//
+// mincore needs a temporary mapping and so costs three system calls. Where it is the only method, the last MiB written
+// through this descriptor is assumed to be cached, which keeps reads at the tail of a log free of them.
+//
+// Thread safety: safe for all threads. Every call must pass the same descriptor.
+class PageCacheProbe {
+ public:
+  // The newest system call that the probe may try.
+  enum class Method : std::uint8_t { cachestat, nowait_read, mincore };
+
+  PageCacheProbe() = default;
+  explicit PageCacheProbe(Method method) : method_(method) {}
+
+  // Whether every page of the range is in memory. Returns false if the kernel cannot say.
+  bool is_cached(int fd, FilePosition position, ByteCount size);
+  // Fills all of `into` from the page cache. Returns false if it cannot, including at the end of the file and after an
+  // I/O error, which is left for a blocking read to report.
+  bool try_read(int fd, FilePosition position, MutableBytesView into);
+  // Records that [from, end) was written through the descriptor.
+  void note_write(FilePosition from, FilePosition end) {
+    if (from.value != written_end_.load(std::memory_order_relaxed)) {
+      written_from_.store(from.value, std::memory_order_relaxed);
+    }
+    written_end_.store(end.value, std::memory_order_relaxed);
+  }
+
+ private:
+  bool was_just_written(FilePosition position, FilePosition end) const;
+  bool last_page_is_loaded(int fd, FilePosition position, FilePosition end);
+  void note_miss(FilePosition end);
+
+  std::atomic<Method> method_{Method::cachestat};
+  std::atomic<bool> is_in_memory_{false};  // the file is on tmpfs
+  // The latest run of consecutive writes.
+  std::atomic<std::int64_t> written_from_{0};
+  std::atomic<std::int64_t> written_end_{0};
+  // Below this position, reads from the disk may be in progress.
+  std::atomic<std::int64_t> loading_end_{0};
+};
+
+// Remembers which pages of a mapping were found in memory, so that each page costs one mincore call.
+// Thread safety: safe for all threads.
+class ResidentPages {
+ public:
+  // `mapping` starts at a page boundary and must outlive this object.
+  explicit ResidentPages(BytesView mapping);
+
+  // Whether all pages of `part`, which lies inside the mapping, were in memory when they were last checked.
+  bool contains(BytesView part);
+  // Makes contains() check every page again.
+  void forget();
+
+ private:
+  const std::byte* start_;
+  int page_shift_;
+  std::vector<std::atomic<std::uint64_t>> seen_;  // one bit per page
+};
+
+}  // namespace cordwood::io
