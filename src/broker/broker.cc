@@ -4,6 +4,7 @@
 #include <future>
 #include <utility>
 
+#include "base/io_pool.h"
 #include "broker/configs/cleaner_options.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/directory_claim.h"
@@ -12,12 +13,12 @@
 #include "broker/groups/coordinator.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
-#include "broker/handlers/parked_fetches.h"
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/log/start_reserve.h"
 #include "broker/preflight/preflight.h"
 #include "broker/transactions/producer_ids.h"
 #include "broker/transactions/producer_ids_in_use.h"
+#include "broker/replication/delayed_operation.h"
 #include "broker/storage_errors.h"
 #include "protocol/header.h"
 
@@ -26,6 +27,8 @@ namespace {
 
 constexpr std::int16_t kApiVersionsKey = 18;
 constexpr DurationMs kReserveInterval{60'000};
+// The default of Kafka's num.io.threads.
+constexpr std::size_t kMaxIoThreads = 8;
 
 std::int16_t security_protocol_number(const std::string& name) {
   if (name == "SSL") return 1;
@@ -89,6 +92,8 @@ Broker::Broker(storage::LogEnvironment environment, Config config)
 Broker::~Broker() {
   // Threads first: each calls into what is destroyed after it.
   if (scratch_) scratch_->worker.stop();
+  if (timer_thread_) timer_thread_->stop();
+  if (io_pool_) io_pool_->stop();
   if (log_mover_) log_mover_->stop();
   if (group_commit_) group_commit_->stop();
   if (logs_) logs_->stop_loading();
@@ -114,16 +119,24 @@ Result<void> Broker::open_directories(const StartOptions& options) {
   storage::LogManagerOptions log_options = log_manager_options(config_);
   if (options.max_open_segments) log_options.max_open_segments = *options.max_open_segments;
   logs_ = TRY(storage::LogManager::open(environment_, std::move(log_options)));
-  background_ = std::make_unique<ThreadExecutor>(clock(), "background");
+  start_executors(options);
   fetch_sessions_ = std::make_unique<FetchSessionCache>(
       static_cast<std::size_t>(std::max(0, config_.max_incremental_fetch_session_cache_slots)), random(), clock());
-  parked_fetches_ = std::make_unique<ParkedFetches>();
-  scratch_ = std::make_unique<HandlerScratch>();
+  delayed_operations_ = std::make_unique<DelayedOperations>();
+  scratch_ = std::make_unique<HandlerScratch>(*io_pool_);
   group_commit_ = std::make_unique<storage::GroupCommit>();
   log_mover_ = std::make_unique<storage::LogMover>(
       environment_, *logs_,
       [this](const TopicPartition& partition, Uuid directory) { controller_->log_moved(partition, directory); });
   return {};
+}
+
+void Broker::start_executors(const StartOptions& options) {
+  background_ = std::make_unique<ThreadExecutor>(clock(), "background");
+  if (options.timer_executor == nullptr) timer_thread_ = std::make_unique<ThreadExecutor>(clock(), "timers");
+  timers_ = timer_thread_ ? timer_thread_.get() : options.timer_executor;
+  io_pool_ = options.io_executor != nullptr ? std::make_unique<IoPool>(*timers_, *options.io_executor)
+                                            : std::make_unique<IoPool>(*timers_, kMaxIoThreads);
 }
 
 Result<void> Broker::open_controller() {
@@ -245,11 +258,14 @@ Result<void> Broker::share_start_reserve() {
 
 Result<void> Broker::shut_down() {
   if (shut_down_.exchange(true)) return {};
+  // Disk work that has begun ends first, so that its requests get their results rather than an error.
   scratch_->worker.stop();
+  if (timer_thread_) timer_thread_->stop();
+  io_pool_->stop();
   log_mover_->stop();
   group_commit_->stop();
   logs_->stop_loading();
-  parked_fetches_->answer_all();
+  delayed_operations_->shut_down();
   groups_->stop();
   auto broker_epoch = controller_->shut_down();
   Result<void> released = share_start_reserve();
@@ -284,7 +300,7 @@ bool Broker::joins(const protocol::Peer& peer, BytesView frame) {
   return scratch_->produce_turns.is_last_staged(peer);
 }
 
-void Broker::disconnected(const protocol::Peer& peer) { parked_fetches_->give_up(peer.connection_id); }
+void Broker::disconnected(const protocol::Peer& peer) { delayed_operations_->disconnect(peer.connection_id); }
 
 std::pair<std::string, std::int32_t> Broker::advertised_for(const protocol::Peer& peer) const {
   if (config_.advertised_listeners) {
@@ -316,15 +332,21 @@ void Broker::log_failed(const storage::PartitionLog& log, const Error& error) {
 
 void Broker::when_flushed(std::shared_ptr<Partition> partition, Executor& loop,
                           std::function<void(const Result<void>&)> then) {
+  when_flushed(std::move(partition), [&loop, then = std::move(then)](const Result<void>& flushed) {
+    loop.post([then, flushed] { then(flushed); });
+  });
+}
+
+void Broker::when_flushed(std::shared_ptr<Partition> partition, std::function<void(const Result<void>&)> then) {
   std::shared_ptr<storage::PartitionLog> log = partition->log();
   group_commit_->when_flushed(
-      log, [this, partition = std::move(partition), &loop, then = std::move(then)](const Result<void>& flushed) {
+      log, [this, partition = std::move(partition), then = std::move(then)](const Result<void>& flushed) {
         if (flushed) {
           partition->on_flushed();
         } else {
           log_failed(*partition->log(), flushed.error());
         }
-        loop.post([then, flushed] { then(flushed); });
+        then(flushed);
       });
 }
 

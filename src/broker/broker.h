@@ -23,15 +23,20 @@
 #include "storage/manager/log_manager.h"
 #include "storage/manager/log_mover.h"
 
+namespace cordwood {
+class IoPool;
+}
+
 namespace cordwood::broker {
 
 namespace groups {
 class Coordinator;
 }
+class DelayedOperations;
 class FetchSessionCache;
-class ParkedFetches;
 class ProducerIdAllocator;
 struct HandlerScratch;
+using ParkedFetches = DelayedOperations;  // an older name
 
 class Broker {
  public:
@@ -43,6 +48,10 @@ class Broker {
     std::function<void(const storage::LoadProgress&)> progress;
     std::function<bool()> stop_requested;
     std::optional<std::size_t> max_open_segments;  // see storage/segment/open_files.h
+    // If set, timers() and the tasks of io_pool() run on these executors instead of on threads of their own, which makes
+    // them deterministic. They must outlive the broker.
+    Executor* timer_executor = nullptr;
+    Executor* io_executor = nullptr;
   };
   // Opens the directories (formatting empty ones), replays metadata, loads logs and takes leadership. When it returns,
   // requests succeed; listening is the caller's. A partition whose log still recovers (partitions().loading() says how
@@ -80,10 +89,16 @@ class Broker {
   FetchSessionCache& fetch_sessions() { return *fetch_sessions_; }
   ProducerIdAllocator& producer_ids() { return *producer_ids_; }
   storage::LogMover& log_mover() { return *log_mover_; }
-  ParkedFetches& parked_fetches() { return *parked_fetches_; }
+  DelayedOperations& delayed_operations() { return *delayed_operations_; }
+  ParkedFetches& parked_fetches() { return *delayed_operations_; }  // an older name
   HandlerScratch& scratch() { return *scratch_; }
-  // For what must not run on a loop: fsync, topic creation, expiry.
+  // One thread for the upkeep of the logs: flushes after a roll, checkpoints, retention. A slow disk delays all of it,
+  // so no request or timer should wait for this thread.
   Executor& background() { return *background_; }
+  // One thread for timers. Its functions must not wait for a disk, or for a lock that is held across I/O.
+  Executor& timers() { return *timers_; }
+  // For the disk work of requests and timers.
+  IoPool& io_pool() { return *io_pool_; }
   // Host and port that a client on this connection is told for this broker.
   std::pair<std::string, std::int32_t> advertised_for(const protocol::Peer& peer) const;
   // Effective log settings of a topic under the present image.
@@ -93,6 +108,8 @@ class Broker {
   // Runs `then` on `loop` once all that the partition's log holds now is on the disk and its high watermark has followed, or
   // with the error of the flush. For acknowledgements that wait for the disk (flush.messages).
   void when_flushed(std::shared_ptr<Partition> partition, Executor& loop, std::function<void(const Result<void>&)> then);
+  // The same without a loop: `then` runs on a flush thread, or before this returns once the broker has shut down.
+  void when_flushed(std::shared_ptr<Partition> partition, std::function<void(const Result<void>&)> then);
   // `stop` is called, once, when the broker cannot go on: the last log directory has failed, or the one of the metadata.
   // On a thread of the broker; the process is expected to end without an orderly stop, as Kafka's does.
   void on_fatal(std::function<void(const std::string& why)> stop);
@@ -105,6 +122,7 @@ class Broker {
  private:
   Broker(storage::LogEnvironment environment, Config config);
   Result<void> open_directories(const StartOptions& options);
+  void start_executors(const StartOptions& options);
   Result<void> open_controller();
   Result<void> load_logs(StartOptions options);
   void log_loaded(const TopicPartition& partition);
@@ -124,12 +142,15 @@ class Broker {
   storage::LogEnvironment environment_;
   Config config_;
   std::unique_ptr<ThreadExecutor> background_;
+  std::unique_ptr<ThreadExecutor> timer_thread_;  // null if StartOptions names an executor for timers
+  Executor* timers_ = nullptr;
+  std::unique_ptr<IoPool> io_pool_;
   std::unique_ptr<storage::LogManager> logs_;
   std::unique_ptr<metadata::Controller> controller_;
   std::unique_ptr<PartitionTable> partitions_;
   std::unique_ptr<FetchSessionCache> fetch_sessions_;
   std::unique_ptr<ProducerIdAllocator> producer_ids_;
-  std::unique_ptr<ParkedFetches> parked_fetches_;
+  std::unique_ptr<DelayedOperations> delayed_operations_;
   std::unique_ptr<HandlerScratch> scratch_;
   std::unique_ptr<groups::Coordinator> groups_;
   std::unique_ptr<storage::GroupCommit> group_commit_;

@@ -2,6 +2,7 @@
 
 #include <stdexcept>
 
+#include "base/io_pool.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
@@ -26,6 +27,7 @@ Config TestBroker::test_config() {
 
 TestBroker::TestBroker(Config config) : config_(std::move(config)), files_(std::make_unique<io::MemFileSystem>(&clock_)) {
   first_ = connect();
+  start_options.io_executor = &loop_;
   start();
 }
 
@@ -56,6 +58,11 @@ void TestBroker::restart() {
   start();
 }
 
+void TestBroker::use_io_threads() {
+  start_options.io_executor = nullptr;
+  restart();
+}
+
 void TestBroker::crash(std::uint64_t seed) {
   auto after = files_->crash_clone(seed);
   broker_.reset();
@@ -78,6 +85,7 @@ std::uint64_t TestBroker::send_body(TestConnection& on, std::int16_t api_key, st
                                     protocol::Payload body) {
   auto sequence = on.send(*broker_, api_key, version, body);
   if (!sequence) fail_test(sequence.error().message());
+  if (start_options.io_executor != nullptr) broker_->io_pool().run_ready();
   return *sequence;
 }
 

@@ -10,8 +10,9 @@
 //   broker.advance({500});
 //   EXPECT_TRUE(waiting.done());
 //
-// The loop runs in the test's thread, whenever the test waits or asks done(); the controller and the background have
-// threads of their own.
+// The loop runs in the test's thread, whenever the test waits or asks done(). So does the I/O pool, which also runs
+// right after a request is sent, unless the test calls use_io_threads(). The controller, the background and the timers
+// have threads of their own.
 #pragma once
 
 #include <cstdint>
@@ -85,6 +86,8 @@ class TestBroker {
 
   // Stops cleanly and starts again on the same files.
   void restart();
+  // Restarts with an I/O pool that has threads, for tests that stall a disk or bring event loops of their own.
+  void use_io_threads();
   // Starts again on what a power cut would leave.
   void crash(std::uint64_t seed = 1);
 

@@ -6,6 +6,7 @@
 #include <condition_variable>
 #include <functional>
 
+#include "base/io_pool.h"
 #include "broker/broker_testing.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/produce.h"
@@ -178,6 +179,7 @@ class Consumer final : public Client {
 
 TEST(DataPathThreads, NoWakeUpIsLost) {
   TestBroker broker;
+  broker.use_io_threads();
   broker.create_topic("t", kPartitions);
   std::vector<std::shared_ptr<Client>> clients;
   // A loop each, so that every pair of them races. Declared after the broker: they end before it.
@@ -206,6 +208,7 @@ TEST(DataPathThreads, NoWakeUpIsLost) {
     EXPECT_TRUE(client->is_done());
     EXPECT_FALSE(client->failed_);
   }
+  broker->io_pool().stop();  // its threads post to the loops
   for (auto& running : loops) running->stop();
   clients.clear();
 }

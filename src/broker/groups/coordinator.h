@@ -3,7 +3,7 @@
 // A group lives in the shard of its __consumer_offsets partition (Java's string hash). A shard has one mutex; records are
 // appended to the internal topic before an answer leaves, and a restart replays them. Answers are given after the
 // shard's lock was released.
-// Threads: safe for all. Timers run on the broker's background executor; they hold the shards weakly.
+// Threads: safe for all. Timers run on the broker's timer thread; they hold the shards weakly.
 #pragma once
 
 #include <functional>

@@ -95,7 +95,7 @@ struct Coordinator::Impl : std::enable_shared_from_this<Impl> {
   template <class Action>
   void in_phase_after(const std::shared_ptr<Shard>& shard, Group& group, DurationMs delay, Action action) {
     std::weak_ptr<Impl> weak = weak_from_this();
-    broker.background().schedule(
+    broker.timers().schedule(
         broker.clock().monotonic() + to_ns(delay),
         [weak, shard, id = group.id(), phase = group.phase, action = std::move(action)]() {
           auto self = weak.lock();

@@ -56,11 +56,11 @@ class CoordinatorTest : public testing::Test {
     return r;
   }
 
-  // Timers run on the background thread in the order of their deadlines: one behind them waits for all that are due.
+  // Timers run on the timer thread in the order of their deadlines: one behind them waits for all that are due.
   void advance(DurationMs by) {
     broker.advance(by);
     std::promise<void> ran;
-    broker->background().schedule(broker.clock().monotonic(), [&] { ran.set_value(); });
+    broker->timers().schedule(broker.clock().monotonic(), [&] { ran.set_value(); });
     ran.get_future().wait();
   }
 

@@ -158,7 +158,7 @@ void Coordinator::Impl::join_new_member(const std::shared_ptr<Shard>& shard, Gro
   // From version 4 on a dynamic member first learns its id; the id is forgotten when it does not come back in time.
   group.pending_members().insert(member_id);
   std::weak_ptr<Impl> weak = weak_from_this();
-  broker.background().schedule(
+  broker.timers().schedule(
       broker.clock().monotonic() + to_ns({request.session_timeout_ms}), [weak, shard, id = group.id(), member_id] {
         auto self = weak.lock();
         if (!self || self->stopped) return;
@@ -657,7 +657,7 @@ void Coordinator::Impl::arm_session_timer(const std::shared_ptr<Shard>& shard, c
   member.session_timer_runs = true;
   member.session_timer_at = member.session_deadline;
   std::weak_ptr<Impl> weak = weak_from_this();
-  broker.background().schedule(member.session_deadline, [weak, shard, group_id, member_id = member.id, at = member.session_timer_at] {
+  broker.timers().schedule(member.session_deadline, [weak, shard, group_id, member_id = member.id, at = member.session_timer_at] {
     auto self = weak.lock();
     if (self && !self->stopped) self->expire_session(shard, group_id, member_id, at);
   });

@@ -267,7 +267,7 @@ protocol::OffsetDeleteResponse Coordinator::delete_offsets(const protocol::Offse
 
 void Coordinator::Impl::arm_expiry() {
   std::weak_ptr<Impl> weak = weak_from_this();
-  broker.background().schedule(broker.clock().monotonic() + to_ns(broker.config().offsets_retention_check_interval_ms),
+  broker.timers().schedule(broker.clock().monotonic() + to_ns(broker.config().offsets_retention_check_interval_ms),
                                [weak] {
                                  auto self = weak.lock();
                                  if (!self || self->stopped) return;

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <span>
 #include <type_traits>
 #include <string>
 #include <vector>
@@ -21,6 +22,7 @@
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/replication/delayed_operation.h"
 #include "broker/replication/partition.h"
 #include "broker/storage_errors.h"
 #include "record/batch.h"
@@ -70,52 +72,68 @@ bool has_one_whole_batch(BytesView records) {
   return first > 0 && whole_batch_at(static_cast<std::size_t>(first)) == 0;
 }
 
-// An answer that waits until the partitions that it names are flushed. Touched on the connection's loop alone.
-class PendingProduce : public std::enable_shared_from_this<PendingProduce> {
+// With acks=0 there is no response, and a failure closes the connection.
+void respond_to_produce(Exchange& exchange, std::int16_t acks, const ProduceResponse& response,
+                        std::optional<ErrorCode> failed) {
+  if (acks != 0) return exchange.answer(response);
+  if (!failed) return exchange.answer_nothing();
+  exchange.close("a produce with acks=0 failed: " + std::string(protocol::name_of(*failed)));
+}
+
+// A response that waits until its partitions are flushed. It has no deadline, because in Kafka the flush is part of the
+// append. The flushes go on if the client disconnects.
+class DelayedProduce final : public DelayedOperation {
  public:
-  // A partition of the answer: where it stands in it.
+  // A partition and its place in the response.
   struct Flush {
     std::shared_ptr<Partition> partition;
     std::size_t topic = 0;
     std::size_t index = 0;
+    bool has_succeeded = false;
   };
 
-  PendingProduce(Exchange exchange, ProduceResponse response, bool is_answered)
-      : exchange_(std::move(exchange)), response_(std::move(response)), is_answered_(is_answered) {}
+  DelayedProduce(Broker& broker, Exchange exchange, std::int16_t acks, ProduceResponse response,
+                 std::optional<ErrorCode> failed, std::vector<Flush> flushes)
+      : DelayedOperation(broker.delayed_operations(), exchange.peer()), exchange_(std::move(exchange)), acks_(acks),
+        response_(std::move(response)), failed_(failed), flushes_(std::move(flushes)), running_(flushes_.size()) {}
 
-  void wait_for(Broker& broker, std::vector<Flush> flushes, std::optional<ErrorCode> failed) {
-    failed_ = failed;
-    missing_ = flushes.size();
-    for (Flush& flush : flushes) {
-      std::shared_ptr<Partition> partition = std::move(flush.partition);
-      broker.when_flushed(std::move(partition), exchange_.loop(),
-                          [self = shared_from_this(), topic = flush.topic, index = flush.index](const Result<void>& flushed) {
-                            self->on_flushed(topic, index, flushed);
-                          });
+  // On the event loop or the request worker.
+  void start_flushes(Broker& broker) {
+    wait();
+    for (Flush& flush : flushes_) {
+      broker.when_flushed(flush.partition, loop(), [this, weak = weak_from_this(), &flush](const Result<void>& flushed) {
+        const auto alive = weak.lock();
+        if (!alive) return;
+        flush.has_succeeded = flushed.has_value();
+        --running_;
+        check();
+      });
     }
   }
 
  private:
-  void on_flushed(std::size_t topic, std::size_t index, const Result<void>& flushed) {
-    if (!flushed) {
-      ProduceResponse::Partition& partition = response_.responses[topic].partition_responses[index];
+  bool is_ready() override { return running_ == 0; }
+
+  void on_complete(Completion completion) override {
+    if (completion == Completion::disconnected) return exchange_.close("disconnected");
+    for (const Flush& flush : flushes_) {
+      if (flush.has_succeeded) continue;
+      ProduceResponse::Partition& partition = response_.responses[flush.topic].partition_responses[flush.index];
       partition.error_code = ErrorCode::KAFKA_STORAGE_ERROR;
       partition.base_offset = -1;
       partition.log_append_time_ms = -1;
       partition.log_start_offset = -1;
       failed_ = ErrorCode::KAFKA_STORAGE_ERROR;
     }
-    if (--missing_ > 0) return;
-    if (is_answered_) return exchange_.answer(response_);
-    if (!failed_) return exchange_.answer_nothing();
-    exchange_.close("a produce with acks=0 failed: " + std::string(protocol::name_of(*failed_)));
+    respond_to_produce(exchange_, acks_, response_, failed_);
   }
 
   Exchange exchange_;
+  std::int16_t acks_;
   ProduceResponse response_;
-  bool is_answered_;  // acks=0 is not
   std::optional<ErrorCode> failed_;
-  std::size_t missing_ = 0;
+  std::vector<Flush> flushes_;
+  std::size_t running_;  // flushes without a result
 };
 
 class ProduceCall final : public StagedProduce {
@@ -157,48 +175,74 @@ class ProduceCall final : public StagedProduce {
     response_.responses.resize(topics);
   }
 
-  // Validates the entries that are left. Returns false if the rest costs too much for an event loop.
-  bool stage() {
-    for (; next_entry_ < scratch_.entries.size(); ++next_entry_) {
-      const ProduceScratch::Entry& entry = scratch_.entries[next_entry_];
-      topic_here_ = entry.response_topic;
-      index_here_ = entry.response_partition;
-      produce(request_.topic_data[entry.topic], request_.topic_data[entry.topic].partition_data[entry.partition],
-              response_.responses[topic_here_].partition_responses[index_here_]);
-      if (needs_worker_) return false;
+  // Validates the entries that are left and hands their batches to the loop's turn, or the call to the request worker.
+  // `self` owns this call.
+  void continue_on_loop(std::shared_ptr<StagedProduce> self) {
+    Executor& loop = exchange_.loop();
+    while (has_entries_left() && !holds_too_much()) {
+      if (stage_next()) continue;
+      return run_on_worker(broker_, loop, [this, self = std::move(self)] { complete_on_worker(); });
     }
-    return true;
+    if (written_ == staged_.size()) return finish();
+    const bool write_at_once = request_.acks == 0;
+    // add() may finish and destroy this call. It also writes at once if holds_too_much() is true.
+    const std::shared_ptr<const protocol::Peer> peer = exchange_.peer_ptr();
+    ProduceTurns& turns = broker_.scratch().produce_turns;
+    turns.add(*peer, std::move(self), exchange_.body().size() + rebuilt_bytes_);
+    if (write_at_once) turns.run(loop);
   }
 
   // Validates and appends whatever is left, and responds.
   void complete_on_worker() {
     is_on_worker_ = true;
     needs_worker_ = false;
-    stage();
-    write_staged();
+    while (has_entries_left()) {
+      stage_next();
+      if (holds_too_much()) write_on_worker();
+    }
+    write_on_worker();
     finish();
   }
-
-  bool has_appends() const { return !staged_.empty(); }
-  bool is_answered() const { return request_.acks != 0; }
-  std::shared_ptr<const protocol::Peer> peer() const { return exchange_.peer_ptr(); }
-  // What it keeps in memory until it is written.
-  std::size_t held_bytes() { return exchange_.body().size() + rebuilt_bytes_; }
 
   void list(std::vector<StagedAppend*>& into) override {
     for (std::size_t i = written_; i < staged_.size(); ++i) into.push_back(&staged_[i]);
   }
 
-  void finish() override {
+  void on_written() override {
+    if (!has_entries_left()) return finish();
+    release_written();
+    continue_on_loop(shared_from_this());
+  }
+
+ private:
+  bool has_entries_left() const { return next_entry_ < scratch_.entries.size(); }
+  // Decompressed batches can be much larger than their frame, so they are written before more are validated.
+  bool holds_too_much() const { return rebuilt_bytes_ >= ProduceTurns::kMostStagedBytes; }
+
+  // Validates the next entry. Returns false, and leaves the entry, if it costs too much for an event loop.
+  bool stage_next() {
+    const ProduceScratch::Entry& entry = scratch_.entries[next_entry_];
+    topic_here_ = entry.response_topic;
+    index_here_ = entry.response_partition;
+    produce(request_.topic_data[entry.topic], request_.topic_data[entry.topic].partition_data[entry.partition],
+            response_.responses[topic_here_].partition_responses[index_here_]);
+    if (needs_worker_) return false;
+    ++next_entry_;
+    return true;
+  }
+
+  void finish() {
     for (Staged& staged : staged_) {
       ProduceResponse::Partition& into = response_.responses[staged.topic].partition_responses[staged.index];
       into.error_code = take(staged, into);
       if (into.error_code != ErrorCode::NONE) failed_ = into.error_code;
     }
-    answer();
+    if (flushes_.empty()) return respond_to_produce(exchange_, request_.acks, response_, failed_);
+    std::make_shared<DelayedProduce>(broker_, std::move(exchange_), request_.acks, std::move(response_), failed_,
+                                     std::move(flushes_))
+        ->start_flushes(broker_);
   }
 
- private:
   // With its place in the answer.
   struct Staged : StagedAppend {
     record::ValidatedBatch validated;
@@ -353,6 +397,7 @@ class ProduceCall final : public StagedProduce {
     if (validated.fault != record::ProduceFault::none) return refuse(partition, records, validated, into);
 
     Staged& staged = staged_.emplace_back();
+    staged.produce = this;
     staged.partition = std::move(located.partition);
     staged.validated = std::move(validated);
     staged.batch = staged.validated.batch;
@@ -360,18 +405,21 @@ class ProduceCall final : public StagedProduce {
     staged.index = index_here_;
     staged.gets_append_time = config.message_timestamp_type == record::TimestampType::log_append_time;
     rebuilt_bytes_ += staged.validated.rebuilt.size();
-    if (rebuilt_bytes_ >= ProduceTurns::kMostStagedBytes) write_staged();
     return ErrorCode::NONE;
   }
 
-  // What was inflated and is larger than its frame does not gather: behind all that is staged on this loop it is written at once.
-  void write_staged() {
-    if (!is_on_worker_) broker_.scratch().produce_turns.run(exchange_.loop());
-    for (; written_ < staged_.size(); ++written_) {
-      Staged& staged = staged_[written_];
+  void write_on_worker() {
+    for (Staged& staged : std::span(staged_).subspan(written_)) {
       staged.appended = staged.partition->append(staged.batch, storage::AppendOrigin::client, storage::DueFlush::by_caller);
-      staged.batch = {};
-      staged.validated.rebuilt = ByteVector();
+    }
+    release_written();
+  }
+
+  // All staged batches are in the log.
+  void release_written() {
+    for (; written_ < staged_.size(); ++written_) {
+      staged_[written_].batch = {};
+      staged_[written_].validated.rebuilt = ByteVector();
     }
     rebuilt_bytes_ = 0;
   }
@@ -479,17 +527,6 @@ class ProduceCall final : public StagedProduce {
     add_node_endpoint(broker_, exchange_.peer(), leader.leader_id, response_.node_endpoints);
   }
 
-  void answer() {
-    if (!flushes_.empty()) {
-      std::make_shared<PendingProduce>(std::move(exchange_), std::move(response_), request_.acks != 0)
-          ->wait_for(broker_, std::move(flushes_), failed_);
-      return;
-    }
-    if (request_.acks != 0) return exchange_.answer(response_);
-    if (!failed_) return exchange_.answer_nothing();
-    exchange_.close("a produce with acks=0 failed: " + std::string(protocol::name_of(*failed_)));
-  }
-
   Broker& broker_;
   Exchange exchange_;
   ScratchPool<ProduceScratch>::Lease lease_;
@@ -510,26 +547,19 @@ class ProduceCall final : public StagedProduce {
   std::vector<Staged> staged_;
   std::size_t written_ = 0;        // so many of them are in the log already
   std::size_t rebuilt_bytes_ = 0;  // of those that are not
-  std::vector<PendingProduce::Flush> flushes_;
+  std::vector<DelayedProduce::Flush> flushes_;
 };
 
 }  // namespace
 
 void handle_produce(Broker& broker, Exchange exchange) {
   Executor& loop = exchange.loop();
-  auto call = std::make_unique<ProduceCall>(broker, std::move(exchange), broker.scratch().produce.take(&loop));
+  auto call = std::make_shared<ProduceCall>(broker, std::move(exchange), broker.scratch().produce.take(&loop));
   if (!call->decode()) return;
   call->begin();
-  if (RequestWorker::is_current_thread() || !call->stage()) {
-    return run_on_worker(broker, loop, [rest = std::shared_ptr(std::move(call))] { rest->complete_on_worker(); });
-  }
-  if (!call->has_appends()) return call->finish();
-  const bool is_answered = call->is_answered();
-  const std::shared_ptr<const protocol::Peer> peer = call->peer();
-  const std::size_t held_bytes = call->held_bytes();
-  ProduceTurns& turns = broker.scratch().produce_turns;
-  turns.add(*peer, std::move(call), held_bytes);
-  if (!is_answered) turns.run(loop);
+  if (RequestWorker::is_current_thread()) return call->complete_on_worker();
+  ProduceCall& started = *call;
+  started.continue_on_loop(std::move(call));
 }
 
 }  // namespace cordwood::broker

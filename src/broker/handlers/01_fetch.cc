@@ -2,23 +2,25 @@
 // topic ids, v15 replica state, v16 leader hints.
 //
 // Answered when min_bytes are there, when something is due (an error, a diverging epoch, data of a closed segment), or when
-// max_wait_ms are over; a fetch that waits is a PendingFetch with a waiter on each partition. What is read stays in its
+// max_wait_ms are over; a fetch that waits is a DelayedFetch with a waiter on each partition. What is read stays in its
 // file: an answer holds ranges. Every code was seen on Apache Kafka 4.4.0. Known difference: we send whole batches only,
 // Kafka cuts the last one off at the limit.
 #include <algorithm>
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "base/io_pool.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/replication/fetch_session.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/fetch_reading.h"
-#include "broker/handlers/parked_fetches.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/scratch.h"
+#include "broker/replication/delayed_operation.h"
 
 namespace cordwood::broker {
 namespace {
@@ -53,51 +55,132 @@ Watched watched(const storage::PartitionLog& log) {
   return {log.high_watermark(), log.last_stable_offset(), log.log_start_offset(), log.log_end_offset()};
 }
 
-// A fetch from its plan to its answer. Lives on its loop; only the waiters are called from elsewhere.
-class PendingFetch final : public ParkedFetch, public std::enable_shared_from_this<PendingFetch> {
+// A fetch from its plan to its response. It goes through these phases:
+//
+//   1. first_pass: reads all partitions within the limits of the response. If that is enough, it responds.
+//   2. waiting: reads again each partition that changes, until there is enough or max_wait_ms have passed.
+//   3. last_pass: reads all partitions within the limits once more, and responds.
+//
+// A read that may wait for the disk goes to the I/O pool, and the phase continues at the same partition when the result
+// arrives. As in Kafka, max_wait_ms does not limit the wait for a disk. Only the waiters run outside the event loop.
+class DelayedFetch final : public DelayedOperation {
  public:
-  PendingFetch(Broker& broker, Exchange exchange, FetchPlan plan, const FetchParams& params)
-      : broker_(broker), exchange_(std::move(exchange)), loop_(exchange_.loop()), plan_(std::move(plan)), params_(params) {}
-
-  void start() {
-    read_all();
-    if (params_.max_wait_ms <= 0 || plan_.partitions.empty() || is_enough()) return answer();
-    park();
-  }
-
-  Executor& loop() const override { return loop_; }
-
-  void give_up() override {
-    if (!exchange_.pending()) return;
-    unpark();
-    exchange_.close("disconnected");
-  }
-
-  void answer_now() override {
-    if (exchange_.pending()) read_all_and_answer();
+  DelayedFetch(Broker& broker, Exchange exchange, FetchPlan plan, const FetchParams& params)
+      : DelayedOperation(broker.delayed_operations(), exchange.peer()), broker_(broker), exchange_(std::move(exchange)),
+        plan_(std::move(plan)), params_(params), readings_(count()) {
+    begin_pass(Phase::first_pass);
   }
 
  private:
+  enum class Phase { first_pass, waiting, last_pass };
+
+  // The result of a read on the I/O pool, and what it was made for.
+  struct DiskRead {
+    std::shared_ptr<Partition> partition;
+    bool has_divergence = false;
+    Result<storage::ReadResult> result;
+  };
+
   std::size_t count() const { return plan_.partitions.size(); }
 
-  // Reads every partition in order within the limits of the whole answer. The first one with data may exceed them, so
-  // that a batch larger than the limits gets through.
-  void read_all() {
-    std::int64_t left = params_.max_bytes;
-    bool empty_so_far = true;
-    readings_.clear();
-    readings_.reserve(count());
-    for (const FetchPartition& asked : plan_.partitions) {
-      FetchBudget budget{ByteCount{left}, empty_so_far};
-      const FetchReading& reading = readings_.emplace_back(read(asked, budget));
-      if (reading.bytes() == 0) continue;
-      empty_so_far = false;
-      left = std::max<std::int64_t>(0, left - reading.bytes());
+  bool is_ready() override {
+    if (is_reading_disk_) return false;
+    if (phase_ == Phase::first_pass) {
+      if (!continue_pass()) return false;
+      if (params_.max_wait_ms <= 0 || plan_.partitions.empty() || is_enough()) return true;
+      begin_waiting();
     }
+    if (phase_ == Phase::waiting) {
+      if (!is_overdue_ && !read_changed()) return false;
+      begin_pass(Phase::last_pass);
+    }
+    return continue_pass();
   }
 
-  FetchReading read(const FetchPartition& asked, FetchBudget budget) {
-    return read_for_fetch(broker_, exchange_, params_.reader, asked, budget);
+  bool on_deadline() override {
+    is_overdue_ = true;
+    return false;
+  }
+
+  void on_complete(Completion completion) override {
+    if (completion == Completion::disconnected) {
+      remove_waiters();
+      return exchange_.close("disconnected");
+    }
+    if (completion == Completion::shut_down) {
+      may_use_pool_ = false;
+      begin_pass(Phase::last_pass);
+      continue_pass();
+    }
+    answer();
+  }
+
+  void begin_pass(Phase phase) {
+    remove_waiters();
+    phase_ = phase;
+    next_ = 0;
+    budget_ = {ByteCount{params_.max_bytes}, true};
+    disk_read_.reset();
+  }
+
+  // Reads the partitions in order within the limits of the whole response. The first one with data may exceed them, so
+  // that a batch larger than the limits gets through. Returns false if it must wait for the I/O pool.
+  bool continue_pass() {
+    for (; next_ < count(); ++next_) {
+      if (!read(next_, budget_)) return false;
+      const std::int64_t bytes = readings_[next_].bytes();
+      if (bytes > 0) budget_ = {ByteCount{std::max<std::int64_t>(0, budget_.max_bytes.value - bytes)}, false};
+    }
+    return true;
+  }
+
+  // Fills readings_[i]. Returns false if the read went to the I/O pool; the caller then repeats the call when the result
+  // has arrived. The checks run again too, so a partition that was deleted meanwhile gets its proper error.
+  bool read(std::size_t i, FetchBudget budget) {
+    const FetchPartition& asked = plan_.partitions[i];
+    FetchReading& reading = readings_[i];
+    reading = {};
+    const std::unique_ptr<DiskRead> disk_read = std::move(disk_read_);
+    const auto options = prepare_fetch_read(broker_, exchange_, params_.reader, asked, budget, reading);
+    if (!options) return true;
+    const auto finish = [&](Result<storage::ReadResult> result) {
+      finish_fetch_read(asked, options->limit, std::move(result), reading);
+      return true;
+    };
+    if (disk_read && disk_read->partition == reading.partition &&
+        disk_read->has_divergence == reading.divergence.has_value()) {
+      return finish(std::move(disk_read->result));
+    }
+    const storage::PartitionLog& log = *reading.partition->log();
+    Result<std::optional<storage::ReadResult>> cached = std::optional<storage::ReadResult>();
+    if (auto read = log.read(*options)) cached = std::optional(std::move(*read)); else cached = read.error();
+    if (!cached) {
+      broker_.log_failed(log, cached.error());
+      return finish(cached.error());
+    }
+    if (*cached) return finish(std::move(**cached));
+    if (may_use_pool_ && read_on_pool(reading, *options)) return false;
+    // The broker is shutting down.
+    return finish(offsets_only(log));
+  }
+
+  // Returns false if the pool has stopped.
+  bool read_on_pool(const FetchReading& reading, const storage::ReadOptions& options) {
+    // The task may outlive this fetch, so it uses `this` only on the loop, after locking `weak`.
+    auto task = [this, weak = weak_from_this(), &broker = broker_, &loop = loop(), partition = reading.partition,
+                 has_divergence = reading.divergence.has_value(), options] {
+      if (weak.expired()) return;
+      DiskRead done{partition, has_divergence, read_from_disk(broker, *partition->log(), options)};
+      loop.post([this, weak, done = std::move(done)]() mutable {
+        const auto alive = weak.lock();
+        if (!alive) return;
+        disk_read_ = std::make_unique<DiskRead>(std::move(done));
+        is_reading_disk_ = false;
+        check();
+      });
+    };
+    is_reading_disk_ = broker_.io_pool().post(reading.partition->read_lane(), std::move(task));
+    return is_reading_disk_;
   }
 
   bool is_enough() const {
@@ -109,75 +192,55 @@ class PendingFetch final : public ParkedFetch, public std::enable_shared_from_th
     return bytes >= params_.min_bytes;
   }
 
-  void park() {
+  void begin_waiting() {
+    phase_ = Phase::waiting;
     changed_ = std::make_unique<std::atomic<bool>[]>(count());
     waiters_.resize(count());
-    parked_ = true;
-    broker_.parked_fetches().add(exchange_.peer().connection_id, shared_from_this());
-    for (std::size_t i = 0; i < count(); ++i) wait_for(i);
-    // What changed between the reading and the waiter's arrival is seen now or never.
-    bool missed_something = false;
     for (std::size_t i = 0; i < count(); ++i) {
+      wait_for(i);
+      // No waiter reports a change between the read and the line above.
       const Partition& partition = *readings_[i].partition;
-      if (partition.check_leader(-1) == ErrorCode::NONE && watched(*partition.log()) == watched(readings_[i].result)) continue;
-      changed_[i] = true;
-      missed_something = true;
+      if (partition.check_leader(-1) != ErrorCode::NONE || watched(*partition.log()) != watched(readings_[i].result)) {
+        changed_[i] = true;
+      }
     }
-    if (missed_something && answer_if_enough()) return;
-    timer_ = loop_.schedule(broker_.clock().monotonic() + to_ns(DurationMs{params_.max_wait_ms}),
-                            [weak = weak_from_this()] {
-                              if (auto self = weak.lock()) self->answer_now();
-                            });
+    set_deadline(broker_.clock().monotonic() + to_ns(DurationMs{params_.max_wait_ms}));
   }
 
   void wait_for(std::size_t i) {
     waiters_[i].partition = readings_[i].partition;
-    waiters_[i].id = readings_[i].partition->add_waiter([weak = weak_from_this(), i] {
-      if (auto self = weak.lock()) self->wake(i);
+    waiters_[i].id = readings_[i].partition->add_waiter([this, weak = weak_from_this(), i] {
+      const auto alive = weak.lock();
+      if (!alive) return;
+      changed_[i] = true;
+      wake();
     });
   }
 
-  // On any thread. However many partitions change, one function at a time is on its way to the loop.
-  void wake(std::size_t i) {
-    changed_[i].store(true);
-    if (wake_posted_.exchange(true)) return;
-    loop_.post([self = shared_from_this()] {
-      self->wake_posted_.store(false);
-      if (self->exchange_.pending()) self->answer_if_enough();
-    });
+  void remove_waiters() {
+    for (const Waiter& waiter : waiters_) waiter.partition->remove_waiter(waiter.id);
+    waiters_.clear();
   }
 
-  // Reads anew what changed, each partition by itself; the answer then reads all within the limits.
-  bool answer_if_enough() {
-    for (std::size_t i = 0; i < count(); ++i) {
+  // Reads the partitions that changed, each as if it were alone. Returns whether it is time for the last pass.
+  bool read_changed() {
+    if (disk_read_ && read_alone(next_)) return true;
+    for (std::size_t i = 0; i < count() && !is_reading_disk_; ++i) {
       if (!changed_[i].exchange(false)) continue;
-      // Waited for before it is read, so that nothing falls in between. A waiter that is still there is replaced.
+      // The waiter is renewed before the read, so that no change falls in between.
       waiters_[i].partition->remove_waiter(waiters_[i].id);
       wait_for(i);
-      readings_[i] = read(plan_.partitions[i], {ByteCount{params_.max_bytes}, true});
-      // Another partition of this name took the place of the one we wait for.
-      bool replaced = readings_[i].partition != waiters_[i].partition;
-      if (readings_[i].is_due() || replaced) {
-        read_all_and_answer();
-        return true;
-      }
+      if (read_alone(i)) return true;
     }
-    if (!is_enough()) return false;
-    read_all_and_answer();
-    return true;
+    return !is_reading_disk_ && is_enough();
   }
 
-  void read_all_and_answer() {
-    unpark();
-    read_all();
-    answer();
-  }
-
-  void unpark() {
-    if (!std::exchange(parked_, false)) return;
-    for (const Waiter& waiter : waiters_) waiter.partition->remove_waiter(waiter.id);
-    if (timer_ != 0) loop_.cancel(timer_);
-    broker_.parked_fetches().remove(exchange_.peer().connection_id, this);
+  // Returns whether this partition alone makes the response due.
+  bool read_alone(std::size_t i) {
+    next_ = i;
+    if (!read(i, {ByteCount{params_.max_bytes}, true})) return false;
+    // Another partition of this name may have replaced the one that has the waiter.
+    return readings_[i].is_due() || readings_[i].partition != waiters_[i].partition;
   }
 
   void answer() {
@@ -256,11 +319,16 @@ class PendingFetch final : public ParkedFetch, public std::enable_shared_from_th
 
   Broker& broker_;
   Exchange exchange_;
-  Executor& loop_;
   FetchPlan plan_;
   FetchParams params_;
   std::vector<FetchReading> readings_;  // parallel to plan_.partitions
-  bool parked_ = false;
+  Phase phase_ = Phase::first_pass;
+  std::size_t next_ = 0;  // the partition that is being read
+  FetchBudget budget_;    // for that partition, in a pass
+  bool is_overdue_ = false;
+  bool may_use_pool_ = true;
+  bool is_reading_disk_ = false;
+  std::unique_ptr<DiskRead> disk_read_;  // for partition next_, until read() takes it
   struct Waiter {
     std::shared_ptr<Partition> partition;
     Partition::WaiterId id = 0;
@@ -268,8 +336,6 @@ class PendingFetch final : public ParkedFetch, public std::enable_shared_from_th
   // Both parallel to them as well. A waiter may still be called after it was removed, so changed_ stays to the end.
   std::vector<Waiter> waiters_;
   std::unique_ptr<std::atomic<bool>[]> changed_;
-  std::atomic<bool> wake_posted_ = false;
-  TimerId timer_ = 0;
 };
 
 // A request that is refused as a whole: every partition with the code of the request.
@@ -355,7 +421,7 @@ void handle_fetch(Broker& broker, Exchange exchange) {
     response.error_code = plan.error;
     return exchange.answer(response);
   }
-  std::make_shared<PendingFetch>(broker, std::move(exchange), std::move(plan), params)->start();
+  std::make_shared<DelayedFetch>(broker, std::move(exchange), std::move(plan), params)->start();
 }
 
 }  // namespace cordwood::broker

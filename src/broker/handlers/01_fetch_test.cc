@@ -3,7 +3,7 @@
 
 #include "broker/broker_testing.h"
 #include "broker/replication/fetch_session.h"
-#include "broker/handlers/parked_fetches.h"
+#include "broker/replication/delayed_operation.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/fetch.h"

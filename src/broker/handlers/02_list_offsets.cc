@@ -4,10 +4,14 @@
 // that this reader may not see yet is answered as "none". After DeleteRecords -3 may still name an offset below the log
 // start, since it looks at segments only (seen on Apache Kafka 4.4.0, like every other answer here).
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "base/io_pool.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
@@ -48,18 +52,20 @@ bool timestamp_is_served(std::int64_t timestamp, std::int16_t version) {
   }
 }
 
-class ListOffsetsCall {
+// Lookups that read only memory are done at once. Searches run on the I/O pool, and the last of them responds.
+class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
  public:
-  ListOffsetsCall(Broker& broker, Exchange& exchange, const ListOffsetsRequest& request)
-      : broker_(broker), exchange_(exchange), request_(request) {}
+  ListOffsetsCall(Broker& broker, Exchange exchange, ListOffsetsRequest request)
+      : broker_(broker), exchange_(std::move(exchange)), request_(std::move(request)) {}
 
   void run() {
     note_duplicates();
     std::set<TopicPartition> answered;
-    ListOffsetsResponse response;
+    response_.topics.reserve(request_.topics.size());
     for (const auto& topic : request_.topics) {
-      auto& answers = response.topics.emplace_back();
+      auto& answers = response_.topics.emplace_back();
       answers.name = topic.name;
+      answers.partitions.reserve(topic.partitions.size());  // searches keep references to the entries
       for (const auto& asked : topic.partitions) {
         TopicPartition name{topic.name, PartitionId{asked.partition_index}};
         bool repeated = duplicates_.contains(name);
@@ -68,9 +74,9 @@ class ListOffsetsCall {
         into.partition_index = asked.partition_index;
         into.error_code = repeated ? ErrorCode::INVALID_REQUEST : look_up(name, asked, into);
       }
-      if (answers.partitions.empty() && !topic.partitions.empty()) response.topics.pop_back();
+      if (answers.partitions.empty() && !topic.partitions.empty()) response_.topics.pop_back();
     }
-    exchange_.answer(response);
+    broker_.io_pool().post_all(std::move(searches_), [self = shared_from_this()] { self->exchange_.answer(self->response_); });
   }
 
  private:
@@ -95,7 +101,6 @@ class ListOffsetsCall {
     if (!located.partition) return located.error;
     Partition& partition = *located.partition;
     if (ErrorCode error = partition.check_leader(asked.current_leader_epoch); error != ErrorCode::NONE) return error;
-    const storage::PartitionLog& log = *partition.log();
 
     switch (asked.timestamp) {
       case kLatest:
@@ -110,10 +115,11 @@ class ListOffsetsCall {
       case kEarliestPendingUpload:
         // Nothing is ever tiered.
         return ErrorCode::NONE;
-      case kMaxTimestamp:
-        return found(partition, log.find_max_timestamp(), into);
       default:
-        return found(partition, log.find_by_timestamp(TimestampMs{asked.timestamp}), into);
+        searches_.push_back({partition.read_lane(), [self = shared_from_this(), held = located.partition, &asked, &into] {
+                               into.error_code = self->search(*held, asked, into);
+                             }});
+        return ErrorCode::NONE;
     }
   }
 
@@ -130,12 +136,14 @@ class ListOffsetsCall {
     if (first && first->start_offset <= start) into.leader_epoch = first->epoch.value;
   }
 
-  ErrorCode found(const Partition& partition, Result<std::optional<storage::FoundRecord>> record,
-                  ListOffsetsResponse::Partition& into) {
-    if (!record) {
-      broker_.log_failed(*partition.log(), record.error());
-      return error_code_of(record.error().code);
-    }
+  ErrorCode search(const Partition& partition, const ListOffsetsRequest::Partition& asked,
+                   ListOffsetsResponse::Partition& into) const {
+    const storage::PartitionLog& log = *partition.log();
+    const Result<std::optional<storage::FoundRecord>> record =
+        asked.timestamp == kMaxTimestamp ? log.find_max_timestamp() : log.find_by_timestamp(TimestampMs{asked.timestamp});
+    if (!record) broker_.log_failed(log, record.error());
+    if (ErrorCode error = recheck_leader(broker_, partition, asked.current_leader_epoch); error != ErrorCode::NONE) return error;
+    if (!record) return error_code_of(record.error().code);
     if (!*record || (*record)->offset >= visible_end(partition)) return ErrorCode::NONE;
     into.offset = (*record)->offset.value;
     into.timestamp = (*record)->timestamp.value;
@@ -144,8 +152,10 @@ class ListOffsetsCall {
   }
 
   Broker& broker_;
-  Exchange& exchange_;
-  const ListOffsetsRequest& request_;
+  Exchange exchange_;
+  const ListOffsetsRequest request_;
+  ListOffsetsResponse response_;
+  std::vector<IoPool::Task> searches_;
   std::set<TopicPartition> duplicates_;
 };
 
@@ -166,7 +176,7 @@ void handle_list_offsets(Broker& broker, Exchange exchange) {
   if (!RequestWorker::is_current_thread() && searches_a_log(request)) {
     return run_on_worker(broker, std::move(exchange), handle_list_offsets);
   }
-  ListOffsetsCall(broker, exchange, request).run();
+  std::make_shared<ListOffsetsCall>(broker, std::move(exchange), std::move(request))->run();
 }
 
 }  // namespace cordwood::broker

@@ -4,8 +4,12 @@
 // waits until all replicas have done the same; with a replica set of one that is at once, so TimeoutMs never matters.
 // The answer waits for the checkpoint of the log starts: no crash brings the records back.
 #include <map>
+#include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "base/io_pool.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
@@ -22,17 +26,13 @@ using protocol::DeleteRecordsResponse;
 using protocol::ErrorCode;
 
 constexpr std::int64_t kToHighWatermark = -1;
+// Its address is the lane of the I/O pool that writes the checkpoints.
+constexpr char kLogStartCheckpointLane = 0;
 
-ErrorCode delete_records(Broker& broker, const Exchange& exchange, const TopicPartition& name, std::int64_t offset,
-                         std::int64_t& low_watermark) {
-  if (authorise(exchange, Operation::remove, Resource::topic, name.topic) == Verdict::denied) {
-    return ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-  }
-  Located located = locate(broker, name.topic, name.partition);
-  if (!located.partition) return located.error;
-  Partition& partition = *located.partition;
-  if (metadata::is_internal_topic(name.topic)) return ErrorCode::INVALID_TOPIC_EXCEPTION;
-  if (ErrorCode error = partition.check_leader(-1); error != ErrorCode::NONE) return error;
+// May wait for the disk.
+ErrorCode delete_records(Broker& broker, Partition& partition, std::int64_t offset, std::int64_t& low_watermark) {
+  if (metadata::is_internal_topic(partition.name().topic)) return ErrorCode::INVALID_TOPIC_EXCEPTION;
+  if (ErrorCode error = recheck_leader(broker, partition, -1); error != ErrorCode::NONE) return error;
   storage::PartitionLog& log = *partition.log();
   storage::LogConfig config = log.config();
   if (config.cleanup_compact && !config.cleanup_delete) return ErrorCode::POLICY_VIOLATION;
@@ -58,6 +58,20 @@ void refuse_those_offline(Broker& broker, DeleteRecordsResponse& response) {
   }
 }
 
+struct DeleteRecordsCall {
+  Exchange exchange;
+  DeleteRecordsResponse response;
+};
+
+void checkpoint_and_respond(Broker& broker, DeleteRecordsCall& call) {
+  // The records are gone in any case, and on a full disk that is what makes room.
+  if (const Result<void> written = broker.logs().write_checkpoints(); !written) {
+    broker.logger().warn("a crash may bring deleted records back: {}", written.error().message());
+    refuse_those_offline(broker, call.response);
+  }
+  call.exchange.answer(call.response);
+}
+
 }  // namespace
 
 void handle_delete_records(Broker& broker, Exchange exchange) {
@@ -68,26 +82,30 @@ void handle_delete_records(Broker& broker, Exchange exchange) {
   for (const auto& topic : request.topics) {
     for (const auto& partition : topic.partitions) asked[topic.name][partition.partition_index] = partition.offset;
   }
-  DeleteRecordsResponse response;
+  const auto call = std::make_shared<DeleteRecordsCall>(DeleteRecordsCall{std::move(exchange), {}});
+  std::vector<IoPool::Task> deletions;
+  // Reserved, because the deletions keep references to the entries of the response.
+  call->response.topics.reserve(asked.size());
   for (const auto& [topic, partitions] : asked) {
-    auto& answers = response.topics.emplace_back();
+    auto& answers = call->response.topics.emplace_back();
     answers.name = topic;
+    answers.partitions.reserve(partitions.size());
+    const bool denied = authorise(call->exchange, Operation::remove, Resource::topic, topic) == Verdict::denied;
     for (const auto& [index, offset] : partitions) {
       auto& answer = answers.partitions.emplace_back();
       answer.partition_index = index;
       answer.low_watermark = -1;
-      answer.error_code =
-          delete_records(broker, exchange, {topic, PartitionId{index}}, offset, answer.low_watermark);
+      const Located located =
+          denied ? Located{nullptr, ErrorCode::TOPIC_AUTHORIZATION_FAILED} : locate(broker, topic, PartitionId{index});
+      answer.error_code = located.error;
+      if (!located.partition) continue;
+      deletions.push_back({located.partition->write_lane(), [&broker, call, &answer, held = located.partition, to = offset] {
+                             answer.error_code = delete_records(broker, *held, to, answer.low_watermark);
+                           }});
     }
   }
-  auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  broker.background().post([&broker, waiting, response = std::move(response)]() mutable {
-    // The records are gone in any case, and on a full disk that is what makes room.
-    if (const Result<void> written = broker.logs().write_checkpoints(); !written) {
-      broker.logger().warn("a crash may bring deleted records back: {}", written.error().message());
-      refuse_those_offline(broker, response);
-    }
-    waiting->answer(response);
+  broker.io_pool().post_all(std::move(deletions), [&broker, call] {
+    broker.io_pool().post(&kLogStartCheckpointLane, [&broker, call] { checkpoint_and_respond(broker, *call); });
   });
 }
 

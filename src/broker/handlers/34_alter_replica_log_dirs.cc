@@ -3,8 +3,11 @@
 // Each partition is to lie in the log directory that it is named under. The answer says that the move has begun; how far it
 // is DescribeLogDirs tells (is_future_key). To name the directory where the partition lies gives an earlier move up.
 #include <map>
+#include <memory>
 #include <string>
+#include <utility>
 
+#include "base/io_pool.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
@@ -46,9 +49,8 @@ ErrorCode move(Broker& broker, const std::string& path, const TopicPartition& na
   }
 }
 
-}  // namespace
-
-void handle_alter_replica_log_dirs(Broker& broker, Exchange exchange) {
+// May wait for the disk.
+void alter_replica_log_dirs(Broker& broker, Exchange& exchange) {
   AlterReplicaLogDirsRequest request;
   if (!exchange.decode(request)) return;
   const bool denied = authorise(exchange, Operation::alter, Resource::cluster, kClusterResource) == Verdict::denied;
@@ -70,6 +72,14 @@ void handle_alter_replica_log_dirs(Broker& broker, Exchange exchange) {
     }
   }
   exchange.answer(response);
+}
+
+}  // namespace
+
+void handle_alter_replica_log_dirs(Broker& broker, Exchange exchange) {
+  broker.io_pool().post(&broker.log_mover(), [&broker, waiting = std::make_shared<Exchange>(std::move(exchange))] {
+    alter_replica_log_dirs(broker, *waiting);
+  });
 }
 
 }  // namespace cordwood::broker

@@ -1,7 +1,7 @@
 // DescribeLogDirs (key 35), versions 1-5: v2 flexible, v3 top-level error, v4 total and usable bytes, v5 cordoned flag.
 //
-// Every directory of log.dirs with the partitions asked for: null asks for all, an empty list for none. Runs in the
-// background, since a sick disk may take its time to tell its space.
+// Every directory of log.dirs with the partitions asked for: null asks for all, an empty list for none. Runs on the
+// I/O pool, since a sick disk may take its time to tell its space.
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 
+#include "base/io_pool.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
@@ -21,6 +22,9 @@ namespace {
 using protocol::DescribeLogDirsRequest;
 using protocol::DescribeLogDirsResponse;
 using protocol::ErrorCode;
+
+// Its address is this API's lane of the I/O pool.
+constexpr char kDescribeLogDirsLane = 0;
 
 // Nothing: all partitions.
 using Wanted = std::optional<std::set<TopicPartition>>;
@@ -110,7 +114,7 @@ void handle_describe_log_dirs(Broker& broker, Exchange exchange) {
     return exchange.answer(response);
   }
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  broker.background().post([&broker, request, waiting] {
+  broker.io_pool().post(&kDescribeLogDirsLane, [&broker, request, waiting] {
     DescribeLogDirsResponse response;
     describe(broker, *request, response);
     respond_within_limit(broker, *waiting, response);

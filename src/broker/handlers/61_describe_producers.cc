@@ -1,4 +1,11 @@
 // DescribeProducers (key 61), version 0: the idempotent producers that a partition's log knows, and their open transactions.
+#include <atomic>
+#include <memory>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "base/io_pool.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
@@ -16,18 +23,34 @@ using protocol::ErrorCode;
 // A producer takes 37 bytes in the response.
 constexpr std::size_t kMaxDescribedProducers = kMaxResponseBytes / 37;
 
-void describe(Broker& broker, const Exchange& exchange, const std::string& topic, DescribeProducersResponse::Partition& answer) {
+struct DescribeProducersCall {
+  explicit DescribeProducersCall(Exchange from) : exchange(std::move(from)) {}
+
+  Exchange exchange;
+  DescribeProducersResponse response;
+  std::atomic<std::size_t> producers = 0;  // in all partitions so far
+};
+
+// Returns null, and sets the error in `answer`, if the partition cannot be described.
+std::shared_ptr<Partition> find_described(Broker& broker, const Exchange& exchange, const std::string& topic,
+                                          DescribeProducersResponse::Partition& answer) {
   if (authorise(exchange, Operation::read, Resource::topic, topic) == Verdict::denied) {
     answer.error_code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-    return;
+    return nullptr;
   }
   const Located located = locate(broker, topic, PartitionId{answer.partition_index});
   answer.error_code = located.partition ? located.partition->check_leader(-1) : located.error;
   if (answer.error_code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION && !broker.image()->topic(topic)) {
     answer.error_message = "This server does not host this topic-partition.";
   }
-  if (answer.error_code != ErrorCode::NONE) return;
-  const auto producers = located.partition->log()->active_producers();
+  return answer.error_code == ErrorCode::NONE ? located.partition : nullptr;
+}
+
+// Takes the log's append lock, which a roll holds across disk I/O.
+void list_producers(DescribeProducersCall& call, const Partition& partition, DescribeProducersResponse::Partition& answer) {
+  if (call.producers > kMaxDescribedProducers) return;
+  const auto producers = partition.log()->active_producers();
+  if ((call.producers += producers.size()) > kMaxDescribedProducers) return;
   answer.active_producers.reserve(producers.size());
   for (const storage::ProducerEntry& producer : producers) {
     auto& entry = answer.active_producers.emplace_back();
@@ -45,20 +68,32 @@ void describe(Broker& broker, const Exchange& exchange, const std::string& topic
 void handle_describe_producers(Broker& broker, Exchange exchange) {
   DescribeProducersRequest request;
   if (!exchange.decode(request)) return;
-  DescribeProducersResponse response;
-  std::size_t producers = 0;
+  const auto call = std::make_shared<DescribeProducersCall>(std::move(exchange));
+  // A request may name a partition many times; it still gets one task.
+  std::unordered_map<std::shared_ptr<Partition>, std::vector<DescribeProducersResponse::Partition*>> answers_of;
+  // Reserved, because the listings keep references to the entries of the response.
+  call->response.topics.reserve(request.topics.size());
   for (const auto& topic : request.topics) {
-    auto& answers = response.topics.emplace_back();
+    auto& answers = call->response.topics.emplace_back();
     answers.name = topic.name;
+    answers.partitions.reserve(topic.partition_indexes.size());
     for (std::int32_t index : topic.partition_indexes) {
       auto& answer = answers.partitions.emplace_back();
       answer.partition_index = index;
-      describe(broker, exchange, topic.name, answer);
-      producers += answer.active_producers.size();
-      if (producers > kMaxDescribedProducers) return reject_large_response(broker, exchange);
+      const std::shared_ptr<Partition> partition = find_described(broker, call->exchange, topic.name, answer);
+      if (partition) answers_of[partition].push_back(&answer);
     }
   }
-  respond_within_limit(broker, exchange, response);
+  std::vector<IoPool::Task> listings;
+  for (auto& [partition, answers] : answers_of) {
+    listings.push_back({partition->read_lane(), [call, held = partition, entries = std::move(answers)] {
+                          for (auto* answer : entries) list_producers(*call, *held, *answer);
+                        }});
+  }
+  broker.io_pool().post_all(std::move(listings), [&broker, call] {
+    if (call->producers > kMaxDescribedProducers) return reject_large_response(broker, call->exchange);
+    respond_within_limit(broker, call->exchange, call->response);
+  });
 }
 
 }  // namespace cordwood::broker

@@ -1,6 +1,7 @@
 #include "broker/handlers/fetch_reading.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "broker/authorizer.h"
 #include "broker/handlers/partition_lookup.h"
@@ -47,28 +48,28 @@ ErrorCode check_divergence(const storage::PartitionLog& log, const FetchPartitio
 
 }  // namespace
 
-FetchReading read_for_fetch(Broker& broker, const Exchange& exchange, const FetchReader& reader,
-                            const FetchPartition& asked, FetchBudget budget) {
-  FetchReading reading;
+std::optional<storage::ReadOptions> prepare_fetch_read(Broker& broker, const Exchange& exchange, const FetchReader& reader,
+                                                       const FetchPartition& asked, FetchBudget budget,
+                                                       FetchReading& reading) {
   Located located = reader.by_topic_id ? locate(broker, asked.key.topic_id, asked.key.partition)
                                        : locate(broker, asked.key.topic, asked.key.partition);
-  reading.partition = located.partition;
+  reading.partition = std::move(located.partition);
   reading.error = located.error;
-  if (!reading.partition) return reading;
+  if (!reading.partition) return std::nullopt;
   const Partition& partition = *reading.partition;
   if (!reader.is_follower() &&
       authorise(exchange, Operation::read, Resource::topic, partition.name().topic) == Verdict::denied) {
     reading.error = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-    return reading;
+    return std::nullopt;
   }
   // Kafka has no answer for a negative size but its code for "unknown".
   reading.error = asked.max_bytes < 0 ? ErrorCode::UNKNOWN_SERVER_ERROR
                                       : may_read(partition, reader, asked.current_leader_epoch);
-  if (reading.error != ErrorCode::NONE) return reading;
+  if (reading.error != ErrorCode::NONE) return std::nullopt;
 
   const storage::PartitionLog& log = *partition.log();
   reading.error = check_divergence(log, asked, reading.divergence);
-  if (reading.error != ErrorCode::NONE) return reading;
+  if (reading.error != ErrorCode::NONE) return std::nullopt;
 
   storage::ReadOptions options;
   options.from = Offset{asked.fetch_offset};
@@ -83,16 +84,40 @@ FetchReading read_for_fetch(Broker& broker, const Exchange& exchange, const Fetc
     options.max_bytes = {};
     options.at_least_one_batch = false;
   }
+  return options;
+}
+
+Result<storage::ReadResult> read_from_disk(Broker& broker, const storage::PartitionLog& log,
+                                           const storage::ReadOptions& options) {
   Result<storage::ReadResult> read = log.read(options);
   if (!read) {
-    reading.error = error_code_of(read.error().code);
     broker.log_failed(log, read.error());
-    return reading;
+  } else if (const FileRange& range = read->range; range.size.value > 0) {
+    // If this fails, sending the range fails too and closes the connection.
+    std::ignore = range.source->prefetch(range.position, range.size);
+  }
+  return read;
+}
+
+storage::ReadResult offsets_only(const storage::PartitionLog& log) {
+  storage::ReadResult result;
+  // In ascending order, so that a concurrent append cannot make one exceed the next.
+  result.log_start_offset = log.log_start_offset();
+  result.last_stable_offset = log.last_stable_offset();
+  result.high_watermark = log.high_watermark();
+  result.log_end_offset = log.log_end_offset();
+  return result;
+}
+
+void finish_fetch_read(const FetchPartition& asked, storage::ReadLimit limit, Result<storage::ReadResult> read,
+                       FetchReading& reading) {
+  if (!read) {
+    reading.error = error_code_of(read.error().code);
+    return;
   }
   reading.result = std::move(*read);
-  reading.visible_end = visible_end(reading.result, options.limit);
+  reading.visible_end = visible_end(reading.result, limit);
   reading.in_closed_segment = reading.result.in_older_segment && Offset{asked.fetch_offset} < reading.visible_end;
-  return reading;
 }
 
 }  // namespace cordwood::broker

@@ -45,7 +45,22 @@ struct FetchBudget {
   bool at_least_one_batch = false;
 };
 
-FetchReading read_for_fetch(Broker& broker, const Exchange& exchange, const FetchReader& reader,
-                            const FetchPartition& asked, FetchBudget budget);
+// Finds and checks a partition without waiting for a disk. `reading` must be empty. Returns how to read the log of
+// `reading.partition`, or nullopt if `reading` has an error and is complete.
+std::optional<storage::ReadOptions> prepare_fetch_read(Broker& broker, const Exchange& exchange, const FetchReader& reader,
+                                                       const FetchPartition& asked, FetchBudget budget,
+                                                       FetchReading& reading);
+
+// Reads the log and loads the records into the page cache, so that sending them does not wait. Reports a failure to the
+// broker. This may wait for the disk, so it runs on the I/O pool.
+Result<storage::ReadResult> read_from_disk(Broker& broker, const storage::PartitionLog& log,
+                                           const storage::ReadOptions& options);
+
+// A result with the offsets of the log and no records.
+storage::ReadResult offsets_only(const storage::PartitionLog& log);
+
+// Completes `reading` with the outcome of the read that prepare_fetch_read() asked for.
+void finish_fetch_read(const FetchPartition& asked, storage::ReadLimit limit, Result<storage::ReadResult> read,
+                       FetchReading& reading);
 
 }  // namespace cordwood::broker

@@ -37,6 +37,13 @@ Located locate(Broker& broker, Uuid topic_id, PartitionId partition) {
   return {nullptr, why_not_here(broker, topic->name, partition, state->second)};
 }
 
+ErrorCode recheck_leader(Broker& broker, const Partition& partition, std::int32_t current_epoch) {
+  const ErrorCode error = partition.check_leader(current_epoch);
+  if (error == ErrorCode::NONE) return error;
+  const Located located = locate(broker, partition.name().topic, partition.name().partition);
+  return located.partition ? error : located.error;
+}
+
 LeaderHint leader_hint(Broker& broker, const TopicPartition& partition) {
   auto image = broker.image();
   const metadata::PartitionState* state = image->partition(partition);

@@ -27,6 +27,10 @@ Located locate(Broker& broker, std::string_view topic, PartitionId partition);
 // Likewise; UNKNOWN_TOPIC_ID (100) for an id that no topic has.
 Located locate(Broker& broker, Uuid topic_id, PartitionId partition);
 
+// For a request that has waited since it found `partition`: NONE if this broker still leads it, and otherwise the error
+// that a new request would get.
+protocol::ErrorCode recheck_leader(Broker& broker, const Partition& partition, std::int32_t current_epoch);
+
 // Who leads, for a client that asked the wrong broker (KIP-951).
 struct LeaderHint {
   std::int32_t leader_id = -1;

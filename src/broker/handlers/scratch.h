@@ -33,6 +33,8 @@ void release_if_large(ProduceScratch& scratch);
 void release_if_large(protocol::FetchRequest& request);
 
 struct HandlerScratch {
+  explicit HandlerScratch(IoPool& io_pool) : produce_turns(io_pool) {}
+
   ScratchPool<ProduceScratch> produce;
   ScratchPool<protocol::FetchRequest> fetch;
   ProduceTurns produce_turns;  // goes before the pool, to which what is staged gives back

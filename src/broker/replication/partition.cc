@@ -9,6 +9,14 @@ namespace cordwood::broker {
 
 using protocol::ErrorCode;
 
+namespace {
+
+bool added_records(const Partition::Appended& appended) {
+  return appended.fault == storage::AppendFault::none && !appended.duplicate;
+}
+
+}  // namespace
+
 Partition::Partition(TopicPartition name, Uuid topic_id, NodeId this_node, std::shared_ptr<storage::PartitionLog> log)
     : name_(std::move(name)), topic_id_(topic_id), this_node_(this_node), log_(std::move(log)) {}
 
@@ -26,20 +34,23 @@ void Partition::advance_high_watermark() {
 Result<void> Partition::apply(const metadata::PartitionState& state) {
   Result<void> noted;
   {
-    std::unique_lock lock(role_mu_);
-    bool led = leads();
-    bool new_epoch = !applied_ || role_.leader_epoch != state.leader_epoch;
-    role_ = {.leader = state.leader,
-             .leader_epoch = state.leader_epoch,
-             .isr_size = static_cast<std::uint32_t>(state.isr.size()),
-             .isr_is_this_node = state.isr == std::vector{this_node_},
-             .replicas = state.replicas};
-    applied_ = true;
-    if (leads()) {
+    std::unique_lock append_lock(append_mu_);
+    Role role = {.leader = state.leader,
+                 .leader_epoch = state.leader_epoch,
+                 .isr_size = static_cast<std::uint32_t>(state.isr.size()),
+                 .isr_is_this_node = state.isr == std::vector{this_node_},
+                 .replicas = state.replicas};
+    // The log is prepared first, because readers see the new role as soon as it is stored.
+    if (role.leader == this_node_ && !retired_ && !lost_) {
       // An epoch without records is on the disk as well: OffsetForLeaderEpoch must know where it began.
-      if (!led || new_epoch) noted = log_->begin_leader_epoch(LeaderEpoch{state.leader_epoch});
-      advance_high_watermark();
+      if (!leads() || role_.leader_epoch != role.leader_epoch) {
+        noted = log_->begin_leader_epoch(LeaderEpoch{role.leader_epoch});
+      }
+      if (role.isr_is_this_node) log_->set_high_watermark(log_->settled_end());
     }
+    std::unique_lock role_lock(role_mu_);
+    role_ = std::move(role);
+    applied_ = true;
   }
   wake_all();
   return noted;
@@ -82,50 +93,89 @@ std::optional<Partition::Appended> Partition::refusal(storage::AppendOrigin orig
   return std::nullopt;
 }
 
-Partition::Appended Partition::append(MutableBytesView batch, storage::AppendOrigin origin, storage::DueFlush due_flush) {
-  Appended appended;
-  {
-    std::shared_lock lock(role_mu_);
-    if (std::optional<Appended> refused = refusal(origin)) return std::move(*refused);
-    static_cast<storage::AppendResult&>(appended) =
-        log_->append_as_leader(batch, LeaderEpoch{role_.leader_epoch}, origin, {}, due_flush);
-    if (appended.fault != storage::AppendFault::none) {
-      appended.code = error_code_of(appended);
-      return appended;
-    }
-    if (!appended.duplicate) {
-      count_appended(appended, batch.size());
-      advance_high_watermark();
-    }
+Partition::Appended Partition::append_locked(MutableBytesView batch, storage::AppendOrigin origin,
+                                             storage::DueFlush due_flush) {
+  if (std::optional<Appended> refused = refusal(origin)) return std::move(*refused);
+  Appended appended{log_->append_as_leader(batch, LeaderEpoch{role_.leader_epoch}, origin, {}, due_flush)};
+  appended.code = error_code_of(appended);
+  if (added_records(appended)) {
+    count_appended(appended, batch.size());
+    advance_high_watermark();
   }
-  if (!appended.duplicate) wake_all();
+  return appended;
+}
+
+std::vector<Partition::Appended> Partition::append_all_locked(std::span<const MutableBytesView> batches,
+                                                              storage::AppendOrigin origin) {
+  if (batches.size() == 1) return {append_locked(batches.front(), origin, storage::DueFlush::by_caller)};
+  if (std::optional<Appended> refused = refusal(origin)) return std::vector<Appended>(batches.size(), *refused);
+  std::vector<storage::AppendResult> results;
+  log_->append_all_as_leader(batches, LeaderEpoch{role_.leader_epoch}, origin, results);
+  std::vector<Appended> all;
+  all.reserve(batches.size());
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    Appended& appended = all.emplace_back(Appended{std::move(results[i])});
+    appended.code = error_code_of(appended);
+    if (added_records(appended)) count_appended(appended, batches[i].size());
+  }
+  if (std::ranges::any_of(all, added_records)) advance_high_watermark();
+  return all;
+}
+
+Partition::Appended Partition::append(MutableBytesView batch, storage::AppendOrigin origin, storage::DueFlush due_flush) {
+  write_queued();
+  std::shared_lock lock(append_mu_);
+  Appended appended = append_locked(batch, origin, due_flush);
+  lock.unlock();
+  if (added_records(appended)) wake_all();
   return appended;
 }
 
 std::vector<Partition::Appended> Partition::append_all(std::span<const MutableBytesView> batches, storage::AppendOrigin origin) {
-  if (batches.size() == 1) return {append(batches.front(), origin, storage::DueFlush::by_caller)};
-  std::vector<Appended> all;
-  all.reserve(batches.size());
-  bool has_new = false;
-  {
-    std::shared_lock lock(role_mu_);
-    if (std::optional<Appended> refused = refusal(origin)) return std::vector<Appended>(batches.size(), *refused);
-    std::vector<storage::AppendResult> results;
-    log_->append_all_as_leader(batches, LeaderEpoch{role_.leader_epoch}, origin, results);
-    for (std::size_t i = 0; i < results.size(); ++i) {
-      Appended& appended = all.emplace_back();
-      static_cast<storage::AppendResult&>(appended) = std::move(results[i]);
-      if (appended.fault != storage::AppendFault::none) {
-        appended.code = error_code_of(appended);
-      } else if (!appended.duplicate) {
-        count_appended(appended, batches[i].size());
-        has_new = true;
-      }
-    }
-    if (has_new) advance_high_watermark();
-  }
-  if (has_new) wake_all();
+  write_queued();
+  std::shared_lock lock(append_mu_);
+  std::vector<Appended> all = append_all_locked(batches, origin);
+  lock.unlock();
+  if (std::ranges::any_of(all, added_records)) wake_all();
   return all;
+}
+
+bool Partition::append_may_wait(ByteCount) const { return unwritten_ > 0; }
+
+std::optional<std::vector<Partition::Appended>> Partition::try_append_all(std::span<const MutableBytesView> batches,
+                                                                          storage::AppendOrigin origin) {
+  std::shared_lock lock(append_mu_, std::try_to_lock);
+  if (!lock) return std::nullopt;
+  std::int64_t size = 0;
+  for (const MutableBytesView batch : batches) size += std::ssize(batch);
+  std::optional<std::vector<Appended>> all;
+  if (!append_may_wait(ByteCount{bytes_in_flight_ += size})) all = append_all_locked(batches, origin);
+  bytes_in_flight_ -= size;
+  lock.unlock();
+  if (all && std::ranges::any_of(*all, added_records)) wake_all();
+  return all;
+}
+
+void Partition::queue_appends(std::vector<MutableBytesView> batches, storage::AppendOrigin origin, AppendsDone done) {
+  MutexLock lock(queue_mu_);
+  queue_.push_back({std::move(batches), origin, std::move(done), {}});
+  ++unwritten_;
+}
+
+void Partition::write_queued() {
+  if (unwritten_ == 0) return;
+  std::vector<QueuedAppends> queued;
+  {
+    std::unique_lock append_lock(append_mu_);
+    {
+      MutexLock queue_lock(queue_mu_);
+      queued.swap(queue_);
+    }
+    for (QueuedAppends& entry : queued) entry.results = append_all_locked(entry.batches, entry.origin);
+    unwritten_ -= queued.size();
+  }
+  wake_all();
+  for (QueuedAppends& entry : queued) entry.done(std::move(entry.results));
 }
 
 void Partition::count_appended(const storage::AppendResult& result, std::size_t bytes) {
@@ -135,7 +185,7 @@ void Partition::count_appended(const storage::AppendResult& result, std::size_t 
 
 void Partition::on_flushed() {
   {
-    std::shared_lock lock(role_mu_);
+    std::shared_lock lock(append_mu_);
     if (leads()) advance_high_watermark();
   }
   wake_all();
@@ -167,18 +217,14 @@ void Partition::wake_all() {
 }
 
 void Partition::retire() {
-  {
-    std::unique_lock lock(role_mu_);
-    retired_ = true;
-  }
+  retired_ = true;
   wake_all();
+  // The caller removes the log next.
+  const std::unique_lock wait_for_appends(append_mu_);
 }
 
 void Partition::lose_log() {
-  {
-    std::unique_lock lock(role_mu_);
-    lost_ = true;
-  }
+  lost_ = true;
   wake_all();
 }
 

@@ -1,7 +1,9 @@
 // broker/replication/partition.h — a partition's role on this broker: leader or not, ISR, high watermark, who waits for it.
 //
 // Has a replica set and an ISR from the first day, of one. Threads: safe for all. Lock order: this, then its log.
-// Appends and look-ups share the role's lock, a change of role takes it alone: no append runs while leadership goes.
+// Appends share a lock that a change of role takes alone, so no append runs while leadership is lost. Lookups of the
+// role use another lock, which is never held across I/O. apply(), append(), append_all(), write_queued(), on_flushed()
+// and retire() may wait for the disk; an event loop may call everything else.
 #pragma once
 
 #include <atomic>
@@ -63,6 +65,25 @@ class Partition {
   // The same for several batches, one after the other, as with DueFlush::by_caller; in as few writes as can be, and the high
   // watermark moves once.
   std::vector<Appended> append_all(std::span<const MutableBytesView> batches, storage::AppendOrigin origin);
+  // append_all() for an event loop. Returns nullopt, and appends nothing, if append_may_wait() is true or the role is
+  // changing. The caller then uses queue_appends().
+  std::optional<std::vector<Appended>> try_append_all(std::span<const MutableBytesView> batches,
+                                                      storage::AppendOrigin origin);
+  // Whether an append of `size` bytes may wait for the disk, by itself or after queued appends. This is only a hint.
+  bool append_may_wait(ByteCount size) const;
+
+  // Reserves a place in the log: no later append overtakes these batches, which must stay valid until `done` is called.
+  // The caller must then have write_queued() called on a thread that may wait. `done` gets the results of append_all(),
+  // on the thread that wrote the batches and without a lock.
+  using AppendsDone = std::function<void(std::vector<Appended>)>;
+  void queue_appends(std::vector<MutableBytesView> batches, storage::AppendOrigin origin, AppendsDone done);
+  // Returns when everything that was queued before the call has been written, by this thread or by another.
+  void write_queued();
+
+  // The partition's lanes in the I/O pool. There are two so that appends do not wait for cold reads.
+  const void* read_lane() const { return log_.get(); }
+  const void* write_lane() const { return this; }
+
   // More of the log is on the disk: the high watermark follows, waiters wake.
   void on_flushed();
 
@@ -87,7 +108,7 @@ class Partition {
   void remove_waiter(WaiterId id);
   // Something else changed that waiters care about (DeleteRecords, deletion).
   void wake_all();
-  // The partition is being deleted: answers NOT_LEADER / UNKNOWN from now on, wakes all.
+  // The partition is being deleted: answers NOT_LEADER / UNKNOWN from now on, wakes all, and waits for running appends.
   void retire();
   // Its log directory failed: answers KAFKA_STORAGE_ERROR from now on, wakes all.
   void lose_log();
@@ -98,14 +119,21 @@ class Partition {
   const NodeId this_node_;
   const std::shared_ptr<storage::PartitionLog> log_;
 
-  bool leads() const;  // with role_mu_ held
-  protocol::ErrorCode why_not_leader() const;  // with role_mu_ held; NONE when it leads
-  // With role_mu_ held: what an append is answered that does not get as far as the log.
+  bool leads() const;  // with either lock held
+  protocol::ErrorCode why_not_leader() const;  // with either lock held; NONE when it leads
+  // With append_mu_ held: what an append is answered that does not get as far as the log.
   std::optional<Appended> refusal(storage::AppendOrigin origin) const;
   // An ISR of ourselves alone: what we wrote is replicated.
-  void advance_high_watermark();  // with role_mu_ held
+  void advance_high_watermark();  // with append_mu_ held
+  // These need append_mu_ and wake nobody.
+  Appended append_locked(MutableBytesView batch, storage::AppendOrigin origin, storage::DueFlush due_flush);
+  std::vector<Appended> append_all_locked(std::span<const MutableBytesView> batches, storage::AppendOrigin origin);
 
-  mutable std::shared_mutex role_mu_;  // guards what follows
+  // Held across I/O. Appends share it. A change of role and write_queued() take it alone, which keeps event loops away
+  // from the log's own lock. It is taken before role_mu_ and queue_mu_.
+  std::shared_mutex append_mu_;
+  // Changing role_ or applied_ needs both locks; reading them needs either.
+  mutable std::shared_mutex role_mu_;
   // Of the metadata's state what matters here.
   struct Role {
     std::optional<NodeId> leader;
@@ -116,8 +144,20 @@ class Partition {
   };
   Role role_;
   bool applied_ = false;  // role_ was set once
-  bool retired_ = false;
-  bool lost_ = false;  // the log directory failed
+  std::atomic<bool> retired_ = false;
+  std::atomic<bool> lost_ = false;  // the log directory failed
+
+  struct QueuedAppends {
+    std::vector<MutableBytesView> batches;
+    storage::AppendOrigin origin;
+    AppendsDone done;
+    std::vector<Appended> results;
+  };
+  Mutex queue_mu_;
+  std::vector<QueuedAppends> queue_ GUARDED_BY(queue_mu_);
+  std::atomic<std::size_t> unwritten_ = 0;  // entries that are in queue_ or being written
+  // Of all running try_append_all() calls, so that two event loops do not both count on the last free bytes of a segment.
+  std::atomic<std::int64_t> bytes_in_flight_ = 0;
 
   void count_appended(const storage::AppendResult& result, std::size_t bytes);
   std::atomic<std::uint64_t> records_in_{0};

@@ -1,0 +1,165 @@
+#include "broker/handlers/produce_turn.h"
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+#include <span>
+#include <utility>
+
+namespace cordwood::broker {
+
+// The produces of one event loop. Only that loop uses it.
+class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
+ public:
+  Turn(Executor& loop, IoPool& io_pool) : loop_(loop), io_pool_(io_pool) {}
+
+  void add(std::uint64_t connection_id, std::shared_ptr<StagedProduce> produce, std::size_t held_bytes) {
+    staged_.push_back(std::move(produce));
+    staged_bytes_ += held_bytes;
+    last_connection_ = connection_id;
+    if (staged_bytes_ >= kMostStagedBytes) return run();
+    if (std::exchange(is_end_posted_, true)) return;
+    loop_.post([end = std::make_shared<End>(shared_from_this())] { end->run(); });
+  }
+
+  // A response may bring the next request of its connection, which may call run() again. So no member is in use while
+  // the responses are sent.
+  void run() {
+    const std::vector<std::shared_ptr<StagedProduce>> produces = take_staged();
+    if (produces.empty()) return;
+    std::vector<StagedAppend*> appends;
+    for (const auto& produce : produces) produce->list(appends);
+    // Sorted by name, so that the order of the writes does not depend on addresses. A partition keeps its order.
+    if (produces.size() > 1) {
+      std::ranges::stable_sort(appends, std::less<>(), [](const StagedAppend* append) -> const TopicPartition& {
+        return append->partition->name();
+      });
+    }
+    std::vector<MutableBytesView> batches;
+    for (std::size_t first = 0; first < appends.size(); first += batches.size()) {
+      Partition& partition = *appends[first]->partition;
+      batches.clear();
+      for (std::size_t i = first; i < appends.size() && appends[i]->partition.get() == &partition; ++i) {
+        batches.push_back(appends[i]->batch);
+      }
+      const std::span<StagedAppend* const> group(&appends[first], batches.size());
+      if (auto results = partition.try_append_all(batches, storage::AppendOrigin::client)) {
+        for (std::size_t i = 0; i < group.size(); ++i) group[i]->appended = std::move((*results)[i]);
+      } else {
+        write_on_pool(group, batches);
+      }
+    }
+    for (const auto& produce : produces) {
+      if (on_pool_.empty() || !on_pool_.contains(produce.get())) produce->on_written();
+    }
+  }
+
+  bool is_last_staged(std::uint64_t connection_id) const { return last_connection_ == connection_id; }
+
+  // Destroys all produces, which closes their connections. The I/O pool must have stopped.
+  void drop_all() {
+    take_staged();
+    std::exchange(on_pool_, {});
+  }
+
+ private:
+  // A produce with batches that the I/O pool has yet to write.
+  struct OnPool {
+    std::shared_ptr<StagedProduce> produce;
+    std::size_t unwritten_batches = 0;
+  };
+
+  // Posted to the loop. If the loop ends first, the staged produces are destroyed, which closes their connections.
+  class End {
+   public:
+    explicit End(std::shared_ptr<Turn> turn) : turn_(std::move(turn)) {}
+    ~End() {
+      if (!has_run_) turn_->take_staged();
+    }
+    End(const End&) = delete;
+    End& operator=(const End&) = delete;
+
+    void run() {
+      has_run_ = true;
+      turn_->is_end_posted_ = false;
+      turn_->run();
+    }
+
+   private:
+    std::shared_ptr<Turn> turn_;
+    bool has_run_ = false;
+  };
+
+  std::vector<std::shared_ptr<StagedProduce>> take_staged() {
+    staged_bytes_ = 0;
+    last_connection_.reset();
+    return std::exchange(staged_, {});
+  }
+
+  // A disconnect does not cancel this: the batches lie in the frames of the requests, and an append that makes a flush
+  // due must be followed by that flush, or the high watermark would stop.
+  void write_on_pool(std::span<StagedAppend* const> group, const std::vector<MutableBytesView>& batches) {
+    for (const StagedAppend* append : group) {
+      OnPool& entry = on_pool_[append->produce];
+      entry.produce = append->produce->shared_from_this();
+      ++entry.unwritten_batches;
+    }
+    const std::shared_ptr<Partition>& partition = group.front()->partition;
+    partition->queue_appends(batches, storage::AppendOrigin::client,
+                             [self = shared_from_this(), appends = std::vector(group.begin(), group.end())](
+                                 std::vector<Partition::Appended> results) {
+                               self->loop_.post([self, appends, results = std::move(results)]() mutable {
+                                 self->take_results(appends, results);
+                               });
+                             });
+    if (!io_pool_.post(partition->write_lane(), [partition] { partition->write_queued(); })) partition->write_queued();
+  }
+
+  void take_results(const std::vector<StagedAppend*>& appends, std::vector<Partition::Appended>& results) {
+    // Only drop_all() removes a produce before its results arrive.
+    if (on_pool_.empty()) return;
+    std::vector<std::shared_ptr<StagedProduce>> written;
+    for (std::size_t i = 0; i < appends.size(); ++i) {
+      appends[i]->appended = std::move(results[i]);
+      const auto entry = on_pool_.find(appends[i]->produce);
+      if (--entry->second.unwritten_batches > 0) continue;
+      written.push_back(std::move(entry->second.produce));
+      on_pool_.erase(entry);
+    }
+    for (const auto& produce : written) produce->on_written();
+  }
+
+  Executor& loop_;
+  IoPool& io_pool_;
+  std::vector<std::shared_ptr<StagedProduce>> staged_;
+  std::size_t staged_bytes_ = 0;
+  std::optional<std::uint64_t> last_connection_;  // that staged a produce
+  bool is_end_posted_ = false;
+  std::unordered_map<const StagedProduce*, OnPool> on_pool_;
+};
+
+ProduceTurns::~ProduceTurns() {
+  MutexLock lock(mu_);
+  for (auto& [loop, turn] : turns_) turn->drop_all();
+}
+
+void ProduceTurns::add(const protocol::Peer& peer, std::shared_ptr<StagedProduce> produce, std::size_t held_bytes) {
+  turn_of(*peer.loop)->add(peer.connection_id, std::move(produce), held_bytes);
+}
+
+void ProduceTurns::run(Executor& loop) {
+  turn_of(loop)->run();
+}
+
+bool ProduceTurns::is_last_staged(const protocol::Peer& peer) {
+  return turn_of(*peer.loop)->is_last_staged(peer.connection_id);
+}
+
+std::shared_ptr<ProduceTurns::Turn> ProduceTurns::turn_of(Executor& loop) {
+  MutexLock lock(mu_);
+  std::shared_ptr<Turn>& turn = turns_[&loop];
+  if (!turn) turn = std::make_shared<Turn>(loop, io_pool_);
+  return turn;
+}
+
+}  // namespace cordwood::broker
