@@ -330,3 +330,24 @@ def test_retain_accepts_the_settings_of_another_broker(cordwood, start_broker, t
     (tmp_path / "server.properties").write_text("node.id=2\nlog.retention.ms=1\n")
     cordwood("retain", "old", "--config", "server.properties")
     assert cordwood("find", "old", "users", "--count", check=False).stdout == "0\n"
+
+
+def test_offsets_of_topics_that_were_not_restored_are_named_and_can_be_deleted(move, cordwood, start_broker):
+    old = start_broker("old", settings={"offsets.topic.num.partitions": 3})
+    with Client(old) as client:
+        for topic in ("mail", "news"):
+            wire.create_topic(client, topic, 2)
+            client.commit("readers", topic, 7, partition=1)
+    old.stop()
+    (warning,) = (line for line in move("restore", "mail", "--with-groups").splitlines() if "not restored" in line)
+    assert "news was not restored, but has committed offsets of 1 group: readers" in warning
+    assert "create news with 2 partitions" in warning
+
+    new = start_broker("new")
+    groups = ["consumer-groups", "--bootstrap-server", f"127.0.0.1:{new.port}", "--group", "readers"]
+    with Client(new) as client:
+        assert client.committed("readers", "news", 1) == 7
+        wire.create_topic(client, "news", 2)
+    cordwood(*groups, "--delete-offsets", "--topic", "news")
+    described = cordwood(*groups, "--describe").stdout
+    assert "mail" in described and "news" not in described

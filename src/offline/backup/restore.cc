@@ -17,6 +17,7 @@
 #include "datadir/rendering.h"
 #include "datadir/session_clock.h"
 #include "offline/backup/backup_manifest.h"
+#include "offline/backup/stale_offsets.h"
 #include "offline/backup/topic_takeover.h"
 #include "offline/file_copy.h"
 #include "offline/file_modes.h"
@@ -29,7 +30,7 @@ namespace cordwood::offline {
 namespace {
 
 constexpr cli::OptionSpec kRestoreOptions[] = {
-    {.name = "with-groups", .help = "with topics: the positions of all groups too"},
+    {.name = "with-groups", .help = "with topics: also restore the committed offsets of all groups"},
     {.name = "keep-all",
      .help = "with topics: drop their own retention and cleanup.policy, so that no record is removed"},
     {.name = "json", .help = "JSON lines"},
@@ -141,6 +142,7 @@ class Restore {
       for (const std::string& topic : topics) warn(describe_unknown_origin(topic));
     }
     for (std::size_t i = 0; i < targets_.size(); ++i) TRY(copy_file_modes(fs_, source(i), targets_[i]));
+    if (topics.contains("__consumer_offsets")) warn_of_stale_offsets();
     return {};
   }
 
@@ -163,6 +165,13 @@ class Restore {
 
   io::Path source(std::size_t log_dir) const { return io::join(backup_, std::to_string(log_dir)); }
   void warn(const std::string& text) { session_.err.print("cordwood restore: {}\n", text); }
+
+  // The restore is complete by now, so a failure here must not undo it.
+  void warn_of_stale_offsets() {
+    const auto warnings = describe_stale_offsets(fs_, targets_);
+    if (!warnings) return warn(fmt::format("the committed offsets were not checked: {}", warnings.error().message()));
+    for (const std::string& warning : *warnings) warn(warning);
+  }
 
   Result<void> create_targets() {
     for (std::size_t i = 0; i < targets_.size(); ++i) TRY(create_directory_like(fs_, source(i), targets_[i]));
