@@ -213,3 +213,40 @@ def test_the_evidence_of_an_abort_outlives_a_start_without_its_segment(cordwood,
     cordwood("repair", data, check=False)
     offsets = committed_offsets(start_broker, data, "g-txn")
     assert offsets and not set(offsets) & set(range(28, 61))
+
+
+def remove_segment(data, topic, base):
+    for path in data.glob(f"{topic}-0/{base:020d}.*"):
+        path.unlink()
+
+
+@pytest.mark.parametrize("deleted", ["the whole segment", "the log file, and then a start"])
+def test_an_abort_stays_hidden_when_its_segment_is_deleted(cordwood, golden, start_broker, deleted):
+    data = golden("transactions")
+    before = committed_offsets(start_broker, data, "g-txn")
+    if deleted == "the whole segment":
+        remove_segment(data, "g-txn", 61)
+    else:
+        segment(data, "g-txn", 61).unlink()
+        start_broker(data, settings=KEEP_RECORDS).stop()
+    for place in (data, data / "g-txn-0"):
+        verified = cordwood("verify", place, check=False)
+        assert verified.returncode == 1 and "offsets 61 to 78 (a transaction of producer 3" in verified.stdout
+    start_broker("target").stop()
+    imported = cordwood("import", "target", data / "g-txn-0", check=False)
+    assert imported.returncode == 1 and "could show aborted records" in imported.stderr
+
+    plan = cordwood("repair", "--dry-run", data, check=False).stdout
+    assert "offset 61 gets an ABORT marker for producer 3" in plan and "a gap stays" not in plan
+    assert repair(cordwood, data, 1) == [(61, 79)]
+    forget_all_but_the_batches(data)
+    # The deleted segment also held the open transaction that kept consumers from the last, committed one.
+    assert committed_offsets(start_broker, data, "g-txn") == [*(o for o in before if o < 61), 79, 80, 81]
+
+
+def test_a_marker_in_a_deleted_last_segment_is_assumed_to_abort(cordwood, golden):
+    data = golden("transactions")
+    remove_segment(data, "g-txn", 82)
+    lines = json_lines(cordwood("repair", "--json", data, check=False))
+    assert [(line["offset"], line["batch"]) for line in lines if line["action"] == "add"] == [(82, "assumed-abort")]
+    cordwood("verify", data)

@@ -106,9 +106,50 @@ def test_deleted_last_segment(golden, cordwood):
         assert verified.returncode == 1 and "g-time-0: missing, offsets 12 to 12" in verified.stdout
 
 
-def test_deleted_middle_segment_is_a_note(data, cordwood):
+def test_deleted_middle_segment_is_an_error_until_it_is_repaired(data, cordwood):
     remove_segment(data / "orders-0", 1)
+    verified = cordwood("verify", data, check=False)
+    assert verified.returncode == 1 and verified.stdout.count("missing, offsets 1 to 1") == 1
+    repaired = cordwood("repair", data, check=False)
+    assert repaired.returncode == 1 and "offsets 1 to 1 are lost\n" in repaired.stdout
+    assert "offset 1 gets an empty batch" in repaired.stdout
+    assert "missing" not in cordwood("verify", data).stdout
+    assert cordwood("find", data, "orders", "--count").stdout == "2\n"
+
+
+def test_gap_below_the_cleaner_offset_is_a_note(data, cordwood):
+    remove_segment(data / "orders-0", 1)
+    (data / "cleaner-offset-checkpoint").write_text("0\n1\norders 0 2\n")
     assert "orders-0: missing, offsets 1 to 1" in cordwood("verify", data).stdout
+    assert "nothing is damaged" in cordwood("repair", data).stdout
+
+
+def test_directories_joined_with_commas_must_start_together(data, golden, cordwood, start_broker):
+    other = golden("plain", "other")
+    cordwood("verify", data, other)
+    verified = cordwood("verify", f"{data},{other}", check=False)
+    assert verified.returncode == 1 and "belongs to cluster" in verified.stdout
+    with pytest.raises(harness.TestFailure, match="belongs to cluster"):
+        start_broker(data, other)
+
+
+def test_zookeeper_directory_is_sound_but_cannot_be_started(data, golden, cordwood):
+    old = golden("plain", "old")
+    (old / "meta.properties").write_text("version=0\nbroker.id=1\ncluster.id=Z29sZGVuLXNldC1vbmUtMQ\n")
+    assert "Cordwood cannot start" in cordwood("verify", old).stdout.splitlines()[-1]
+    assert cordwood("verify", f"{data},{old}", check=False).returncode == 1
+
+
+def test_repair_prints_no_plan_for_the_metadata_log(data, cordwood, fingerprint):
+    log = data / f"__cluster_metadata-0/{0:020}.log"
+    content = bytearray(log.read_bytes())
+    content[62] ^= 0xFF
+    log.write_bytes(content)
+    before = fingerprint(log.parent)
+    repaired = cordwood("repair", "--json", data, check=False)
+    assert repaired.returncode == 2 and "the metadata log is not repaired" in repaired.stderr
+    assert {json.loads(line)["action"] for line in repaired.stdout.splitlines()} == {"found"}
+    assert fingerprint(log.parent) == before
 
 
 @pytest.mark.parametrize("also_gone", ["nothing", "__cluster_metadata-0", "*-offset-checkpoint"])
@@ -148,3 +189,10 @@ def test_repair_is_not_recommended_for_a_missing_partition(data, cordwood):
     shutil.rmtree(data / "orders-0")
     advice = cordwood("verify", data, check=False).stderr
     assert "put a copy back" in advice and "--dry-run" not in advice
+
+
+@pytest.mark.parametrize("options", [[], ["--json"]])
+def test_a_start_does_not_restore_a_missing_partition(options, data, cordwood):
+    shutil.rmtree(data / "orders-0")
+    (line,) = (line for line in cordwood("verify", data, *options, check=False).stdout.splitlines() if "gone" in line)
+    assert "not restored" in line and "passed over" not in line

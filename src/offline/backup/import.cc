@@ -15,6 +15,7 @@
 #include "offline/preflight_gate.h"
 #include "datadir/rendering.h"
 #include "offline/backup/topic_takeover.h"
+#include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
@@ -61,6 +62,17 @@ Result<std::optional<Uuid>> topic_id_of_source(io::FileSystem& fs, const io::Pat
   return id;
 }
 
+// The producer snapshots are not copied, and they may be the only evidence that a marker is lost.
+Result<void> require_all_markers(io::FileSystem& fs, const io::Path& path, const TopicPartition& partition) {
+  const storage::CheckContext context = storage::context_at_next_start(fs, io::Path(io::parent_of(path)), partition);
+  const storage::PartitionCheck check = TRY(storage::check_partition(fs, path, context));
+  if (!check.first_lost_marker) return {};
+  return Error{Errc::corrupt,
+               fmt::format("{}: the segment at offset {} is missing with a transaction marker, so the copy could show "
+                           "aborted records. Run `cordwood repair` on the partition first",
+                           path, *check.first_lost_marker)};
+}
+
 Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirectory& data, const std::vector<std::string>& paths) {
   std::vector<Imported> sources;
   for (std::string path : paths) {
@@ -77,6 +89,7 @@ Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirec
       return Error{Errc::corrupt, fmt::format("{}: the segment of {} is missing, so the copy would show aborted records. "
                                               "Run `cordwood repair` on the partition first", path, orphans.front())};
     }
+    TRY(require_all_markers(fs, path, name->partition));
     Imported source{path, name->partition};
     source.topic_id = TRY(topic_id_of_source(fs, path));
     source.log_dir = TRY(log_dir_of_source(fs, path));

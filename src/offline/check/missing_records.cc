@@ -126,11 +126,15 @@ Checkpoints Checkpoints::read(io::FileSystem& fs, const io::Path& log_dir) {
   };
   const auto marker = storage::read_clean_shutdown(fs, log_dir);
   return {offsets(storage::kRecoveryPointCheckpoint), offsets(storage::kReplicationCheckpoint),
-          offsets(storage::kLogStartCheckpoint), marker && marker->has_value()};
+          offsets(storage::kLogStartCheckpoint), marker && marker->has_value(), offsets(storage::kCleanerCheckpoint)};
 }
 
 std::optional<Offset> Checkpoints::end_offset(const TopicPartition& partition) const {
   return std::max(checkpointed(recovery_points, partition), checkpointed(high_watermarks, partition));
+}
+
+Offset Checkpoints::cleaned_to(const TopicPartition& partition) const {
+  return checkpointed(cleaner_offsets, partition).value_or(Offset{0});
 }
 
 std::vector<MissingRecords> find_missing_partitions(io::FileSystem& fs, std::span<const io::Path> log_dirs, NodeId node,
@@ -160,9 +164,10 @@ std::vector<storage::CheckFinding> find_missing_segments(const TopicPartition& p
   for (std::size_t i = 1; i < segments.size() && may_have_gaps == MayHaveGaps::no; ++i) {
     const Offset first = std::max(segments[i - 1].end_offset, log_start);
     if (!segments[i - 1].is_whole || first >= segments[i].base) continue;
+    if (std::ranges::count(check.findings, std::optional(first), &storage::CheckFinding::first_offset) > 0) continue;
     found.push_back(missing_range(partition, first, segments[i].base,
-                                  "no segment holds them and the topic is not compacted; unless a repair left this "
-                                  "gap, a segment was deleted"));
+                                  "no segment holds these offsets and the topic is not compacted; unless an earlier "
+                                  "compaction or repair left this gap, a segment was deleted"));
     found.back().weight = storage::CheckFinding::Weight::note;
   }
   // Corruption in the last segment is reported with its own offsets.

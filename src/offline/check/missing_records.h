@@ -19,11 +19,15 @@ struct Checkpoints {
   storage::OffsetsByPartition high_watermarks;
   storage::OffsetsByPartition log_starts;
   bool has_clean_shutdown = false;
+  storage::OffsetsByPartition cleaner_offsets;
 
   static Checkpoints read(io::FileSystem& fs, const io::Path& log_dir);
 
   // Returns the end offset that the log of `partition` had at least, or nothing if no checkpoint names it.
   std::optional<Offset> end_offset(const TopicPartition& partition) const;
+
+  // Returns the offset up to which the cleaner has compacted `partition`, or 0.
+  Offset cleaned_to(const TopicPartition& partition) const;
 };
 
 // `finding.file` is the name of a partition directory in `log_dir`.
@@ -40,7 +44,7 @@ std::vector<MissingRecords> find_missing_partitions(io::FileSystem& fs, std::spa
 enum class MayHaveGaps : bool { no, yes };
 
 // Returns the offset ranges that are missing at the start, in the middle or at the end of a checked log. A gap in the
-// middle is only a note, because `cordwood repair` and an earlier cleanup.policy leave gaps too.
+// middle is a note, and only if the check has not already reported it as a loss (storage/check/segment_gaps.h).
 std::vector<storage::CheckFinding> find_missing_segments(const TopicPartition& partition,
                                                          const storage::PartitionCheck& check,
                                                          const Checkpoints& checkpoints, MayHaveGaps may_have_gaps);

@@ -5,11 +5,10 @@
 #include <algorithm>
 #include <atomic>
 #include <charconv>
-#include <chrono>
-#include <future>
 #include <map>
 #include <set>
 
+#include "base/parallel.h"
 #include "command/command.h"
 #include "command/help.h"
 #include "datadir/data_directory.h"
@@ -80,6 +79,28 @@ storage::OffsetsByPartition readable_lines(std::string_view text) {
     if (partition >= 0 && offset >= 0) found[{std::string(line.substr(0, first)), PartitionId{partition}}] = Offset{offset};
   }
   return found;
+}
+
+// Returns the value for CheckContext::gapless_from. Only the metadata log can show that a topic is not compacted.
+std::optional<Offset> gapless_from(const DataDirectory& data, const TopicPartition& partition) {
+  if (data.image->partition(partition) == nullptr || data.config_of(partition.topic).cleanup_compact) return std::nullopt;
+  const auto on_disk = std::ranges::find_if(data.partitions, [&](const PartitionOnDisk& candidate) {
+    return candidate.partition == partition && candidate.kind == storage::PartitionDirectoryName::Kind::current;
+  });
+  if (on_disk == data.partitions.end()) return std::nullopt;
+  return on_disk->cleaned_to.value_or(Offset{0});
+}
+
+std::string describe_loss(const storage::LostOffsets& lost, const storage::Salvage& salvage) {
+  if (!lost.end) return fmt::format("offsets from {} on are lost", lost.first);
+  const auto is_inside = [&](const storage::SalvagedRun& run) {
+    return run.first_offset >= lost.first && run.first_offset < *lost.end;
+  };
+  const bool gets_batches = std::ranges::any_of(salvage.segments, [&](const storage::SalvagedSegment& segment) {
+    return std::ranges::any_of(segment.runs, is_inside);
+  });
+  return fmt::format("offsets {} to {} are lost{}", lost.first, Offset{lost.end->value - 1},
+                     gets_batches ? "" : ": a gap stays");
 }
 
 class Repair {
@@ -308,14 +329,21 @@ class Repair {
       if (reached == checkpoint->second.offsets.end()) continue;
       context.recovery_point = std::max(context.recovery_point, reached->second);
     }
+    context.gapless_from = gapless_from(data, partition);
     const PartitionRepair plan = TRY(plan_with_progress(directory, partition, context, progress));
     ++looked_at_;
     log_ends_[partition] = plan.is_needed() ? plan.salvage.log_end : plan.check.log_end;
     if (!plan.is_needed() || TRY(was_only_killed(place, plan))) return {};
     progress.clear();
+    report_findings(plan);
+    if (partition.topic == kClusterMetadata) {
+      return Error{Errc::unsupported,
+                   "the metadata log is not repaired, because no broker can replay it with a gap. Restore it from a "
+                   "backup, or move it away: a start then takes over all partitions, but topic settings, ACLs and "
+                   "users are lost"};
+    }
     tell_plan(plan);
     has_lost_ = has_lost_ || plan.loses_something();
-    if (partition.topic == kClusterMetadata) return Error{Errc::unsupported, "the metadata log is the controller's, and a gap in it is a loss that no broker expects: it is not changed"};
     if (!is_dry_) {
       const Result<void> mended = carry_out_plan(place, plan, data, checkpoints);
       if (!mended) return Error{mended.error().code, mended.error().message() + "; it is not mended: what it held is where it was, or in the quarantine"};
@@ -344,10 +372,14 @@ class Repair {
     std::atomic<std::int64_t> bytes_done = 0;
     context.bytes_done = &bytes_done;
     context.interrupted = &session_.interrupted;
-    auto planned = std::async(std::launch::async, [&] { return plan_repair(fs_, directory, partition, context); });
-    while (planned.wait_for(std::chrono::milliseconds(250)) == std::future_status::timeout) progress.advance(ByteCount{bytes_done.exchange(0)});
-    progress.advance(ByteCount{bytes_done.exchange(0)});
-    return planned.get();
+    std::optional<Result<PartitionRepair>> plan;
+    const auto show_progress = [&] { progress.advance(ByteCount{bytes_done.exchange(0)}); };
+    OrderedJobs jobs;
+    jobs.run = [&](std::size_t) { plan.emplace(plan_repair(fs_, directory, partition, context)); };
+    jobs.while_waiting = show_progress;
+    parallel_for_in_order(1, 1, jobs);
+    show_progress();
+    return *std::move(plan);
   }
 
   void lower(CheckpointState& state, const char* name, const PartitionRepair& plan) {
@@ -390,13 +422,17 @@ class Repair {
     return {};
   }
 
-  void tell_plan(const PartitionRepair& plan) {
+  void report_findings(const PartitionRepair& plan) {
     const io::Path& directory = plan.directory;
     for (const storage::CheckFinding& finding : plan.check.findings) {
       if (finding.weight != storage::CheckFinding::Weight::damage) continue;
       tell(directory, storage::describe(finding, storage::Describe::finding),
            [&](JsonLine& line) { line.text("action", "found").text("file", finding.file).text("finding", storage::to_string(finding.finding)).text("why", finding.why); });
     }
+  }
+
+  void tell_plan(const PartitionRepair& plan) {
+    const io::Path& directory = plan.directory;
     if (!plan.half_done.empty()) {
       tell(directory, fmt::format("a cleaning that was interrupted is brought to its end: {}", counted(static_cast<std::int64_t>(plan.half_done.size()), "file")),
            [&](JsonLine& line) { line.text("action", "complete").number("files", static_cast<std::int64_t>(plan.half_done.size())); });
@@ -410,7 +446,7 @@ class Repair {
       });
     }
     for (const storage::LostOffsets& lost : plan.salvage.lost) {
-      tell(directory, lost.end ? fmt::format("offsets {} to {} are lost: a gap stays", lost.first, Offset{lost.end->value - 1}) : fmt::format("offsets from {} on are lost", lost.first),
+      tell(directory, describe_loss(lost, plan.salvage),
            [&](JsonLine& line) {
              line.text("action", "lose").number("first_offset", lost.first.value);
              line.optional("end_offset", lost.end ? std::optional(lost.end->value) : std::nullopt);
@@ -457,7 +493,7 @@ class Repair {
                     const storage::AddedBatch& batch) {
     using Kind = storage::AddedBatch::Kind;
     std::string_view kind = "empty";
-    std::string what = "an empty batch, so that consumers can read past the lost offsets";
+    std::string what = "an empty batch, which marks the end of the lost offsets for consumers and for `verify`";
     if (batch.kind == Kind::abort_marker) {
       kind = "abort";
       what = fmt::format("the lost ABORT marker of producer {}, from the transaction index", batch.producer_id);

@@ -307,6 +307,52 @@ TEST(RepairMatrix, AWrongHighByteIsCorrectedInACompactedLog) {
   }
 }
 
+// Any transaction may be hidden by an assumed abort, but no aborted one may appear.
+TEST(RepairMatrix, EverySegmentCanBeDeletedWithAllItsFiles) {
+  int assumed_aborts = 0;
+  for (std::uint64_t seed = 0; seed < 16; ++seed) {
+    const Shape shape = shape_of(seed, seed >= 8);
+    // Without a new epoch or a snapshot in between, two transactions of one producer cannot be told apart.
+    if (!shape.bumps_epochs) continue;
+    const GeneratedLog original(shape);
+    std::set<io::Path> files;
+    for (const WrittenBatch& batch : original.batches) files.insert(batch.file);
+    for (const io::Path& file : files) {
+      SCOPED_TRACE(fmt::format("seed {}, without {}", seed, file));
+      World world;
+      world.memory = original.world.memory->process_crash_clone();
+      world.fs = world.memory.get();
+      const std::string_view stem = io::file_name(file).substr(0, 20);
+      for (const std::string& name : names_in(*world.fs)) {
+        if (name.starts_with(stem)) world.fs->remove_file(io::join(kDirectory, name)).value();
+      }
+      CheckContext context{.recovery_point = original.log_end};
+      if (!shape.has_gaps) context.gapless_from = Offset{0};
+      const PartitionRepair plan = plan_repair(*world.fs, kDirectory, {"t", PartitionId{0}}, context).value();
+      if (plan.is_needed()) {
+        const Repaired repaired = carry_out(plan, {.environment = world.environment()}).value();
+        for (const CheckFinding& finding : repaired.check.findings) ADD_FAILURE() << describe(finding);
+      }
+      for (const SalvagedSegment& segment : plan.salvage.segments) {
+        for (const SalvagedRun& run : segment.runs) {
+          if (!run.added) continue;
+          EXPECT_NE(run.added->kind, AddedBatch::Kind::commit_marker);
+          if (run.added->kind == AddedBatch::Kind::assumed_abort_marker) ++assumed_aborts;
+        }
+      }
+      const auto log = open_log(world, log_options(StopKind::clean));
+      log->set_high_watermark(log->log_end_offset());
+      const Offsets shown = consume_committed(*log, ByteCount{1});
+      const std::map<std::int64_t, std::string> on_disk = batches_on_disk(*world.fs);
+      for (const WrittenBatch& batch : original.batches) {
+        EXPECT_TRUE(batch.is_committed_data || !shown.contains(batch.first)) << batch.first;
+        EXPECT_TRUE(batch.file == file || on_disk.at(batch.first) == batch.bytes) << batch.first;
+      }
+    }
+  }
+  EXPECT_GT(assumed_aborts, 0);
+}
+
 TEST(RepairMatrix, NeighboursFailTogether) {
   const Shape shape = shape_of(3);
   const GeneratedLog log(shape);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/broker.h"
 #include "broker/directory_claim.h"
@@ -104,12 +105,35 @@ void add_running_broker(cli::Session& session, const broker::Config& config, Sta
                        [](const broker::preflight::Finding& finding) { return finding.kind != "metadata_log"; });
 }
 
+// Like group_by_broker(), but never separates the directories of one list.
+std::vector<std::vector<io::Path>> group_lists_by_broker(io::FileSystem& fs,
+                                                         std::span<const std::vector<io::Path>> lists) {
+  std::vector<io::Path> directories;
+  for (const std::vector<io::Path>& list : lists) directories.insert(directories.end(), list.begin(), list.end());
+  std::vector<std::vector<io::Path>> groups = group_by_broker(fs, directories);
+  for (const std::vector<io::Path>& list : lists) {
+    std::vector<io::Path>* joined = nullptr;
+    for (std::vector<io::Path>& group : groups) {
+      if (std::ranges::find_first_of(group, list) == group.end()) continue;
+      if (joined == nullptr) {
+        joined = &group;
+        continue;
+      }
+      for (io::Path& directory : std::exchange(group, {})) {
+        if (std::ranges::count(*joined, directory) == 0) joined->push_back(std::move(directory));
+      }
+    }
+  }
+  std::erase_if(groups, [](const std::vector<io::Path>& group) { return group.empty(); });
+  return groups;
+}
+
 }  // namespace
 
-StartForecast forecast_start(cli::Session& session, std::span<const io::Path> directories,
+StartForecast forecast_start(cli::Session& session, std::span<const std::vector<io::Path>> lists,
                              const broker::Config& settings) {
   StartForecast forecast;
-  for (const std::vector<io::Path>& group : group_by_broker(session.files, directories)) {
+  for (const std::vector<io::Path>& group : group_lists_by_broker(session.files, lists)) {
     const broker::Config config = config_for_directories(session.files, group, settings);
     if (is_any_locked(session.files, broker::preflight::directories_of(config))) {
       add_running_broker(session, config, forecast);

@@ -26,8 +26,9 @@ struct StartForecast {
   std::set<io::Path> gapless_logs;
 };
 
-// `directories` may belong to several brokers. A directory that is in use only gets the preflight check.
-StartForecast forecast_start(cli::Session& session, std::span<const io::Path> directories,
+// The directories in each of `lists` are started together, like the log.dirs of one broker. Different lists are joined
+// if they belong to the same broker. A directory that is in use only gets the preflight check.
+StartForecast forecast_start(cli::Session& session, std::span<const std::vector<io::Path>> lists,
                              const broker::Config& settings);
 
 // Returns one note per open transaction of a single log, which it opens with all changes kept in memory. Returns none

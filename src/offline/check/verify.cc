@@ -5,13 +5,10 @@
 
 #include <algorithm>
 #include <atomic>
-#include <chrono>
-#include <condition_variable>
-#include <mutex>
-#include <thread>
 #include <utility>
 
 #include "base/cpus.h"
+#include "base/parallel.h"
 #include "command/help.h"
 #include "datadir/data_directory.h"
 #include "offline/dump/java_text.h"
@@ -69,7 +66,7 @@ std::string json_of(const io::Path& directory, const CheckFinding& finding) {
   if (finding.position) text += fmt::format(",\"position\":\"{}\",\"bytes\":\"{}\"", *finding.position, finding.bytes);
   if (finding.first_offset) text += fmt::format(",\"first_offset\":\"{}\"", *finding.first_offset);
   if (finding.end_offset) text += fmt::format(",\"end_offset\":\"{}\"", *finding.end_offset);
-  text += fmt::format(",\"at_next_start\":\"{}\",\"why\":", to_string(finding.at_next_start));
+  text += fmt::format(",\"at_next_start\":\"{}\",\"why\":", storage::next_start_action(finding));
   append_json_string(text, finding.why);
   text += ",\"kafka\":";
   append_json_string(text, finding.kafka);
@@ -91,15 +88,17 @@ class Verify {
   Verify(const cli::Options& options, cli::Session& session) : options_(options), session_(session), is_json_(options.has("json")) {}
 
   Result<int> run() {
-    std::vector<io::Path> places;
-    for (const std::string& word : options_.words()) std::ranges::move(named_paths(session_.files, word), std::back_inserter(places));
-    if (places.empty()) return Error{Errc::invalid, "no directory and no file is named"};
+    std::vector<std::vector<io::Path>> lists;
+    for (const std::string& word : options_.words()) {
+      if (std::vector<io::Path> list = named_paths(session_.files, word); !list.empty()) lists.push_back(std::move(list));
+    }
+    if (lists.empty()) return Error{Errc::invalid, "no directory and no file is named"};
     auto threads = options_.int_value("threads");
     if (!threads) return Error{Errc::invalid, threads.error().message};
     if (threads->has_value() && **threads < 1) return Error{Errc::invalid, "--threads must be 1 or more"};
     const auto config_file = options_.value("config");
     if (!config_file) return Error{Errc::invalid, config_file.error().message};
-    for (const io::Path& place : places) add_place(place);
+    for (const std::vector<io::Path>& list : lists) add_list(list);
     TRY(look_at_start(*config_file));
     const auto cores = available_cpus();
     look(threads->value_or(cores));
@@ -108,6 +107,7 @@ class Verify {
       if (is_start_rejected_) outcome += outcome.empty() ? "a start is refused" : "; a start is refused";
       if (outcome.empty() && !could_not_look_) outcome = "no damage";
       if (could_not_look_) outcome += outcome.empty() ? "not all could be looked at" : "; not all could be looked at";
+      if (has_zookeeper_directory_) outcome += "; Cordwood cannot start on a directory of a broker in ZooKeeper mode";
       session_.out.print("{}, {}, {}: {}\n", counted(static_cast<std::int64_t>(tasks_.size()), "partition"), counted(batches_, "batch", "batches"),
                          human_size(ByteCount{bytes_}), outcome);
     }
@@ -131,6 +131,11 @@ class Verify {
     forecast_ = forecast_start(session_, log_dirs_, settings);
     for (const auto& finding : forecast_.findings) found(finding);
     for (const MissingRecords& missing : forecast_.missing_partitions) found(missing.log_dir, missing.finding);
+    for (VerifyTask& task : tasks_) {
+      const auto name = storage::parse_partition_directory(io::file_name(task.directory));
+      if (!name || !forecast_.gapless_logs.contains(task.directory)) continue;
+      task.context.gapless_from = task.checkpoints->cleaned_to(name->partition);
+    }
     return {};
   }
 
@@ -162,6 +167,17 @@ class Verify {
     could_not_look_ = true;
   }
 
+  // `places` were joined with commas, like the log.dirs of one broker.
+  void add_list(const std::vector<io::Path>& places) {
+    log_dirs_.emplace_back();
+    for (const io::Path& place : places) add_place(place);
+    // The directories of a broker in ZooKeeper mode are only a source for a backup, so they get a note and no trial start.
+    const auto is_of_zookeeper = [&](const io::Path& directory) {
+      return read_zookeeper_meta_properties(session_.files, directory).has_value();
+    };
+    if (std::ranges::all_of(log_dirs_.back(), is_of_zookeeper)) log_dirs_.pop_back();
+  }
+
   void add_place(const std::string& named) {
     const io::Path place = java_path(named);
     const auto status = session_.files.status(place);
@@ -190,8 +206,7 @@ class Verify {
       return fail(place, Error{Errc::not_found, "no log directory: it has neither meta.properties nor a partition with files of a log"});
     }
     const DirectoryFacts facts = facts_of(place, Say::yes);
-    // No start is expected on a directory of a broker in ZooKeeper mode; it gets a note instead.
-    if (!read_zookeeper_meta_properties(session_.files, place)) log_dirs_.push_back(place);
+    log_dirs_.back().push_back(place);
     for (const io::DirectoryEntry& entry : *entries) {
       if (entry.kind == io::DirectoryEntry::Kind::file || entry.kind == io::DirectoryEntry::Kind::other) continue;
       const auto name = storage::parse_partition_directory(entry.name);
@@ -245,8 +260,10 @@ class Verify {
 
   void look_at_file_of_log_dir(const io::Path& directory, std::string_view name) {
     if (name == storage::kMetaProperties && read_zookeeper_meta_properties(session_.files, directory)) {
+      has_zookeeper_directory_ = true;
       return found(directory, {.weight = CheckFinding::Weight::note, .file = std::string(name), .finding = storage::RecoveryFinding::unreadable,
-                               .why = "of a broker in ZooKeeper mode: what cordwood restore makes of a backup can be started on",
+                               .why = "the file of a broker in ZooKeeper mode; to serve its topics, run `cordwood backup` "
+                                      "and then `cordwood restore` with their names",
                                .at_next_start = storage::RecoveryAction::refused});
     }
     const auto finding = storage::check_file_of_log_dir(session_.files, directory, name);
@@ -254,42 +271,23 @@ class Verify {
     if (*finding) found(directory, **finding);
   }
 
-  // The crew looks, and whatever it finds is told here, in order, as soon as it is there.
+  // Checks the partitions in parallel, and prints the results in order as soon as they are available.
   void look(std::int32_t threads) {
     outcomes_.resize(tasks_.size());
     for (const VerifyTask& task : tasks_) bytes_to_do_ += size_of(task);
-    std::size_t next = 0;
-    std::size_t working = std::min<std::size_t>(static_cast<std::size_t>(threads), tasks_.size());
-    std::mutex mu;
-    std::condition_variable changed;
-    const auto work = [&] {
-      std::unique_lock lock(mu);
-      while (next < tasks_.size() && !session_.interrupted) {
-        const std::size_t i = next++;
-        lock.unlock();
-        Result<storage::PartitionCheck> check = storage::check_partition(session_.files, tasks_[i].directory, tasks_[i].context);
-        lock.lock();
-        outcomes_[i] = {std::move(check), true};
-        changed.notify_one();
-      }
-      --working;
-      changed.notify_one();
-    };
-    std::vector<std::jthread> crew;
-    for (std::size_t i = working; i > 0; --i) crew.emplace_back(work);
     Progress progress(session_, "verify", ByteCount{bytes_to_do_});
-    ByteCount shown;
-    for (std::size_t i = 0; i < tasks_.size(); ++i) {
-      std::unique_lock lock(mu);
-      while (!changed.wait_for(lock, std::chrono::milliseconds(250), [&] { return outcomes_[i].is_done || working == 0; })) {
-        const ByteCount done{bytes_done_};
-        progress.advance(done - std::exchange(shown, done));
-      }
-      lock.unlock();
+    OrderedJobs jobs;
+    jobs.run = [&](std::size_t i) {
+      if (session_.interrupted) return;
+      outcomes_[i] = {storage::check_partition(session_.files, tasks_[i].directory, tasks_[i].context), true};
+    };
+    jobs.consume = [&](std::size_t i) {
       progress.clear();
       tell(tasks_[i], outcomes_[i]);
       session_.out.flush();
-    }
+    };
+    jobs.while_waiting = [&] { progress.advance(ByteCount{bytes_done_.exchange(0)}); };
+    parallel_for_in_order(tasks_.size(), threads, jobs);
   }
 
   std::int64_t size_of(const VerifyTask& task) const {
@@ -346,7 +344,8 @@ class Verify {
   std::int64_t bytes_ = 0;
   std::int64_t damages_ = 0;
   bool could_not_look_ = false;
-  std::vector<io::Path> log_dirs_;  // those that were named as a whole
+  std::vector<std::vector<io::Path>> log_dirs_;  // the log directories of each argument
+  bool has_zookeeper_directory_ = false;
   StartForecast forecast_;
   bool is_start_rejected_ = false;
 };
@@ -365,7 +364,8 @@ const cli::Command verify_command{
     .summary = "look for damage in log directories, partition directories or files",
     .details = "Reads only. Every batch's checksum and offsets, both indexes, producer snapshots, epochs and checkpoints; for each thing found "
                "it says what the next start would do about it. Log directories are also compared with their checkpoints "
-               "and metadata log, and a start is tried in memory; name a separate metadata directory too. Exit code 0: "
+               "and metadata log, and a start is tried in memory; name a separate metadata directory too. Directories that "
+               "are joined with commas must belong to one broker. Exit code 0: "
                "no damage, 1: damage, or a start is refused, 2: something could not be looked at.",
     .grammar = &kVerifyGrammar,
     .run = run_verify,

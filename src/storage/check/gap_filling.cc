@@ -8,6 +8,7 @@
 
 #include "record/builder.h"
 #include "record/control_record.h"
+#include "storage/check/segment_gaps.h"
 #include "storage/check/segment_layout.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
@@ -26,6 +27,7 @@ class GapFiller {
   Result<FilledLog> run() {
     if (check_.checked.empty()) return std::move(log_);
     TRY(read_small_files());
+    find_lost_segments();
     Audited audited = TRY(audit());
     if (!audited.lost_markers.empty()) {
       add_markers(std::move(audited.lost_markers));
@@ -35,6 +37,9 @@ class GapFiller {
       if (log_.losses.lost.contains(Offset{start.value - 1})) add_empty_batch_before(start);
     }
     add_empty_batch_before(log_.losses.log_end);
+    for (const SegmentGap& gap : gaps_in_layout()) {
+      if (log_.losses.lost.contains(Offset{gap.end.value - 1})) add_empty_batch_before(gap.end);
+    }
     return std::move(log_);
   }
 
@@ -57,6 +62,7 @@ class GapFiller {
       const bool is_file = file.kind == io::DirectoryEntry::Kind::file;
       if (!is_file || !name.offset || is_odd(name) || name.state != SegmentFileState::current) continue;
       file_names_.insert(file.name);
+      if (name.kind != SegmentFileKind::snapshot && name.kind != SegmentFileKind::other) bases_.insert(*name.offset);
       if (name.kind == SegmentFileKind::snapshot) snapshots_.insert(*name.offset);
       if (name.kind != SegmentFileKind::txn_index) continue;
       const TxnIndexContent content = TRY(read_txn_index(fs_, io::join(directory_, file.name)));
@@ -68,6 +74,26 @@ class GapFiller {
     // A checkpoint that cannot be read is rebuilt from the batches afterwards.
     if (auto epochs = read_epoch_checkpoint(fs_, io::join(directory_, kLeaderEpochCheckpoint))) epochs_ = *epochs;
     return {};
+  }
+
+  // In a log that shows compaction, only the gaps that count as lost can be deleted segments.
+  void find_lost_segments() {
+    const bool may_be_compacted = has_gaps_within_segments(check_);
+    for (const SegmentGap& gap : find_unexplained_gaps(check_, log_.losses.log_end)) {
+      if (!may_be_compacted || log_.losses.lost.overlaps(gap.first, gap.end)) lost_segments_.add(gap.first, gap.end);
+    }
+  }
+
+  // Returns the gaps that the repaired log would have between its segments.
+  std::vector<SegmentGap> gaps_in_layout() const {
+    const std::vector<SalvagedSegment> segments = lay_out_segments(check_, log_.runs);
+    std::vector<SegmentGap> gaps;
+    // Only the last segment can be empty.
+    for (std::size_t i = 1; i < segments.size(); ++i) {
+      const Offset first = next(segments[i - 1].runs.back().last_offset);
+      if (first < segments[i].base) gaps.push_back({first, segments[i].base});
+    }
+    return gaps;
   }
 
   // --- the audit ---
@@ -150,9 +176,24 @@ class GapFiller {
       }
       std::optional<Offset> offset = log_.losses.lost.first_from(marker.first_possible);
       while (offset && has_batch(*offset)) offset = log_.losses.lost.first_from(next(*offset));
-      if (!offset || *offset >= marker.end_possible) continue;
+      if (!offset || *offset >= marker.end_possible) {
+        if (marker.has_readable_records) add_abort_between_segments(marker);
+        continue;
+      }
       using Kind = AddedBatch::Kind;
       add_marker(marker, *offset, has_doubtful_index(marker) ? Kind::assumed_abort_marker : Kind::commit_marker);
+    }
+  }
+
+  // No offset that is known to be lost is free for the marker, so it must have been in a segment that was deleted.
+  void add_abort_between_segments(const LostMarker& marker) {
+    for (const SegmentGap& gap : gaps_in_layout()) {
+      const Offset offset = std::max(gap.first, marker.first_possible);
+      if (offset >= std::min(gap.end, marker.end_possible)) continue;
+      const Offset first = log_.losses.lost.overlaps(gap.first, offset) ? offset : gap.first;
+      log_.losses.lost.add(first, std::min(gap.end, log_.losses.lost.first_from(offset).value_or(gap.end)));
+      add_marker(marker, offset, AddedBatch::Kind::assumed_abort_marker);
+      return;
     }
   }
 
@@ -173,12 +214,13 @@ class GapFiller {
 
   // Whether the entry for this marker could have been in a .txnindex that is corrupt or was deleted.
   bool has_doubtful_index(const LostMarker& marker) const {
-    auto segment = std::ranges::upper_bound(check_.checked, marker.first_possible, {}, &CheckedSegment::base);
-    const Offset first = segment == check_.checked.begin() ? Offset{0} : (--segment)->base;
+    if (lost_segments_.overlaps(marker.first_possible, marker.end_possible)) return true;
+    auto base = bases_.upper_bound(marker.first_possible);
+    const Offset first = base == bases_.begin() ? Offset{0} : *--base;
     const auto corrupt = corrupt_indexes_.lower_bound(first);
     if (corrupt != corrupt_indexes_.end() && *corrupt < marker.end_possible) return true;
-    for (; segment != check_.checked.end() && segment->base < marker.end_possible; ++segment) {
-      if (may_have_lost_txn_index(segment->base)) return true;
+    for (; base != bases_.end() && *base < marker.end_possible; ++base) {
+      if (may_have_lost_txn_index(*base)) return true;
     }
     return false;
   }
@@ -257,6 +299,8 @@ class GapFiller {
   const PartitionCheck& check_;
   FilledLog log_;
   std::set<std::string> file_names_;
+  std::set<Offset> bases_;      // of the segments that have at least one file left
+  OffsetRanges lost_segments_;  // the offsets of segments that may have been deleted with all their files
   std::set<Offset> snapshots_;
   std::set<Offset> corrupt_indexes_;  // base offsets of .txnindex files
   bool has_lost_txn_index_ = false;   // some segment has an aborted transaction but no .txnindex

@@ -5,12 +5,13 @@
 // written again wherever TxnIndexAudit can prove that the transaction ended:
 //   - ABORT at its old offset, if a .txnindex has the entry;
 //   - COMMIT, if there is no entry and the .txnindex is sound;
-//   - ABORT, if the .txnindex is corrupt or may have been deleted, because records that may have been aborted must stay
-//   hidden.
+//   - ABORT, if the .txnindex is corrupt or may have been deleted, alone or with its segment. Records that may have
+//     been aborted must stay hidden.
 //
 // Empty batches. A consumer advances only to the end of the batches that it receives. If the offset before the log end
 // or before an open transaction has no batch, the consumer would wait there, so that offset gets an empty batch. The
-// cleaner keeps one for the same reason.
+// cleaner keeps one for the same reason. A lost offset before a segment gets an empty batch too, so that a later check
+// does not take the gap for a deleted segment.
 #pragma once
 
 #include <vector>

@@ -24,8 +24,8 @@ class LossFinder {
     for (const CheckedSegment& segment : check.checked) bases_.insert(segment.base);
     for (const CheckFinding& finding : check.findings) {
       const SegmentFileName name = parse_segment_file_name(finding.file);
-      if (finding.finding != RecoveryFinding::missing || !name.offset || bases_.contains(*name.offset)) continue;
-      missing_logs_.insert(*name.offset);
+      if (finding.finding != RecoveryFinding::missing || !name.offset) continue;
+      if (name.kind == SegmentFileKind::log || !bases_.contains(*name.offset)) missing_logs_.insert(*name.offset);
     }
     bases_.insert(missing_logs_.begin(), missing_logs_.end());
   }

@@ -3,7 +3,8 @@
 // Compaction leaves gaps too. A gap counts as a loss only if
 //   - bytes that are left out lie next to it in the file,
 //   - an index of the segment names an offset in it, after the last batch,
-//   - it begins at the base offset of index files whose .log is missing, or
+//   - it begins at the base offset of index files whose .log is missing,
+//   - the check has found a whole segment missing there (segment_gaps.h), or
 //   - it lies between the last batch and the offset that the log is known to have reached.
 #pragma once
 

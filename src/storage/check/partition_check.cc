@@ -10,6 +10,7 @@
 #include "record/record_walk.h"
 #include "record/walk.h"
 #include "storage/check/finished_directory.h"
+#include "storage/check/segment_gaps.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/segment/forward_reader.h"
@@ -61,6 +62,10 @@ class PartitionChecker {
       transactions_.emplace(check_.log_start, context_.log_start, check_.log_start);
     }
     for (const auto& [base, files] : segments_) TRY(segment(base, files));
+    // A running cleaner replaces segments while they are listed.
+    if (transactions_ && !context_.is_in_use) {
+      report_lost_segments(check_, transactions_->lost_markers(), context_.gapless_from);
+    }
     TRY(epochs());
     TRY(topic_id());
     check_.epochs = std::move(epochs_);
@@ -534,6 +539,12 @@ Result<std::optional<CheckFinding>> check_file_of_log_dir(io::FileSystem& fs, co
   return std::optional(std::move(finding));
 }
 
+const char* next_start_action(const CheckFinding& finding) {
+  const bool stays_missing =
+      finding.finding == RecoveryFinding::missing && finding.at_next_start == RecoveryAction::passed_over;
+  return stays_missing ? "not restored" : to_string(finding.at_next_start);
+}
+
 std::string describe(const CheckFinding& finding, Describe how_much) {
   std::string text = fmt::format("{}: {}", finding.file, to_string(finding.finding));
   if (finding.position) text += fmt::format(" at {}", *finding.position);
@@ -546,7 +557,7 @@ std::string describe(const CheckFinding& finding, Describe how_much) {
   if (how_much == Describe::finding) return text;
   // Index files of closed segments are hints, and compared with the batches only where they are used.
   const bool is_lazy = finding.at_next_start == RecoveryAction::rebuilt && (finding.finding == RecoveryFinding::wrong_entries || finding.file.ends_with(kTxnIndexSuffix));
-  text += fmt::format("; {}: {}", is_lazy ? "at the next start, or the first look-up that meets it" : "at the next start", to_string(finding.at_next_start));
+  text += fmt::format("; {}: {}", is_lazy ? "at the next start, or the first look-up that meets it" : "at the next start", next_start_action(finding));
   if (!finding.kafka.empty()) text += fmt::format("; Kafka {}", finding.kafka);
   return text;
 }

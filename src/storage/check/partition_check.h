@@ -72,6 +72,8 @@ struct PartitionCheck {
   bool known_end_is_exact = false;  // a clean shutdown recorded it
   // The entries that each wrong or missing .txnindex must hold, by the base offset of its segment.
   std::map<Offset, std::vector<AbortedEntry>> right_txn_indexes;
+  // Set if a missing segment held a transaction marker: the first offset of the first such segment.
+  std::optional<Offset> first_lost_marker;
 
   bool is_damaged() const;
 };
@@ -92,6 +94,8 @@ struct CheckContext {
   const std::atomic<bool>* interrupted = nullptr;   // ends it early
   // False if `last_stop` only sets the standard for the files, and no clean shutdown is known to have happened.
   bool last_stop_is_known = true;
+  // Set if the topic is known not to be compacted: the cleaner has left no gaps at or above this offset.
+  std::optional<Offset> gapless_from = std::nullopt;
 };
 
 // What the files of `log_dir` tell the next start about a partition of it; what cannot be read tells nothing.
@@ -103,6 +107,9 @@ Result<PartitionCheck> check_partition(io::FileSystem& fs, const io::Path& direc
 // A small file beside the partitions: meta.properties, or an offset checkpoint by its name. Nothing when it is in order, or an
 // optional one is not there. Errors: io.
 Result<std::optional<CheckFinding>> check_file_of_log_dir(io::FileSystem& fs, const io::Path& log_dir, std::string_view name);
+
+// Names what the next start does about the finding. That is `at_next_start`, or "not restored" for missing records.
+const char* next_start_action(const CheckFinding& finding);
 
 // One sentence: what was found, and with `Describe::all` what the next start would do about it.
 enum class Describe { finding, all };

@@ -28,8 +28,8 @@ struct AddedBatch {
   enum class Kind {
     abort_marker,          // the transaction index has its entry
     commit_marker,         // the transaction ended, and the transaction index is sound and has no entry for it
-    assumed_abort_marker,  // the transaction ended, and the transaction index is corrupt too
-    empty_batch,           // lets a reader reach the log end or the last stable offset
+    assumed_abort_marker,  // the transaction ended, and the transaction index is corrupt or gone too
+    empty_batch,           // ends lost offsets before the log end, the last stable offset or a segment
   };
   Kind kind = Kind::empty_batch;
   std::int64_t producer_id = -1;

@@ -155,6 +155,9 @@ void TxnIndexAudit::skip_to(Offset offset) {
     if (const auto pending = pending_.find(entry.producer_id); pending != pending_.end()) {
       lost.producer_epoch = pending->second.stretches.back().producer_epoch;
       lost.has_transaction = pending->second.stretches.back().last >= entry.first_offset;
+      lost.has_readable_records = std::ranges::any_of(pending->second.stretches, [&](const Stretch& stretch) {
+        return stretch.has_readable_records && stretch.last >= entry.first_offset;
+      });
     }
     if (!accept(entry, slot)) continue;
     lost_markers_.push_back(lost);
@@ -211,6 +214,7 @@ void TxnIndexAudit::see_data(const record::BatchHeader& header) {
   if (!stretch.first_batch) stretch.first_batch = header.base_offset;
   if (stretch.last < log_start_) return;
   if (!stretch.first_readable) stretch.first_readable = header.base_offset;
+  if (header.record_count > 0) stretch.has_readable_records = true;
   if (certainly_open_.contains({pending.certainly_open_from, header.producer_id})) return;
   pending.certainly_open_from = header.base_offset;
   certainly_open_.emplace(header.base_offset, header.producer_id);
@@ -395,18 +399,21 @@ Offset TxnIndexAudit::replayed_stable_offset(std::int64_t producer_id, Offset ma
 // past the last, begins a transaction at `first_offset` if an index entry says so.
 void TxnIndexAudit::add_lost_markers(std::int64_t producer_id, const Pending& pending, std::size_t newest,
                                      std::optional<Offset> first_offset, std::vector<LostMarker>& lost) {
+  bool has_readable_records = false;
   for (std::size_t i = 1; i <= newest; ++i) {
+    const Stretch& before = pending.stretches[i - 1];
+    has_readable_records = has_readable_records || before.has_readable_records;
     std::optional<Offset> end = pending.ended_before;
     if (i < pending.stretches.size()) {
       end = pending.stretches[i].follows_lost_marker ? std::optional(pending.stretches[i].first) : std::nullopt;
     }
     if (i == newest && first_offset) end = first_offset;
     if (!end) continue;
-    const Stretch& before = pending.stretches[i - 1];
     lost.push_back({.producer_id = producer_id,
                     .producer_epoch = before.producer_epoch,
                     .first_possible = std::max(next(before.last), before.open_until),
-                    .end_possible = *end});
+                    .end_possible = *end,
+                    .has_readable_records = std::exchange(has_readable_records, false)});
   }
 }
 

@@ -70,6 +70,8 @@ struct LostMarker {
   Offset end_possible;
   bool is_indexed_abort = false;  // a .txnindex has its entry, so the range is a single offset
   bool has_transaction = true;    // false if neither a batch nor a snapshot of the transaction is left
+  // A consumer can still read records of the transaction, so compaction cannot have removed the marker.
+  bool has_readable_records = false;
 };
 
 class TxnIndexAudit {
@@ -108,6 +110,7 @@ class TxnIndexAudit {
     Offset open_until;                     // a snapshot shows the transaction as open at this offset
     std::int16_t producer_epoch = 0;
     bool follows_lost_marker = false;  // proven by a snapshot or by the producer epoch
+    bool has_readable_records = false;
   };
   // Everything a producer wrote since its last marker that was seen. Lost markers make this several transactions.
   struct Pending {
