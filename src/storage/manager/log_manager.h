@@ -17,7 +17,7 @@
 #include "base/uuid.h"
 #include "storage/cleaner/log_cleaner.h"
 #include "storage/directory_files.h"
-#include "storage/manager/load_crew.h"
+#include "storage/manager/loading/load_crew.h"
 #include "storage/log/partition_log.h"
 
 namespace cordwood::storage {

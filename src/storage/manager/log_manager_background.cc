@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "storage/manager/group_commit.h"
-#include "storage/manager/linked_directory.h"
+#include "storage/manager/maintenance/linked_directory.h"
 #include "storage/manager/log_manager_impl.h"
 
 namespace cordwood::storage {

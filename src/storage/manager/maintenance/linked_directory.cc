@@ -1,4 +1,4 @@
-#include "storage/manager/linked_directory.h"
+#include "storage/manager/maintenance/linked_directory.h"
 
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"

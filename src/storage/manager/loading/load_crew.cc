@@ -1,4 +1,4 @@
-#include "storage/manager/load_crew.h"
+#include "storage/manager/loading/load_crew.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-// storage/manager/linked_directory.h — deletes the files of a log whose directory is a symbolic link.
+// storage/manager/maintenance/linked_directory.h — deletes the files of a log whose directory is a symbolic link.
 //
 // Operators move a partition to another disk and leave a link in its place. Removing only the link would leave the
 // records of a deleted topic on that disk; Kafka deletes the segments.

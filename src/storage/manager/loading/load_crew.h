@@ -1,4 +1,4 @@
-// storage/manager/load_crew.h — the threads that open the logs at a start: first those that need no recovery, in the order given,
+// storage/manager/loading/load_crew.h — the threads that open the logs at a start: first those that need no recovery, in the order given,
 // then the others, the longest recovery first, so that no thread is left alone with the largest one at the end.
 //
 // Knows nothing of logs: a job is a number, looked at by `survey` and done by `load`, each on a thread of the crew and
