@@ -15,6 +15,7 @@
 #include "broker/handlers/dispatch.h"
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/log/start_reserve.h"
+#include "broker/metadata/topic_name.h"
 #include "broker/preflight/preflight.h"
 #include "broker/transactions/producer_ids.h"
 #include "broker/transactions/producer_ids_in_use.h"
@@ -186,6 +187,10 @@ Result<void> Broker::load_logs(StartOptions options) {
   };
   callbacks.claim = [this, image = image()](const TopicPartition& partition, std::optional<Uuid> topic_id, Uuid) {
     return claim_of(*image, config_.node_id, partition, topic_id);
+  };
+  // Groups and transactions wait for these logs.
+  callbacks.is_urgent = [](const TopicPartition& partition) {
+    return partition.topic == metadata::kConsumerOffsets || partition.topic == metadata::kTransactionState;
   };
   callbacks.grace = options.loading_grace;
   callbacks.progress = std::move(options.progress);

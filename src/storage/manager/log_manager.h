@@ -2,6 +2,8 @@
 //
 // Threads: safe for all. Logs are opened and closed by as many threads as there are cores, of all directories together;
 // periodic work runs on the executor given.
+// An event loop may call find(), all(), is_loading(), logs_loading(), directory_of() and directories(): they never wait
+// for a lock that is held during I/O. log_manager.cc lists the parts behind this facade.
 #pragma once
 
 #include <functional>
@@ -82,6 +84,8 @@ class LogManager {
     std::function<void(const TopicPartition&)> loaded_late;
     // Asked while load() waits; true makes it stop the recoveries, save what they achieved, and answer Errc::closed.
     std::function<bool()> stop_requested;
+    // Returns true for a log that other work waits for. Its recovery starts before longer ones. Called on the loading threads.
+    std::function<bool(const TopicPartition&)> is_urgent = nullptr;
   };
   // Opens the logs of all directories; deletes .kafka_cleanshutdown first. Returns when all are open or, with `grace`
   // over, when those are that need no recovery: the others follow, each as soon as it is ready.
@@ -163,8 +167,6 @@ class LogManager {
  private:
   struct Impl;
   explicit LogManager(std::unique_ptr<Impl> impl);
-  Result<std::shared_ptr<PartitionLog>> find_or_create(const TopicPartition& partition, Uuid topic_id,
-                                                       const LogConfig& config, std::optional<Uuid> directory_id);
   std::unique_ptr<Impl> impl_;
 };
 

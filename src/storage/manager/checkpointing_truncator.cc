@@ -1,0 +1,46 @@
+#include "storage/manager/checkpointing_truncator.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace cordwood::storage {
+
+Result<void> CheckpointingTruncator::truncate_to(const TopicPartition& partition, Offset offset) {
+  const RegisteredLog entry = TRY(find(partition));
+  const auto truncate = [&] { return entry.log->truncate_to(offset); };
+  // The cleaner never touches the active segment.
+  const std::vector<SegmentInfo> segments = entry.log->segments();
+  const bool cuts_closed_segment = !segments.empty() && offset < segments.back().base_offset;
+  TRY(cuts_closed_segment ? with_cleaner_paused(entry, truncate) : truncate());
+  return checkpoints_.write(entry.directory, CheckpointFiles::log_starts_and_recovery_points);
+}
+
+Result<void> CheckpointingTruncator::truncate_fully_and_start_at(const TopicPartition& partition, Offset offset) {
+  const RegisteredLog entry = TRY(find(partition));
+  TRY(with_cleaner_paused(entry, [&] { return entry.log->truncate_fully_and_start_at(offset); }));
+  return checkpoints_.write(entry.directory, CheckpointFiles::log_starts_and_recovery_points);
+}
+
+Result<RegisteredLog> CheckpointingTruncator::find(const TopicPartition& partition) const {
+  std::optional<RegisteredLog> entry = registry_.find_entry(partition);
+  if (!entry) return Error{Errc::not_found, fmt::format("no log of {}", partition.to_string())};
+  return std::move(*entry);
+}
+
+Result<void> CheckpointingTruncator::with_cleaner_paused(const RegisteredLog& entry,
+                                                         const std::function<Result<void>()>& truncate) {
+  const TopicPartition& partition = entry.log->partition();
+  cleaner_.abort_and_pause(partition);
+  Result<void> truncated = truncate();
+  if (truncated && entry.log->config().cleanup_compact) {
+    const std::vector<SegmentInfo> segments = entry.log->segments();
+    if (!segments.empty()) cleaner_.truncated(partition, entry.directory, segments.back().base_offset);
+  }
+  cleaner_.resume(partition);
+  return truncated;
+}
+
+}  // namespace cordwood::storage

@@ -1,0 +1,35 @@
+// Truncates a log while keeping the cleaner and the checkpoint files consistent with it.
+//
+// Thread safety: safe for all threads; it has no state of its own. Both methods wait for the disk.
+#pragma once
+
+#include <functional>
+
+#include "base/result.h"
+#include "storage/cleaner/log_cleaner.h"
+#include "storage/manager/checkpoint_writer.h"
+#include "storage/manager/log_registry.h"
+
+namespace cordwood::storage {
+
+class CheckpointingTruncator {
+ public:
+  // The arguments must outlive the truncator.
+  CheckpointingTruncator(const LogRegistry& registry, LogCleaner& cleaner, CheckpointWriter& checkpoints)
+      : registry_(registry), cleaner_(cleaner), checkpoints_(checkpoints) {}
+
+  // Both call the PartitionLog method with the same name, lower the cleaner's checkpoint and save the recovery point.
+  // Errors: not_found if the partition has no open log; those of PartitionLog and of writing the checkpoints.
+  Result<void> truncate_to(const TopicPartition& partition, Offset offset);
+  Result<void> truncate_fully_and_start_at(const TopicPartition& partition, Offset offset);
+
+ private:
+  Result<RegisteredLog> find(const TopicPartition& partition) const;
+  Result<void> with_cleaner_paused(const RegisteredLog& entry, const std::function<Result<void>()>& truncate);
+
+  const LogRegistry& registry_;
+  LogCleaner& cleaner_;
+  CheckpointWriter& checkpoints_;
+};
+
+}  // namespace cordwood::storage

@@ -1,0 +1,219 @@
+#include "storage/manager/log_provisioner.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "storage/segment/open_files.h"
+
+namespace cordwood::storage {
+
+// --- creation ---
+
+Result<std::shared_ptr<PartitionLog>> LogProvisioner::get_or_create(const NewLog& request) {
+  Result<std::shared_ptr<PartitionLog>> log = find_or_create(request);
+  if (log) {
+    retries_.succeeded();
+  } else if (is_shortage(log.error())) {
+    retries_.failed(request.partition);
+  }
+  return log;
+}
+
+Result<std::shared_ptr<PartitionLog>> LogProvisioner::find_or_create(const NewLog& request) {
+  std::shared_ptr<PartitionLog> log = deps_.registry.find(request.partition);
+  if (!log) {
+    const MutexLock lock(mu_);
+    // A log that finishes loading enters the registry before it stops being pending, so this order cannot miss it.
+    const PendingLogPtr pending = deps_.pending.find(request.partition);
+    log = deps_.registry.find(request.partition);
+    if (!log) {
+      if (deps_.registry.is_shutting_down()) return Error{Errc::closed, "the log manager has shut down"};
+      if (!pending) return create(request);
+      // A new, empty log in its place would lose the records on disk.
+      return Error{Errc::closed, fmt::format("the log of {} {}", request.partition.to_string(),
+                                             pending->has_failed.load() ? "could not be opened" : "is still loading")};
+    }
+  }
+  TRY(log->set_topic_id(request.topic_id));
+  return log;
+}
+
+Result<std::shared_ptr<PartitionLog>> LogProvisioner::create(const NewLog& request) {
+  const TopicPartition& partition = request.partition;
+  TRY(deps_.checkpoints.purge_stale_entries(partition));
+  TRY(delete_half_created(partition));
+  Error last_error{Errc::closed, "every log directory is offline"};
+  for (const std::size_t directory : rank_directories(request.preferred_directory)) {
+    // Opening the log would create a vanished directory again, empty.
+    if (deps_.directories.check_vanished(directory)) continue;
+    // An earlier log with this name may have left an entry in the cleaner's checkpoint.
+    deps_.cleaner.truncated(partition, directory, Offset{0});
+    if (deps_.directories.is_offline(directory)) continue;
+    const io::Path path = io::join(deps_.directories.path(directory), partition.to_string());
+    const Result<bool> existed = env_.fs->exists(path);
+    Result<std::shared_ptr<PartitionLog>> log = open_new_log(request, path);
+    if (log) {
+      const RegisteredLog entry{*log, directory};
+      deps_.watcher.watch(entry);
+      if (deps_.registry.add(entry)) return log;
+      // No other directory is tried: the next start would find the partition in both.
+      entry.log->close_abruptly();
+      return Error{Errc::closed, fmt::format("{} was created, but its log directory has gone offline", path)};
+    }
+    last_error = log.error();
+    if (!is_disk_error(last_error)) return last_error;
+    if (existed && !*existed) half_created_.emplace(partition, path);
+    if (last_error.code != Errc::no_space) deps_.directories.mark_offline(directory, last_error);
+    if (is_out_of_descriptors(last_error)) break;  // the next directory would fail the same way
+  }
+  return last_error;
+}
+
+Result<std::shared_ptr<PartitionLog>> LogProvisioner::open_new_log(const NewLog& request, const io::Path& path) {
+  OpenOptions options;
+  options.config = request.config;
+  options.producer = request.producer;
+  options.last_stop = StopKind::clean;
+  std::shared_ptr<PartitionLog> log = TRY(PartitionLog::open(env_, path, request.partition, options));
+  TRY(log->set_topic_id(request.topic_id));
+  return log;
+}
+
+std::vector<std::size_t> LogProvisioner::rank_directories(std::optional<Uuid> preferred) const {
+  const std::vector<LogDirectory>& all = deps_.directories.describe();
+  std::vector<std::size_t> log_counts(all.size());
+  std::vector<std::size_t> online;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    log_counts[i] = deps_.pending.count_in(i) + deps_.registry.count_in(i);
+    if (!deps_.directories.is_offline(i)) online.push_back(i);
+  }
+  std::ranges::stable_sort(online, {}, [&](std::size_t i) {
+    const bool is_preferred = preferred && !preferred->is_zero() && all[i].id == *preferred;
+    return std::pair(!is_preferred, log_counts[i]);
+  });
+  return online;
+}
+
+Result<void> LogProvisioner::delete_half_created(const TopicPartition& partition) {
+  for (auto it = half_created_.find(partition); it != half_created_.end(); it = half_created_.find(partition)) {
+    const std::optional<std::size_t> directory = deps_.directories.index_of(it->second);
+    if (directory && !deps_.directories.is_offline(*directory)) TRY(env_.fs->remove_directory_tree(it->second));
+    half_created_.erase(it);
+  }
+  return {};
+}
+
+// --- removal ---
+
+io::Path LogProvisioner::deleted_path(std::size_t directory, const TopicPartition& partition) const {
+  return io::join(deps_.directories.path(directory), deleted_directory_name(partition, Uuid::random(*env_.random)));
+}
+
+Result<void> LogProvisioner::remove(const TopicPartition& partition) {
+  const MutexLock lock(mu_);
+  // A half-created directory that cannot be deleted holds no records. The next start sets it aside as a stray.
+  delete_half_created(partition).has_value();
+  if (const PendingLogs::Removal removal = deps_.pending.mark_removed(partition); removal.log) {
+    if (!removal.is_being_loaded) remove_pending_log(removal.log);
+    return {};
+  }
+  const std::optional<RegisteredLog> entry = deps_.registry.take(partition);
+  return entry ? remove_open_log(*entry) : Result<void>();
+}
+
+Result<void> LogProvisioner::remove_open_log(const RegisteredLog& entry) {
+  const TopicPartition& partition = entry.log->partition();
+  deps_.checkpoints.mark_stale(partition);
+  // The cleaner must stop first, or it would write its files under the old directory name.
+  deps_.cleaner.abort_and_pause(partition);
+  const io::Path target = deleted_path(entry.directory, partition);
+  Result<void> renamed = entry.log->rename_directory(target);
+  const DurationMs delay = entry.log->config().file_delete_delay_ms;
+  entry.log->close_abruptly();
+  deps_.cleaner.resume(partition);
+  if (!renamed && renamed.error().code == Errc::no_space) {
+    // A full disk may lack the space for the longer name. Deleting the files at once frees some.
+    renamed = deps_.deleter.delete_now(entry.log->directory());
+  }
+  const bool was_already_gone =
+      !renamed && renamed.error().code == Errc::not_found && !deps_.directories.check_vanished(entry.directory);
+  if (!renamed && !was_already_gone) {
+    deps_.directories.mark_offline(entry.directory, renamed.error());
+    return renamed;
+  }
+  deps_.deleter.delete_later(target, delay);
+  deps_.cleaner.forget(partition, entry.directory);
+  return {};
+}
+
+void LogProvisioner::remove_pending_log(const PendingLogPtr& pending) {
+  if (!deps_.directories.is_offline(pending->directory)) {
+    deps_.checkpoints.mark_stale(pending->partition);
+    const io::Path target = deleted_path(pending->directory, pending->partition);
+    Result<void> renamed = env_.fs->rename(pending->path(), target);
+    if (!renamed && renamed.error().code == Errc::no_space) renamed = deps_.deleter.delete_now(pending->path());
+    if (renamed) renamed = env_.fs->sync_directory(pending->log_dir);
+    if (renamed) {
+      deps_.deleter.delete_after_default_delay(target);
+    } else if (renamed.error().code != Errc::not_found) {
+      deps_.directories.mark_offline(pending->directory, renamed.error());
+    }
+  }
+  deps_.cleaner.forget(pending->partition, pending->directory);
+  deps_.pending.erase(pending);
+}
+
+void LogProvisioner::finish_removal(const PendingLogPtr& pending) {
+  const MutexLock lock(mu_);
+  // If remove() has completed the removal meanwhile, the directory name may already belong to a new log.
+  if (deps_.pending.find(pending->partition) == pending) remove_pending_log(pending);
+}
+
+Result<void> LogProvisioner::shut_down(const std::function<Result<void>()>& close_logs) {
+  const MutexLock lock(mu_);
+  for (const PendingLogPtr& pending : deps_.pending.all()) {
+    if (pending->is_removed.load()) remove_pending_log(pending);
+  }
+  return close_logs();
+}
+
+// --- relocation ---
+
+Result<void> LogProvisioner::relocate(const TopicPartition& partition, std::size_t to, LogCopy& copy) {
+  // Appends wait while the rest is copied, so the copy may lag by no more than this.
+  constexpr ByteCount kMaxCopyLag{256 * KiB};
+  const MutexLock lock(mu_);
+  const std::optional<RegisteredLog> entry = deps_.registry.find_entry(partition);
+  if (!entry) return Error{Errc::not_found, fmt::format("no log of {}", partition.to_string())};
+  if (deps_.registry.is_shutting_down() || deps_.directories.is_offline(to)) {
+    return Error{Errc::closed, fmt::format("{} is offline", deps_.directories.path(to))};
+  }
+  const std::size_t from = entry->directory;
+  const io::Path target = io::join(deps_.directories.path(to), partition.to_string());
+  const io::Path old_files = deleted_path(from, partition);
+
+  deps_.cleaner.abort_and_pause(partition);
+  // The target's checkpoints come first. Without them, deleted records would be back after a crash.
+  deps_.checkpoints.set_incoming(CheckpointWriter::IncomingLog{partition, to});
+  Result<void> moved = deps_.checkpoints.checkpoint(to, CheckpointFiles::all);
+  if (moved) {
+    // An earlier log with this name may have left an entry in the cleaner's checkpoint there.
+    deps_.cleaner.truncated(partition, to, Offset{0});
+    moved = entry->log->move_into(copy, target, old_files, kMaxCopyLag);
+  }
+  if (moved) deps_.registry.set_directory(partition, to);
+  deps_.checkpoints.set_incoming(std::nullopt);
+  if (moved) deps_.cleaner.moved(partition, from, to);
+  deps_.cleaner.resume(partition);
+  if (!moved) return moved;
+
+  deps_.watcher.follow_move(*entry->log, to);
+  env_.logger->info("{} has moved to {}", io::join(deps_.directories.path(from), partition.to_string()), target);
+  deps_.deleter.delete_later(old_files, entry->log->config().file_delete_delay_ms);
+  // The log has moved even if its entries cannot be removed from the old directory's files.
+  deps_.checkpoints.checkpoint_all(CheckpointFiles::all).has_value();
+  return {};
+}
+
+}  // namespace cordwood::storage

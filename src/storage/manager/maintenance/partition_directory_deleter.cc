@@ -1,0 +1,78 @@
+#include "storage/manager/maintenance/partition_directory_deleter.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstddef>
+#include <optional>
+#include <span>
+
+#include "storage/manager/maintenance/linked_directory.h"
+#include "storage/segment/open_files.h"
+
+namespace cordwood::storage {
+
+void PartitionDirectoryDeleter::start() {
+  std::vector<Request> requests;
+  {
+    const MutexLock lock(mu_);
+    is_started_ = true;
+    requests.swap(early_requests_);
+  }
+  for (const Request& request : requests) delete_later(request.path, request.delay);
+}
+
+void PartitionDirectoryDeleter::delete_later(const io::Path& path, DurationMs delay) {
+  {
+    const MutexLock lock(mu_);
+    if (!is_started_) {
+      early_requests_.push_back({path, delay});
+      return;
+    }
+  }
+  tasks_.run_after(delay, [this, path = path] {
+    const Result<void> deleted = delete_now(path);
+    if (deleted) return;
+    if (is_out_of_descriptors(deleted.error())) delete_later(path, kShortageRetryDelay);
+    if (const std::optional<std::size_t> directory = directories_.index_of(path)) {
+      directories_.report_log_error(*directory, deleted.error());
+    }
+  });
+}
+
+Result<void> PartitionDirectoryDeleter::delete_now(const io::Path& path) {
+  if (const std::optional<io::Path> target = TRY(link_target(*env_.fs, path))) {
+    const Result<std::string> reason = clear_link_target(*target);
+    if (!reason && is_out_of_descriptors(reason.error())) return reason.error();
+    // The target is outside the log directory, so an error there says nothing about this disk.
+    if (!reason || !reason->empty()) {
+      env_.logger->warn("{} is a symbolic link, and files stay in its target {}: {}. Delete those that you do not need",
+                        path, *target, reason ? *reason : reason.error().message());
+    }
+  }
+  Result<void> deleted = env_.fs->remove_directory_tree(path);
+  // A lookup that was still in progress has created an index file.
+  if (!deleted && deleted.error().sys_errno == ENOTEMPTY) deleted = env_.fs->remove_directory_tree(path);
+  return deleted;
+}
+
+Result<std::string> PartitionDirectoryDeleter::clear_link_target(const io::Path& target) {
+  std::vector<io::Path> in_use;
+  for (const PendingLogPtr& log : pending_.all()) {
+    if (!log->is_removed.load()) in_use.push_back(log->path());
+  }
+  for (const RegisteredLog& entry : registry_.entries()) in_use.push_back(entry.log->directory());
+  for (const io::Path& other : in_use) {
+    const Result<io::Path> resolved = env_.fs->canonical(other);
+    if (resolved && *resolved == target) return fmt::format("{} uses the same directory", other);
+  }
+  const std::vector<std::string> others = TRY(remove_log_files(*env_.fs, target));
+  if (others.empty()) return std::string();
+  constexpr std::size_t kMaxNames = 10;
+  return fmt::format("the log's files are deleted, but {} other entries are not ({})", others.size(),
+                     fmt::join(std::span(others).first(std::min(kMaxNames, others.size())), ", "));
+}
+
+}  // namespace cordwood::storage

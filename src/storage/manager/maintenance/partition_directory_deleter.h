@@ -1,0 +1,63 @@
+// Deletes the directories of logs that were removed or have moved.
+//
+// Thread safety: safe for all threads. The mutex is never held during I/O.
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/result.h"
+#include "storage/manager/loading/pending_logs.h"
+#include "storage/manager/log_directories.h"
+#include "storage/manager/log_registry.h"
+#include "storage/manager/maintenance/background_tasks.h"
+
+namespace cordwood::storage {
+
+class PartitionDirectoryDeleter {
+ public:
+  // The references must outlive the deleter.
+  PartitionDirectoryDeleter(LogEnvironment environment, LogDirectories& directories, const LogRegistry& registry,
+                            const PendingLogs& pending, BackgroundTasks& tasks)
+      : env_(std::move(environment)),
+        directories_(directories),
+        registry_(registry),
+        pending_(pending),
+        tasks_(tasks) {}
+
+  // Call it after BackgroundTasks::start(). The delays of earlier requests count from here.
+  void start();
+
+  // Deletes the directory in the background. A lack of file descriptors is retried; another error takes the log
+  // directory offline.
+  void delete_later(const io::Path& path, DurationMs delay);
+  // For a log whose topic settings are unknown: uses the default of file.delete.delay.ms.
+  void delete_after_default_delay(const io::Path& path) { delete_later(path, LogConfig().file_delete_delay_ms); }
+
+  // Deletes the directory of a closed log on this thread. If `path` is a symbolic link, it also deletes the log's files
+  // in the link's target, unless another log uses that target.
+  Result<void> delete_now(const io::Path& path);
+
+ private:
+  struct Request {
+    io::Path path;
+    DurationMs delay;
+  };
+
+  // Returns why files remain in `target`, or an empty string if none do.
+  Result<std::string> clear_link_target(const io::Path& target);
+
+  const LogEnvironment env_;
+  LogDirectories& directories_;
+  const LogRegistry& registry_;
+  const PendingLogs& pending_;
+  BackgroundTasks& tasks_;
+
+  Mutex mu_;
+  bool is_started_ GUARDED_BY(mu_) = false;
+  std::vector<Request> early_requests_ GUARDED_BY(mu_);
+};
+
+}  // namespace cordwood::storage
