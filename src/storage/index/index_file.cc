@@ -40,11 +40,14 @@ Result<std::unique_ptr<IndexFile>> IndexFile::open(io::FileSystem& fs, io::Path 
       return status.error();
     } else if (growth == IndexGrowth::as_it_is) {
       TRY(fs.open(index->path_, io::OpenMode::create));
+    } else {
+      index->is_absent_ = growth == IndexGrowth::read_only;
     }
   }
   std::int64_t count = index->length_.value / size;
   index->count_ = count;
-  index->max_entries_ = growth == IndexGrowth::as_it_is ? count : std::max(count, index->capacity_.value / size);
+  const bool keeps_length = growth == IndexGrowth::as_it_is || growth == IndexGrowth::read_only;
+  index->max_entries_ = keeps_length ? count : std::max(count, index->capacity_.value / size);
   if (growth == IndexGrowth::full) TRY(index->set_length_locked(std::max(index->capacity_, {count * size})));
   return index;
 }
@@ -59,6 +62,7 @@ Result<std::shared_ptr<io::File>> IndexFile::open_unchanged() const {
 
 Result<void> IndexFile::open_for_change_locked() {
   if (!file_) file_ = TRY(fs_->open(path_, io::OpenMode::create));
+  is_absent_ = false;
   if (TRY(file_->size()) != length_) detached_ = true;
   if (!is_detached()) return {};
   // What is left of the file is dropped too. Padded with zeros, or ending early, it would mislead Kafka's retention.
@@ -78,6 +82,12 @@ void IndexFile::unmap_locked() const {
   map_.reset();
   start_ = nullptr;
   mapped_entries_ = 0;
+  ready_entries_.store(0, std::memory_order_relaxed);
+}
+
+void IndexFile::recheck_cache() const {
+  const ReadersGate::TryPass inside(gate_);
+  if (inside && map_) map_->recheck_cache();
 }
 
 Result<void> IndexFile::map_locked() const {
@@ -119,7 +129,13 @@ Result<void> IndexFile::grow_locked() {
   max_entries_ = length.value / entry_size();
   TRY(map_locked());
   ready_for_appends_ = true;
+  note_ready_entries();
   return {};
+}
+
+void IndexFile::note_ready_entries() {
+  const std::int64_t ready = std::min<std::int64_t>(reserved_.value / entry_size(), INT32_MAX);
+  ready_entries_.store(static_cast<std::int32_t>(ready), std::memory_order_relaxed);
 }
 
 Result<void> IndexFile::append(BytesView added) {
@@ -160,6 +176,7 @@ Result<void> IndexFile::reserve(ByteCount end) {
   if (!file) return {};
   TRY(file->reserve(wanted));
   reserved_ = wanted;
+  note_ready_entries();
   return {};
 }
 
@@ -224,7 +241,7 @@ Result<void> IndexFile::resize_to_capacity() {
 Result<void> IndexFile::trim() {
   ReadersGate::Closure alone(gate_);
   Descriptor until_the_end{*this};
-  if (is_detached() || length_ != ByteCount{entries() * entry_size()}) TRY(open_for_change_locked());
+  if (is_absent_ || is_detached() || length_ != ByteCount{entries() * entry_size()}) TRY(open_for_change_locked());
   std::int64_t count = entries();
   ByteCount length{count * entry_size()};
   max_entries_ = count;
@@ -255,6 +272,7 @@ Result<void> IndexFile::replaced() {
   unmap_locked();
   file_.reset();
   length_ = status.size;
+  is_absent_ = false;
   reserved_ = {};
   ready_for_appends_ = false;
   changed_ = false;

@@ -34,6 +34,7 @@ enum class IndexGrowth {
   as_it_is,        // an inactive segment's: stays as long as it is, read-only in effect
   full,            // an active segment's: as long as the capacity at once
   full_on_append,  // the same, but the file is made or made longer by the first append (a segment made by a roll)
+  read_only,       // like as_it_is, but an absent file reads as empty and is not created before the first change
 };
 
 class IndexFile {
@@ -58,6 +59,29 @@ class IndexFile {
       can_be_mapped = map().has_value();
     }
   }
+  // Like read(), for a search that may be forbidden to wait. `search` gets the entries and a function that it must call
+  // with each entry before reading it. If that returns false, the entry is not in memory and the result is discarded.
+  // Errors: would_wait() with ReadMode::cached_only.
+  template <class Found, class Search>
+  Result<Found> search(ReadMode mode, Search search_entries) const {
+    if (mode == ReadMode::may_wait) {
+      return read([&](BytesView all) -> Found { return search_entries(all, [](BytesView) { return true; }); });
+    }
+    const ReadersGate::TryPass inside(gate_);
+    const std::int64_t count = is_detached() ? 0 : entries();
+    if (!inside || mapped_entries_ < count) return would_wait();
+    bool is_cached = true;
+    Found found = search_entries(BytesView(start_, static_cast<std::size_t>(count) * entry_size_), [&](BytesView entry) {
+      is_cached = is_cached && map_->is_cached(entry);
+      return is_cached;
+    });
+    if (!is_cached) return would_wait();
+    return found;
+  }
+  // Makes search() ask the kernel again which pages are in memory. Does not wait.
+  void recheck_cache() const;
+  // Whether appending one entry has to open, map or extend the file. Safe for all threads.
+  bool append_may_wait() const { return entries() >= ready_entries_.load(std::memory_order_relaxed) || is_detached(); }
   // Maps the file when it is not yet. Errors: io.
   Result<void> map() const;
 
@@ -100,6 +124,7 @@ class IndexFile {
     ~Descriptor() { owner.file_.reset(); }
   };
   Result<void> reserve(ByteCount end);
+  void note_ready_entries();
   bool is_detached() const { return detached_.load(); }
   // Opens the file. Returns null and sets detached_ if it is missing or has another length. The caller is inside the
   // gate or has closed it.
@@ -120,6 +145,7 @@ class IndexFile {
   // The file or the mapping does not hold the entries. Also set by the SIGBUS handler, so it must outlive map_.
   mutable std::atomic<bool> detached_{false};
   std::atomic<bool> restarted_{false};  // it was detached, and lacks the entries from before that
+  mutable std::atomic<std::int32_t> ready_entries_{0};  // the number of entries that are mapped and have disk blocks
 
   // Changes only while it is closed:
   mutable ReadersGate gate_;
@@ -130,6 +156,7 @@ class IndexFile {
   mutable std::byte* start_ = nullptr;
   mutable std::int64_t mapped_entries_ = 0;
   bool ready_for_appends_ = false;  // mapped at full length
+  bool is_absent_ = false;          // opened as read_only, and the file has not been created since
 
   // The writer's own.
   ByteCount reserved_;  // disk blocks that are certainly there: writing to a mapped hole of a full disk is SIGBUS

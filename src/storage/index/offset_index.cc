@@ -29,11 +29,16 @@ Result<std::unique_ptr<OffsetIndex>> OffsetIndex::open(io::FileSystem& fs, const
 }
 
 IndexEntry OffsetIndex::lookup(Offset target, LookupTrace* trace) const {
+  return lookup(target, ReadMode::may_wait, trace).value();
+}
+
+Result<IndexEntry> OffsetIndex::lookup(Offset target, ReadMode mode, LookupTrace* trace) const {
   IndexEntry none{base_offset_, {0}};
   if (target < base_offset_) return none;
   std::int64_t relative = target.value - base_offset_.value;
-  return file_->read([&](BytesView entries) {
+  return file_->search<IndexEntry>(mode, [&](BytesView entries, auto can_read) {
     std::int64_t count = count_entries_before(entries, kEntrySize, [&](BytesView e) {
+      if (!can_read(e)) return false;
       const bool is_before = relative_in_offset_entry(e) <= relative;
       if (trace != nullptr) {
         trace->probe(LookupStepKind::offset_probe, base_offset_, kOffsetIndexSuffix, (e.data() - entries.data()) / kEntrySize,
@@ -50,25 +55,30 @@ IndexEntry OffsetIndex::lookup(Offset target, LookupTrace* trace) const {
   });
 }
 
-std::optional<IndexEntry> OffsetIndex::first_at_or_after(FilePosition wanted) const {
-  return file_->read([&](BytesView entries) -> std::optional<IndexEntry> {
-    std::int64_t below = count_entries_before(entries, kEntrySize, [&](BytesView e) { return position(e) < wanted.value; });
-    if (below * static_cast<std::int64_t>(kEntrySize) == static_cast<std::int64_t>(entries.size())) return std::nullopt;
-    BytesView found = index_entry(entries, kEntrySize, below);
-    if (offset_of_entry(base_offset_, relative_in_offset_entry(found)) < base_offset_) return std::nullopt;
-    return IndexEntry{offset_of_entry(base_offset_, relative_in_offset_entry(found)), {position(found)}};
+Result<OffsetIndex::Neighbors> OffsetIndex::neighbors_of(FilePosition wanted, ReadMode mode) const {
+  return file_->search<Neighbors>(mode, [&](BytesView entries, auto can_read) {
+    const auto entry_at = [&](std::int64_t i) -> std::optional<IndexEntry> {
+      if (i < 0 || i >= std::ssize(entries) / kEntrySize) return std::nullopt;
+      const BytesView e = index_entry(entries, kEntrySize, i);
+      if (!can_read(e)) return std::nullopt;
+      return IndexEntry{offset_of_entry(base_offset_, relative_in_offset_entry(e)), {position(e)}};
+    };
+    const std::int64_t count =
+        count_entries_before(entries, kEntrySize, [&](BytesView e) { return can_read(e) && position(e) <= wanted.value; });
+    return Neighbors{entry_at(count - 1), entry_at(count)};
   });
 }
 
+std::optional<IndexEntry> OffsetIndex::first_at_or_after(FilePosition wanted) const {
+  const std::optional<IndexEntry> found = neighbors_of({wanted.value - 1}, ReadMode::may_wait).value().after;
+  if (found && found->offset < base_offset_) return std::nullopt;
+  return found;
+}
+
 std::optional<IndexEntry> OffsetIndex::last_at_or_before(FilePosition wanted) const {
-  return file_->read([&](BytesView entries) -> std::optional<IndexEntry> {
-    std::int64_t count =
-        count_entries_before(entries, kEntrySize, [&](BytesView e) { return position(e) <= wanted.value; });
-    if (count == 0) return std::nullopt;
-    BytesView found = index_entry(entries, kEntrySize, count - 1);
-    if (offset_of_entry(base_offset_, relative_in_offset_entry(found)) < base_offset_ || position(found) < 0) return std::nullopt;
-    return IndexEntry{offset_of_entry(base_offset_, relative_in_offset_entry(found)), {position(found)}};
-  });
+  const std::optional<IndexEntry> found = neighbors_of(wanted, ReadMode::may_wait).value().at_or_before;
+  if (found && (found->offset < base_offset_ || found->position < FilePosition{0})) return std::nullopt;
+  return found;
 }
 
 Result<void> OffsetIndex::append(Offset last_offset, FilePosition batch_start) {

@@ -43,6 +43,16 @@ class OffsetIndex {
 
   // The largest entry at or below `target`, or {base_offset, 0} when there is none.
   IndexEntry lookup(Offset target, LookupTrace* trace = nullptr) const;
+  // The same. Errors: would_wait() with ReadMode::cached_only.
+  Result<IndexEntry> lookup(Offset target, ReadMode mode, LookupTrace* trace = nullptr) const;
+
+  // The entries on both sides of a file position, exactly as stored: in a corrupt file they may hold any values.
+  struct Neighbors {
+    std::optional<IndexEntry> at_or_before;
+    std::optional<IndexEntry> after;
+  };
+  // Errors: would_wait() with ReadMode::cached_only.
+  Result<Neighbors> neighbors_of(FilePosition position, ReadMode mode) const;
   // The smallest entry whose position is at or above `position`; used for the upper bound of aborted transactions.
   std::optional<IndexEntry> first_at_or_after(FilePosition position) const;
 
@@ -79,6 +89,8 @@ class OffsetIndex {
   Result<void> remove() { return file_->remove(); }               // absent is fine
   Result<void> map() const { return file_->map(); }  // what the first lookup does, with its error
   Result<void> replaced() { return file_->replaced(); }           // by another file under its name
+  void recheck_cache() const { file_->recheck_cache(); }
+  bool append_may_wait() const { return file_->append_may_wait(); }
   ByteCount size_on_disk() const { return file_->size_on_disk(); }
   io::Path path() const { return file_->path(); }
 

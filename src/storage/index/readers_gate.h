@@ -25,6 +25,22 @@ class ReadersGate {
     ReadersGate& gate_;
   };
 
+  // Like Pass, but does not wait: it is false if the gate is closed.
+  class TryPass {
+   public:
+    explicit TryPass(ReadersGate& gate) : gate_(gate), is_inside_(gate.try_enter()) {}
+    ~TryPass() {
+      if (is_inside_) gate_.leave();
+    }
+    TryPass(const TryPass&) = delete;
+    TryPass& operator=(const TryPass&) = delete;
+    explicit operator bool() const { return is_inside_; }
+
+   private:
+    ReadersGate& gate_;
+    const bool is_inside_;
+  };
+
   // Nobody else is inside from construction to destruction.
   class Closure {
    public:
@@ -47,6 +63,13 @@ class ReadersGate {
       if (closed_.load() == 0) return;
       leave();
     }
+  }
+  bool try_enter() {
+    if (closed_.load() != 0) return false;
+    inside_.fetch_add(1);
+    if (closed_.load() == 0) return true;
+    leave();
+    return false;
   }
   void leave() {
     if (inside_.fetch_sub(1) == 1 && closed_.load() != 0) inside_.notify_all();

@@ -32,10 +32,13 @@ Result<std::unique_ptr<TxnIndex>> TxnIndex::open(io::FileSystem& fs, const io::P
   return std::unique_ptr<TxnIndex>(new TxnIndex(std::move(file), size.value / kEntrySize));
 }
 
-Result<std::vector<AbortedEntry>> TxnIndex::entries() const {
+Result<std::vector<AbortedEntry>> TxnIndex::entries() const { return entries(ReadMode::may_wait); }
+
+Result<std::vector<AbortedEntry>> TxnIndex::entries(ReadMode mode) const {
   std::vector<AbortedEntry> entries;
   ByteVector bytes(static_cast<std::size_t>(position_of(count_.load(std::memory_order_acquire)).value));
-  bytes.resize(TRY(file_->read_at(FilePosition{0}, bytes)));
+  bytes.resize(TRY(mode == ReadMode::may_wait ? file_->read_at(FilePosition{0}, bytes)
+                                              : file_->read_at_if_cached(FilePosition{0}, bytes)));
   ByteReader reader(bytes);
   while (reader.remaining() >= static_cast<std::size_t>(kEntrySize)) {
     const std::int16_t version = reader.i16();

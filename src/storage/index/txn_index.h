@@ -47,6 +47,8 @@ class TxnIndex {
   Result<void> append(const AbortedEntry& entry);
   // Errors: io; unsupported for another version than 0.
   Result<std::vector<AbortedEntry>> entries() const;
+  // The same. With ReadMode::cached_only it may also fail with would_wait().
+  Result<std::vector<AbortedEntry>> entries(ReadMode mode) const;
   Result<void> truncate_to(Offset target);  // drops from the first entry whose last offset is at or above `target`
   Result<void> reset();
   Result<void> sync();
