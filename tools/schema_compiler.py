@@ -22,6 +22,7 @@ from schema_cpp import header, unit  # noqa: E402
 from schema_cpp_testing import every_message, randomize_files  # noqa: E402
 from schema_language import NEVER, SchemaError, parse  # noqa: E402
 from schema_layouts import request_layouts  # noqa: E402
+from schema_responses import response_summaries  # noqa: E402
 
 
 def table_of(struct):
@@ -87,8 +88,10 @@ def main():
     # Dealt out in turn: which unit a file is in does not depend on the others' contents.
     units = [range(first, len(files), options.units) for first in range(options.units)]
     for number, indexes in enumerate(units):
-        outputs[f"{options.prefix}/{options.name}s_{number}.cc"] = unit(
-            [headers[i] for i in indexes], [m for i in indexes for m in files[i][1]], options.namespace)
+        in_unit = [m for i in indexes for m in files[i][1]]
+        outputs[f"{options.prefix}/{options.name}s_{number}.cc"] = (
+            unit([headers[i] for i in indexes], in_unit, options.namespace)
+            + response_summaries(in_unit, options.namespace))
     outputs[f"{options.prefix}/{options.name}s_0.cc"] += request_layouts(messages, options.namespace)
     outputs[f"{options.prefix}/every_{options.name}.h"] = every_message(headers, messages, options.namespace)
     random = f"{options.prefix}/random_{options.name}s_testing"

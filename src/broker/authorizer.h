@@ -1,7 +1,7 @@
 // broker/authorizer.h — may this peer do that? The first step of every handler.
 //
-// Allows all for now: there is no authorizer yet (Kafka without authorizer.class.name answers the same). The question is
-// asked all the same, with Kafka's operations and resources, so that an authorizer has one place to go.
+// Handlers ask with Kafka's operations and resources. Broker::StartOptions::authorizer decides. Without one, everything
+// is allowed, as in Kafka without authorizer.class.name.
 #pragma once
 
 #include <cstdint>
@@ -35,13 +35,26 @@ inline constexpr std::string_view kClusterResource = "kafka-cluster";
 
 enum class Verdict { allowed, denied };
 
+// Thread safety: authorize() runs on event loops and other threads at the same time. It must not block or call into the
+// broker.
+class Authorizer {
+ public:
+  virtual ~Authorizer() = default;
+
+  // The principal and its host are in `request.peer()`.
+  virtual Verdict authorize(const Exchange& request, Operation operation, Resource resource,
+                            std::string_view name) const = 0;
+};
+
 // Whether the exchange's principal, from its host, may do `operation` on the resource called `name`.
 inline Verdict authorise(const Exchange& exchange, Operation operation, Resource resource, std::string_view name) {
-  static_cast<void>(exchange);
-  static_cast<void>(operation);
-  static_cast<void>(resource);
-  static_cast<void>(name);
-  return Verdict::allowed;
+  const Authorizer* authorizer = exchange.admission().authorizer;
+  return authorizer == nullptr ? Verdict::allowed : authorizer->authorize(exchange, operation, resource, name);
 }
+
+// Returns the operations in `supported` that the principal may do on the resource. Bit N stands for Operation N, as in
+// the authorized_operations fields of responses.
+std::int32_t authorized_operations(const Exchange& exchange, Resource resource, std::string_view name,
+                                   std::int32_t supported);
 
 }  // namespace cordwood::broker

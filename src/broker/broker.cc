@@ -5,17 +5,17 @@
 #include <utility>
 
 #include "base/io_pool.h"
+#include "base/metrics/registry.h"
 #include "broker/configs/cleaner_options.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/directory_claim.h"
 #include "broker/dynamic_settings.h"
 #include "broker/replication/fetch_session.h"
 #include "broker/groups/coordinator.h"
-#include "broker/handlers/api_table.h"
-#include "broker/handlers/dispatch.h"
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/log/start_reserve.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/pipeline/request_pipeline.h"
 #include "broker/preflight/preflight.h"
 #include "broker/transactions/producer_ids.h"
 #include "broker/transactions/producer_ids_in_use.h"
@@ -26,7 +26,6 @@
 namespace cordwood::broker {
 namespace {
 
-constexpr std::int16_t kApiVersionsKey = 18;
 constexpr DurationMs kReserveInterval{60'000};
 // The default of Kafka's num.io.threads.
 constexpr std::size_t kMaxIoThreads = 8;
@@ -109,6 +108,9 @@ Result<std::unique_ptr<Broker>> Broker::start(storage::LogEnvironment environmen
   if (config.log_dirs.empty()) return Error{Errc::invalid, "log.dirs names no directory"};
   TRY(preflight::require_safe_start(environment, config));
   std::unique_ptr<Broker> broker(new Broker(environment, std::move(config)));
+  broker->metrics_registry_ = std::make_unique<metrics::Registry>();
+  broker->pipeline_ = std::make_unique<RequestPipeline>(broker->clock(), *broker->metrics_registry_, options.authorizer,
+                                                        options.throttle);
   TRY(broker->open_directories(options));
   TRY(broker->open_controller());
   TRY(broker->load_logs(std::move(options)));
@@ -283,22 +285,9 @@ Result<void> Broker::shut_down() {
   return logs_closed;
 }
 
-void Broker::handle(protocol::Request request) {
-  Result<protocol::RequestHeader> header = protocol::decode_request_header(request.frame->bytes());
-  if (!header) return request.responder.close(header.error().what);
-  const ApiEntry* api = find_api(header->api_key);
-  if (api == nullptr) return request.responder.close(fmt::format("api key {} is not served", header->api_key));
-  // ApiVersions answers versions that it does not know.
-  bool version_is_served = header->version >= api->min_version && header->version <= api->max_version;
-  if (!version_is_served && api->key != kApiVersionsKey) {
-    return request.responder.close(fmt::format("{} version {} is not served", api->name, header->version));
-  }
-  requests_[static_cast<std::size_t>(api->key) % requests_.size()].fetch_add(1, std::memory_order_relaxed);
-  // What was produced in this turn of the loop is there for whoever asks behind it.
-  if (api->key != protocol::ProduceRequest::kApiKey) scratch_->produce_turns.run(*request.peer->loop);
-  dispatch(*api, *this, Exchange(std::move(request), header->api_key, header->version, header->correlation_id,
-                                 std::move(header->client_id).value_or(std::string()), header->body_at));
-}
+void Broker::handle(protocol::Request request) { pipeline_->handle(*this, std::move(request)); }
+
+std::uint64_t Broker::requests_of(std::int16_t api_key) const { return pipeline_->received(api_key); }
 
 bool Broker::joins(const protocol::Peer& peer, BytesView frame) {
   if (frame.size() < 2 || load_be<std::int16_t>(frame, 0) != protocol::ProduceRequest::kApiKey) return false;

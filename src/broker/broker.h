@@ -25,6 +25,9 @@
 
 namespace cordwood {
 class IoPool;
+namespace metrics {
+class Registry;
+}
 }
 
 namespace cordwood::broker {
@@ -35,6 +38,7 @@ class Coordinator;
 class DelayedOperations;
 class FetchSessionCache;
 class ProducerIdAllocator;
+class Throttle;
 struct HandlerScratch;
 using ParkedFetches = DelayedOperations;  // an older name
 
@@ -52,6 +56,8 @@ class Broker {
     // them deterministic. They must outlive the broker.
     Executor* timer_executor = nullptr;
     Executor* io_executor = nullptr;
+    std::shared_ptr<const Authorizer> authorizer;  // broker/authorizer.h; null allows everything
+    std::shared_ptr<Throttle> throttle;            // broker/pipeline/throttle.h; null never pauses a client
   };
   // Opens the directories (formatting empty ones), replays metadata, loads logs and takes leadership. When it returns,
   // requests succeed; listening is the caller's. A partition whose log still recovers (partitions().loading() says how
@@ -115,9 +121,9 @@ class Broker {
   void on_fatal(std::function<void(const std::string& why)> stop);
 
   // How many requests of this API have come.
-  std::uint64_t requests_of(std::int16_t api_key) const {
-    return requests_[static_cast<std::size_t>(api_key) % requests_.size()].load(std::memory_order_relaxed);
-  }
+  std::uint64_t requests_of(std::int16_t api_key) const;
+  // Everything in it is served at /metrics.
+  metrics::Registry& metrics_registry() { return *metrics_registry_; }
 
  private:
   Broker(storage::LogEnvironment environment, Config config);
@@ -141,6 +147,9 @@ class Broker {
 
   storage::LogEnvironment environment_;
   Config config_;
+  // Declared before the parts that hold requests, so that these can still respond while they are destroyed.
+  std::unique_ptr<metrics::Registry> metrics_registry_;
+  std::unique_ptr<RequestPipeline> pipeline_;
   std::unique_ptr<ThreadExecutor> background_;
   std::unique_ptr<ThreadExecutor> timer_thread_;  // null if StartOptions names an executor for timers
   Executor* timers_ = nullptr;
@@ -163,7 +172,6 @@ class Broker {
   std::function<void(const std::string&)> stop_ GUARDED_BY(failed_mu_);
   std::optional<std::string> fatal_ GUARDED_BY(failed_mu_);  // before there was anybody to tell
   std::atomic<bool> shut_down_ = false;
-  std::array<std::atomic<std::uint64_t>, 128> requests_{};  // by API key; served ones are below 128
 };
 
 }  // namespace cordwood::broker

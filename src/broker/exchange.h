@@ -1,6 +1,8 @@
 // broker/exchange.h — a request as a handler sees it: header read, body at hand, answer typed.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -9,11 +11,14 @@
 #include "protocol/error_code.h"
 #include "protocol/exchange.h"
 #include "protocol/header.h"
+#include "protocol/response_summary.h"
 #include "protocol/wire.h"
 
 namespace cordwood::broker {
 
+class Authorizer;
 class Broker;
+class RequestPipeline;
 
 namespace exchange_detail {
 // Outside of the class, whose own decode() would hide the messages' functions.
@@ -28,8 +33,27 @@ void encode_message(const Message& message, protocol::Encoder& encoder, std::int
 }  // namespace exchange_detail
 
 // Move-only: goes along into whatever waits for the answer. The frame lives as long as the exchange.
+//
+// answer(), answer_nothing() and close() end the exchange, on any thread. The first of them has the request throttled
+// and measured (pipeline/request_pipeline.h), so the broker must still exist then.
 class Exchange {
  public:
+  // The link to the pipeline that admitted the request. It is empty in an exchange that was made elsewhere.
+  struct Admission {
+    RequestPipeline* pipeline = nullptr;
+    const Authorizer* authorizer = nullptr;  // null allows everything
+    std::size_t api_index = 0;               // in api_table()
+  };
+  enum class Ending { response, no_response, closed };
+
+  Exchange(protocol::Request request, protocol::RequestHeader header, const Admission& admission)
+      : request_(std::move(request)),
+        api_key_(header.api_key),
+        version_(header.version),
+        correlation_id_(header.correlation_id),
+        client_id_(std::move(header.client_id).value_or(std::string())),
+        body_at_(header.body_at),
+        admission_(admission) {}
   Exchange(protocol::Request request, std::int16_t api_key, std::int16_t version, std::int32_t correlation_id,
            std::string client_id, std::size_t body_at)
       : request_(std::move(request)), api_key_(api_key), version_(version), correlation_id_(correlation_id),
@@ -46,6 +70,8 @@ class Exchange {
   MonotonicNs received() const { return request_.received; }
   MutableBytesView body() { return request_.frame->bytes().subspan(body_at_); }
   bool pending() const { return request_.responder.pending(); }
+  ByteCount request_bytes() const { return {static_cast<std::int64_t>(request_.frame->bytes().size())}; }
+  const Admission& admission() const { return admission_; }
 
   // Reads the body into `into`. False when it is malformed: the connection has then been closed and the handler ends.
   // Bytes left over are ignored, as Kafka does.
@@ -68,20 +94,44 @@ class Exchange {
   void answer_as(const Message& message, std::int16_t version) {
     protocol::Encoder encoder(Message::form(version));
     encoder.i32(correlation_id_);
-    if (protocol::response_header_form(Message::kApiKey, version) == protocol::Form::flexible) encoder.uvarint(0);
+    const bool has_tags = protocol::response_header_form(Message::kApiKey, version) == protocol::Form::flexible;
+    if (has_tags) encoder.uvarint(0);
     exchange_detail::encode_message(message, encoder, version);
-    request_.responder.send(encoder.take());
+    protocol::Payload response = encoder.take();
+    protocol::ErrorCounts errors;
+    count_errors(message, version, errors);
+    // The pause can depend on the size of the response, so it is written into the encoded bytes.
+    const DurationMs pause = complete(Ending::response, errors, ByteCount{response.size()});
+    if (pause.value > 0) [[unlikely]] {
+      const std::size_t header_size = sizeof(correlation_id_) + (has_tags ? 1 : 0);
+      if (const auto at = throttle_time_position(message, version)) set_throttle_time(response, header_size + *at, pause);
+    }
+    request_.responder.send(std::move(response));
   }
-  void answer_nothing() { request_.responder.send_nothing(); }
-  void close(std::string why) { request_.responder.close(std::move(why)); }
+  void answer_nothing();
+  void close(std::string why);
+  // Closes the connection in place of a response, as for a failed Produce with acks=0. The error codes in `unsent` are
+  // still counted.
+  template <class Message>
+  void close_instead_of(const Message& unsent, std::string why) {
+    protocol::ErrorCounts errors;
+    count_errors(unsent, version_, errors);
+    close_with_errors(std::move(why), errors);
+  }
 
  private:
+  void close_with_errors(std::string why, const protocol::ErrorCounts& errors);
+  // Reports to the pipeline, and mutes the connection for the pause that it returns.
+  DurationMs complete(Ending ending, const protocol::ErrorCounts& errors, ByteCount response_bytes);
+  static void set_throttle_time(protocol::Payload& response, std::size_t position, DurationMs pause);
+
   protocol::Request request_;
   std::int16_t api_key_;
   std::int16_t version_;
   std::int32_t correlation_id_;
   std::string client_id_;
   std::size_t body_at_;
+  Admission admission_;
 };
 
 }  // namespace cordwood::broker

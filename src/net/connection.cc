@@ -44,6 +44,10 @@ void ConnectionChannel::close(std::uint64_t sequence, std::string why) {
   on_loop([sequence, why = std::move(why)](Connection& connection) mutable { connection.refuse(sequence, std::move(why)); });
 }
 
+void ConnectionChannel::mute(DurationMs duration) {
+  on_loop([duration](Connection& connection) { connection.mute(duration); });
+}
+
 Connection::Connection(ConnectionSet& set, std::uint64_t id, std::unique_ptr<Transport> transport,
                        std::shared_ptr<const protocol::Peer> peer)
     : set_(set),
@@ -58,6 +62,7 @@ Connection::~Connection() {
   set_.loop().unwatch(watch_);
   set_.loop().cancel(idle_timer_);
   set_.loop().cancel(overdraft_timer_);
+  set_.loop().cancel(unmute_timer_);
 }
 
 bool Connection::open() {
@@ -121,7 +126,7 @@ Connection::Step Connection::write_some() {
 
 Connection::Step Connection::read_some() {
   if (!awaited_.empty() && reset_) return end();
-  if (set_.quiet()) return Step::wait;
+  if (set_.quiet() || unmute_timer_ != 0) return Step::wait;
   if (!awaited_.empty()) return turn_left_ > 0 && next_joins() ? next_frame(reader_.take(input_)) : Step::wait;
   if (turn_left_ <= 0) {
     set_.drive_later(id_);
@@ -167,6 +172,17 @@ Connection::Step Connection::next_frame(FrameReader::State state) {
     case FrameReader::State::frame_ready: hand_over(); return Step::again;
   }
   return Step::again;
+}
+
+void Connection::mute(DurationMs duration) {
+  const MonotonicNs until = set_.clock().monotonic() + to_ns(duration);
+  if (unmute_timer_ != 0 && until <= muted_until_) return;
+  muted_until_ = until;
+  set_.loop().cancel(unmute_timer_);
+  unmute_timer_ = set_.loop().schedule(until, [this] {
+    unmute_timer_ = 0;
+    drive();
+  });
 }
 
 void Connection::memory_is_there() {

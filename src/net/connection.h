@@ -35,6 +35,7 @@ class ConnectionChannel final : public protocol::ResponseChannel,
   void send(std::uint64_t sequence, protocol::Payload payload) override;
   void send_nothing(std::uint64_t sequence) override;
   void close(std::uint64_t sequence, std::string why) override;
+  void mute(DurationMs duration) override;
   // On the loop.
   void detach() { connection_ = nullptr; }
 
@@ -64,6 +65,9 @@ class Connection final : public EventLoop::Handler {
   void answer(std::uint64_t sequence, protocol::Payload payload);
   void answer_nothing(std::uint64_t sequence);
   void refuse(std::uint64_t sequence, std::string why);
+
+  // Hands over no further request for `duration`. A pause that already lasts longer is kept.
+  void mute(DurationMs duration);
 
   void memory_is_there();
 
@@ -106,6 +110,8 @@ class Connection final : public EventLoop::Handler {
   EventLoop::WatchId watch_ = 0;
   TimerId idle_timer_ = 0;
   TimerId overdraft_timer_ = 0;
+  TimerId unmute_timer_ = 0;  // set while the connection is muted
+  MonotonicNs muted_until_;
   MonotonicNs last_activity_;
   std::uint64_t sequence_ = 0;    // of the request handed over last
   std::vector<std::optional<Answer>> awaited_;  // of the last requests up to that one: their answers, as far as they came

@@ -100,6 +100,39 @@ ByteVector in_one_go(std::initializer_list<std::string_view> requests) {
 
 std::array<protocol::Request, 3> take_three(HeldRequests& held) { return {held.take(), held.take(), held.take()}; }
 
+TEST(Connection, MutedConnectionSendsItsResponseAndReadsOnlyAfterThePause) {
+  HeldRequests held;
+  Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
+  auto client = s.connect();
+  s.send(client, in_one_go({"one", "two"}));
+  s.run();
+  auto first = held.take();
+  first.responder.mute({50});
+  first.responder.mute({100});
+  first.responder.mute({10});
+  first.responder.send(payload_of("1"));
+  s.run();
+  EXPECT_EQ(s.received(client), text_of(framed("1")));
+  s.clock.advance({99});
+  s.run();
+  EXPECT_EQ(held.count(), 0u);
+  s.clock.advance({1});
+  s.run();
+  ASSERT_EQ(held.count(), 1u);
+
+  // A request without a response mutes too. This time the next request waits in the socket.
+  auto second = held.take();
+  second.responder.mute({100});
+  second.responder.send_nothing();
+  s.send(client, framed("three"));
+  s.run();
+  EXPECT_EQ(held.count(), 0u);
+  s.clock.advance({100});
+  s.run();
+  ASSERT_EQ(held.count(), 1u);
+  EXPECT_EQ(as_text(held.take().frame->bytes()), "three");
+}
+
 TEST(Connection, HandsOverWhatJoinsAndAnswersInOrder) {
   HeldRequests held;
   Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });

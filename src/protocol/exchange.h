@@ -42,6 +42,8 @@ class ResponseChannel {
   virtual void send(std::uint64_t sequence, Payload payload) = 0;
   virtual void send_nothing(std::uint64_t sequence) = 0;             // acks=0
   virtual void close(std::uint64_t sequence, std::string why) = 0;   // as Kafka: no answer, connection closed
+  // Stops reading requests from the connection for `duration`. Responses are still sent.
+  virtual void mute(DurationMs /*duration*/) {}
 };
 
 // Answers one request exactly once, from any thread. Destroyed unanswered, it closes the connection: a client must never
@@ -71,6 +73,10 @@ class Responder {
   }
   void close(std::string why) {
     if (auto channel = std::move(channel_)) channel->close(sequence_, std::move(why));
+  }
+  // See ResponseChannel::mute(). Has no effect once the request has been answered.
+  void mute(DurationMs duration) {
+    if (channel_) channel_->mute(duration);
   }
 
  private:

@@ -38,7 +38,9 @@ class MetadataAnswer {
     brokers();
     topics();
     create_missing_topics(broker_, std::move(missing_), kMaxAutoCreatedTopics);
-    if (request_.include_cluster_authorized_operations) response_.cluster_authorized_operations = kAllClusterOperations;
+    if (request_.include_cluster_authorized_operations) {
+      response_.cluster_authorized_operations = cluster_operations(exchange_);
+    }
     return std::move(response_);
   }
 
@@ -155,7 +157,9 @@ class MetadataAnswer {
     topic.error_code = code;
     topic.name = name;
     topic.is_internal = metadata::is_internal_topic(name);
-    if (request_.include_topic_authorized_operations) topic.topic_authorized_operations = kAllTopicOperations;
+    if (request_.include_topic_authorized_operations && code != ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
+      topic.topic_authorized_operations = topic_operations(exchange_, name);
+    }
   }
 
   void known(const metadata::TopicState& state) {
@@ -185,7 +189,9 @@ class MetadataAnswer {
       entry.isr_nodes = std::move(view.isr);
       entry.offline_replicas = std::move(view.offline);
     }
-    if (request_.include_topic_authorized_operations) topic.topic_authorized_operations = kAllTopicOperations;
+    if (request_.include_topic_authorized_operations) {
+      topic.topic_authorized_operations = topic_operations(exchange_, state.name);
+    }
   }
 
   static void leave_out(std::vector<std::int32_t>& nodes, const std::vector<std::int32_t>& offline) {

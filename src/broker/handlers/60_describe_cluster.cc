@@ -64,7 +64,9 @@ void handle_describe_cluster(Broker& broker, Exchange exchange) {
     entry.rack = registration.rack;
     entry.is_fenced = registration.fenced;
   }
-  if (request.include_cluster_authorized_operations) response.cluster_authorized_operations = kAllClusterOperations;
+  if (request.include_cluster_authorized_operations) {
+    response.cluster_authorized_operations = cluster_operations(exchange);
+  }
   exchange.answer(response);
 }
 

@@ -57,7 +57,7 @@ class Page {
     auto& entry = response_.topics.emplace_back();
     entry.name = name;
     entry.is_internal = metadata::is_internal_topic(name);
-    entry.topic_authorized_operations = kAllTopicOperations;
+    entry.topic_authorized_operations = topic_operations(exchange_, name);
     return entry;
   }
 
@@ -65,6 +65,7 @@ class Page {
     auto& entry = begin(name);
     if (denied) {
       entry.error_code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+      entry.topic_authorized_operations = kOperationsNotAsked;
     } else {
       entry.error_code = metadata::topic_name_fault(name) ? ErrorCode::INVALID_TOPIC_EXCEPTION
                                                           : ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;

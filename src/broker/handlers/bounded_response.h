@@ -1,7 +1,9 @@
 // Sends responses whose size depends on stored data, and rejects the request if they exceed kMaxResponseBytes.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -9,6 +11,7 @@
 #include "broker/exchange.h"
 #include "broker/handlers/rejection.h"
 #include "broker/handlers/request_limits.h"
+#include "protocol/response_summary.h"
 #include "protocol/wire.h"
 
 namespace cordwood::broker {
@@ -22,8 +25,16 @@ struct EncodedResponse {
   friend void encode(const EncodedResponse& response, protocol::Encoder& encoder, std::int16_t /*version*/) {
     for (const ByteVector& piece : response.pieces) encoder.raw(piece);
   }
+  friend void count_errors(const EncodedResponse& response, std::int16_t /*version*/, protocol::ErrorCounts& counts) {
+    counts.add(response.errors);
+  }
+  friend std::optional<std::size_t> throttle_time_position(const EncodedResponse& response, std::int16_t /*version*/) {
+    return response.throttle_time_at;
+  }
 
   std::vector<ByteVector> pieces;
+  protocol::ErrorCounts errors;
+  std::optional<std::size_t> throttle_time_at;
 };
 
 template <class Response>
@@ -41,6 +52,8 @@ void respond_within_limit(Broker& broker, Exchange& exchange, const Response& re
   if (std::cmp_greater(encoded.pieces.front().size(), kMaxResponseBytes)) {
     return reject_large_response(broker, exchange);
   }
+  count_errors(response, exchange.version(), encoded.errors);
+  encoded.throttle_time_at = throttle_time_position(response, exchange.version());
   exchange.answer(encoded);
 }
 
@@ -54,6 +67,7 @@ class ResponseBuilder {
   ResponseBuilder(Broker& broker, Exchange& exchange)
       : broker_(broker), exchange_(exchange), empty_(encode_response_body(Response{}, exchange.version())) {
     encoded_.pieces.emplace_back();
+    encoded_.throttle_time_at = throttle_time_position(Response{}, exchange.version());
   }
 
   // Adds the only entry of `single`. `omitted_bytes` counts against the limit too: it stands for data that was
@@ -65,6 +79,7 @@ class ResponseBuilder {
     size_ += static_cast<std::int64_t>(entry.size()) + omitted_bytes;
     if (size_ > kMaxResponseBytes) return false;
     encoded_.pieces.push_back(to_vector(entry));
+    count_errors(single, exchange_.version(), encoded_.errors);
     return true;
   }
 

@@ -29,6 +29,8 @@ bool needs_scan(const ApiEntry& api, Exchange& exchange) {
 }  // namespace
 
 void dispatch(const ApiEntry& api, Broker& broker, Exchange exchange) {
+  // Any other request must see the records that were produced before it in this loop iteration.
+  if (api.key != protocol::ProduceRequest::kApiKey) broker.scratch().produce_turns.run(exchange.loop());
   if (!needs_scan(api, exchange)) return api.handler(broker, std::move(exchange));
   const protocol::RequestSize size =
       protocol::scan_request(api.key, exchange.version(), exchange.body(), api.limits.max_size()).size;

@@ -2,9 +2,19 @@
 
 #include <algorithm>
 
+#include "broker/authorizer.h"
+
 namespace cordwood::broker {
 
 using protocol::ErrorCode;
+
+std::int32_t topic_operations(const Exchange& exchange, std::string_view topic) {
+  return authorized_operations(exchange, Resource::topic, topic, kAllTopicOperations);
+}
+
+std::int32_t cluster_operations(const Exchange& exchange) {
+  return authorized_operations(exchange, Resource::cluster, kClusterResource, kAllClusterOperations);
+}
 
 bool is_alive(const metadata::Image& image, NodeId node) {
   auto at = image.brokers.find(node);

@@ -1,0 +1,97 @@
+#include "broker/pipeline/request_metrics.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/metrics/registry.h"
+#include "broker/handlers/api_table.h"
+
+namespace cordwood::broker {
+namespace {
+
+constexpr auto kAllErrorCodes = std::to_array<protocol::ErrorCode>({
+#define CORDWOOD_ERROR(name, number, retriable) protocol::ErrorCode::name,
+#include "protocol/error_codes.inc"
+#undef CORDWOOD_ERROR
+});
+static_assert(std::ranges::is_sorted(kAllErrorCodes));
+static_assert(kAllErrorCodes.front() == protocol::ErrorCode::UNKNOWN_SERVER_ERROR);
+
+// A number that is not in the table counts as UNKNOWN_SERVER_ERROR, which is how the Java client reads it.
+constexpr std::size_t error_label_index(protocol::ErrorCode code) {
+  const auto found = std::ranges::lower_bound(kAllErrorCodes, code);
+  if (found == kAllErrorCodes.end() || *found != code) return 0;
+  return static_cast<std::size_t>(found - kAllErrorCodes.begin());
+}
+
+metrics::Label request_label() {
+  metrics::Label label{"request", {}};
+  for (const ApiEntry& api : api_table()) label.values.emplace_back(api.name);
+  return label;
+}
+
+metrics::Label error_label() {
+  metrics::Label label{"error", {}};
+  for (const protocol::ErrorCode code : kAllErrorCodes) label.values.emplace_back(protocol::name_of(code));
+  return label;
+}
+
+// Times are recorded in microseconds. In nanoseconds, the sum for 10,000 waiting consumers would overflow in 3 weeks.
+metrics::Buckets request_time_buckets() {
+  return {{100, 250, 500, 1'000, 2'500, 5'000, 10'000, 25'000, 50'000, 100'000, 250'000, 500'000, 1'000'000, 2'500'000,
+           5'000'000, 10'000'000, 30'000'000},
+          1'000};
+}
+
+}  // namespace
+
+RequestMetrics::RequestMetrics(metrics::Registry& registry)
+    : requests_(registry.add_counter(
+          {"kafka_network_requestmetrics_requests_total", "Requests since the start.", {request_label()}})),
+      errors_(registry.add_counter({"kafka_network_requestmetrics_errors_total",
+                                    "Error codes in responses, including NONE. Each partition or other entry counts.",
+                                    {request_label(), error_label()}})),
+      total_time_(registry.add_histogram({"kafka_network_requestmetrics_totaltimems",
+                                          "Milliseconds from reading a request until its response is ready to send.",
+                                          {request_label()}},
+                                         request_time_buckets())),
+      throttle_time_(registry.add_histogram({"kafka_network_requestmetrics_throttletimems",
+                                             "Milliseconds for which throttled requests paused their connection.",
+                                             {request_label()}},
+                                            request_time_buckets())),
+      closed_(registry.add_counter({"cordwood_requests_closed_total",
+                                    "Requests that ended with a closed connection instead of a response.",
+                                    {request_label()}})),
+      unserved_(registry.add_counter({"cordwood_requests_unserved_total",
+                                      "Requests that reached no handler. The broker closed their connection.",
+                                      {{"reason", {"malformed_header", "unknown_api", "unsupported_version"}}}})) {}
+
+void RequestMetrics::record_received(std::size_t api) {
+  requests_.add(api);
+}
+
+void RequestMetrics::record_completed(std::size_t api, DurationNs total_time, const protocol::ErrorCounts& errors) {
+  constexpr std::size_t kNoneIndex = error_label_index(protocol::ErrorCode::NONE);
+  total_time_.record(api, static_cast<std::uint64_t>(std::max<std::int64_t>(total_time.value, 0) + 500) / 1'000);
+  const std::size_t first_series = api * kAllErrorCodes.size();
+  errors_.add(first_series + kNoneIndex, errors.none());
+  for (const auto& [code, count] : errors.errors()) errors_.add(first_series + error_label_index(code), count);
+}
+
+void RequestMetrics::record_throttled(std::size_t api, DurationMs pause) {
+  throttle_time_.record(api, static_cast<std::uint64_t>(pause.value) * 1'000);
+}
+
+void RequestMetrics::record_closed(std::size_t api) {
+  closed_.add(api);
+}
+
+void RequestMetrics::record_unserved(UnservedReason reason) {
+  unserved_.add(static_cast<std::size_t>(reason));
+}
+
+std::uint64_t RequestMetrics::received(std::size_t api) const {
+  return requests_.value(api);
+}
+
+}  // namespace cordwood::broker

@@ -1,0 +1,76 @@
+#include "broker/pipeline/request_pipeline.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/handlers/api_table.h"
+#include "broker/handlers/dispatch.h"
+#include "protocol/header.h"
+#include "protocol/messages/api_versions.h"
+
+namespace cordwood::broker {
+namespace {
+
+std::size_t index_in_api_table(const ApiEntry& api) {
+  return static_cast<std::size_t>(&api - api_table().data());
+}
+
+// ApiVersions responds to every version, so that a newer client can learn the supported ones.
+bool handler_accepts_version(const ApiEntry& api, std::int16_t version) {
+  return (version >= api.min_version && version <= api.max_version) || api.key == protocol::ApiVersionsRequest::kApiKey;
+}
+
+}  // namespace
+
+RequestPipeline::RequestPipeline(const Clock& clock, metrics::Registry& registry,
+                                 std::shared_ptr<const Authorizer> authorizer, std::shared_ptr<Throttle> throttle)
+    : clock_(clock), authorizer_(std::move(authorizer)), throttle_(std::move(throttle)), metrics_(registry) {}
+
+void RequestPipeline::handle(Broker& broker, protocol::Request request) {
+  Result<protocol::RequestHeader> header = protocol::decode_request_header(request.frame->bytes());
+  if (!header) return close_unserved(request, UnservedReason::malformed_header, header.error().what);
+  const ApiEntry* api = find_api(header->api_key);
+  if (api == nullptr) {
+    return close_unserved(request, UnservedReason::unknown_api,
+                          fmt::format("api key {} is not served", header->api_key));
+  }
+  if (!handler_accepts_version(*api, header->version)) {
+    return close_unserved(request, UnservedReason::unsupported_version,
+                          fmt::format("{} version {} is not served", api->name, header->version));
+  }
+  const Exchange::Admission admission{this, authorizer_.get(), index_in_api_table(*api)};
+  metrics_.record_received(admission.api_index);
+  dispatch(*api, broker, Exchange(std::move(request), *std::move(header), admission));
+}
+
+void RequestPipeline::close_unserved(protocol::Request& request, UnservedReason reason, std::string why) {
+  metrics_.record_unserved(reason);
+  request.responder.close(std::move(why));
+}
+
+DurationMs RequestPipeline::complete(const Exchange& exchange, Exchange::Ending ending,
+                                     const protocol::ErrorCounts& errors, ByteCount response_bytes) {
+  const std::size_t api = exchange.admission().api_index;
+  const MonotonicNs now = clock_.monotonic();
+  DurationMs pause{0};
+  if (throttle_) {
+    const DurationMs wanted = throttle_->record(exchange, {exchange.request_bytes(), response_bytes, now});
+    pause.value = std::clamp<std::int64_t>(wanted.value, 0, INT32_MAX);
+  }
+  metrics_.record_completed(api, now - exchange.received(), errors);
+  if (ending == Exchange::Ending::closed) {
+    metrics_.record_closed(api);
+    return DurationMs{0};
+  }
+  if (pause.value > 0) metrics_.record_throttled(api, pause);
+  return pause;
+}
+
+std::uint64_t RequestPipeline::received(std::int16_t api_key) const {
+  const ApiEntry* api = find_api(api_key);
+  return api == nullptr ? 0 : metrics_.received(index_in_api_table(*api));
+}
+
+}  // namespace cordwood::broker
