@@ -40,7 +40,7 @@ LAYERS = {
     "server": None,  # sees everything
 }
 # Single headers beyond a row.
-EXTRA = {("cli", "broker/groups/group_records.h")}
+EXTRA = {("cli", "broker/groups/group_records.h"), ("inspector", "net/http/http_server.h")}
 
 # (pattern, folders where it is allowed, what to use instead)
 BANNED = [

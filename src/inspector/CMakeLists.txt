@@ -1,6 +1,6 @@
 # The inspector: HTTP + JSON endpoints over read-only snapshots of a broker or of a data directory, and the page that reads them.
 cordwood_library(inspector DEPS cordwood_base cordwood_io cordwood_record cordwood_protocol cordwood_storage cordwood_broker
-                 cordwood_client cordwood_command cordwood_datadir Boost::json z)
+                 cordwood_net cordwood_node cordwood_client cordwood_command cordwood_datadir Boost::json z)
 
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 
@@ -15,11 +15,6 @@ add_custom_command(
 target_sources(cordwood_inspector PRIVATE ${generated}/api.h ${generated}/api.cc)
 set_source_files_properties(${generated}/api.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_include_directories(cordwood_inspector PUBLIC ${CMAKE_BINARY_DIR}/generated)
-set_source_files_properties(http_server.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-if(CORDWOOD_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # ThreadSanitizer knows nothing of Asio's fences, which g++ warns of; what they order is also ordered by Asio's mutexes.
-  set_source_files_properties(http_server.cc PROPERTIES COMPILE_OPTIONS -Wno-tsan)
-endif()
 
 # The page: built by Vite from web/, packed, and put into the program as it is. npm is asked for the network only where
 # web/node_modules is missing or older than its lock file.

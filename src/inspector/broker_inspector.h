@@ -13,7 +13,7 @@
 #include "base/random.h"
 #include "broker/broker.h"
 #include "broker/view.h"
-#include "inspector/http_server.h"
+#include "net/http/http_server.h"
 #include "inspector/sources/live_source.h"
 #include "inspector/service.h"
 

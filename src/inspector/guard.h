@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "inspector/http_server.h"
+#include "net/http/http_server.h"
 
 namespace cordwood::inspector {
 

@@ -9,7 +9,7 @@
 #include "inspector/broker_inspector.h"
 #include "inspector/commands.h"
 #include "inspector/sources/directory_source.h"
-#include "inspector/http_server.h"
+#include "net/http/http_server.h"
 #include "inspector/service.h"
 
 namespace cordwood::inspector {

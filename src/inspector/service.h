@@ -12,7 +12,7 @@
 #include "inspector/actions.h"
 #include "inspector/guard.h"
 #include "inspector/handlers.h"
-#include "inspector/http_server.h"
+#include "net/http/http_server.h"
 #include "inspector/sources/source.h"
 #include "inspector/ticker.h"
 

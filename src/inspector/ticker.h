@@ -14,7 +14,7 @@
 
 #include "base/clock.h"
 #include "inspector/api.h"
-#include "inspector/http_server.h"
+#include "net/http/http_server.h"
 #include "inspector/sources/source.h"
 
 namespace cordwood::inspector {

@@ -1,4 +1,14 @@
-cordwood_library(net DEPS cordwood_base cordwood_protocol)
+cordwood_library(net DEPS cordwood_base cordwood_protocol z)
+
+# Boost.Beast takes about 15 seconds to compile, so the files that include it share one unit, which holds nothing else.
+file(GLOB beast_sources CONFIGURE_DEPENDS http/http_*.cc)
+list(FILTER beast_sources EXCLUDE REGEX "_(test|testing)\\.cc$")
+set_source_files_properties(${beast_sources} PROPERTIES UNITY_GROUP beast)
+if(CORDWOOD_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # g++ warns that ThreadSanitizer does not model Asio's fences. Asio's mutexes order the same accesses.
+  target_compile_options(cordwood_net PRIVATE -Wno-tsan)
+endif()
+
 if(CORDWOOD_SANITIZE MATCHES undefined)
   # Its check opens a pipe, which fails in the test that runs out of descriptors, and then it reports good objects. A library
   # of options, because a target's own come before -fsanitize.

@@ -1,4 +1,4 @@
-// inspector/http_server.h — HTTP/1.1 for the inspector: connections, limits, keep-alive, streams of events. What is answered is an
+// net/http/http_server.h — HTTP/1.1 for the inspector: connections, limits, keep-alive, streams of events. What is answered is an
 // HttpService's business.
 //
 // One thread for the connections and, from the first request on, two that run the service; never one of the broker. Bounded in

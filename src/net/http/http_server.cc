@@ -1,5 +1,5 @@
 // The only file that includes Boost.Beast: the rest of the program compiles without it.
-#include "inspector/http_server.h"
+#include "net/http/http_server.h"
 
 #include <fmt/format.h>
 #include <pthread.h>

@@ -1,5 +1,5 @@
 // Real sockets on loopback: what strangers may send, and what becomes of it.
-#include "inspector/http_server.h"
+#include "net/http/http_server.h"
 
 #include <arpa/inet.h>
 #include <gmock/gmock.h>
