@@ -208,6 +208,7 @@ def cpp_header(api):
 #include <vector>
 
 #include "base/result.h"
+#include "net/http/target.h"
 
 namespace cordwood::inspector::api {
 
@@ -254,13 +255,8 @@ enum class Route {
     out.extend(f"  {endpoint.name},\n" for endpoint in api.endpoints)
     out.append("""};
 
-// A request's target, split and decoded.
-struct Target {
-  std::vector<std::string> path;                            // between the slashes
-  std::vector<std::pair<std::string, std::string>> query;
-};
-// Errors: invalid for a malformed escape; limit for one that is longer than 8 KiB.
-Result<Target> parse_target(std::string_view target);
+using net::parse_target;
+using net::Target;
 // Whose path it is. `method`: GET or POST.
 Route find_route(std::string_view method, const Target& target);
 bool path_is_known(const Target& target);
@@ -537,7 +533,8 @@ Types: `int` is a JSON number, `long` a 64-bit number as a JSON string (offsets,
 in the names. A failure is a `Problem` with status 400 (a parameter is wrong), 401 (the token is missing), 403 (refused), 404 (no such
 thing), 409 (the directory does not allow it now), 413 (too large) or 503 (too many).
 
-Besides: `/metrics` (Prometheus), `/ready` (200 once requests are served, else 503), `/live` (200).
+Besides: `/metrics` (Prometheus), `/ready` (200 once requests are served, else 503), `/live` (200). [Monitoring](monitoring.md)
+describes them.
 
 ## Endpoints
 """]

@@ -30,7 +30,7 @@ LAYERS = {
     "storage": {"base", "io", "record"},
     "net": {"base", "protocol"},
     "broker": {"base", "io", "record", "protocol", "storage"},
-    "node": {"base", "io", "protocol", "storage", "net", "broker"},
+    "node": {"base", "io", "storage", "net", "broker"},
     "client": {"base", "record", "protocol", "net"},
     "command": {"base", "io"},
     "datadir": {"base", "io", "record", "protocol", "storage", "broker"},
@@ -40,7 +40,23 @@ LAYERS = {
     "server": None,  # sees everything
 }
 # Single headers beyond a row.
-EXTRA = {("cli", "broker/groups/group_records.h"), ("inspector", "net/http/http_server.h")}
+EXTRA = {
+    ("cli", "broker/groups/group_records.h"),
+    # The inspector is a service behind the node's HTTP port. It does not see the Node or its Kafka listeners.
+    ("inspector", "net/http/http_server.h"),
+    ("inspector", "node/http_endpoint.h"),
+    ("inspector", "node/metrics.h"),
+    ("inspector", "node/monitoring_options.h"),
+    ("inspector", "node/monitoring_service.h"),
+}
+# Limits within a row: (prefix of the including file, prefix of the header, prefixes of files that are exempt, remedy).
+# Tests are exempt from all of them.
+RESTRICTED = [
+    ("inspector/", "broker/broker.h", ("inspector/demos/",), "use broker/view.h or broker/maintenance.h"),
+    ("inspector/", "broker/local_connection.h", ("inspector/demos/",), "use broker/view.h or broker/maintenance.h"),
+    ("", "broker/handlers/", ("broker/",), "send a request"),
+    ("", "broker/pipeline/request_", ("broker/pipeline/", "broker/broker.cc", "broker/exchange.cc"), "use the Exchange"),
+]
 
 # (pattern, folders where it is allowed, what to use instead)
 BANNED = [
@@ -95,6 +111,11 @@ def check_layers(path, text):
             found.append(f"{path}:{number}: include \"{target}\" must name its folder")
         elif other != folder and other not in allowed and (folder, target) not in EXTRA:
             found.append(f"{path}:{number}: {folder} may not include {other} (\"{target}\")")
+        elif not re.search(r"_(test|testing)\.(cc|h)$", path):
+            short = path.removeprefix("src/")
+            found += [f"{path}:{number}: may not include \"{target}\": {remedy}"
+                      for files, headers, exempt, remedy in RESTRICTED
+                      if short.startswith(files) and target.startswith(headers) and not short.startswith(exempt)]
     return found
 
 
@@ -239,6 +260,12 @@ def self_test():
         (check_layers, "src/io/x.h", '#include "base/bytes.h"\n', False),
         (check_layers, "src/net/x.cc", '#include "broker/broker.h"\n', True),
         (check_layers, "src/server/x.cc", '#include "broker/broker.h"\n', False),
+        (check_layers, "src/inspector/x.cc", '#include "broker/broker.h"\n', True),
+        (check_layers, "src/inspector/demos/x.cc", '#include "broker/broker.h"\n', False),
+        (check_layers, "src/inspector/x.cc", '#include "node/node.h"\n', True),
+        (check_layers, "src/inspector/x.cc", '#include "node/metrics.h"\n', False),
+        (check_layers, "src/broker/handlers/x.cc", '#include "broker/pipeline/request_metrics.h"\n', True),
+        (check_layers, "src/node/x.cc", '#include "broker/handlers/dispatch.h"\n', True),
         (check_banned, "src/io/x.cc", "std::this_thread::sleep_for(1s);\n", True),
         (check_banned, "src/io/x.cc", "// std::this_thread::sleep_for(1s);\n", False),
         (check_banned, "src/io/x.cc", "auto t = time(nullptr);\n", True),

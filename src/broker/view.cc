@@ -49,4 +49,6 @@ std::vector<std::pair<std::string_view, std::uint64_t>> View::requests() const {
   return counts;
 }
 
+const metrics::Registry& View::metrics_registry() const { return broker_.metrics_registry(); }
+
 }  // namespace cordwood::broker

@@ -20,6 +20,10 @@
 #include "storage/cleaner/log_cleaner.h"
 #include "storage/manager/log_manager.h"
 
+namespace cordwood::metrics {
+class Registry;
+}
+
 namespace cordwood::broker {
 
 class Broker;
@@ -88,6 +92,8 @@ class View {
 
   // Requests since the start, by the name of their API; those that never came are left out.
   std::vector<std::pair<std::string_view, std::uint64_t>> requests() const;
+  // The counters and histograms that the broker updates as it works.
+  const metrics::Registry& metrics_registry() const;
 
  private:
   Broker& broker_;

@@ -6,7 +6,7 @@
 #include <charconv>
 #include <chrono>
 
-#include "broker/view.h"
+#include "broker/config.h"
 #include "client/admin/groups.h"
 #include "client/producer/producer.h"
 #include "client/admin/topics.h"
@@ -58,7 +58,7 @@ bool Actions::pause(DurationMs wait) {
 }
 
 Result<client::ClusterOptions> Actions::cluster_options() {
-  const auto& listeners = broker_.config().listeners;
+  const auto& listeners = view_.config().listeners;
   const auto plain = std::ranges::find(listeners, std::string("PLAINTEXT"), &broker::ListenerAddress::protocol);
   if (plain == listeners.end()) return Error{Errc::unsupported, "the broker has no plain-text listener that a client of ours could use"};
   client::ClusterOptions options;
@@ -73,7 +73,7 @@ Result<client::ClusterOptions> Actions::cluster_options() {
 
 Result<api::Done> Actions::produce(const api::ProduceQuery& query, const api::ProduceBody& body) {
   // The broker would make a topic that is only mistyped.
-  const auto topic = broker_.image()->topic(query.topic);
+  const auto topic = view_.image()->topic(query.topic);
   if (!topic) return Error{Errc::not_found, fmt::format("there is no topic '{}'", query.topic)};
   std::optional<PartitionId> partition;
   if (body.partition) {
@@ -127,13 +127,12 @@ Result<api::Done> Actions::add_partitions(const api::AddPartitionsQuery& query, 
 }
 
 Result<api::Done> Actions::reset_offsets(const api::ResetOffsetsQuery& query, const api::OffsetReset& body) {
-  const broker::View view(broker_);
-  const auto group = view.group(query.group);
+  const auto group = view_.group(query.group);
   if (!group) return Error{Errc::not_found, fmt::format("there is no group '{}'", query.group)};
   if (group->member_count > 0) {
     return Error{Errc::locked, fmt::format("the group has {} members: its positions are theirs; stop them first", group->member_count)};
   }
-  const auto topic = broker_.image()->topic(body.topic);
+  const auto topic = view_.image()->topic(body.topic);
   if (!topic) return Error{Errc::not_found, fmt::format("there is no topic '{}'", body.topic)};
   std::optional<std::int64_t> wanted;
   if (body.to != "earliest" && body.to != "latest") {
@@ -147,7 +146,7 @@ Result<api::Done> Actions::reset_offsets(const api::ResetOffsetsQuery& query, co
   std::string said;
   for (const auto& [id, state] : topic->partitions) {
     if (body.partition && *body.partition != id.value) continue;
-    const auto partition = view.find({body.topic, id});
+    const auto partition = view_.find({body.topic, id});
     if (partition == nullptr) return Error{Errc::closed, fmt::format("{}-{} is not served at present", body.topic, id)};
     const std::int64_t start = partition->log()->log_start_offset().value;
     const std::int64_t end = partition->log()->high_watermark().value;
@@ -171,27 +170,22 @@ Result<api::Done> Actions::reset_offsets(const api::ResetOffsetsQuery& query, co
   return done;
 }
 
-Result<api::Done> Actions::retain(storage::PartitionLog& log) {
-  storage::LogCleaner& cleaner = broker_.logs().cleaner();
-  // Segments go between two runs of the cleaner, never under one.
-  cleaner.abort_and_pause(log.partition());
-  const auto gone = log.apply_retention(clock_.now());
-  cleaner.resume(log.partition());
-  if (!gone) return gone.error();
+Result<api::Done> Actions::retain(const TopicPartition& partition) {
+  const auto [gone, log_start_offset] = TRY(maintenance_.apply_retention(partition));
   api::Done done;
-  if (gone->empty()) {
+  if (gone.empty()) {
     done.says = "Nothing goes: no segment is beyond what the settings keep.";
     return done;
   }
   std::int64_t bytes = 0;
-  for (const storage::RetentionVerdict& verdict : *gone) bytes += verdict.segment.size.value;
-  done.says = fmt::format("{} segments with {} bytes have gone; the log starts at {} now. {}", gone->size(), bytes,
-                          log.log_start_offset(), storage::describe(gone->front()));
+  for (const storage::RetentionVerdict& verdict : gone) bytes += verdict.segment.size.value;
+  done.says = fmt::format("{} segments with {} bytes have gone; the log starts at {} now. {}", gone.size(), bytes,
+                          log_start_offset, storage::describe(gone.front()));
   return done;
 }
 
 Result<api::Done> Actions::compact(const TopicPartition& partition) {
-  const auto run = TRY(broker_.logs().cleaner().clean_now(partition));
+  const auto run = TRY(maintenance_.compact(partition));
   api::Done done;
   if (!run) {
     done.says = "There is nothing to compact: the active segment is never touched, and all below it is clean.";
@@ -206,36 +200,23 @@ Result<api::Done> Actions::compact(const TopicPartition& partition) {
 Result<api::Done> Actions::maintain(const api::MaintainQuery& query, const api::Maintenance& body) {
   if (query.partition < 0 || query.partition > INT32_MAX) return Error{Errc::invalid, "partition: must be 0 or more"};
   const TopicPartition name{query.topic, PartitionId{static_cast<std::int32_t>(query.partition)}};
-  const auto partition = broker_.partitions().find(name);
-  if (partition == nullptr) {
-    if (broker_.partitions().is_loading(name.topic, name.partition)) return Error{Errc::closed, "its log is still being recovered"};
-    return Error{Errc::not_found, fmt::format("there is no partition {}", name.to_string())};
-  }
-  storage::PartitionLog& log = *partition->log();
-  const auto work = [&]() -> Result<api::Done> {
-    api::Done done;
-    switch (body.kind) {
-      case api::MaintenanceKind::roll: {
-        const std::size_t before = log.segments().size();
-        TRY(log.roll());
-        const bool rolled = log.segments().size() > before;
-        done.says = rolled ? fmt::format("A new active segment begins at {}.", log.log_end_offset())
-                           : std::string("The active segment is empty and stays.");
-        return done;
-      }
-      case api::MaintenanceKind::retain: return retain(log);
-      case api::MaintenanceKind::compact: return compact(name);
-      case api::MaintenanceKind::reindex: {
-        const std::size_t segments = TRY(log.rebuild_indexes());
-        done.says = fmt::format("Both indexes of {} segments are made anew from their batches.", segments);
-        return done;
-      }
+  api::Done done;
+  switch (body.kind) {
+    case api::MaintenanceKind::roll: {
+      const std::optional<Offset> base_offset = TRY(maintenance_.roll(name));
+      done.says = base_offset ? fmt::format("A new active segment begins at {}.", *base_offset)
+                              : std::string("The active segment is empty and stays.");
+      return done;
     }
-    return Error{Errc::invalid, "kind: is unknown"};
-  };
-  auto done = work();
-  if (!done && done.error().code == Errc::io) broker_.log_failed(log, done.error());
-  return done;
+    case api::MaintenanceKind::retain: return retain(name);
+    case api::MaintenanceKind::compact: return compact(name);
+    case api::MaintenanceKind::reindex: {
+      const std::size_t segments = TRY(maintenance_.rebuild_indexes(name));
+      done.says = fmt::format("Both indexes of {} segments are made anew from their batches.", segments);
+      return done;
+    }
+  }
+  return Error{Errc::invalid, "kind: is unknown"};
 }
 
 }  // namespace cordwood::inspector

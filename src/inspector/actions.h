@@ -1,5 +1,5 @@
 // inspector/actions.h — the little that the inspector can change: of a running broker, as its clients do it, and only where that is
-// allowed (guard.h).
+// allowed (node/guard.h).
 #pragma once
 
 #include <functional>
@@ -8,7 +8,8 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "base/random.h"
-#include "broker/broker.h"
+#include "broker/maintenance.h"
+#include "broker/view.h"
 #include "client/cluster.h"
 #include "inspector/api.h"
 
@@ -17,8 +18,9 @@ namespace cordwood::inspector {
 // Threads: any, several at once.
 class Actions {
  public:
-  // All must outlive it.
-  Actions(broker::Broker& broker, const Clock& clock, Random& random) : broker_(broker), clock_(clock), random_(random) {}
+  // The broker, `clock` and `random` must outlive it.
+  Actions(broker::View view, broker::Maintenance maintenance, const Clock& clock, Random& random)
+      : view_(view), maintenance_(maintenance), clock_(clock), random_(random) {}
 
   // One record through a producer of ours, over the broker's own listener. Errors: not_found; invalid for what the broker refuses.
   Result<api::Done> produce(const api::ProduceQuery& query, const api::ProduceBody& body);
@@ -36,10 +38,11 @@ class Actions {
  private:
   Result<client::ClusterOptions> cluster_options();
   bool pause(DurationMs wait);
-  Result<api::Done> retain(storage::PartitionLog& log);
+  Result<api::Done> retain(const TopicPartition& partition);
   Result<api::Done> compact(const TopicPartition& partition);
 
-  broker::Broker& broker_;
+  const broker::View view_;
+  const broker::Maintenance maintenance_;
   const Clock& clock_;
   Random& random_;
   Mutex mu_;

@@ -6,17 +6,17 @@
 #include "base/log.h"
 #include "base/mutex.h"
 #include "command/help.h"
-#include "inspector/broker_inspector.h"
 #include "inspector/commands.h"
 #include "inspector/sources/directory_source.h"
-#include "net/http/http_server.h"
 #include "inspector/service.h"
+#include "node/http_endpoint.h"
 
 namespace cordwood::inspector {
 namespace {
 
 using cli::Options;
 using cli::Session;
+using net::HttpAddress;
 
 constexpr std::int32_t kDefaultPort = 9192;
 constexpr std::chrono::milliseconds kLookForInterruption{50};
@@ -60,37 +60,24 @@ Result<int> inspect_directory(const Options& options, Session& session) {
   const auto token = options.value("token");
   if (!config) return Error{Errc::invalid, config.error().message};
   if (!token) return Error{Errc::invalid, token.error().message};
-  GuardRules rules;
-  if (*token) {
-    TRY(check_token(**token));
-    rules.token = **token;
-  }
-  HttpServerOptions server_options;
-  server_options.address = TRY(address_of(options));
+  if (*token) TRY(node::check_token(**token));
+  HttpAddress address = TRY(address_of(options));
   const std::string& dirs = options.words().front();
   const auto source = TRY(DirectorySource::open(session.files, session.clock, session.random, dirs, *config));
 
   QuietLogger logger;
-  auto opened = HttpServer::open(server_options, session.clock, logger);
-  const bool is_default_port = !options.has("port") && server_options.address.port == kDefaultPort;
+  auto opened = node::HttpEndpoint::open(address, *token, session.clock, session.random, logger);
+  const bool is_default_port = !options.has("port") && address.port == kDefaultPort;
   if (!opened && opened.error().code == Errc::locked && is_default_port) {
     // A broker's inspector has it, most likely.
-    server_options.address.port = 0;
-    opened = HttpServer::open(server_options, session.clock, logger);
+    address.port = 0;
+    opened = node::HttpEndpoint::open(address, *token, session.clock, session.random, logger);
   }
-  const auto server = TRY(std::move(opened));
-  rules.bound_host = server->host();
-  rules.port = server->port();
-  bool token_was_made = false;
-  if (rules.token.empty() && !server->is_loopback()) {
-    rules.token = make_token(session.random);
-    token_was_made = true;
-  }
-  Service service({.source = *source, .files = session.files, .clock = session.clock, .version = session.version}, rules);
-  service.set_ready(true);
-  server->start(service);
-  const std::string host = server->host().find(':') == std::string::npos ? server->host() : "[" + server->host() + "]";
-  session.out.print("{} is shown at http://{}:{}/{} (Ctrl-C ends it)\n", dirs, host, server->port(), token_was_made ? "?token=" + rules.token : "");
+  const auto endpoint = TRY(std::move(opened));
+  const ServiceParts parts{.source = *source, .files = session.files, .clock = session.clock, .version = session.version};
+  endpoint->serve(std::make_unique<Service>(parts, endpoint->rules()));
+  endpoint->start();
+  session.out.print("{} is shown at {} (Ctrl-C ends it)\n", dirs, endpoint->url());
   session.out.flush();
 
   Mutex mu;
@@ -99,7 +86,7 @@ Result<int> inspect_directory(const Options& options, Session& session) {
     MutexLock lock(mu);
     changed.wait_for(mu, kLookForInterruption);
   }
-  server->stop();
+  endpoint->stop();
   return 0;
 }
 

@@ -6,18 +6,28 @@
 
 #include "base/crc32c.h"
 #include "inspector/api.h"
-#include "inspector/metrics.h"
 #include "inspector/page_assets.h"
+#include "node/metrics.h"
 
 namespace cordwood::inspector {
 namespace {
 
-HttpAnswer text_answer(int status, std::string text, std::string content_type = "text/plain; charset=utf-8") {
-  HttpAnswer answer;
-  answer.status = status;
-  answer.content_type = std::move(content_type);
-  answer.body = std::move(text);
-  return answer;
+using node::text_answer;
+
+std::function<std::string()> metrics_of(const ServiceParts& parts) {
+  if (parts.metrics) return parts.metrics;
+  return [&source = parts.source, &files = parts.files, version = parts.version] {
+    std::vector<broker::DirectoryTotals> directories;
+    for (const api::LogDir& log_dir : source.about().log_dirs) {
+      broker::DirectoryTotals& totals = directories.emplace_back();
+      totals.directory.path = log_dir.path;
+      totals.size_bytes = log_dir.size_bytes;
+      totals.free_bytes = log_dir.free_bytes;
+    }
+    const auto table = source.topics();
+    const std::vector<broker::TopicTotals> topics(table->topics.begin(), table->topics.end());
+    return node::directory_metrics_text(directories, topics, files, version);
+  };
 }
 
 // "limit: must be 1 to 500" is about limit.
@@ -75,55 +85,27 @@ HttpAnswer problem_answer(int status, const std::string& error) {
 }
 
 Service::Service(ServiceParts parts, GuardRules rules)
-    : parts_(std::move(parts)), rules_(std::move(rules)),
+    : MonitoringService(std::move(rules), metrics_of(parts)), parts_(std::move(parts)),
       handlers_(parts_.source, parts_.actions, parts_.clock, parts_.version), ticker_(parts_.source, parts_.clock) {}
 
-std::optional<HttpAnswer> Service::answer_at_once(const HttpRequest& request) {
-  const std::string_view path = std::string_view(request.target).substr(0, request.target.find('?'));
-  if (request.method == "POST") return {};
-  if (path == "/live") return text_answer(200, "alive\n");
-  if (path == "/ready") return ready_ ? text_answer(200, "ready\n") : text_answer(503, "not ready\n");
-  return {};
-}
+HttpAnswer Service::error_answer(int status, const std::string& message) const { return problem_answer(status, message); }
 
-HttpAnswer Service::answer(const HttpRequest& request) {
-  auto parsed = api::parse_target(request.target);
-  if (!parsed) return problem_answer(parsed.error().code == Errc::limit ? 414 : 400, parsed.error().what);
-  api::Target target = *std::move(parsed);
-  std::string path;
-  for (const std::string& word : target.path) path += "/" + word;
-  if (path.empty()) path = "/";
-
-  std::string token;
-  const auto given = std::ranges::find(target.query, std::string("token"), &std::pair<std::string, std::string>::first);
-  if (given != target.query.end()) {
-    token = given->second;
-    target.query.erase(given);
-  }
-  if (const auto refusal = refusal_of(rules_, request, path, token)) {
-    HttpAnswer answer = problem_answer(refusal->status, refusal->why);
-    if (refusal->status == 401) answer.headers.emplace_back("WWW-Authenticate", "Bearer");
-    return answer;
-  }
-  const bool is_api = path.starts_with("/api/") || path == "/api";
-  if (is_api) return answer_api(request, target);
-  if (request.method == "POST") {
+HttpAnswer Service::answer_other_route(const GuardedRequest& request) {
+  const bool is_api = request.path.starts_with("/api/") || request.path == "/api";
+  if (is_api) return answer_api(request.http, request.target);
+  if (request.http.method == "POST") {
     HttpAnswer answer = problem_answer(405, "only the endpoints below /api/ take a POST");
     answer.headers.emplace_back("Allow", "GET, HEAD");
     return answer;
   }
-  if (path == "/metrics") {
-    return text_answer(200, metrics_text(parts_.source, parts_.view, parts_.files, parts_.clock, parts_.version),
-                       "text/plain; version=0.0.4; charset=utf-8");
-  }
-  if (!token.empty() && !rules_.token.empty()) {
+  if (request.had_token_in_query && !rules().token.empty()) {
     // From now on the browser has it, and the address without it can be shown around.
     HttpAnswer answer = text_answer(303, "");
-    answer.headers.emplace_back("Location", place_of_this_site(request.target));
-    answer.headers.emplace_back("Set-Cookie", fmt::format("{}={}; Path=/; HttpOnly; SameSite=Strict", token_cookie_name(rules_.port), rules_.token));
+    answer.headers.emplace_back("Location", place_of_this_site(request.http.target));
+    answer.headers.emplace_back("Set-Cookie", fmt::format("{}={}; Path=/; HttpOnly; SameSite=Strict", node::token_cookie_name(rules().port), rules().token));
     return answer;
   }
-  return answer_page(request, path);
+  return answer_page(request.http, request.path);
 }
 
 HttpAnswer Service::answer_api(const HttpRequest& request, const api::Target& target) {

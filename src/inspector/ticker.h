@@ -19,6 +19,8 @@
 
 namespace cordwood::inspector {
 
+using net::EventStream;
+
 // One thread at a time, but for make_stream().
 class Ticker {
  public:

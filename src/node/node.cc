@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "node/follow_connection_limits.h"
+#include "node/metrics.h"
 
 namespace cordwood::node {
 namespace {
@@ -37,6 +38,24 @@ Node::~Node() {
   if (auto stopped = stop(); !stopped) environment_.logger->error("the broker did not stop cleanly: {}", stopped.error().message());
 }
 
+void Node::serve_http(std::unique_ptr<HttpEndpoint> endpoint, MonitoringOptions options) {
+  CHECK(endpoint != nullptr && http_ == nullptr && broker_ == nullptr, "a node gets one HTTP endpoint, before it starts");
+  monitoring_ = std::move(options);
+  if (!monitoring_.started) monitoring_.started = environment_.clock->now();
+  http_ = std::move(endpoint);
+  http_->start();
+}
+
+std::unique_ptr<MonitoringService> Node::make_http_service() {
+  const broker::View view(*broker_);
+  const auto text = [this, view] {
+    return broker_metrics_text(view, *environment_.fs, *environment_.clock, monitoring_.version, *monitoring_.started);
+  };
+  if (!monitoring_.make_service) return std::make_unique<MonitoringService>(http_->rules(), text);
+  return monitoring_.make_service({view, broker::Maintenance(*broker_), http_->rules(), http_->is_loopback(), text,
+                                   monitoring_.version, *monitoring_.started});
+}
+
 Result<void> Node::start(broker::Broker::StartOptions options) {
   CHECK(broker_ == nullptr, "a node is started once");
   broker_ = TRY(broker::Broker::start(environment_, config_, std::move(options)));
@@ -48,10 +67,13 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
     broker_.reset();
     return started;
   }
+  if (http_) http_->serve(make_http_service());
   return {};
 }
 
 Result<void> Node::stop() {
+  // First, because its service reads the broker and may be a client of it.
+  if (http_) http_->stop();
   if (broker_ == nullptr) return {};
   // Requests end, then the logs close; what waits is answered in between, while there are still loops to send it.
   server_.quiesce();

@@ -12,6 +12,8 @@
 #include "broker/broker.h"
 #include "broker/config.h"
 #include "net/server.h"
+#include "node/http_endpoint.h"
+#include "node/monitoring_options.h"
 #include "storage/log/partition_log.h"
 
 namespace cordwood::node {
@@ -24,6 +26,14 @@ class Node {
   static Result<std::unique_ptr<Node>> bind(storage::LogEnvironment environment, broker::Config config);
   // Stops what still runs; what that could say is logged.
   ~Node();
+
+  // Serves /live, /ready and /metrics on `endpoint` until stop(). Call it at most once, before start(). /live responds at once,
+  // and the others once start() has succeeded. Without this call a node has no HTTP port.
+  //
+  //   node->serve_http(TRY(HttpEndpoint::open({"127.0.0.1", 9192}, std::nullopt, clock, random, logger)));
+  void serve_http(std::unique_ptr<HttpEndpoint> endpoint, MonitoringOptions options = {});
+  // Null without serve_http().
+  const HttpEndpoint* http() const { return http_.get(); }
 
   // Opens the directories, and serves clients when it returns. Once. Errors: those of Broker::start and net::Server::start;
   // then nothing runs.
@@ -51,12 +61,15 @@ class Node {
   };
 
   Node(storage::LogEnvironment environment, broker::Config config);
+  std::unique_ptr<MonitoringService> make_http_service();
 
   storage::LogEnvironment environment_;
   broker::Config config_;
   BrokerSink sink_;
   net::Server server_;
   std::unique_ptr<broker::Broker> broker_;
+  MonitoringOptions monitoring_;
+  std::unique_ptr<HttpEndpoint> http_;
 };
 
 }  // namespace cordwood::node

@@ -48,7 +48,7 @@ broker::Broker::StartOptions start_options() {
   return options;
 }
 
-std::string ready_line(DurationNs took, node::Node& node, const inspector::BrokerInspector* inspector) {
+std::string ready_line(DurationNs took, node::Node& node) {
   std::string listeners;
   for (const auto& bound : node.listeners()) {
     listeners += fmt::format("{}{}://{}", listeners.empty() ? "" : ",", bound.name, net::to_text(bound.host, bound.port));
@@ -59,7 +59,7 @@ std::string ready_line(DurationNs took, node::Node& node, const inspector::Broke
   if (const std::size_t count = node.broker().partitions().loading(); count > 0) {
     loading = fmt::format("; {} partition{} still recover{}", count, count == 1 ? "" : "s", count == 1 ? "s" : "");
   }
-  const std::string page = inspector == nullptr ? std::string() : fmt::format("; inspector at {}", inspector->address());
+  const std::string page = node.http() == nullptr ? std::string() : fmt::format("; inspector at {}", node.http()->url());
   return fmt::format("Cordwood {} ready in {} ms: {}, cluster id {}, data in {}{}{}\n", version_text(),
                      (took.value + 500'000) / 1'000'000, listeners, node.broker().controller().cluster_id(), directories, loading, page);
 }
@@ -77,7 +77,15 @@ Result<int> run_broker(const RunBroker& command, Clock& clock, MonotonicNs began
 
   // The ports before the data: a second broker started by mistake must not touch the first one's directories.
   const auto node = TRY(node::Node::bind({&fs, &clock, &random, &logger}, std::move(config)));
-  const auto inspector = TRY(inspector::BrokerInspector::open(node->config(), clock, random, logger, version_text()));
+  if (auto http = TRY(node::HttpEndpoint::open_configured(node->config(), clock, random, logger))) {
+    node::MonitoringOptions monitoring;
+    monitoring.version = version_text();
+    monitoring.started = clock.now() - DurationMs{(clock.monotonic() - began).value / 1'000'000};
+    monitoring.make_service = [&](node::ServiceContext context) {
+      return inspector::make_broker_inspector(std::move(context), clock, random);
+    };
+    node->serve_http(std::move(http), std::move(monitoring));
+  }
   if (auto started = node->start(start_options()); !started) {
     if (started.error().code != Errc::closed || !stop_signal_is_pending()) return started.error();
     const int number = wait_for_stop_signal();
@@ -90,15 +98,11 @@ Result<int> run_broker(const RunBroker& command, Clock& clock, MonotonicNs began
     halt();
   });
 
-  if (inspector) inspector->show(node->broker(), clock.now() - DurationMs{(clock.monotonic() - began).value / 1'000'000});
-  std::string line = ready_line(clock.monotonic() - began, *node, inspector.get());
+  std::string line = ready_line(clock.monotonic() - began, *node);
   std::fputs(line.c_str(), stdout);
   std::fflush(stdout);
 
   logger.info("{}: stopping", signal_name(wait_for_stop_signal()));
-  if (inspector) inspector->set_stopping();
-  // Whoever looks looks no longer.
-  if (inspector) inspector->stop();
   TRY(node->stop());
   logger.info("stopped");
   return 0;

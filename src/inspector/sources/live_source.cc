@@ -3,9 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 
-#include "broker/broker.h"
+#include "broker/config.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/topic_name.h"
 #include "client/admin/groups.h"
@@ -24,11 +23,6 @@ constexpr DurationMs kLongestRateWindow{6'000};
 bool is_metadata(const TopicPartition& name) { return name.topic == kClusterMetadata && name.partition == PartitionId{0}; }
 
 bool is_internal(std::string_view topic) { return topic.starts_with("__"); }
-
-// Of what its last start found: a torn tail is the way of a crash, and no problem.
-bool has_lost_records(const storage::PartitionLog& log) {
-  return std::ranges::any_of(log.recovery().verdicts, [](const storage::RecoveryVerdict& one) { return one.action == storage::RecoveryAction::kept; });
-}
 
 RateMeter::Counts counts_of(const broker::Partition& partition) {
   const broker::Partition::Traffic traffic = partition.traffic();
@@ -81,30 +75,19 @@ api::About LiveSource::about() {
     about.listeners.push_back(fmt::format("{}://{}:{}", listener.name, listener.host, listener.port));
   }
   about.started_ms = started_.value;
-  std::map<io::Path, std::pair<std::int64_t, std::int64_t>> held;  // partitions and bytes by log directory
-  for (const auto& partition : view_.partitions()) {
-    auto& [partitions, bytes] = held[io::Path(io::parent_of(partition->log()->directory()))];
-    ++partitions;
-    bytes += partition->log()->size().value;
-  }
-  // The metadata log is no partition of the table.
-  const auto metadata = view_.metadata_log();
-  auto& [metadata_partitions, metadata_bytes] = held[io::Path(io::parent_of(metadata->directory()))];
-  ++metadata_partitions;
-  metadata_bytes += metadata->size().value;
-  for (const storage::LogDirectory& directory : view_.directories()) {
+  for (const broker::DirectoryTotals& totals : broker::directory_totals(view_)) {
+    const storage::LogDirectory& directory = totals.directory;
     api::LogDir& shown = about.log_dirs.emplace_back();
     shown.path = directory.path;
     if (directory.meta && directory.meta->directory_id) shown.directory_id = directory.meta->directory_id->to_string();
-    shown.partitions = held[directory.path].first;
-    shown.size_bytes = held[directory.path].second;
+    shown.partitions = totals.partitions;
+    shown.size_bytes = totals.size_bytes;
+    shown.free_bytes = totals.free_bytes;
+    shown.total_bytes = totals.total_bytes;
     shown.in_use = true;
     if (directory.offline) {
       shown.offline = directory.offline->message();
       about.warnings.push_back(fmt::format("{} is offline: {}", directory.path, directory.offline->message()));
-    } else if (const auto space = view_.files().space(directory.path)) {
-      shown.free_bytes = space->available.value;
-      shown.total_bytes = space->total.value;
     }
   }
   return about;
@@ -117,22 +100,15 @@ std::shared_ptr<const TopicTable> LiveSource::topics() {
     MutexLock lock(mu_);
     if (table_ && now - table_->taken < to_ns(kTableAge)) return table_;
   }
-  const auto image = view_.image();
   const auto partitions = view_.partitions();
   auto table = std::make_shared<TopicTable>();
   table->taken = now;
-  table->topics.reserve(image->topics.size() + 1);
-  std::unordered_map<std::string_view, TopicFacts*> by_name;
-  std::unordered_map<std::string_view, std::int64_t> online;
-  for (const auto& [name, topic] : image->topics) {
-    TopicFacts& facts = table->topics.emplace_back();
-    facts.name = name;
-    facts.topic_id = topic->id;
-    facts.internal = is_internal(name);
-    facts.partitions = static_cast<std::int64_t>(topic->partitions.size());
-    facts.problems = facts.partitions;  // less those that are found to be well
-    by_name.emplace(name, &facts);
+  for (broker::TopicTotals& totals : broker::topic_totals(view_)) {
+    const bool internal = is_internal(totals.name);
+    table->topics.push_back({std::move(totals), internal});
   }
+  std::unordered_map<std::string_view, TopicFacts*> by_name;
+  for (TopicFacts& facts : table->topics) by_name.emplace(facts.name, &facts);
   RateMeter::Sample sample;
   sample.reserve(partitions.size());
   MutexLock lock(mu_);
@@ -140,30 +116,13 @@ std::shared_ptr<const TopicTable> LiveSource::topics() {
     const auto at = by_name.find(partition->name().topic);
     if (at == by_name.end()) continue;
     TopicFacts& facts = *at->second;
-    const storage::PartitionLog& log = *partition->log();
-    facts.records += (log.log_end_offset() - log.log_start_offset()).value;
-    facts.size_bytes += log.size().value;
-    const broker::Partition::Traffic traffic = partition->traffic();
-    facts.records_in += traffic.records_in;
-    facts.bytes_in += traffic.bytes_in;
-    facts.bytes_out += traffic.bytes_out;
-    if (partition->leadership().is_leader && !has_lost_records(log)) --facts.problems;
-    const RateMeter::Counts counts{traffic.records_in, traffic.bytes_in};
+    const RateMeter::Counts counts = counts_of(*partition);
     if (const auto rate = meter_.rate_of(partition.get(), counts, now)) {
       facts.records_per_second = facts.records_per_second.value_or(0) + rate->records_per_second;
       facts.bytes_per_second = facts.bytes_per_second.value_or(0) + rate->bytes_per_second;
     }
     sample.emplace(partition.get(), counts);
   }
-  const auto metadata = view_.metadata_log();
-  TopicFacts& facts = table->topics.emplace_back();
-  facts.name = kClusterMetadata;
-  facts.topic_id = kMetadataTopicId;
-  facts.internal = true;
-  facts.partitions = 1;
-  facts.records = (metadata->log_end_offset() - metadata->log_start_offset()).value;
-  facts.size_bytes = metadata->size().value;
-  std::ranges::sort(table->topics, {}, &TopicFacts::name);
   meter_.add(now, std::move(sample));
   table->groups = static_cast<std::int64_t>(view_.group_count());
   table_ = table;
@@ -221,7 +180,7 @@ Result<api::Topic> LiveSource::topic(const std::string& name) {
     row.log_end = log.log_end_offset().value;
     row.size_bytes = log.size().value;
     row.segments = static_cast<std::int64_t>(log.segments().size());
-    if (has_lost_records(log)) row.problem = "when the broker started, damage was cut out of its log; what can be read of that lies below damaged/";
+    if (broker::has_lost_records(log)) row.problem = "when the broker started, damage was cut out of its log; what can be read of that lies below damaged/";
     if (row.state == api::PartitionState::offline) row.problem = "its log directory has failed";
     if (const auto rate = rate_of(*partition)) {
       row.records_per_second = rate->records_per_second;

@@ -4,18 +4,20 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/metrics/text_writer.h"
 #include "broker/broker_testing.h"
 #include "broker/groups/coordinator.h"
 #include "inspector/actions.h"
-#include "inspector/metrics.h"
 #include "inspector/ticker.h"
 #include "inspector/views/views.h"
+#include "node/metrics.h"
 #include "protocol/messages/offset_commit.h"
 
 namespace cordwood::inspector::live_source_test {
 namespace {
 
 using broker::TestBroker;
+using metrics::escape_label;
 using testing::HasSubstr;
 using testing::Not;
 
@@ -25,7 +27,7 @@ class LiveSourceTest : public testing::Test {
   broker::View view_{*broker_};
   LiveSource source_{view_, broker_.clock(), TimestampMs{1'000}};
   SeededRandom random_{3};
-  Actions actions_{*broker_, broker_.clock(), random_};
+  Actions actions_{view_, broker::Maintenance(*broker_), broker_.clock(), random_};
 
   void commit(const std::string& group, const std::string& topic, std::int64_t offset) {
     protocol::OffsetCommitRequest request;
@@ -151,7 +153,7 @@ TEST_F(LiveSourceTest, HasMetricsUnderKafkasNames) {
   broker_.produce("orders", 0, {"a", "b"});
   broker_.advance({500});
   io::MemFileSystem nothing;
-  const std::string text = metrics_text(source_, &view_, nothing, broker_.clock(), "1.2.3");
+  const std::string text = node::broker_metrics_text(view_, nothing, broker_.clock(), "1.2.3", TimestampMs{1'000});
   for (const char* line : {"kafka_server_brokertopicmetrics_messagesin_total{topic=\"orders\"} 2\n", "kafka_server_brokertopicmetrics_messagesin_total 2\n",
                            "kafka_log_log_logendoffset{topic=\"orders\",partition=\"0\"} 2\n", "kafka_log_log_logstartoffset{topic=\"orders\",partition=\"1\"} 0\n",
                            "kafka_log_log_numlogsegments{topic=\"orders\",partition=\"0\"} 1\n", "kafka_server_replicamanager_partitioncount 2\n",
@@ -169,6 +171,9 @@ TEST_F(LiveSourceTest, HasMetricsUnderKafkasNames) {
     at = end + 1;
     if (line.starts_with("# TYPE ")) {
       EXPECT_TRUE(families.insert(line.substr(7, line.find(' ', 7) - 7)).second) << line;
+      if (line.ends_with(" histogram")) {
+        for (const char* suffix : {"_bucket", "_sum", "_count"}) families.insert(line.substr(7, line.find(' ', 7) - 7) + suffix);
+      }
     } else if (!line.starts_with("#")) {
       EXPECT_TRUE(families.contains(line.substr(0, line.find_first_of(" {")))) << line;
     }

@@ -13,24 +13,17 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "base/uuid.h"
+#include "broker/totals.h"
 #include "inspector/api.h"
 #include "inspector/sources/partition_at.h"
 #include "storage/log/retention.h"
 
 namespace cordwood::inspector {
 
-struct TopicFacts {
-  std::string name;
-  std::optional<Uuid> topic_id;
+// For a directory, `records` is as far as its checkpoints tell, and there is no traffic.
+struct TopicFacts : broker::TopicTotals {
   bool internal = false;
-  std::int64_t partitions = 0;
-  std::int64_t records = 0;  // log end minus log start; of a directory, as far as its checkpoints tell
-  std::int64_t size_bytes = 0;
-  std::int64_t problems = 0;
-  // Of a broker only: what clients have written since it started, and of the last seconds.
-  std::uint64_t records_in = 0;
-  std::uint64_t bytes_in = 0;
-  std::uint64_t bytes_out = 0;
+  // Of a broker only: what clients have written in the last seconds.
   std::optional<double> records_per_second;
   std::optional<double> bytes_per_second;
 };

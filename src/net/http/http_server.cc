@@ -1,4 +1,4 @@
-// The only file that includes Boost.Beast: the rest of the program compiles without it.
+// Only the files named http_*.cc in this folder include Boost.Beast, and they are compiled as one unit.
 #include "net/http/http_server.h"
 
 #include <fmt/format.h>
@@ -26,7 +26,7 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 
-namespace cordwood::inspector {
+namespace cordwood::net {
 namespace {
 
 namespace asio = boost::asio;
@@ -602,4 +602,4 @@ const std::string& HttpServer::host() const { return impl_->host; }
 std::uint16_t HttpServer::port() const { return impl_->port; }
 bool HttpServer::is_loopback() const { return impl_->loopback; }
 
-}  // namespace cordwood::inspector
+}  // namespace cordwood::net

@@ -1,4 +1,4 @@
-// net/http/http_server.h — HTTP/1.1 for the inspector: connections, limits, keep-alive, streams of events. What is answered is an
+// net/http/http_server.h — HTTP/1.1 server: connections, limits, keep-alive, streams of events. What is answered is an
 // HttpService's business.
 //
 // One thread for the connections and, from the first request on, two that run the service; never one of the broker. Bounded in
@@ -21,7 +21,7 @@
 #include "base/result.h"
 #include "base/types.h"
 
-namespace cordwood::inspector {
+namespace cordwood::net {
 
 struct HttpRequest {
   std::string method;  // GET, HEAD or POST: others are refused before
@@ -113,4 +113,4 @@ class HttpServer {
   std::unique_ptr<Impl> impl_;
 };
 
-}  // namespace cordwood::inspector
+}  // namespace cordwood::net

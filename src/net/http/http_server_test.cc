@@ -12,7 +12,7 @@
 #include <string>
 #include <thread>
 
-namespace cordwood::inspector::http_server_test {
+namespace cordwood::net::http_server_test {
 namespace {
 
 using testing::HasSubstr;
@@ -264,4 +264,4 @@ TEST(HttpAddress, IsHostAndPort) {
 }
 
 }  // namespace
-}  // namespace cordwood::inspector::http_server_test
+}  // namespace cordwood::net::http_server_test

@@ -1,11 +1,11 @@
-#include "inspector/guard.h"
+#include "node/guard.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>
 
-namespace cordwood::inspector {
+namespace cordwood::node {
 namespace {
 
 std::string lower_case(std::string_view text) {
@@ -49,7 +49,7 @@ bool same_secret(std::string_view given, std::string_view wanted) {
   return differs == 0;
 }
 
-bool has_token(const GuardRules& rules, const HttpRequest& request, std::string_view token_in_query) {
+bool has_token(const GuardRules& rules, const net::HttpRequest& request, std::string_view token_in_query) {
   constexpr std::string_view kBearer = "bearer ";
   if (lower_case(std::string_view(request.authorization).substr(0, kBearer.size())) == kBearer) {
     return same_secret(std::string_view(request.authorization).substr(kBearer.size()), rules.token);
@@ -65,7 +65,7 @@ bool is_json(std::string_view content_type) {
 }
 
 // Whether a browser sends it on behalf of another site's page.
-bool is_cross_site(const HttpRequest& request, std::string_view path) {
+bool is_cross_site(const net::HttpRequest& request, std::string_view path) {
   if (!request.origin.empty()) {
     const std::string origin = lower_case(request.origin);
     const std::string host = lower_case(request.host);
@@ -99,7 +99,7 @@ bool names_loopback(std::string_view host_header) {
   return host == "localhost" || host == "::1" || is_loopback_v4(host);
 }
 
-std::optional<Refusal> refusal_of(const GuardRules& rules, const HttpRequest& request, std::string_view path,
+std::optional<Refusal> refusal_of(const GuardRules& rules, const net::HttpRequest& request, std::string_view path,
                                   std::string_view token_in_query) {
   if (path == "/live" || path == "/ready") return {};
   if (!rules.token.empty()) {
@@ -120,4 +120,4 @@ std::optional<Refusal> refusal_of(const GuardRules& rules, const HttpRequest& re
   return {};
 }
 
-}  // namespace cordwood::inspector
+}  // namespace cordwood::node

@@ -1,4 +1,4 @@
-#include "inspector/metrics.h"
+#include "node/metrics.h"
 
 #include <fmt/format.h>
 #include <sys/resource.h>
@@ -10,32 +10,15 @@
 #include <optional>
 #include <vector>
 
-namespace cordwood::inspector {
+#include "base/metrics/registry.h"
+#include "base/metrics/text_writer.h"
+
+namespace cordwood::node {
 namespace {
 
-class MetricsText {
- public:
-  void family(std::string_view name, std::string_view type, std::string_view help) {
-    name_ = name;
-    fmt::format_to(std::back_inserter(out_), "# HELP {} {}\n# TYPE {} {}\n", name, help, name, type);
-  }
-  // `labels` as they stand in braces; empty: none.
-  template <class Number>
-  void sample(std::string_view labels, Number value) {
-    out_ += name_;
-    if (!labels.empty()) {
-      out_ += '{';
-      out_ += labels;
-      out_ += '}';
-    }
-    fmt::format_to(std::back_inserter(out_), " {}\n", value);
-  }
-  std::string take() { return std::move(out_); }
-
- private:
-  std::string out_;
-  std::string name_;
-};
+using broker::TopicTotals;
+using metrics::escape_label;
+using metrics::TextWriter;
 
 // What /proc/self/stat says. Absent elsewhere.
 struct ProcessStat {
@@ -72,7 +55,7 @@ std::optional<ProcessStat> read_process_stat(io::FileSystem& files) {
   return ProcessStat{static_cast<double>(fields[11] + fields[12]) / ticks, fields[20], fields[21] * ::sysconf(_SC_PAGESIZE)};
 }
 
-void add_process(MetricsText& text, io::FileSystem& files) {
+void add_process(TextWriter& text, io::FileSystem& files) {
   if (const auto stat = read_process_stat(files)) {
     text.family("process_cpu_seconds_total", "counter", "CPU time of this process, in seconds.");
     text.sample("", stat->cpu_seconds);
@@ -100,13 +83,13 @@ struct PartitionNumbers {
 };
 
 template <class Number>
-void add_of_partitions(MetricsText& text, const std::vector<PartitionNumbers>& partitions, std::string_view name, std::string_view help,
+void add_of_partitions(TextWriter& text, const std::vector<PartitionNumbers>& partitions, std::string_view name, std::string_view help,
                        Number number) {
   text.family(name, "gauge", help);
   for (const PartitionNumbers& partition : partitions) text.sample(partition.labels, number(partition));
 }
 
-void add_broker(MetricsText& text, const broker::View& view) {
+void add_broker(TextWriter& text, const broker::View& view) {
   const auto all = view.partitions();
   std::vector<PartitionNumbers> partitions;
   partitions.reserve(all.size());
@@ -153,9 +136,6 @@ void add_broker(MetricsText& text, const broker::View& view) {
   text.family("kafka_coordinator_group_groupmetadatamanager_numgroups", "gauge", "Consumer groups.");
   text.sample("", view.group_count());
 
-  text.family("kafka_network_requestmetrics_requests_total", "counter", "Requests since the start.");
-  for (const auto& [name, count] : view.requests()) text.sample(fmt::format("request=\"{}\"", name), count);
-
   std::ranges::sort(partitions, {}, &PartitionNumbers::name);
   const std::size_t left_out = partitions.size() > kMostSeries ? partitions.size() - kMostSeries : 0;
   if (left_out > 0) partitions.resize(kMostSeries);
@@ -176,75 +156,78 @@ void add_broker(MetricsText& text, const broker::View& view) {
   text.sample("of=\"partitions\"", left_out);
 }
 
-void add_topics(MetricsText& text, const TopicTable& table, bool live) {
-  std::vector<std::pair<std::string, const TopicFacts*>> shown;
-  TopicFacts sum;
-  for (const TopicFacts& facts : table.topics) {
+void add_topics(TextWriter& text, std::span<const TopicTotals> topics, bool live) {
+  std::vector<std::pair<std::string, const TopicTotals*>> shown;
+  TopicTotals sum;
+  for (const TopicTotals& facts : topics) {
     sum.records_in += facts.records_in;
     sum.bytes_in += facts.bytes_in;
     sum.bytes_out += facts.bytes_out;
     if (shown.size() < kMostSeries) shown.emplace_back(fmt::format("topic=\"{}\"", escape_label(facts.name)), &facts);
   }
   if (live) {
-    const auto counter = [&](std::string_view name, std::string_view help, std::uint64_t TopicFacts::* number) {
+    const auto counter = [&](std::string_view name, std::string_view help, std::uint64_t TopicTotals::* number) {
       text.family(name, "counter", help);
       text.sample("", sum.*number);
       for (const auto& [labels, facts] : shown) text.sample(labels, facts->*number);
     };
-    counter("kafka_server_brokertopicmetrics_messagesin_total", "Records that clients have written since the start.", &TopicFacts::records_in);
-    counter("kafka_server_brokertopicmetrics_bytesin_total", "Bytes of them.", &TopicFacts::bytes_in);
-    counter("kafka_server_brokertopicmetrics_bytesout_total", "Bytes of records that clients have read since the start.", &TopicFacts::bytes_out);
+    counter("kafka_server_brokertopicmetrics_messagesin_total", "Records that clients have written since the start.", &TopicTotals::records_in);
+    counter("kafka_server_brokertopicmetrics_bytesin_total", "Bytes of them.", &TopicTotals::bytes_in);
+    counter("kafka_server_brokertopicmetrics_bytesout_total", "Bytes of records that clients have read since the start.", &TopicTotals::bytes_out);
   }
-  const auto gauge = [&](std::string_view name, std::string_view help, std::int64_t TopicFacts::* number) {
+  const auto gauge = [&](std::string_view name, std::string_view help, std::int64_t TopicTotals::* number) {
     text.family(name, "gauge", help);
     for (const auto& [labels, facts] : shown) text.sample(labels, facts->*number);
   };
-  gauge("cordwood_topic_size_bytes", "Bytes of all segments of the topic.", &TopicFacts::size_bytes);
-  gauge("cordwood_topic_records", "Log ends minus log starts.", &TopicFacts::records);
-  gauge("cordwood_topic_partitions", "Partitions of the topic.", &TopicFacts::partitions);
-  gauge("cordwood_topic_problems", "Partitions that are offline, loading, missing or damaged.", &TopicFacts::problems);
+  gauge("cordwood_topic_size_bytes", "Bytes of all segments of the topic.", &TopicTotals::size_bytes);
+  gauge("cordwood_topic_records", "Log ends minus log starts.", &TopicTotals::records);
+  gauge("cordwood_topic_partitions", "Partitions of the topic.", &TopicTotals::partitions);
+  gauge("cordwood_topic_problems", "Partitions that are offline, loading, missing or damaged.", &TopicTotals::problems);
+}
+
+void add_build_info(TextWriter& text, std::string_view version) {
+  text.family("cordwood_build_info", "gauge", "1, with the version of Cordwood.");
+  text.sample(fmt::format("version=\"{}\"", escape_label(version)), 1);
+}
+
+void add_directories(TextWriter& text, std::span<const broker::DirectoryTotals> directories) {
+  const auto gauge = [&](std::string_view name, std::string_view help, auto number) {
+    text.family(name, "gauge", help);
+    for (const broker::DirectoryTotals& totals : directories) {
+      const std::optional<std::int64_t> value = totals.*number;
+      if (value) text.sample(fmt::format("directory=\"{}\"", escape_label(totals.directory.path)), *value);
+    }
+  };
+  gauge("cordwood_log_directory_size_bytes", "Bytes of all segments in the directory.", &broker::DirectoryTotals::size_bytes);
+  gauge("cordwood_log_directory_free_bytes", "What is free on its disk.", &broker::DirectoryTotals::free_bytes);
 }
 
 }  // namespace
 
-std::string escape_label(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    if (c == '"' || c == '\\') out += '\\';
-    if (c == '\n') {
-      out += "\\n";
-    } else {
-      out += c;
-    }
-  }
-  return out;
-}
-
-std::string metrics_text(Source& source, const broker::View* view, io::FileSystem& files, const Clock& clock, std::string_view version) {
-  MetricsText text;
-  text.family("cordwood_build_info", "gauge", "1, with the version of Cordwood.");
-  text.sample(fmt::format("version=\"{}\"", escape_label(version)), 1);
-  const api::About about = source.about();
-  if (about.started_ms) {
-    text.family("process_start_time_seconds", "gauge", "When the broker started, in seconds since 1970.");
-    text.sample("", fmt::format("{:.3f}", static_cast<double>(*about.started_ms) / 1000));
-    text.family("cordwood_uptime_seconds", "gauge", "For how long it has run.");
-    text.sample("", fmt::format("{:.3f}", static_cast<double>(clock.now().value - *about.started_ms) / 1000));
-  }
+std::string broker_metrics_text(const broker::View& view, io::FileSystem& files, const Clock& clock, std::string_view version,
+                                TimestampMs started) {
+  TextWriter text;
+  add_build_info(text, version);
+  text.family("process_start_time_seconds", "gauge", "When the broker started, in seconds since 1970.");
+  text.sample("", fmt::format("{:.3f}", static_cast<double>(started.value) / 1000));
+  text.family("cordwood_uptime_seconds", "gauge", "For how long it has run.");
+  text.sample("", fmt::format("{:.3f}", static_cast<double>(clock.now().value - started.value) / 1000));
   add_process(text, files);
-  const auto directories = [&](std::string_view name, std::string_view help, auto number) {
-    text.family(name, "gauge", help);
-    for (const api::LogDir& log_dir : about.log_dirs) {
-      const std::optional<std::int64_t> value = number(log_dir);
-      if (value) text.sample(fmt::format("directory=\"{}\"", escape_label(log_dir.path)), *value);
-    }
-  };
-  directories("cordwood_log_directory_size_bytes", "Bytes of all segments in the directory.",
-              [](const api::LogDir& one) { return std::optional(one.size_bytes); });
-  directories("cordwood_log_directory_free_bytes", "What is free on its disk.", [](const api::LogDir& one) { return one.free_bytes; });
-  if (view != nullptr) add_broker(text, *view);
-  add_topics(text, *source.topics(), view != nullptr);
+  add_directories(text, broker::directory_totals(view));
+  add_broker(text, view);
+  add_topics(text, broker::topic_totals(view), true);
+  view.metrics_registry().write(text);
   return text.take();
 }
 
-}  // namespace cordwood::inspector
+std::string directory_metrics_text(std::span<const broker::DirectoryTotals> directories, std::span<const TopicTotals> topics,
+                                   io::FileSystem& files, std::string_view version) {
+  TextWriter text;
+  add_build_info(text, version);
+  add_process(text, files);
+  add_directories(text, directories);
+  add_topics(text, topics, false);
+  return text.take();
+}
+
+}  // namespace cordwood::node

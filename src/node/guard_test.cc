@@ -1,9 +1,11 @@
-#include "inspector/guard.h"
+#include "node/guard.h"
 
 #include <gtest/gtest.h>
 
-namespace cordwood::inspector::guard_test {
+namespace cordwood::node::guard_test {
 namespace {
+
+using net::HttpRequest;
 
 GuardRules open_rules() { return {.token = {}, .bound_host = "127.0.0.1", .port = 9192, .actions = true}; }
 GuardRules token_rules() { return {.token = "secret-token", .bound_host = "10.0.0.5", .port = 9192, .actions = true}; }
@@ -131,4 +133,4 @@ TEST(Guard, FindsACookieByItsWholeName) {
 }
 
 }  // namespace
-}  // namespace cordwood::inspector::guard_test
+}  // namespace cordwood::node::guard_test

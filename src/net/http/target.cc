@@ -1,7 +1,6 @@
-// A request's target ("/api/v1/topics?search=or%20ders"), split and decoded. Declared in api.h, which is generated.
-#include "inspector/api.h"
+#include "net/http/target.h"
 
-namespace cordwood::inspector::api {
+namespace cordwood::net {
 namespace {
 
 constexpr std::size_t kLongestTarget = 8192;
@@ -60,4 +59,4 @@ Result<Target> parse_target(std::string_view target) {
   return parsed;
 }
 
-}  // namespace cordwood::inspector::api
+}  // namespace cordwood::net

@@ -1,4 +1,4 @@
-// inspector/guard.h — who may ask the inspector: the rules against other sites' pages and strangers.
+// node/guard.h — who may use the HTTP port: the rules against other sites' pages and strangers.
 //
 // A page of any site can make a browser send requests to a loopback address: so its Origin and Sec-Fetch-Site are looked at, and
 // its Host, since a name that its owner points at 127.0.0.1 would be the same origin to the browser (DNS rebinding). A token, where
@@ -11,7 +11,7 @@
 
 #include "net/http/http_server.h"
 
-namespace cordwood::inspector {
+namespace cordwood::node {
 
 struct GuardRules {
   std::string token;       // empty: none is demanded
@@ -26,7 +26,7 @@ struct Refusal {
 };
 
 // Nothing: go on. `path`: of the target, without the query. `token_in_query`: the value of ?token=, where there is one.
-std::optional<Refusal> refusal_of(const GuardRules& rules, const HttpRequest& request, std::string_view path,
+std::optional<Refusal> refusal_of(const GuardRules& rules, const net::HttpRequest& request, std::string_view path,
                                   std::string_view token_in_query);
 
 // The cookie in which the page keeps the token that it was opened with.
@@ -36,4 +36,4 @@ std::string_view cookie_value(std::string_view cookies, std::string_view name);
 // "localhost", "127.0.0.1:9192", "[::1]": whatever names this machine's own address.
 bool names_loopback(std::string_view host_header);
 
-}  // namespace cordwood::inspector
+}  // namespace cordwood::node

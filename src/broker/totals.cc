@@ -1,0 +1,78 @@
+#include "broker/totals.h"
+
+#include <algorithm>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+
+#include "base/types.h"
+
+namespace cordwood::broker {
+namespace {
+
+void add_log_to_totals(const storage::PartitionLog& log, TopicTotals& topic) {
+  topic.records += (log.log_end_offset() - log.log_start_offset()).value;
+  topic.size_bytes += log.size().value;
+}
+
+}  // namespace
+
+bool has_lost_records(const storage::PartitionLog& log) {
+  return std::ranges::any_of(log.recovery().verdicts, [](const storage::RecoveryVerdict& verdict) {
+    return verdict.action == storage::RecoveryAction::kept;
+  });
+}
+
+std::vector<TopicTotals> topic_totals(const View& view) {
+  const auto image = view.image();
+  std::vector<TopicTotals> topics;
+  std::unordered_map<std::string_view, std::size_t> index_by_name;
+  for (const auto& [name, state] : image->topics) {
+    index_by_name.emplace(name, topics.size());
+    const auto partitions = static_cast<std::int64_t>(state->partitions.size());
+    // Each partition counts as a problem until it is found to be healthy.
+    topics.push_back({.name = name, .topic_id = state->id, .partitions = partitions, .problems = partitions});
+  }
+  for (const auto& partition : view.partitions()) {
+    const auto found = index_by_name.find(partition->name().topic);
+    if (found == index_by_name.end()) continue;
+    TopicTotals& topic = topics[found->second];
+    const auto log = partition->log();
+    add_log_to_totals(*log, topic);
+    const Partition::Traffic traffic = partition->traffic();
+    topic.records_in += traffic.records_in;
+    topic.bytes_in += traffic.bytes_in;
+    topic.bytes_out += traffic.bytes_out;
+    if (partition->leadership().is_leader && !has_lost_records(*log)) --topic.problems;
+  }
+  topics.push_back({.name = std::string(kClusterMetadata), .topic_id = kMetadataTopicId, .partitions = 1});
+  add_log_to_totals(*view.metadata_log(), topics.back());
+  std::ranges::sort(topics, {}, &TopicTotals::name);
+  return topics;
+}
+
+std::vector<DirectoryTotals> directory_totals(const View& view) {
+  std::vector<DirectoryTotals> directories;
+  for (storage::LogDirectory& directory : view.directories()) {
+    DirectoryTotals& totals = directories.emplace_back();
+    totals.directory = std::move(directory);
+    if (totals.directory.offline) continue;
+    if (const auto space = view.files().space(totals.directory.path)) {
+      totals.free_bytes = space->available.value;
+      totals.total_bytes = space->total.value;
+    }
+  }
+  const auto add_log = [&](const storage::PartitionLog& log) {
+    const io::Path parent(io::parent_of(log.directory()));
+    for (DirectoryTotals& totals : directories) {
+      if (totals.directory.path != parent) continue;
+      ++totals.partitions;
+      totals.size_bytes += log.size().value;
+    }
+  };
+  for (const auto& partition : view.partitions()) add_log(*partition->log());
+  add_log(*view.metadata_log());
+  return directories;
+}
+
+}  // namespace cordwood::broker

@@ -1,0 +1,47 @@
+// The sizes and traffic of a running broker, added up by topic and by log directory. /metrics and the inspector both
+// report these numbers.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/uuid.h"
+#include "broker/view.h"
+#include "storage/manager/log_manager.h"
+
+namespace cordwood::broker {
+
+struct TopicTotals {
+  std::string name;
+  std::optional<Uuid> topic_id;
+  std::int64_t partitions = 0;
+  std::int64_t records = 0;  // log end offsets minus log start offsets
+  std::int64_t size_bytes = 0;
+  std::int64_t problems = 0;  // partitions that are offline, loading or missing, or in which recovery found corruption
+  // The traffic of clients since the broker started.
+  std::uint64_t records_in = 0;
+  std::uint64_t bytes_in = 0;
+  std::uint64_t bytes_out = 0;
+};
+
+struct DirectoryTotals {
+  storage::LogDirectory directory;
+  std::int64_t partitions = 0;
+  std::int64_t size_bytes = 0;
+  // These describe the disk. They are absent if the directory is offline.
+  std::optional<std::int64_t> free_bytes;
+  std::optional<std::int64_t> total_bytes;
+};
+
+// Returns the topics in name order. The metadata log counts as a topic with one partition.
+std::vector<TopicTotals> topic_totals(const View& view);
+
+// Returns the directories in the order of View::directories(). Asks the file system for the free space, so it may wait.
+std::vector<DirectoryTotals> directory_totals(const View& view);
+
+// Returns whether the last startup cut corrupt records out of the log. A torn tail after a crash does not count.
+bool has_lost_records(const storage::PartitionLog& log);
+
+}  // namespace cordwood::broker

@@ -1,0 +1,111 @@
+#include "node/http_endpoint.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "broker/config.h"
+
+namespace cordwood::node {
+namespace {
+
+constexpr std::size_t kMinTokenLength = 8;
+constexpr std::size_t kMaxTokenLength = 256;
+
+bool is_token_character(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+         std::string_view("-_.~").contains(c);
+}
+
+}  // namespace
+
+Result<void> check_token(std::string_view token) {
+  const bool has_valid_length = token.size() >= kMinTokenLength && token.size() <= kMaxTokenLength;
+  if (has_valid_length && std::ranges::all_of(token, is_token_character)) return {};
+  return Error{Errc::invalid, fmt::format("a token has {} to {} letters, digits, '-', '_', '.' or '~'", kMinTokenLength,
+                                          kMaxTokenLength)};
+}
+
+HttpEndpoint::HttpEndpoint(std::unique_ptr<net::HttpServer> server, const std::optional<std::string>& token,
+                           Random& random)
+    : server_(std::move(server)),
+      rules_{.token = token.value_or(""), .bound_host = server_->host(), .port = server_->port()},
+      token_is_generated_(!token && !server_->is_loopback()) {
+  if (token_is_generated_) rules_.token = fmt::format("{:016x}{:016x}", random.next(), random.next());
+}
+
+HttpEndpoint::~HttpEndpoint() {
+  stop();
+}
+
+Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open(net::HttpAddress address,
+                                                         const std::optional<std::string>& token, const Clock& clock,
+                                                         Random& random, Logger& logger) {
+  if (token) TRY(check_token(*token));
+  auto server = TRY(net::HttpServer::open({.address = std::move(address)}, clock, logger));
+  return std::unique_ptr<HttpEndpoint>(new HttpEndpoint(std::move(server), token, random));
+}
+
+Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open_configured(const broker::Config& config, const Clock& clock,
+                                                                    Random& random, Logger& logger) {
+  const std::string listener = config.inspector_listener.value_or(kDefaultListener);
+  if (listener.empty()) return std::unique_ptr<HttpEndpoint>();
+  Result<net::HttpAddress> address = net::HttpAddress::parse(listener);
+  if (!address) return Error{Errc::invalid, "cordwood.inspector.listener: " + address.error().what};
+  if (config.inspector_token) {
+    const Result<void> checked = check_token(*config.inspector_token);
+    if (!checked) return Error{Errc::invalid, "cordwood.inspector.token: " + checked.error().what};
+  }
+  auto endpoint = open(*std::move(address), config.inspector_token, clock, random, logger);
+  if (endpoint) return endpoint;
+  const Error& error = endpoint.error();
+  if (config.inspector_listener) return Error{error.code, "the inspector: " + error.what, error.sys_errno};
+  logger.info("there is no inspector: {} (cordwood.inspector.listener names another port, or is empty)",
+              error.message());
+  return std::unique_ptr<HttpEndpoint>();
+}
+
+void HttpEndpoint::serve(std::unique_ptr<MonitoringService> service) {
+  CHECK(service_ == nullptr, "an HTTP endpoint has only one service");
+  service_ = std::move(service);
+  service_->set_ready(true);
+  serving_ = service_.get();
+}
+
+void HttpEndpoint::stop() {
+  if (service_) {
+    service_->set_ready(false);
+    service_->cancel_requests();
+  }
+  server_->stop();
+  serving_ = nullptr;
+  service_.reset();
+}
+
+std::string HttpEndpoint::url() const {
+  const std::string& host = rules_.bound_host;
+  return fmt::format("http://{}:{}/{}", host.contains(':') ? "[" + host + "]" : host, rules_.port,
+                     token_is_generated_ ? "?token=" + rules_.token : "");
+}
+
+std::optional<net::HttpAnswer> HttpEndpoint::answer_at_once(const net::HttpRequest& request) {
+  if (MonitoringService* service = serving_) return service->answer_at_once(request);
+  const std::string_view path = std::string_view(request.target).substr(0, request.target.find('?'));
+  return path == "/live" ? text_answer(200, "alive\n") : text_answer(503, "the broker is starting\n");
+}
+
+net::HttpAnswer HttpEndpoint::answer(const net::HttpRequest& request) {
+  return serving_.load()->answer(request);
+}
+
+std::vector<std::string> HttpEndpoint::tick(std::span<const std::shared_ptr<net::EventStream>> streams) {
+  return serving_.load()->tick(streams);
+}
+
+void HttpEndpoint::all_streams_ended() {
+  serving_.load()->all_streams_ended();
+}
+
+}  // namespace cordwood::node

@@ -1,0 +1,30 @@
+// node/metrics.h — the numbers of a broker, or of a directory, in the text format of Prometheus.
+//
+// Names are those that the usual rules of the JMX exporter give to Apache Kafka's beans, so that dashboards go on working; what
+// Kafka does not have begins with cordwood_. Rates are left to whoever scrapes. Bounded: of more than kMostSeries partitions (or
+// topics) the first by name have series of their own, and cordwood_metrics_left_out says how many have none.
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "base/clock.h"
+#include "broker/totals.h"
+#include "broker/view.h"
+#include "io/file_system.h"
+
+namespace cordwood::node {
+
+inline constexpr std::size_t kMostSeries = 2000;
+
+// Returns the state of the process and of the broker, followed by the broker's metrics registry. /proc is read from `files`.
+std::string broker_metrics_text(const broker::View& view, io::FileSystem& files, const Clock& clock, std::string_view version,
+                                TimestampMs started);
+
+// Returns the metrics that exist without a running broker. `topics` must be in name order.
+std::string directory_metrics_text(std::span<const broker::DirectoryTotals> directories, std::span<const broker::TopicTotals> topics,
+                                   io::FileSystem& files, std::string_view version);
+
+}  // namespace cordwood::node
