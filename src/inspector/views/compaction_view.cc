@@ -10,6 +10,7 @@
 #include "inspector/views/views.h"
 #include "datadir/rendering.h"
 #include "storage/cleaner/cleanable.h"
+#include "storage/cleaner/record_fate.h"
 #include "storage/log/retention.h"
 
 namespace cordwood::inspector {
@@ -147,6 +148,7 @@ struct KeySeen {
   std::int64_t last_bytes = 0;
   bool tombstone = false;
   std::optional<TimestampMs> horizon;  // of the batch that holds the tombstone
+  bool last_is_kept = true;            // unless a later record supersedes it
 };
 
 }  // namespace
@@ -189,7 +191,11 @@ Result<api::CompactionPreview> view_compaction_keys(const PartitionAt& at, const
         dropped_bytes += record.size.value;
         return record::Walk::go_on;
       }
-      if (!record.record.key) {
+      const std::optional<TimestampMs> horizon = entry.header ? storage::delete_horizon_of(*entry.header) : std::nullopt;
+      const storage::RecordFate fate = storage::fate_of({.has_key = record.record.key.has_value(),
+                                                         .is_tombstone = !record.record.value,
+                                                         .tombstones_expired = storage::horizon_has_passed(horizon, now)});
+      if (fate == storage::RecordFate::removed_without_key) {
         ++keyless;
         dropped_bytes += record.size.value;
         return record::Walk::go_on;
@@ -216,8 +222,8 @@ Result<api::CompactionPreview> view_compaction_keys(const PartitionAt& at, const
       seen.last_bytes = record.size.value;
       seen.bytes += record.size.value;
       seen.tombstone = !record.record.value;
-      seen.horizon.reset();
-      if (seen.tombstone && entry.header && entry.header->has_delete_horizon()) seen.horizon = entry.header->base_timestamp;
+      seen.horizon = seen.tombstone ? horizon : std::nullopt;
+      seen.last_is_kept = fate == storage::RecordFate::kept;
       return record::Walk::go_on;
     });
     if (!walked) unread += entry.info.size.value;
@@ -232,13 +238,12 @@ Result<api::CompactionPreview> view_compaction_keys(const PartitionAt& at, const
   std::vector<std::pair<std::int64_t, const std::pair<const std::string, KeySeen>*>> by_dead_bytes;
   for (const auto& key : keys) {
     const KeySeen& seen = key.second;
-    const bool is_over = seen.tombstone && seen.horizon && *seen.horizon <= now;
     all += seen.bytes;
-    if (!is_over) {
+    if (seen.last_is_kept) {
       kept += seen.last_bytes;
       ++answer.records_after;
     }
-    by_dead_bytes.emplace_back(seen.bytes - (is_over ? 0 : seen.last_bytes), &key);
+    by_dead_bytes.emplace_back(seen.bytes - (seen.last_is_kept ? seen.last_bytes : 0), &key);
   }
   const std::size_t shown = std::min(by_dead_bytes.size(), static_cast<std::size_t>(limit));
   std::partial_sort(by_dead_bytes.begin(), by_dead_bytes.begin() + static_cast<std::ptrdiff_t>(shown), by_dead_bytes.end(),
@@ -250,8 +255,7 @@ Result<api::CompactionPreview> view_compaction_keys(const PartitionAt& at, const
     row.offsets.assign(seen.offsets.begin(), seen.offsets.end());
     row.records = seen.records;
     row.tombstone = seen.tombstone;
-    const bool is_over = seen.tombstone && seen.horizon && *seen.horizon <= now;
-    if (!is_over) row.survives = seen.offsets.back();
+    if (seen.last_is_kept) row.survives = seen.offsets.back();
     if (seen.horizon) row.tombstone_until_ms = seen.horizon->value;
     answer.rows.push_back(std::move(row));
   }

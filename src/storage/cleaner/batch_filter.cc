@@ -8,6 +8,7 @@
 #include "record/compression.h"
 #include "record/legacy.h"
 #include "record/walk.h"
+#include "storage/cleaner/record_fate.h"
 #include "storage/cleaner/record_rewriter.h"
 
 namespace cordwood::storage {
@@ -58,6 +59,14 @@ std::optional<TimestampMs> new_delete_horizon(const FilterSettings& settings) {
 
 bool is_tombstone(const record::RecordShape& shape) { return shape.value_size < 0; }
 
+// Returns whether the record stays, and counts it in `result` if it does not.
+[[gnu::always_inline]] inline bool survives_cleaning(const RecordFacts& facts, FilteredBatch& result) {
+  const RecordFate fate = fate_of(facts);
+  if (fate == RecordFate::removed_without_key) ++result.records_without_key;
+  if (fate == RecordFate::expired_tombstone) ++result.tombstones_removed;
+  return fate == RecordFate::kept;
+}
+
 ByteCount size_of(BytesView bytes) { return {static_cast<std::int64_t>(bytes.size())}; }
 
 }  // namespace
@@ -88,20 +97,22 @@ bool BatchFilter::removes_all(Offset from, Offset end, std::int64_t records) con
 }
 
 Result<void> BatchFilter::choose(const record::BatchHeader& header, BytesView plain, FilteredBatch& result) {
-  const auto is_covered = [&](const record::RecordShape& shape) {
-    return !header.is_control() && offset_of(header, shape) <= map_.latest();
-  };
+  const bool tombstones_expired = horizon_has_passed(delete_horizon_of(header), settings.now);
   const auto look_at = [&](std::int32_t, const record::RecordShape& shape) {
-    if (is_covered(shape)) {
-      if (!shape.has_key()) {
-        ++result.records_without_key;
-        return record::Walk::go_on;
-      }
+    const bool is_covered = !header.is_control() && offset_of(header, shape) <= map_.latest();
+    if (is_covered) {
       // An offset outside of its batch is another record's.
       const bool is_own = shape.offset_delta >= 0 && shape.offset_delta <= header.last_offset_delta;
       const auto standing = is_own ? map_.standing(offset_of(header, shape)) : LastOffsets::Standing::unknown;
-      if (standing == LastOffsets::Standing::superseded) return record::Walk::go_on;
-      if (standing == LastOffsets::Standing::unknown) keys_.emplace_back() = shape.key_bytes();
+      const RecordFacts facts{.has_key = shape.has_key(),
+                              .is_superseded = standing == LastOffsets::Standing::superseded,
+                              .is_tombstone = is_tombstone(shape),
+                              .tombstones_expired = tombstones_expired};
+      if (facts.has_key && standing == LastOffsets::Standing::unknown) {
+        keys_.emplace_back() = shape.key_bytes();
+      } else if (!survives_cleaning(facts, result)) {
+        return record::Walk::go_on;
+      }
     }
     // push_back() would take the address of the shape, which then leaves the registers.
     kept_.emplace_back() = shape;
@@ -111,15 +122,12 @@ Result<void> BatchFilter::choose(const record::BatchHeader& header, BytesView pl
   const std::int64_t largest = header.codec_bits() == 0 ? INT64_MAX : settings.limits.largest_record.value;
   const record::WalkEnd end = record::walk_shapes(plain, header.record_count, largest, look_at);
   if (!end.ok()) return record::structure_error(end);
-  if (!keys_.empty()) drop_superseded_by_key(header);
-  if (header.has_delete_horizon() && settings.now >= header.base_timestamp) {
-    const auto is_over = [&](const record::RecordShape& shape) { return is_tombstone(shape) && is_covered(shape); };
-    result.tombstones_removed = static_cast<std::int64_t>(std::erase_if(kept_, is_over));
-  }
+  if (!keys_.empty()) choose_by_key(header, result);
   return {};
 }
 
-void BatchFilter::drop_superseded_by_key(const record::BatchHeader& header) {
+void BatchFilter::choose_by_key(const record::BatchHeader& header, FilteredBatch& result) {
+  const bool tombstones_expired = horizon_has_passed(delete_horizon_of(header), settings.now);
   map_.hash_all(keys_, hashes_);
   for (const KeyHash& hash : hashes_) map_.prefetch(hash);
   std::size_t asked = 0;
@@ -128,7 +136,10 @@ void BatchFilter::drop_superseded_by_key(const record::BatchHeader& header) {
     if (asked < keys_.size() && shape.key == keys_[asked].data()) {
       // A key that the dirty part does not have was cleaned before: what is here is its last value.
       const std::optional<Offset> last = map_.find(hashes_[asked++]);
-      if (last && offset_of(header, shape) < *last) continue;
+      const RecordFacts facts{.is_superseded = last && offset_of(header, shape) < *last,
+                              .is_tombstone = is_tombstone(shape),
+                              .tombstones_expired = tombstones_expired};
+      if (!survives_cleaning(facts, result)) continue;
     }
     kept_[staying++] = shape;
   }
@@ -180,7 +191,7 @@ Result<FilteredBatch> BatchFilter::filter(BytesView entry, ByteVector& out) {
     TransactionTracker::Marker marker = TRY(transactions_.on_control(batch, header));
     empty_transaction = marker.transaction_is_empty;
     result.aborted_entry = marker.keep;
-    discard = empty_transaction && header.has_delete_horizon() && header.base_timestamp <= settings.now;
+    discard = empty_transaction && horizon_has_passed(delete_horizon_of(header), settings.now);
   } else {
     discard = transactions_.is_aborted(header);
   }
@@ -210,13 +221,7 @@ Result<FilteredBatch> BatchFilter::filter(BytesView entry, ByteVector& out) {
     const bool new_horizon =
         !header.has_delete_horizon() && (empty_transaction || std::ranges::any_of(kept_, is_tombstone));
     if (result.records_kept == result.records_read && !new_horizon) return copy();
-    std::optional<TimestampMs> horizon;
-    if (new_horizon) {
-      horizon = new_delete_horizon(settings);
-    } else if (header.has_delete_horizon()) {
-      horizon = header.base_timestamp;
-    }
-    rewrite(header, horizon, out, result);
+    rewrite(header, new_horizon ? new_delete_horizon(settings) : delete_horizon_of(header), out, result);
   } else if (must_stay(header)) {
     const ByteVector empty = record::make_empty_batch(header);
     out.insert(out.end(), empty.begin(), empty.end());
@@ -229,9 +234,11 @@ Result<FilteredBatch> BatchFilter::filter(BytesView entry, ByteVector& out) {
 
 bool BatchFilter::keeps_legacy(const record::LegacyRecord& record) const {
   if (record.offset > map_.latest()) return true;
-  if (!record.key) return false;
-  if (const std::optional<Offset> last = map_.find(map_.hash(*record.key)); last && record.offset < *last) return false;
-  return record.value || settings.legacy_tombstones_stay;
+  const std::optional<Offset> last = record.key ? map_.find(map_.hash(*record.key)) : std::nullopt;
+  return fate_of({.has_key = record.key.has_value(),
+                  .is_superseded = last && record.offset < *last,
+                  .is_tombstone = !record.value,
+                  .tombstones_expired = !settings.legacy_tombstones_stay}) == RecordFate::kept;
 }
 
 // What stays of a message, or of those inside a wrapper, becomes a batch of the present format with the same codec.

@@ -78,7 +78,8 @@ class BatchFilter {
   bool keeps_legacy(const record::LegacyRecord& record) const;
   // Leaves the records of `plain` that stay in kept_.
   Result<void> choose(const record::BatchHeader& header, BytesView plain, FilteredBatch& result);
-  void drop_superseded_by_key(const record::BatchHeader& header);
+  // Decides on the records in keys_, whose keys must be looked up.
+  void choose_by_key(const record::BatchHeader& header, FilteredBatch& result);
   void rewrite(const record::BatchHeader& header, std::optional<TimestampMs> horizon, ByteVector& out, FilteredBatch& result);
 
   const OffsetMap& map_;
