@@ -2,10 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 
 #include "client/connection.h"
 
@@ -15,13 +13,6 @@ namespace {
 constexpr std::size_t kLargestReply = 64 * MiB;
 constexpr DurationMs kConnectPatience{10'000};
 constexpr DurationMs kLookForInterruption{100};
-
-Error no_http(std::string_view why) { return Error{Errc::corrupt, fmt::format("this is no answer of HTTP: {}", why)}; }
-
-bool same_word(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; };
-  return std::ranges::equal(a, b, {}, lower, lower);
-}
 
 std::string request_text(const HostPort& server, const HttpCall& call) {
   std::string text = fmt::format("{} {} HTTP/1.0\r\nHost: {}\r\nAccept: application/json\r\n", call.method, call.target, server.to_string());
@@ -33,35 +24,6 @@ std::string request_text(const HostPort& server, const HttpCall& call) {
 }
 
 }  // namespace
-
-Result<HttpReply> parse_http_reply(std::string_view bytes) {
-  const std::size_t end_of_head = bytes.find("\r\n\r\n");
-  if (!bytes.starts_with("HTTP/1.")) return no_http("it does not begin with HTTP/1");
-  if (end_of_head == std::string_view::npos) return no_http("its header has no end");
-  std::string_view head = bytes.substr(0, end_of_head + 2);
-  HttpReply reply;
-  const std::size_t space = head.find(' ');
-  const std::string_view status = space == std::string_view::npos ? std::string_view() : head.substr(space + 1, 3);
-  const auto [end, error] = std::from_chars(status.data(), status.data() + status.size(), reply.status);
-  if (status.size() != 3 || error != std::errc() || end != status.data() + 3 || reply.status < 100) return no_http("it has no status");
-  reply.body = std::string(bytes.substr(end_of_head + 4));
-  head.remove_prefix(head.find("\r\n") + 2);
-  while (!head.empty()) {
-    const std::string_view line = head.substr(0, head.find("\r\n"));
-    head.remove_prefix(line.size() + 2);
-    const std::size_t colon = line.find(':');
-    if (colon == std::string_view::npos) return no_http("a line of its header has no colon");
-    std::string_view value = line.substr(colon + 1);
-    while (value.starts_with(' ')) value.remove_prefix(1);
-    if (!same_word(line.substr(0, colon), "content-length")) continue;
-    std::size_t length = 0;
-    const auto [stop, wrong] = std::from_chars(value.data(), value.data() + value.size(), length);
-    if (wrong != std::errc() || stop != value.data() + value.size()) return no_http("its length is no number");
-    if (length > reply.body.size()) return no_http(fmt::format("{} of {} bytes came", reply.body.size(), length));
-    reply.body.resize(length);
-  }
-  return reply;
-}
 
 Result<HttpReply> call_http(const HostPort& server, const HttpCall& call, DurationMs patience, const Clock& clock,
                             const std::function<bool()>& go_on) {

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "client/cluster.h"
+#include "client/http_reply.h"
 
 namespace cordwood::client {
 
@@ -21,19 +22,10 @@ struct HttpCall {
   std::string bearer_token;  // empty: none
 };
 
-struct HttpReply {
-  int status = 0;
-  std::string body;
-  bool operator==(const HttpReply&) const = default;
-};
-
 // `go_on` is asked several times a second while the answer is awaited, which may last `patience`. Errors: not_found (no such host), io
 // naming the address (time-out included), closed (interrupted), corrupt (what answers does not speak HTTP, or not all of the body
 // came), limit (an answer above 64 MiB).
 Result<HttpReply> call_http(const HostPort& server, const HttpCall& call, DurationMs patience, const Clock& clock,
                             const std::function<bool()>& go_on);
-
-// The answer in these bytes. Errors: corrupt.
-Result<HttpReply> parse_http_reply(std::string_view bytes);
 
 }  // namespace cordwood::client

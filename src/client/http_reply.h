@@ -1,0 +1,21 @@
+// Parses an HTTP response with Boost.Beast.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+
+namespace cordwood::client {
+
+struct HttpReply {
+  int status = 0;  // 100 to 999
+  std::string body;
+  bool operator==(const HttpReply&) const = default;
+};
+
+// `bytes` is everything that the server sent before it closed the connection. Bytes after the end of the response are
+// ignored. Fails with Errc::corrupt if the response is malformed or incomplete.
+Result<HttpReply> parse_http_reply(std::string_view bytes);
+
+}  // namespace cordwood::client
