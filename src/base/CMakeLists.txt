@@ -2,7 +2,7 @@ cordwood_library(base DEPS fmt::fmt Threads::Threads isal)
 # The archive: the shared library costs every start of every command more than all of its own work.
 set(OPENSSL_USE_STATIC_LIBS TRUE)
 find_package(OpenSSL 3.0 REQUIRED COMPONENTS Crypto)
-target_link_libraries(cordwood_base PRIVATE OpenSSL::Crypto)
+target_link_libraries(cordwood_base PRIVATE OpenSSL::Crypto $<BUILD_INTERFACE:Boost::headers>)
 
 if(CORDWOOD_TESTS)
   add_library(cordwood_source_path STATIC source_path_testing.cc)

@@ -2,44 +2,28 @@
 
 #include <fmt/format.h>
 
+#include <array>
+
 #include "base/random.h"
+#include "base/text/base64.h"
 
 namespace cordwood {
-namespace {
-constexpr std::string_view kAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-int digit_of(char c) {
-  auto at = kAlphabet.find(c);
-  return at == std::string_view::npos ? -1 : static_cast<int>(at);
-}
-}  // namespace
 
 std::string Uuid::to_string() const {
-  std::string text;
-  text.reserve(22);
-  // 128 bits are 21 groups of six bits and one of two, which is padded with four zero bits.
-  unsigned __int128 bits = (static_cast<unsigned __int128>(high) << 64) | low;
-  for (int group = 0; group < 21; ++group) {
-    text.push_back(kAlphabet[static_cast<std::size_t>((bits >> (128 - 6 * (group + 1))) & 63)]);
-  }
-  text.push_back(kAlphabet[static_cast<std::size_t>((bits & 3) << 4)]);
-  return text;
+  std::array<std::byte, 16> bytes{};
+  store_be(MutableBytesView(bytes), 0, high);
+  store_be(MutableBytesView(bytes), 8, low);
+  return to_base64_url(bytes);
 }
 
 std::string Uuid::to_hex() const { return fmt::format("{:016x}{:016x}", high, low); }
 
 std::optional<Uuid> Uuid::parse(std::string_view text) {
   if (text.size() != 22) return std::nullopt;
-  unsigned __int128 bits = 0;
-  for (int group = 0; group < 21; ++group) {
-    int digit = digit_of(text[static_cast<std::size_t>(group)]);
-    if (digit < 0) return std::nullopt;
-    bits = (bits << 6) | static_cast<unsigned>(digit);
-  }
-  int last = digit_of(text[21]);
-  if (last < 0 || (last & 15) != 0) return std::nullopt;
-  bits = (bits << 2) | static_cast<unsigned>(last >> 4);
-  return Uuid{static_cast<std::uint64_t>(bits >> 64), static_cast<std::uint64_t>(bits)};
+  const std::optional<ByteVector> bytes = from_base64(text, Base64Alphabet::url);
+  // The last digit has four spare bits. Comparing the texts rejects a spelling in which they are not zero.
+  if (!bytes || bytes->size() != 16 || to_base64_url(*bytes) != text) return std::nullopt;
+  return Uuid{load_be<std::uint64_t>(*bytes, 0), load_be<std::uint64_t>(*bytes, 8)};
 }
 
 Uuid Uuid::random(Random& random) {

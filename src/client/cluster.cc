@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <limits>
 
+#include "base/text/strings.h"
 #include "client/open_link.h"
 #include "net/address.h"
 #include "protocol/messages/describe_cluster.h"
@@ -18,12 +19,6 @@ namespace {
 using protocol::ErrorCode;
 
 DurationMs smaller(DurationMs a, DurationMs b) { return {std::min(a.value, b.value)}; }
-
-std::string_view trimmed(std::string_view text) {
-  while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
-  while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
-  return text;
-}
 
 // "host:port", "[::1]:port", and with a protocol in front ("PLAINTEXT://host:port") as Kafka's clients take it.
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
@@ -56,16 +51,16 @@ Result<HostPort> parse_server(std::string_view server) {
 std::string HostPort::to_string() const { return net::to_text(host, port); }
 
 Result<std::vector<HostPort>> parse_bootstrap_servers(std::string_view text) {
-  if (trimmed(text).empty()) return Error{Errc::invalid, "No resolvable bootstrap urls given in bootstrap.servers"};
+  constexpr std::string_view kSpaceAndTab = " \t";
+  if (trim_characters(text, kSpaceAndTab).empty()) {
+    return Error{Errc::invalid, "No resolvable bootstrap urls given in bootstrap.servers"};
+  }
   std::vector<HostPort> servers;
-  for (bool more = true; more;) {
-    const auto comma = text.find(',');
-    const std::string_view server = trimmed(text.substr(0, comma));
+  for (const std::string_view piece : split_at(text, ',')) {
+    const std::string_view server = trim_characters(piece, kSpaceAndTab);
     if (server.empty()) return Error{Errc::invalid, "Configuration 'bootstrap.servers' values must not be empty."};
     HostPort parsed = TRY(parse_server(server));
     if (std::ranges::find(servers, parsed) == servers.end()) servers.push_back(std::move(parsed));
-    more = comma != std::string_view::npos;
-    if (more) text.remove_prefix(comma + 1);
   }
   return servers;
 }
@@ -84,7 +79,7 @@ Failure Link::no_common_version(const char* request) const {
   std::string upper;
   for (char c : name) {
     if (c >= 'A' && c <= 'Z' && !upper.empty()) upper += '_';
-    upper += c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    upper += ascii_upper(c);
   }
   return {ErrorCode::UNSUPPORTED_VERSION, fmt::format("The node does not support {}", upper)};
 }

@@ -6,52 +6,23 @@
 #include <cmath>
 #include <cstring>
 #include <numeric>
-#include <span>
 
 #include "base/text/java_order.h"
+#include "base/text/json_string.h"
 
 namespace cordwood::cli {
 namespace {
 
 constexpr std::string_view kReplacement = "\xef\xbf\xbd";
 
-bool is_continuation(std::uint8_t byte) { return (byte & 0xc0) == 0x80; }
-
-// How many bytes at the start of `rest` make one character; negative: so many bytes make one replacement.
-// The cases are those of OpenJDK's String: a surrogate of three bytes gives one replacement, and so does a cut end.
-int utf8_step(std::span<const std::uint8_t> rest) {
-  const std::uint8_t first = rest[0];
-  if (first < 0x80) return 1;
-  if (first >= 0xc2 && first <= 0xdf) {
-    if (rest.size() < 2) return -1;
-    return is_continuation(rest[1]) ? 2 : -1;
-  }
-  const auto second_is_bad_of_three = [&] { return (first == 0xe0 && (rest[1] & 0xe0) == 0x80) || !is_continuation(rest[1]); };
-  if (first >= 0xe0 && first <= 0xef) {
-    if (rest.size() < 3) {
-      if (rest.size() == 2 && second_is_bad_of_three()) return -1;
-      return -static_cast<int>(rest.size());
-    }
-    if (second_is_bad_of_three()) return -1;
-    if (!is_continuation(rest[2])) return -2;
-    const bool is_surrogate = first == 0xed && rest[1] >= 0xa0;
-    return is_surrogate ? -3 : 3;
-  }
-  if (first >= 0xf0 && first <= 0xf7) {
-    const auto second_is_bad = [&] {
-      return (first == 0xf0 && (rest[1] < 0x90 || rest[1] > 0xbf)) || (first == 0xf4 && (rest[1] & 0xf0) != 0x80) ||
-             !is_continuation(rest[1]);
-    };
-    if (first > 0xf4 || (rest.size() >= 2 && second_is_bad())) return -1;
-    if (rest.size() < 4) {
-      if (rest.size() == 3 && !is_continuation(rest[2])) return -2;
-      return -static_cast<int>(rest.size());
-    }
-    if (!is_continuation(rest[2])) return -2;
-    if (!is_continuation(rest[3])) return -3;
-    return 4;
-  }
-  return -1;
+// Returns how many bytes OpenJDK's String replaces with one U+FFFD, given that `text` starts with invalid UTF-8. That is
+// the longest prefix that could begin a character. An encoded surrogate counts as one piece too.
+std::size_t malformed_utf8_size(std::string_view text) {
+  const auto lead = static_cast<unsigned char>(text[0]);
+  if (lead < 0xe0 || lead > 0xf4 || text.size() < 2 || !is_utf8_continuation(text[1])) return 1;
+  const auto second = static_cast<unsigned char>(text[1]);
+  if ((lead == 0xe0 && second < 0xa0) || (lead == 0xf0 && second < 0x90) || (lead == 0xf4 && second > 0x8f)) return 1;
+  return text.size() < 3 || !is_utf8_continuation(text[2]) ? 2 : 3;
 }
 
 // `digits` are significant ones, the first before the point of d.ddd * 10^exponent.
@@ -136,59 +107,31 @@ char* copy_ascii(char* to, BytesView bytes) {
   return (all & 0x8080808080808080) == 0 ? to + size : nullptr;
 }
 
-bool is_ascii(BytesView bytes) {
-  const std::byte* at = bytes.data();
-  std::size_t left = bytes.size();
-  std::uint64_t all = 0;
-  for (; left >= 32; left -= 32, at += 32) {
-    std::uint64_t words[4];
-    std::memcpy(words, at, 32);
-    all |= words[0] | words[1] | words[2] | words[3];
-  }
-  for (; left >= 8; left -= 8, at += 8) {
-    std::uint64_t word;
-    std::memcpy(&word, at, 8);
-    all |= word;
-  }
-  for (; left > 0; --left, ++at) all |= static_cast<std::uint64_t>(*at);
-  return (all & 0x8080808080808080) == 0;
-}
-
-bool is_utf8(std::string_view text) {
-  if (is_ascii(as_bytes(text))) return true;
-  std::span<const std::uint8_t> rest(reinterpret_cast<const std::uint8_t*>(text.data()), text.size());
-  while (!rest.empty()) {
-    const int step = utf8_step(rest);
-    if (step < 0) return false;
-    rest = rest.subspan(static_cast<std::size_t>(step));
-  }
-  return true;
-}
-
 void append_utf8(std::string& out, BytesView bytes) {
-  if (is_ascii(bytes)) {
-    out += as_text(bytes);
+  std::string_view rest = as_text(bytes);
+  if (is_ascii(rest)) {
+    out += rest;
     return;
   }
-  std::span<const std::uint8_t> rest(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
-  std::size_t good = 0;  // bytes at the start of `rest` that stay as they are
-  const auto append_good = [&] { out.append(reinterpret_cast<const char*>(rest.data()), good); };
-  while (good < rest.size()) {
-    if (rest.size() - good >= 8 && is_ascii(std::as_bytes(rest.subspan(good, 8)))) {
-      good += 8;
+  std::size_t valid = 0;  // bytes at the start of `rest` that stay as they are
+  while (valid < rest.size()) {
+    if (std::uint64_t word = 0; rest.size() - valid >= sizeof word) {
+      std::memcpy(&word, rest.data() + valid, sizeof word);
+      if ((word & 0x8080808080808080) == 0) {
+        valid += sizeof word;
+        continue;
+      }
+    }
+    if (const std::size_t size = utf8_character_size(rest.substr(valid)); size > 0) {
+      valid += size;
       continue;
     }
-    const int step = utf8_step(rest.subspan(good));
-    if (step > 0) {
-      good += static_cast<std::size_t>(step);
-      continue;
-    }
-    append_good();
+    out += rest.substr(0, valid);
     out += kReplacement;
-    rest = rest.subspan(good + static_cast<std::size_t>(-step));
-    good = 0;
+    rest.remove_prefix(valid + malformed_utf8_size(rest.substr(valid)));
+    valid = 0;
   }
-  append_good();
+  out += rest;
 }
 
 std::string repaired_utf8(std::string_view text) {
@@ -198,25 +141,7 @@ std::string repaired_utf8(std::string_view text) {
 }
 
 void append_jackson_string(std::string& out, std::string_view text) {
-  out += '"';
-  for (const char c : text) {
-    switch (c) {
-      case '"': out += "\\\""; break;
-      case '\\': out += "\\\\"; break;
-      case '\b': out += "\\b"; break;
-      case '\t': out += "\\t"; break;
-      case '\n': out += "\\n"; break;
-      case '\f': out += "\\f"; break;
-      case '\r': out += "\\r"; break;
-      default:
-        if (static_cast<unsigned char>(c) < 0x20) {
-          out += fmt::format("\\u{:04X}", static_cast<unsigned>(c));
-        } else {
-          out += c;
-        }
-    }
-  }
-  out += '"';
+  append_json_string(out, text, JsonStyle::jackson);
 }
 
 std::string java_double(double value) { return java_number(value); }
@@ -241,18 +166,6 @@ std::vector<std::size_t> java_hash_order(const std::vector<std::string>& keys) {
   std::iota(order.begin(), order.end(), std::size_t{0});
   order_as_java(order, [&](std::size_t i) { return java_hash_code(keys[i]); });
   return order;
-}
-
-std::string base64(BytesView bytes) {
-  constexpr std::string_view kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string text;
-  for (std::size_t at = 0; at < bytes.size(); at += 3) {
-    std::size_t count = std::min<std::size_t>(3, bytes.size() - at);
-    std::uint32_t group = 0;
-    for (std::size_t i = 0; i < 3; ++i) group = group << 8 | (i < count ? static_cast<std::uint32_t>(bytes[at + i]) : 0);
-    for (std::size_t i = 0; i < 4; ++i) text += i <= count ? kLetters[(group >> (18 - 6 * i)) & 63] : '=';
-  }
-  return text;
 }
 
 }  // namespace cordwood::cli

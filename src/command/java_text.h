@@ -9,15 +9,12 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/text/utf8.h"
 
 namespace cordwood::cli {
 
-// Whether all bytes are ASCII, which every encoding shows alike.
-bool is_ascii(BytesView bytes);
-// Copies them to `to` and answers where they end there; null when they are no ASCII.
+// Copies the bytes to `to` and returns the end of the copy, or null if they are not all ASCII.
 char* copy_ascii(char* to, BytesView bytes);
-// Whether `text` is UTF-8 throughout.
-bool is_utf8(std::string_view text);
 // Appends the bytes with U+FFFD for each malformed piece, cut as Java's String cuts them: what `new String(bytes, UTF_8)` holds, in UTF-8.
 void append_utf8(std::string& out, BytesView bytes);
 std::string repaired_utf8(std::string_view text);
@@ -41,8 +38,5 @@ std::string java_path(std::string_view name);
 
 // The indexes of the keys in the order in which a java.util.HashMap, filled with them in this order, is walked. The keys must differ.
 std::vector<std::size_t> java_hash_order(const std::vector<std::string>& keys);
-
-// Standard Base64 with padding.
-std::string base64(BytesView bytes);
 
 }  // namespace cordwood::cli

@@ -8,6 +8,7 @@
 #include <type_traits>
 
 #include "base/check.h"
+#include "base/text/strings.h"
 
 namespace cordwood::cli {
 namespace {
@@ -122,8 +123,7 @@ std::string right_column(const OptionSpec& option) {
 
 // A double may have blanks around it and a letter for its type behind it; a hexadecimal one needs its exponent.
 std::optional<double> parse_double(std::string_view text) {
-  while (!text.empty() && static_cast<unsigned char>(text.front()) <= ' ') text.remove_prefix(1);
-  while (!text.empty() && static_cast<unsigned char>(text.back()) <= ' ') text.remove_suffix(1);
+  text = java_trimmed(text);
   bool negative = text.starts_with('-');
   if (negative || text.starts_with('+')) text.remove_prefix(1);
   double value = 0;

@@ -4,6 +4,7 @@
 
 #include "broker/groups/record_codec.h"
 #include "broker/metadata/metadata_record.h"
+#include "broker/metadata/topic_name.h"
 #include "datadir/rendering.h"
 
 namespace cordwood::offline {
@@ -138,13 +139,14 @@ std::optional<std::string> decode_metadata_record(BytesView value) {
 }  // namespace
 
 bool is_internal_topic(std::string_view topic) {
-  return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == kClusterMetadata;
+  return topic == broker::metadata::kConsumerOffsets || topic == broker::metadata::kTransactionState ||
+         topic == kClusterMetadata;
 }
 
 std::optional<std::string> decode_internal_record(std::string_view topic, std::optional<BytesView> key,
                                                   std::optional<BytesView> value) {
-  if (topic == "__consumer_offsets" && key) return decode_group_record(*key, value);
-  if (topic == "__transaction_state" && key) return decode_transaction_record(*key, value);
+  if (topic == broker::metadata::kConsumerOffsets && key) return decode_group_record(*key, value);
+  if (topic == broker::metadata::kTransactionState && key) return decode_transaction_record(*key, value);
   if (topic == kClusterMetadata && value) return decode_metadata_record(*value);
   return {};
 }

@@ -5,40 +5,14 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/text/json_string.h"
+#include "base/text/strings.h"
 #include "datadir/date_time.h"
 
 namespace cordwood::offline {
 namespace {
 
 constexpr std::string_view kHexDigits = "0123456789abcdef";
-constexpr std::string_view kBase64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-// The length of the UTF-8 sequence at the front of `text`, 0 when there is none.
-std::size_t sequence_length(std::string_view text) {
-  const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
-  const unsigned char lead = byte(0);
-  if (lead < 0x80) return 1;
-  std::size_t length = 0;
-  std::uint32_t point = 0;
-  if (lead >= 0xc2 && lead <= 0xdf) {
-    length = 2;
-    point = lead & 0x1fU;
-  } else if ((lead & 0xf0) == 0xe0) {
-    length = 3;
-    point = lead & 0x0fU;
-  } else if (lead >= 0xf0 && lead <= 0xf4) {
-    length = 4;
-    point = lead & 0x07U;
-  }
-  if (length == 0 || text.size() < length) return 0;
-  for (std::size_t i = 1; i < length; ++i) {
-    if ((byte(i) & 0xc0) != 0x80) return 0;
-    point = (point << 6) | (byte(i) & 0x3fU);
-  }
-  const bool surrogate = point >= 0xd800 && point <= 0xdfff;
-  const bool overlong = (length == 3 && point < 0x800) || (length == 4 && (point < 0x10000 || point > 0x10ffff));
-  return surrogate || overlong ? 0 : length;
-}
 
 int hex_value(char digit) {
   if (digit >= '0' && digit <= '9') return digit - '0';
@@ -53,17 +27,6 @@ std::optional<Number> parse_whole(std::string_view text) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size()) return {};
   return number;
-}
-
-// C0 controls, DEL and C1 controls: a terminal acts on these instead of showing them. `character` is valid UTF-8.
-bool is_control_character(std::string_view character) {
-  const auto first = static_cast<unsigned char>(character.front());
-  return first < 0x20 || first == 0x7f || (first == 0xc2 && static_cast<unsigned char>(character.back()) < 0xa0);
-}
-
-// The last byte of a control character is its code point.
-void append_json_escape(std::string& out, std::string_view control_character) {
-  fmt::format_to(std::back_inserter(out), "\\u{:04x}", static_cast<unsigned char>(control_character.back()));
 }
 
 }  // namespace
@@ -83,19 +46,10 @@ void append_hex(std::string& out, BytesView bytes) {
   }
 }
 
-void append_base64(std::string& out, BytesView bytes) {
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    const std::size_t count = std::min<std::size_t>(3, bytes.size() - i);
-    std::uint32_t group = 0;
-    for (std::size_t k = 0; k < 3; ++k) group = (group << 8) | (k < count ? static_cast<std::uint32_t>(bytes[i + k]) : 0U);
-    for (std::size_t k = 0; k < 4; ++k) out += k <= count ? kBase64Digits[(group >> (18 - 6 * k)) & 63] : '=';
-  }
-}
-
 void append_escaped(std::string& out, BytesView bytes) {
   std::string_view text = as_text(bytes);
   while (!text.empty()) {
-    const std::size_t length = sequence_length(text);
+    const std::size_t length = utf8_character_size(text);
     const char first = text.front();
     if (first == '\\') {
       out += "\\\\";
@@ -117,35 +71,12 @@ void append_escaped(std::string& out, BytesView bytes) {
 }
 
 void append_json_string(std::string& out, std::string_view text) {
-  out += '"';
-  while (!text.empty()) {
-    const char first = text.front();
-    std::size_t length = 1;
-    if (first == '"' || first == '\\') {
-      out += '\\';
-      out += first;
-    } else if (first == '\n') {
-      out += "\\n";
-    } else if (first == '\t') {
-      out += "\\t";
-    } else if (first >= ' ' && first <= '~') {
-      out += first;
-    } else if (length = sequence_length(text); length == 0) {
-      length = 1;
-      out += "\xef\xbf\xbd";
-    } else if (is_control_character(text.substr(0, length))) {
-      append_json_escape(out, text.substr(0, length));
-    } else {
-      out += text.substr(0, length);
-    }
-    text.remove_prefix(length);
-  }
-  out += '"';
+  cordwood::append_json_string(out, text, JsonStyle::terminal);
 }
 
 void append_for_terminal(std::string& out, std::string_view text) {
   while (!text.empty()) {
-    const std::string_view character = text.substr(0, std::max<std::size_t>(sequence_length(text), 1));
+    const std::string_view character = text.substr(0, std::max<std::size_t>(utf8_character_size(text), 1));
     if (character == "\n" || character == "\t" || character == "\\") {
       out += character;
     } else {
@@ -159,25 +90,16 @@ void append_compact_json(std::string& out, std::string_view json) {
   bool in_string = false;
   while (!json.empty()) {
     const char first = json.front();
-    const std::string_view token = json.substr(0, first == '\\' ? 2 : std::max<std::size_t>(sequence_length(json), 1));
+    const std::string_view token = json.substr(0, first == '\\' ? 2 : std::max<std::size_t>(utf8_character_size(json), 1));
     json.remove_prefix(token.size());
     if (first == '"') in_string = !in_string;
     if (!in_string && (first == ' ' || first == '\t' || first == '\n' || first == '\r')) continue;
     if (is_control_character(token)) {
-      append_json_escape(out, token);
+      append_json_control_escape(out, token);
     } else {
       out += token;
     }
   }
-}
-
-bool is_utf8(std::string_view text) {
-  while (!text.empty()) {
-    const std::size_t length = sequence_length(text);
-    if (length == 0) return false;
-    text.remove_prefix(length);
-  }
-  return true;
 }
 
 bool is_json(BytesView bytes) {
@@ -200,24 +122,9 @@ Result<ByteVector> parse_hex(std::string_view text) {
 }
 
 Result<ByteVector> parse_base64(std::string_view text) {
-  ByteVector bytes;
-  std::uint32_t bits = 0;
-  int count = 0;
-  std::string_view digits = text;
-  while (digits.ends_with('=')) digits.remove_suffix(1);
-  for (char c : digits) {
-    if (c == '-') c = '+';
-    if (c == '_') c = '/';
-    const std::size_t value = kBase64Digits.find(c);
-    if (value == std::string_view::npos) return Error{Errc::invalid, fmt::format("'{}' is not base64", text)};
-    bits = (bits << 6) | static_cast<std::uint32_t>(value);
-    count += 6;
-    if (count >= 8) {
-      count -= 8;
-      bytes.push_back(static_cast<std::byte>((bits >> count) & 0xff));
-    }
-  }
-  return bytes;
+  std::optional<ByteVector> bytes = from_base64(text, Base64Alphabet::either);
+  if (!bytes) return Error{Errc::invalid, fmt::format("'{}' is not base64", text)};
+  return *std::move(bytes);
 }
 
 Result<TimestampMs> parse_time(std::string_view text, TimestampMs now) {
@@ -245,7 +152,7 @@ Result<ByteCount> parse_size(std::string_view text) {
   std::int64_t unit = 1;
   std::string_view digits = text;
   if (!digits.empty()) {
-    const char last = static_cast<char>(std::tolower(static_cast<unsigned char>(digits.back())));
+    const char last = ascii_lower(digits.back());
     if (last == 'k') unit = KiB;
     if (last == 'm') unit = MiB;
     if (last == 'g') unit = GiB;

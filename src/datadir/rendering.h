@@ -10,6 +10,8 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/text/base64.h"
+#include "base/text/utf8.h"
 #include "base/types.h"
 
 namespace cordwood::offline {
@@ -19,7 +21,6 @@ enum class ByteForm { text, hex, base64, json };
 Result<ByteForm> parse_byte_form(std::string_view name);
 
 void append_hex(std::string& out, BytesView bytes);
-void append_base64(std::string& out, BytesView bytes);
 // As text on one line: what no terminal should get (control characters, backslashes, bytes that are no UTF-8) as \n, \t,
 // \\ or \xNN.
 void append_escaped(std::string& out, BytesView bytes);
@@ -30,7 +31,6 @@ void append_for_terminal(std::string& out, std::string_view text);
 // Appends a valid JSON value on one line. Whitespace between tokens is dropped and control characters in strings are
 // escaped; numbers and the order of keys are kept exactly.
 void append_compact_json(std::string& out, std::string_view json);
-bool is_utf8(std::string_view text);
 // Whether it is one whole JSON value.
 bool is_json(BytesView bytes);
 

@@ -6,64 +6,17 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/text/json_string.h"
 #include "inspector/sentences.h"
 
 namespace cordwood::inspector {
 namespace {
 
-// The length of the UTF-8 sequence at `at`, 0 when there is none: no overlong forms, no surrogates, nothing above U+10FFFF.
-std::size_t sequence_at(std::string_view text, std::size_t at) {
-  const auto byte = [&](std::size_t i) { return at + i < text.size() ? static_cast<unsigned char>(text[at + i]) : 0U; };
-  const auto continues = [&](std::size_t i) { return (byte(i) & 0xC0U) == 0x80U; };
-  const unsigned first = byte(0);
-  if (first < 0x80) return 1;
-  if (first >= 0xC2 && first <= 0xDF) return continues(1) ? 2 : 0;
-  if (first >= 0xE0 && first <= 0xEF) {
-    if (!continues(1) || !continues(2)) return 0;
-    if (first == 0xE0 && byte(1) < 0xA0) return 0;
-    if (first == 0xED && byte(1) > 0x9F) return 0;
-    return 3;
-  }
-  if (first >= 0xF0 && first <= 0xF4) {
-    if (!continues(1) || !continues(2) || !continues(3)) return 0;
-    if (first == 0xF0 && byte(1) < 0x90) return 0;
-    if (first == 0xF4 && byte(1) > 0x8F) return 0;
-    return 4;
-  }
-  return 0;
-}
-
 Error wrong(std::string_view field, std::string_view what) { return Error{Errc::invalid, fmt::format("{}: {}", field, what)}; }
 
 }  // namespace
 
-void write_string(std::string& out, std::string_view text) {
-  out += '"';
-  for (std::size_t at = 0; at < text.size();) {
-    const char c = text[at];
-    switch (c) {
-      case '"': out += "\\\""; break;
-      case '\\': out += "\\\\"; break;
-      case '\n': out += "\\n"; break;
-      case '\r': out += "\\r"; break;
-      case '\t': out += "\\t"; break;
-      default: {
-        const std::size_t length = sequence_at(text, at);
-        if (length == 0) {
-          out += "\\ufffd";
-        } else if (static_cast<unsigned char>(c) < 0x20 || c == 0x7F) {
-          out += fmt::format("\\u{:04x}", static_cast<unsigned char>(c));
-        } else {
-          out += text.substr(at, length);
-        }
-        at += std::max<std::size_t>(length, 1);
-        continue;
-      }
-    }
-    ++at;
-  }
-  out += '"';
-}
+void write_string(std::string& out, std::string_view text) { append_json_string(out, text, JsonStyle::http); }
 
 void write_sentence(std::string& out, std::string_view text) { write_string(out, with_separators(text)); }
 

@@ -6,6 +6,8 @@
 #include <optional>
 
 #include "base/sha2.h"
+#include "base/text/base64.h"
+#include "base/text/strings.h"
 #include "offline/dump/java_text.h"
 #include "datadir/rendering.h"
 
@@ -37,18 +39,15 @@ Result<std::map<std::string, std::string>> parse_components(std::string_view tex
   if (text.size() < 2 || !text.ends_with(']')) return wrong_scram("Expected configuration string to end with ]");
   text = text.substr(1, text.size() - 2);
   std::map<std::string, std::string> components;
-  while (true) {
-    const std::size_t comma = text.find(',');
-    const std::string_view component = text.substr(0, comma);
+  for (const std::string_view component : split_at(text, ',')) {
     const std::size_t equals = component.find('=');
     if (equals == std::string_view::npos)
       return wrong_scram(fmt::format("No equals sign found in SCRAM component: {}", component));
     std::string_view value = component.substr(equals + 1);
     if (value.size() >= 2 && value.starts_with('"') && value.ends_with('"')) value = value.substr(1, value.size() - 2);
     components[std::string(component.substr(0, equals))] = value;
-    if (comma == std::string_view::npos) return components;
-    text.remove_prefix(comma + 1);
   }
+  return components;
 }
 
 // Nothing when there is no such component, which is gone afterwards.
@@ -62,12 +61,8 @@ std::optional<std::string> taken(std::map<std::string, std::string>& components,
 std::optional<ByteVector> decoded(const std::string& text) {
   const std::string_view digits = std::string_view(text).substr(0, text.find('='));
   const std::size_t padding = text.size() - digits.size();
-  if (digits.size() % 4 == 1 || (padding > 0 && text.size() % 4 != 0) || padding > 2 ||
-      text.find_first_of("-_") != std::string::npos)
-    return std::nullopt;
-  auto bytes = parse_base64(text);
-  if (!bytes) return std::nullopt;
-  return *bytes;
+  if (digits.size() % 4 == 1 || (padding > 0 && text.size() % 4 != 0) || padding > 2) return std::nullopt;
+  return from_base64(text);
 }
 
 ByteVector random_salt(Random& random) {

@@ -2,156 +2,19 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cstdint>
 #include <iterator>
-#include <optional>
 #include <utility>
-#include <vector>
+
+#include "base/text/property_parser.h"
 
 namespace cordwood::storage {
 
-namespace {
-
-constexpr std::string_view kBlanks = " \t\f";
-
-// UTF-16 units to UTF-8; a surrogate without its partner becomes U+FFFD.
-class Utf8Text {
- public:
-  void add_unit(std::uint32_t unit) {
-    if (unit >= 0xdc00 && unit < 0xe000 && high_) {
-      add_code_point(0x10000 + ((*high_ - 0xd800) << 10) + (unit - 0xdc00));
-      high_.reset();
-      return;
-    }
-    end_pair();
-    if (unit >= 0xd800 && unit < 0xdc00) {
-      high_ = unit;
-    } else if (unit >= 0xdc00 && unit < 0xe000) {
-      add_code_point(0xfffd);
-    } else {
-      add_code_point(unit);
-    }
-  }
-  std::string take() {
-    end_pair();
-    return std::move(text_);
-  }
-
- private:
-  void end_pair() {
-    if (high_) add_code_point(0xfffd);
-    high_.reset();
-  }
-  void add_code_point(std::uint32_t c) {
-    auto put = [&](std::uint32_t byte) { text_.push_back(static_cast<char>(byte)); };
-    if (c < 0x80) {
-      put(c);
-    } else if (c < 0x800) {
-      put(0xc0 | c >> 6);
-      put(0x80 | (c & 0x3f));
-    } else if (c < 0x10000) {
-      put(0xe0 | c >> 12);
-      put(0x80 | (c >> 6 & 0x3f));
-      put(0x80 | (c & 0x3f));
-    } else {
-      put(0xf0 | c >> 18);
-      put(0x80 | (c >> 12 & 0x3f));
-      put(0x80 | (c >> 6 & 0x3f));
-      put(0x80 | (c & 0x3f));
-    }
-  }
-  std::string text_;
-  std::optional<std::uint32_t> high_;
-};
-
-std::string_view without_leading_blanks(std::string_view line) {
-  line.remove_prefix(std::min(line.find_first_not_of(kBlanks), line.size()));
-  return line;
-}
-
-// Whether a backslash that is not itself escaped ends the line.
-bool is_continued(std::string_view line) {
-  std::size_t slashes = 0;
-  while (slashes < line.size() && line[line.size() - 1 - slashes] == '\\') ++slashes;
-  return slashes % 2 == 1;
-}
-
-// Comments and blank lines dropped, continued lines joined; escapes are still in.
-std::vector<std::string> logical_lines(std::string_view text) {
-  std::vector<std::string> lines;
-  bool continues = false;
-  while (!text.empty()) {
-    std::size_t end = std::min(text.find_first_of("\r\n"), text.size());
-    std::string_view line = without_leading_blanks(text.substr(0, end));
-    bool crlf = text.substr(end).starts_with("\r\n");
-    text.remove_prefix(std::min(end + (crlf ? 2 : 1), text.size()));
-    if (!continues) {
-      if (line.empty() || line.front() == '#' || line.front() == '!') continue;
-      lines.emplace_back();
-    }
-    continues = is_continued(line);
-    if (continues) line.remove_suffix(1);
-    lines.back() += line;
-  }
-  return lines;
-}
-
-Result<std::string> unescape(std::string_view text) {
-  Utf8Text out;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    auto c = static_cast<unsigned char>(text[i]);
-    if (c != '\\' || i + 1 == text.size()) {
-      if (c != '\\') out.add_unit(c);
-      continue;
-    }
-    c = static_cast<unsigned char>(text[++i]);
-    switch (c) {
-      case 't': out.add_unit('\t'); break;
-      case 'n': out.add_unit('\n'); break;
-      case 'r': out.add_unit('\r'); break;
-      case 'f': out.add_unit('\f'); break;
-      case 'u': {
-        std::uint32_t unit = 0;
-        for (int digit = 0; digit < 4; ++digit) {
-          char h = i + 1 < text.size() ? text[i + 1] : '\0';
-          std::uint32_t value;
-          if (h >= '0' && h <= '9') {
-            value = static_cast<std::uint32_t>(h - '0');
-          } else if (h >= 'a' && h <= 'f') {
-            value = static_cast<std::uint32_t>(h - 'a' + 10);
-          } else if (h >= 'A' && h <= 'F') {
-            value = static_cast<std::uint32_t>(h - 'A' + 10);
-          } else {
-            return Error{Errc::corrupt, fmt::format("malformed \\uxxxx in '{}'", text)};
-          }
-          unit = unit << 4 | value;
-          ++i;
-        }
-        out.add_unit(unit);
-        break;
-      }
-      default: out.add_unit(c);
-    }
-  }
-  return out.take();
-}
-
-}  // namespace
-
 Result<std::map<std::string, std::string>> parse_java_properties(std::string_view text) {
+  auto parsed = parse_property_text(text, PropertyDialect::java);
+  if (!parsed) return Error{Errc::corrupt, fmt::format("malformed \\uxxxx in '{}'", parsed.error().text)};
   std::map<std::string, std::string> properties;
-  for (const std::string& line : logical_lines(text)) {
-    std::size_t key_end = 0;
-    while (key_end < line.size() && !std::string_view(" \t\f=:").contains(line[key_end])) {
-      key_end += line[key_end] == '\\' ? 2 : 1;
-    }
-    key_end = std::min(key_end, line.size());
-    std::string_view value = without_leading_blanks(std::string_view(line).substr(key_end));
-    if (value.starts_with('=') || value.starts_with(':')) value = without_leading_blanks(value.substr(1));
-    std::string key = TRY(unescape(std::string_view(line).substr(0, key_end)));
-    properties[std::move(key)] = TRY(unescape(value));
-  }
+  for (Property& property : *parsed) properties[std::move(property.key)] = std::move(property.value);
   return properties;
 }
 

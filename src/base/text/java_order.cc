@@ -7,11 +7,13 @@ namespace {
 
 constexpr std::uint32_t kFactor = 31;
 
-// The next character of UTF-8 at `at`, which moves behind it; a broken one counts as its byte.
+// Decodes the character at `at` and advances `at`. A lead byte that is cut off by the end of the text counts as U+FFFD.
+// The treatment of invalid UTF-8 must not change: the hash of a group id selects its partition of __consumer_offsets.
 std::uint32_t take_character(std::string_view text, std::size_t& at) {
   auto byte = static_cast<unsigned char>(text[at++]);
   std::size_t more = byte >= 0xf0 ? 3 : byte >= 0xe0 ? 2 : byte >= 0xc0 ? 1 : 0;
-  if (more == 0 || at + more > text.size()) return byte;
+  if (more == 0) return byte;
+  if (at + more > text.size()) return 0xfffd;
   std::uint32_t character = byte & (0x3fU >> more);
   for (std::size_t i = 0; i < more; ++i) character = (character << 6) | (static_cast<unsigned char>(text[at++]) & 0x3fU);
   return character;

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/text/utf8.h"
+
 namespace cordwood {
 namespace {
 
@@ -38,43 +40,13 @@ constexpr ForeignFormat kForeignFormats[] = {
     {"%PDF-", "a PDF document"},
 };
 
-struct DecodedCharacter {
-  std::uint32_t code_point = 0;
-  std::size_t size = 0;  // 0 if the bytes are not valid UTF-8
-};
-
 bool is_surrogate_unit(std::uint32_t unit) {
   return unit >= 0xD800 && unit < 0xE000;
-}
-
-DecodedCharacter first_utf8_character(std::string_view text) {
-  if (text.empty()) return {};
-  const auto lead = static_cast<unsigned char>(text.front());
-  if (lead < 0x80) return {lead, 1};
-  const std::size_t size = lead >= 0xF0 ? 4 : lead >= 0xE0 ? 3 : 2;
-  if (lead < 0xC0 || lead > 0xF4 || text.size() < size) return {};
-  std::uint32_t code_point = lead & (0x7FU >> size);
-  for (const char byte : text.substr(1, size - 1)) {
-    if ((byte & 0xC0) != 0x80) return {};
-    code_point = code_point << 6 | (byte & 0x3F);
-  }
-  constexpr std::uint32_t kMinBySize[] = {0, 0, 0x80, 0x800, 0x10000};
-  if (code_point < kMinBySize[size] || code_point > 0x10FFFF || is_surrogate_unit(code_point)) return {};
-  return {code_point, size};
 }
 
 bool is_blank_character(std::uint32_t c) {
   return c == ' ' || (c >= '\t' && c <= '\r') || c == 0xA0 || (c >= 0x2000 && c <= 0x200B) || c == 0x200E ||
          c == 0x200F || (c >= 0x202A && c <= 0x202F) || c == 0x205F || c == 0x2060 || c == 0x3000 || c == 0xFEFF;
-}
-
-bool is_well_formed_utf8(std::string_view text) {
-  while (!text.empty()) {
-    const std::size_t size = first_utf8_character(text).size;
-    if (size == 0) return false;
-    text.remove_prefix(size);
-  }
-  return true;
 }
 
 void append_windows_1252(std::string& out, std::string_view bytes) {
@@ -179,7 +151,7 @@ Result<std::string> decode_text(std::string_view bytes) {
   text.reserve(rest.size());
   while (!rest.empty()) {
     const std::string_view line = rest.substr(0, rest.find_first_of("\r\n"));
-    if (is_well_formed_utf8(line)) {
+    if (is_utf8(line)) {
       text += line;
     } else {
       append_windows_1252(text, line);
@@ -194,7 +166,7 @@ Result<std::string> decode_text(std::string_view bytes) {
 }
 
 std::size_t leading_blank_size(std::string_view text) {
-  const DecodedCharacter first = first_utf8_character(text);
+  const Utf8Character first = first_utf8_character(text);
   return is_blank_character(first.code_point) ? first.size : 0;
 }
 

@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 
+#include "base/text/strings.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/group_configs.h"
 #include "broker/configs/topic_config_keys.h"
@@ -60,15 +61,8 @@ Refusal check_form(const ResourceChange& resource, bool appears_once, Alteration
 
 // The text between commas as it stands, without the empty end that a trailing comma leaves.
 std::vector<std::string> split_plain(const std::string& text) {
-  std::vector<std::string> parts;
-  std::size_t from = 0;
-  while (true) {
-    auto comma = text.find(',', from);
-    parts.push_back(text.substr(from, comma == std::string::npos ? std::string::npos : comma - from));
-    if (comma == std::string::npos) break;
-    from = comma + 1;
-  }
-  while (parts.size() > 1 && parts.back().empty()) parts.pop_back();
+  std::vector<std::string> parts = split_as_java(text, ',');
+  if (parts.empty()) parts.emplace_back();  // a text of commas only counts as one empty element
   return parts;
 }
 

@@ -9,18 +9,13 @@
 #include <optional>
 #include <utility>
 
+#include "base/text/java_order.h"
+#include "base/text/strings.h"
+
 namespace cordwood::broker::configs {
 namespace {
 
-bool is_blank(char c) { return static_cast<unsigned char>(c) <= ' '; }
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
-char to_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-
-std::string lower(std::string_view text) {
-  std::string out(text);
-  std::ranges::transform(out, out.begin(), to_lower);
-  return out;
-}
 
 Error invalid_value(const KeyDefinition& key, std::string_view value, std::string_view why) {
   return {Errc::invalid, fmt::format("Invalid value {} for configuration {}: {}", value, key.name, why)};
@@ -100,7 +95,7 @@ Result<void> check_range(const KeyDefinition& key, const std::string& shown, dou
 
 bool is_choice(std::string_view choices, std::string_view value, bool any_case) {
   for (const std::string& choice : split_list(choices)) {
-    if (any_case ? lower(choice) == lower(value) : choice == value) return true;
+    if (any_case ? equals_ignoring_case(choice, value) : choice == value) return true;
   }
   return false;
 }
@@ -154,7 +149,7 @@ bool is_host_and_port(std::string_view text) {
   bool bracketed = host.size() > 2 && host.front() == '[' && host.back() == ']';
   if (bracketed) host = host.substr(1, host.size() - 2);
   bool host_is_fine = !host.empty() && std::ranges::all_of(host, [&](char c) {
-    char l = to_lower(c);
+    char l = ascii_lower(c);
     return is_digit(c) || (l >= 'a' && l <= 'z') || c == '-' || c == '%' || c == '.' || c == '_' || c == ':';
   });
   return host_is_fine && read_integer(text.substr(colon + 1), 0, 65'535).has_value();
@@ -186,12 +181,12 @@ Result<void> check_voters(const KeyDefinition& key, const std::vector<std::strin
 
 // PnDTnHnMn.nS with at least one part, each part a whole number (seconds with a fraction) and not negative.
 bool is_duration(std::string_view text) {
-  if (text.empty() || to_lower(text.front()) != 'p') return false;
+  if (text.empty() || ascii_lower(text.front()) != 'p') return false;
   text.remove_prefix(1);
   std::string_view units = "d";
   bool any = false;
   while (!text.empty()) {
-    if (to_lower(text.front()) == 't' && units.find('s') == std::string_view::npos) {
+    if (ascii_lower(text.front()) == 't' && units.find('s') == std::string_view::npos) {
       units = "hms";
       text.remove_prefix(1);
       if (text.empty()) return false;
@@ -200,14 +195,14 @@ bool is_duration(std::string_view text) {
     std::size_t digits = 0;
     while (digits < text.size() && (is_digit(text[digits]) || text[digits] == '.')) ++digits;
     if (digits == 0 || digits == text.size() || !is_digit(text.front())) return false;
-    char unit = to_lower(text[digits]);
+    char unit = ascii_lower(text[digits]);
     bool fraction = text.substr(0, digits).find('.') != std::string_view::npos;
     auto at = units.find(unit);
     if (at == std::string_view::npos || (fraction && unit != 's')) return false;
     units.remove_prefix(at + 1);
     any = true;
     text.remove_prefix(digits + 1);
-    if (units.empty() && !text.empty() && to_lower(text.front()) != 't') return false;
+    if (units.empty() && !text.empty() && ascii_lower(text.front()) != 't') return false;
   }
   return any;
 }
@@ -259,12 +254,6 @@ Result<ConfigValue> read_text(const KeyDefinition& key, std::string_view text) {
   return value;
 }
 
-std::uint32_t hash_of(std::string_view name) {
-  std::uint32_t hash = 0;
-  for (char c : name) hash = hash * 31 + static_cast<unsigned char>(c);
-  return hash ^ (hash >> 16);
-}
-
 }  // namespace
 
 std::string_view name_of(ConfigType type) {
@@ -283,28 +272,20 @@ std::string_view name_of(ConfigType type) {
   return "UNKNOWN";
 }
 
-std::string_view trim(std::string_view text) {
-  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
-  return text;
-}
+std::string_view trim(std::string_view text) { return java_trimmed(text); }
 
 std::vector<std::string> split_list(std::string_view text) {
   std::vector<std::string> items;
   text = trim(text);
   if (text.empty()) return items;
-  while (true) {
-    auto comma = text.find(',');
-    items.emplace_back(trim(text.substr(0, comma)));
-    if (comma == std::string_view::npos) return items;
-    text.remove_prefix(comma + 1);
-  }
+  for (const std::string_view item : split_at(text, ',')) items.emplace_back(trim(item));
+  return items;
 }
 
 Result<ConfigValue> read_config_value(const KeyDefinition& key, std::string_view text) {
   switch (key.type) {
     case ConfigType::boolean: {
-      std::string word = lower(trim(text));
+      std::string word = to_ascii_lower(trim(text));
       if (word != "true" && word != "false") {
         return invalid_value(key, text, "Expected value to be either true or false");
       }
@@ -330,12 +311,9 @@ Result<ConfigValue> read_config_value(const KeyDefinition& key, std::string_view
 }
 
 std::vector<std::string> in_hash_order(std::vector<std::string> names, std::size_t buckets) {
-  if (buckets == 0) {
-    buckets = 16;
-    while (names.size() * 4 > buckets * 3) buckets *= 2;
-  }
+  if (buckets == 0) buckets = java_table_size(names.size(), 16);
   std::vector<std::pair<std::size_t, std::size_t>> places;  // slot, then the position given
-  for (std::size_t i = 0; i < names.size(); ++i) places.emplace_back(hash_of(names[i]) & (buckets - 1), i);
+  for (std::size_t i = 0; i < names.size(); ++i) places.emplace_back(java_table_place(java_hash_code(names[i]), buckets), i);
   std::ranges::sort(places);
   std::vector<std::string> ordered;
   for (auto [slot, position] : places) ordered.push_back(std::move(names[position]));

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "broker/configs/broker_configs.h"
+#include "broker/configs/override_table.h"
 
 namespace cordwood::broker::configs {
 namespace {
@@ -14,28 +15,10 @@ using metadata::ConfigValues;
 using metadata::Image;
 using protocol::ErrorCode;
 
-constexpr GroupKey make_group_key(std::string_view name, ConfigType type, const char* default_value, ValueRule rule,
-                            const char* broker_key, bool shown, Effect effect) {
-  GroupKey key;
-  key.name = name;
-  key.type = type;
-  key.default_value = default_value;
-  key.rule = rule;
-  key.broker_key = broker_key;
-  key.shown = shown;
-  key.effect = effect;
-  return key;
-}
-
 namespace group_table {
-using namespace rules;
-using enum ConfigType;
-using enum Effect;
-constexpr const char* kNoDefault = nullptr;
-constexpr bool shown = true;
-constexpr bool hidden = false;
+using namespace override_table;
 constexpr GroupKey kKeys[] = {
-#define GROUP_CONFIG(...) make_group_key(__VA_ARGS__),
+#define GROUP_CONFIG(...) make_row<GroupKey>(__VA_ARGS__),
 #include "broker/configs/group_config_table.inc"
 #undef GROUP_CONFIG
 };

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 
+#include "base/text/strings.h"
 #include "broker/configs/config_value.h"
 
 namespace cordwood::broker::configs {
@@ -14,12 +15,6 @@ namespace {
 
 using Given = std::map<std::string, std::string>;
 using ProtocolMap = std::map<std::string, std::string>;
-
-std::string upper(std::string_view text) {
-  std::string out(text);
-  std::ranges::transform(out, out.begin(), [](char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 32) : c; });
-  return out;
-}
 
 Error invalid(std::string what) { return {Errc::invalid, std::move(what)}; }
 
@@ -43,8 +38,8 @@ Result<ProtocolMap> read_protocol_map(const Given& given, const std::vector<std:
                                  "<listener>:<protocol>",
                                  at->second, item));
     }
-    std::string name = upper(trim(std::string_view(item).substr(0, colon)));
-    std::string protocol = upper(trim(std::string_view(item).substr(colon + 1)));
+    std::string name = to_ascii_upper(trim(std::string_view(item).substr(0, colon)));
+    std::string protocol = to_ascii_upper(trim(std::string_view(item).substr(colon + 1)));
     if (protocol != "PLAINTEXT" && protocol != "SSL" && protocol != "SASL_PLAINTEXT" && protocol != "SASL_SSL") {
       return invalid(fmt::format("Invalid value {} for configuration listener.security.protocol.map: there is no "
                                  "security protocol {}",
@@ -65,7 +60,7 @@ std::optional<ListenerAddress> read_address(std::string_view text) {
   auto colon = text.rfind(':');
   if (scheme == std::string_view::npos || scheme == 0 || colon < scheme + 3) return {};
   ListenerAddress address;
-  address.name = upper(text.substr(0, scheme));
+  address.name = to_ascii_upper(text.substr(0, scheme));
   std::string_view host = text.substr(scheme + 3, colon - scheme - 3);
   if (host.starts_with('[')) {
     if (!host.ends_with(']')) return {};
@@ -129,7 +124,7 @@ Result<void> check_protocols(const std::vector<ListenerAddress>& addresses) {
 
 Result<void> read_listeners(const Given& given, Config& config) {
   std::vector<std::string> controller_names;
-  for (const std::string& name : names_in(given, "controller.listener.names")) controller_names.push_back(upper(name));
+  for (const std::string& name : names_in(given, "controller.listener.names")) controller_names.push_back(to_ascii_upper(name));
   auto is_controller = [&](const ListenerAddress& address) {
     return std::ranges::count(controller_names, address.name) > 0;
   };

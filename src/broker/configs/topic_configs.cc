@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "broker/configs/broker_configs.h"
+#include "broker/configs/override_table.h"
 #include "broker/configs/topic_config_keys.h"
 
 namespace cordwood::broker::configs {
@@ -14,28 +15,10 @@ namespace {
 using metadata::ConfigValues;
 using metadata::Image;
 
-constexpr TopicKey make_topic_key(std::string_view name, ConfigType type, const char* default_value, ValueRule rule,
-                            const char* broker_key, bool shown, Effect effect) {
-  TopicKey key;
-  key.name = name;
-  key.type = type;
-  key.default_value = default_value;
-  key.rule = rule;
-  key.broker_key = broker_key;
-  key.shown = shown;
-  key.effect = effect;
-  return key;
-}
-
 namespace topic_table {
-using namespace rules;
-using enum ConfigType;
-using enum Effect;
-constexpr const char* kNoDefault = nullptr;
-constexpr bool shown = true;
-constexpr bool hidden = false;
+using namespace override_table;
 constexpr TopicKey kKeys[] = {
-#define TOPIC_CONFIG(...) make_topic_key(__VA_ARGS__),
+#define TOPIC_CONFIG(...) make_row<TopicKey>(__VA_ARGS__),
 #include "broker/configs/topic_config_table.inc"
 #undef TOPIC_CONFIG
 };

@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "base/text/strings.h"
 #include "command/command.h"
 #include "cli/input/partition_json.h"
 #include "cli/support/kafka_tool.h"
@@ -39,17 +40,12 @@ constexpr Grammar kElectionGrammar{.habit = Habit::joptsimple, .options = kElect
 using client::PartitionKey;
 using Done = std::monostate;
 
-std::string lowered(std::string text) {
-  std::ranges::transform(text, text.begin(), [](unsigned char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : static_cast<char>(c); });
-  return text;
-}
-
 std::string partition_name(const PartitionKey& key) { return fmt::format("{}-{}", key.first, key.second); }
 
 // 0 preferred, 1 unclean.
 Tried<std::int8_t> election_type(const Options& options) {
   std::string text = *TRY(tried(options.value("election-type")));
-  std::string type = lowered(text);
+  std::string type = to_ascii_lower(text);
   if (type == "preferred") return std::int8_t{0};
   if (type == "unclean") return std::int8_t{1};
   JavaError cause{"joptsimple.ValueConversionException", fmt::format("Value [{}] is not one of [[PREFERRED,UNCLEAN]]", text)};

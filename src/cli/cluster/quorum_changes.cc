@@ -6,6 +6,7 @@
 #include <charconv>
 #include <map>
 
+#include "base/text/base64.h"
 #include "command/java_text.h"
 #include "cli/support/kafka_tool.h"
 #include "client/admin/call.h"
@@ -80,7 +81,6 @@ bool is_no_voter(const JavaError& error) {
 }  // namespace
 
 Tried<Uuid> parse_directory_id(std::string_view text) {
-  constexpr std::string_view kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
   if (auto id = Uuid::parse(text)) return *id;
   constexpr std::size_t kLongest = 24;
   auto wrong = [](std::string message) { return illegal_argument(std::move(message)); };
@@ -93,7 +93,7 @@ Tried<Uuid> parse_directory_id(std::string_view text) {
     letters.remove_suffix(1);
   if (letters.size() == 1) return wrong("Input byte[] should at least have 2 bytes for base64 bytes");
   for (char letter : letters) {
-    if (kLetters.find(letter) == std::string_view::npos) {
+    if (!is_base64_digit(letter, Base64Alphabet::url)) {
       return wrong(fmt::format("Illegal base64 character {:x}", static_cast<unsigned char>(letter)));
     }
   }

@@ -6,6 +6,7 @@
 #include <charconv>
 #include <limits>
 
+#include "base/text/strings.h"
 #include "cli/support/client_config.h"
 #include "cli/support/client_log.h"
 #include "command/command.h"
@@ -192,9 +193,7 @@ ConsumerWords read_consumer_words(const Words& words, Session& session) {
     std::int64_t number = 0;
     auto [end, error] =
         std::from_chars(settings.offset.data(), settings.offset.data() + settings.offset.size(), number);
-    std::string lower = settings.offset;
-    std::ranges::transform(lower, lower.begin(),
-                           [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+    const std::string lower = to_ascii_lower(settings.offset);
     bool is_number = error == std::errc() && end == settings.offset.data() + settings.offset.size() && number >= 0;
     if (lower == "earliest" || lower == "latest") {
       settings.offset = lower;

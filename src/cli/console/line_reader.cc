@@ -5,17 +5,14 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/text/strings.h"
 #include "command/java_text.h"
 
 namespace cordwood::cli {
 namespace {
 
 bool is_true(const Properties& properties, std::string_view key) {
-  std::string text = property(properties, key);
-  std::ranges::transform(text, text.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; });
-  auto first = text.find_first_not_of(" \t");
-  if (first == std::string::npos) return false;
-  return text.substr(first, text.find_last_not_of(" \t") - first + 1) == "true";
+  return equals_ignoring_case(trim_characters(property(properties, key), " \t"), "true");
 }
 
 // An exception of Java with its class in front.

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <bit>
 
+#include "base/text/base64.h"
+#include "base/text/strings.h"
 #include "broker/groups/group_records.h"
 #include "command/java_text.h"
 #include "protocol/wire.h"
@@ -75,11 +77,7 @@ std::optional<FormatMistake> append_buffer(BytesView bytes, std::string& to) {
 
 bool is_set(const Properties& properties, std::string_view key, bool otherwise) {
   std::string text = property(properties, key, otherwise ? "true" : "false");
-  auto first = text.find_first_not_of(" \t");
-  if (first == std::string::npos) return false;
-  text = text.substr(first, text.find_last_not_of(" \t") - first + 1);
-  std::ranges::transform(text, text.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
-  return text == "true";
+  return equals_ignoring_case(trim_characters(text, " \t"), "true");
 }
 
 Result<void> read_deserializer(const Properties& properties, std::string_view key, std::optional<Deserializer>& into) {
@@ -236,7 +234,7 @@ class JsonFormatter final : public MessageFormatter {
     if (deserializer) {
       if (auto mistake = deserializer->append(*field, text_)) return mistake;
     } else if (!is_utf8(as_text(*field))) {
-      line_ += fmt::format(",\"{}_base64\":\"{}\"", name, base64(*field));
+      line_ += fmt::format(",\"{}_base64\":\"{}\"", name, to_base64(*field));
       return {};
     } else {
       text_ = as_text(*field);
@@ -349,7 +347,7 @@ class GroupMetadataFormatter final : public CoordinatorFormatter {
       json += fmt::format(",\"clientId\":{},\"clientHost\":{}", quoted(member.client_id), quoted(member.client_host));
       if (version >= 1) json += fmt::format(",\"rebalanceTimeout\":{}", member.rebalance_timeout);
       json += fmt::format(",\"sessionTimeout\":{},\"subscription\":\"{}\",\"assignment\":\"{}\"}}", member.session_timeout,
-                          base64(member.subscription), base64(member.assignment));
+                          to_base64(member.subscription), to_base64(member.assignment));
       members.push_back(std::move(json));
     }
     std::string json = fmt::format("{{\"protocolType\":{},\"generation\":{},\"protocol\":{},\"leader\":{}", quoted(value->protocol_type),

@@ -2,6 +2,7 @@
 //
 // As Kafka 4.4.0: what goes wrong while it works is told on stdout ("Error: …") with a trace on stderr, and the exit
 // code is 0.
+#include "base/text/strings.h"
 #include "cli/groups/consumer_groups.h"
 
 #include <fmt/format.h>
@@ -81,17 +82,8 @@ constexpr std::string_view kTypes[] = {"Consumer", "Classic"};
 // "classic" of a broker as the tool shows it.
 std::string type_name(std::string_view type) {
   std::string name(type);
-  if (!name.empty() && name.front() >= 'a' && name.front() <= 'z')
-    name.front() = static_cast<char>(name.front() - 'a' + 'A');
+  if (!name.empty()) name.front() = ascii_upper(name.front());
   return name;
-}
-
-std::string lower(std::string_view text) {
-  std::string result(text);
-  for (char& c : result) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return result;
 }
 
 // Options that go only with some actions: joptsimple's parser itself refuses them.
@@ -167,17 +159,12 @@ std::optional<std::string> mistake_in(const Options& options, Session& session) 
 // The parts of an option's value in Kafka's spelling; nothing when one is none of `names`.
 std::optional<std::vector<std::string>> names_in(std::string_view value, std::span<const std::string_view> names) {
   std::vector<std::string> found;
-  while (true) {
-    auto end = std::min(value.find(','), value.size());
-    std::string_view part = value.substr(0, end);
-    while (part.starts_with(' ')) part.remove_prefix(1);
-    while (part.ends_with(' ')) part.remove_suffix(1);
-    auto name = std::ranges::find(names, lower(part), lower);
+  for (const std::string_view part : split_at(value, ',')) {
+    auto name = std::ranges::find(names, to_ascii_lower(trim_characters(part, " ")), to_ascii_lower);
     if (name == names.end()) return {};
     if (std::ranges::find(found, *name) == found.end()) found.emplace_back(*name);
-    if (end == value.size()) return found;
-    value.remove_prefix(end + 1);
   }
+  return found;
 }
 
 MaybeStop read_filter(GroupsCommand& command, std::string_view option, std::string_view plural, std::string_view noun,

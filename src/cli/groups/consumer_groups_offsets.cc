@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/text/strings.h"
 #include "cli/support/admin_client.h"
 #include "cli/groups/consumer_groups.h"
 #include "cli/input/csv.h"
@@ -24,16 +25,6 @@ using Found = std::map<GroupPartition, client::FoundOffset>;
 
 std::int32_t hash_of(const GroupPartition& key) {
   return java_hash_code(key.topic, key.partition);
-}
-
-std::vector<std::string> split_at_commas(std::string_view text) {
-  std::vector<std::string> parts;
-  while (true) {
-    auto end = std::min(text.find(','), text.size());
-    parts.emplace_back(text.substr(0, end));
-    if (end == text.size()) return parts;
-    text.remove_prefix(end + 1);
-  }
 }
 
 class Resetter {
@@ -368,7 +359,7 @@ std::variant<TopicArgument, std::string> parse_topic_argument(const std::string&
     return fmt::format("Invalid topic arg '{}', expected topic name and partitions", text);
   }
   TopicArgument argument{text.substr(0, colon), std::vector<std::int32_t>()};
-  for (const std::string& part : split_at_commas(std::string_view(text).substr(colon + 1))) {
+  for (const std::string_view part : split_at(std::string_view(text).substr(colon + 1), ',')) {
     auto partition = parse_number<std::int32_t>(part);
     if (!partition) return fmt::format("Invalid partition '{}' specified in topic arg '{}''", part, text);
     argument.partitions->push_back(*partition);

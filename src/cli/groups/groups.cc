@@ -5,6 +5,7 @@
 
 #include <boost/json.hpp>
 
+#include "base/text/strings.h"
 #include "command/command.h"
 #include "cli/support/kafka_tool.h"
 #include "client/admin/groups.h"
@@ -47,10 +48,9 @@ struct GroupFilter {
 
 // "CONSUMER" and "consumer" -> "Consumer", as the table has it.
 std::optional<std::string> group_type_name(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  std::string lower = to_ascii_lower(text);
   if (std::ranges::find(kGroupTypes, lower) == std::end(kGroupTypes)) return {};
-  lower.front() = static_cast<char>(lower.front() - 'a' + 'A');
+  lower.front() = ascii_upper(lower.front());
   return lower;
 }
 

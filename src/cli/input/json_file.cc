@@ -9,7 +9,9 @@
 #include <variant>
 
 #include "base/text/edit_distance.h"
+#include "base/text/strings.h"
 #include "base/text/text_encoding.h"
+#include "base/text/utf8.h"
 #include "cli/input/whole_number.h"
 
 namespace cordwood::cli {
@@ -32,7 +34,7 @@ struct JsonDocument {
   JavaError error_at(std::size_t position, std::string_view cause) const {
     const std::string_view before = std::string_view(file.text).substr(0, position);
     const std::string_view line = before.substr(before.rfind('\n') + 1);
-    const auto column = 1 + std::ranges::count_if(line, [](char byte) { return (byte & 0xC0) != 0x80; });
+    const auto column = 1 + std::ranges::count_if(line, [](char byte) { return !is_utf8_continuation(byte); });
     return input_error(
         fmt::format("{} line {}, column {}: {}", file.path, 1 + std::ranges::count(before, '\n'), column, cause));
   }
@@ -186,8 +188,7 @@ class JsonFileParser {
 };
 
 bool is_misspelled_key(std::string_view key, std::string_view name) {
-  std::string lower(trim_blanks(key));
-  std::ranges::transform(lower, lower.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; });
+  const std::string lower = to_ascii_lower(trim_blanks(key));
   return lower.size() <= name.size() + 2 && edit_distance(lower, name) <= 2;
 }
 

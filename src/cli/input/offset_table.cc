@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/text/strings.h"
 #include "base/text/text_encoding.h"
 #include "cli/input/csv.h"
 #include "cli/input/whole_number.h"
@@ -78,7 +79,7 @@ std::string normalize_column_name(std::string_view cell) {
   std::string name;
   for (const char c : cell) {
     if (c >= 'a' && c <= 'z') name += c;
-    if (c >= 'A' && c <= 'Z') name += static_cast<char>(c - 'A' + 'a');
+    if (c >= 'A' && c <= 'Z') name += ascii_lower(c);
   }
   return name;
 }

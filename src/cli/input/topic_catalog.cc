@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text/strings.h"
 #include "base/text/text_encoding.h"
 #include "command/command.h"
 
@@ -17,10 +18,9 @@ std::optional<std::string> TopicCatalog::why_unknown(std::string_view topic, std
     constexpr std::size_t kMaxTopicNameSize = 249;
     std::vector<std::string_view> names;
     for (const auto& [name, count] : partition_counts) names.push_back(name);
-    std::string typed(topic.substr(0, kMaxTopicNameSize));
+    const std::string typed(topic.substr(0, kMaxTopicNameSize));
     std::vector<std::string> similar = nearest_names(typed, names);
-    std::ranges::transform(typed, typed.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; });
-    if (similar.empty()) similar = nearest_names(typed, names);
+    if (similar.empty()) similar = nearest_names(to_ascii_lower(typed), names);
     return fmt::format("topic {} does not exist. {}", quote_for_message(topic),
                        similar.empty() ? "Correct or remove this entry."
                                        : fmt::format("Did you mean {}?", quote_for_message(similar.front())));

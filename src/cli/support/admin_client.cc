@@ -8,6 +8,7 @@
 #include <span>
 
 #include "base/text/properties.h"
+#include "base/text/strings.h"
 #include "base/text/text_encoding.h"
 
 namespace cordwood::cli {
@@ -85,7 +86,7 @@ std::string property(const Properties& properties, std::string_view key, std::st
 
 Result<client::ClusterOptions> cluster_options(const Properties& properties, client::ClusterOptions options) {
   std::string security = trimmed_property(properties, "security.protocol", "PLAINTEXT");
-  std::ranges::transform(security, security.begin(), [](char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; });
+  security = to_ascii_upper(security);
   constexpr std::string_view kSecurity[] = {"SASL_SSL", "PLAINTEXT", "SSL", "SASL_PLAINTEXT"};  // in the order of Java's set
   if (std::ranges::find(kSecurity, security) == std::end(kSecurity)) {
     return Error{Errc::invalid, fmt::format("Invalid value {} for configuration security.protocol: String must be one of (case insensitive): {}",

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/text/strings.h"
 #include "cli/support/java.h"
 #include "record/batch.h"
 
@@ -13,9 +14,7 @@ namespace cordwood::cli {
 namespace {
 
 std::string trimmed(std::string_view text) {
-  auto first = text.find_first_not_of(" \t\r\n");
-  if (first == std::string_view::npos) return {};
-  return std::string(text.substr(first, text.find_last_not_of(" \t\r\n") - first + 1));
+  return std::string(trim_characters(text, " \t\r\n"));
 }
 
 // Reads properties one by one.
@@ -56,9 +55,7 @@ class PropertyReader {
   Result<void> boolean(std::string_view key, bool& into) const {
     if (!has(key)) return {};
     std::string given = text(key);
-    std::string lower = given;
-    std::ranges::transform(lower, lower.begin(),
-                           [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+    const std::string lower = to_ascii_lower(given);
     if (lower != "true" && lower != "false") {
       return Error{
           Errc::invalid,

@@ -7,6 +7,8 @@
 #include <chrono>
 #include <limits>
 
+#include "base/text/strings.h"
+
 namespace cordwood::cli {
 namespace {
 
@@ -21,7 +23,7 @@ class TextReader {
     text_.remove_prefix(1);
     return true;
   }
-  bool skip_letter(char upper) { return skip(upper) || skip(static_cast<char>(upper - 'A' + 'a')); }
+  bool skip_letter(char upper) { return skip(upper) || skip(ascii_lower(upper)); }
   // All digits that follow; nothing when there are none or they are too many.
   std::optional<std::int64_t> digits() {
     std::int64_t value = 0;

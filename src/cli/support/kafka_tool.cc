@@ -107,25 +107,4 @@ std::string joined(std::span<const std::int32_t> numbers, std::string_view separ
   return fmt::format("{}", fmt::join(numbers, separator));
 }
 
-std::vector<std::string> split_as_java(std::string_view text, char separator) {
-  std::vector<std::string> pieces;
-  std::size_t from = 0;
-  for (std::size_t at = 0; at <= text.size(); ++at) {
-    if (at == text.size() || text[at] == separator) {
-      pieces.emplace_back(text.substr(from, at - from));
-      from = at + 1;
-    }
-  }
-  while (pieces.size() > 1 && pieces.back().empty()) pieces.pop_back();
-  if (!text.empty() && pieces.size() == 1 && pieces.front().empty()) pieces.clear();  // only separators
-  return pieces;
-}
-
-std::string_view java_trimmed(std::string_view text) {
-  constexpr auto is_blank = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
-  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
-  return text;
-}
-
 }  // namespace cordwood::cli

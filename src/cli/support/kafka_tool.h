@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/text/strings.h"
 #include "cli/support/admin_client.h"
 #include "command/command.h"
 #include "cli/support/java_error.h"
@@ -54,9 +55,5 @@ void suggest_option(const Command& self, Session& session, const ParseMistake& m
 
 // "1,2,3" as joined by Java; `separator` between them.
 std::string joined(std::span<const std::int32_t> numbers, std::string_view separator = ",");
-
-// Java's String.split(separator) for one character: empty pieces at the end fall away; an empty text is one empty piece.
-std::vector<std::string> split_as_java(std::string_view text, char separator);
-std::string_view java_trimmed(std::string_view text);
 
 }  // namespace cordwood::cli

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/metadata/topic_name.h"
 #include "client/producer/partitioner.h"
 #include "inspector/sources/settings_text.h"
 #include "inspector/views/partition_files.h"
@@ -171,7 +172,7 @@ void add_reads(const PartitionAt& at, const FoundLogRecord& found, Steps& steps)
                                          : fmt::format("Group {} stands at {}: this record is {} offsets ahead of it.", group.group, group.offset,
                                                        record::subtract_wrapping(found.record.offset, group.offset.value)),
                                     done ? known_time(group.committed) : std::nullopt);
-    fact(step, "committed offset", fmt::format("{}", group.offset), "__consumer_offsets");
+    fact(step, "committed offset", fmt::format("{}", group.offset), std::string(broker::metadata::kConsumerOffsets));
   }
 }
 

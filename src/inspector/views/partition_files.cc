@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "base/text/utf8.h"
 #include "client/producer/partitioner.h"
 #include "datadir/internal_records.h"
 #include "datadir/rendering.h"
@@ -53,13 +54,11 @@ Result<FilePosition> checked_start(const OpenSegment& open, const storage::Index
   return batch && *batch && storage::fits(entry, **batch, open.at.base) ? entry.position : FilePosition{0};
 }
 
-bool is_whole_utf8(std::string_view text) { return offline::is_utf8(text); }
-
 // The longest front of at most `size` bytes that cuts no character.
 std::string_view front_of(std::string_view text, std::size_t size) {
   if (text.size() <= size) return text;
   std::size_t end = size;
-  while (end > 0 && size - end < 4 && (static_cast<unsigned char>(text[end]) & 0xc0) == 0x80) --end;
+  while (end > 0 && size - end < 4 && is_utf8_continuation(text[end])) --end;
   return text.substr(0, end);
 }
 
@@ -394,7 +393,7 @@ api::Bytes shown_bytes(BytesView bytes) {
   shown.hex = hex_of(bytes, kMostHex);
   const std::string_view text = as_text(bytes);
   const std::string_view front = front_of(text, kMostText);
-  if (is_whole_utf8(front)) {
+  if (is_utf8(front)) {
     shown.text = std::string(front);
     const bool may_be_json = front.size() == text.size() && !text.empty();
     if (may_be_json && offline::is_json(bytes)) shown.json = std::string(text);
@@ -428,7 +427,7 @@ api::LogRecord shown_record(const PartitionAt& at, const RecordInEntry& in_entry
     if (shown.headers.size() == kMostHeaders) break;
     api::RecordHeader one;
     const std::string_view name = front_of(header.key, 1024);
-    one.key = is_whole_utf8(name) ? std::string(name) : hex_of(as_bytes(name), 512);
+    one.key = is_utf8(name) ? std::string(name) : hex_of(as_bytes(name), 512);
     if (header.value) one.value = shown_bytes(*header.value);
     shown.headers.push_back(std::move(one));
   }

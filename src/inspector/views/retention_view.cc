@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "inspector/engine_values.h"
 #include "broker/metadata/topic_name.h"
 #include "inspector/sources/settings_text.h"
@@ -21,9 +22,7 @@ Result<std::pair<bool, bool>> parse_policy(std::string_view text) {
   bool compacts = false;
   while (!text.empty()) {
     const std::size_t comma = text.find(',');
-    std::string_view word = text.substr(0, comma);
-    while (word.starts_with(' ')) word.remove_prefix(1);
-    while (word.ends_with(' ')) word.remove_suffix(1);
+    const std::string_view word = trim_characters(text.substr(0, comma), " ");
     if (word == "delete") {
       deletes = true;
     } else if (word == "compact") {

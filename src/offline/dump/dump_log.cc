@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "command/command.h"
 #include "offline/dump/index_dump.h"
 #include "offline/dump/json_dump.h"
@@ -71,7 +72,7 @@ class DumpLog {
     auto files = options_.value("files");
     if (!files) return dump_mistake(files.error());
     io::Path here = TRY(session_.files.canonical("."));
-    for (const std::string& name : split(**files)) {
+    for (const std::string& name : split_as_java(**files, ',')) {
       if (session_.interrupted || out_.failed()) break;
       FileToDump file;
       file.opened = java_path(name);
@@ -88,21 +89,6 @@ class DumpLog {
   }
 
  private:
-  // As String.split: empty pieces at the end fall away.
-  static std::vector<std::string> split(const std::string& list) {
-    std::vector<std::string> pieces(1);
-    for (const char c : list) {
-      if (c == ',') {
-        pieces.emplace_back();
-      } else {
-        pieces.back() += c;
-      }
-    }
-    while (pieces.size() > 1 && pieces.back().empty()) pieces.pop_back();
-    if (pieces.size() == 1 && pieces[0].empty() && !list.empty()) pieces.clear();
-    return pieces;
-  }
-
   Result<void> dump(const FileToDump& file) {
     const std::string_view name = io::file_name(file.opened);
     const std::size_t dot = name.rfind('.');

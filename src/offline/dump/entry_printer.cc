@@ -227,7 +227,7 @@ Result<void> EntryPrinter::contents() {
 }
 
 void EntryPrinter::utf8(BytesView bytes) {
-  if (is_ascii(bytes)) {
+  if (is_ascii(as_text(bytes))) {
     out_.text(as_text(bytes));
     return;
   }

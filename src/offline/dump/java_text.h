@@ -12,7 +12,6 @@ namespace cordwood::offline {
 using cli::append_jackson_string;
 using cli::append_utf8;
 using cli::copy_ascii;
-using cli::is_ascii;
 using cli::java_double;
 using cli::java_hash_order;
 using cli::java_hex;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text/base64.h"
 #include "offline/dump/kafka_records.h"
 #include "datadir/rendering.h"
 #include "record/batch.h"
@@ -152,10 +153,10 @@ class JsonEntryPrinter {
   static void put_bytes(JsonLine& line, std::string_view name, std::optional<BytesView> bytes) {
     if (!bytes) {
       line.null(name);
-    } else if (cli::is_utf8(as_text(*bytes))) {
+    } else if (is_utf8(as_text(*bytes))) {
       line.text(name, as_text(*bytes));
     } else {
-      line.text(fmt::format("{}_base64", name), cli::base64(*bytes));
+      line.text(fmt::format("{}_base64", name), to_base64(*bytes));
     }
   }
   static void put_shown(JsonLine& line, std::string_view name, const std::optional<std::string>& shown) {

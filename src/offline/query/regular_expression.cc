@@ -3,17 +3,10 @@
 #include <fmt/format.h>
 #include <re2/re2.h>
 
-#include "datadir/rendering.h"
+#include "base/text/utf8.h"
 
 namespace cordwood::offline {
 namespace {
-
-// Has no early exit, so that the compiler can vectorize it.
-bool is_ascii_text(std::string_view text) {
-  unsigned char bits = 0;
-  for (const char c : text) bits |= static_cast<unsigned char>(c);
-  return bits < 0x80;
-}
 
 // Whether the expression contains an escape from \x80 to \xff. A code point is written \x{e4} instead.
 bool names_high_byte(std::string_view expression) {
@@ -45,7 +38,7 @@ Result<RegularExpression> RegularExpression::parse(std::string_view text, Unit u
   }
   expression.compiled_ = std::move(compiled);
   if (text.find_first_of(kSpecial) == std::string_view::npos) expression.literal_ = text;
-  if (unit == Unit::characters && expression.literal_.empty() && is_ascii_text(text) && !text.contains("\\x{")) {
+  if (unit == Unit::characters && expression.literal_.empty() && is_ascii(text) && !text.contains("\\x{")) {
     auto for_binary = compile_expression(text, Unit::bytes);
     if (for_binary->ok()) expression.for_binary_ = std::move(for_binary);
   }
@@ -56,7 +49,7 @@ bool RegularExpression::found_in(BytesView bytes) const {
   std::string_view text = as_text(bytes);
   const re2::StringPiece input(text.data(), text.size());
   if (re2::RE2::PartialMatch(input, *compiled_)) return true;
-  return for_binary_ && !is_ascii_text(text) && !is_utf8(text) && re2::RE2::PartialMatch(input, *for_binary_);
+  return for_binary_ && !is_utf8(text) && re2::RE2::PartialMatch(input, *for_binary_);
 }
 
 }  // namespace cordwood::offline

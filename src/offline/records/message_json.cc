@@ -9,7 +9,6 @@
 namespace cordwood::offline {
 namespace {
 
-constexpr char kBase64[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 constexpr std::int32_t kLongestString = 0x7fff;
 
 class JsonWalk {
@@ -218,35 +217,6 @@ void append_json(std::string& out, const MessageDescription& message, std::int16
 
 void append_json(std::string& out, const MessageDescription& message, std::int16_t version, FaultReader& reader) {
   append_json(out, message, version, reader, nullptr);
-}
-
-std::string to_base64(BytesView bytes) {
-  std::string text;
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    std::uint32_t group = 0;
-    const std::size_t count = std::min<std::size_t>(3, bytes.size() - i);
-    for (std::size_t k = 0; k < 3; ++k) group = group << 8 | (k < count ? static_cast<std::uint32_t>(bytes[i + k]) : 0);
-    for (std::size_t k = 0; k < 4; ++k) text += k <= count ? kBase64[group >> (18 - 6 * k) & 63] : '=';
-  }
-  return text;
-}
-
-std::optional<ByteVector> from_base64(std::string_view text) {
-  ByteVector bytes;
-  std::uint32_t group = 0;
-  int bits = 0;
-  while (text.ends_with('=')) text.remove_suffix(1);
-  for (const char c : text) {
-    const std::size_t digit = std::string_view(kBase64, 64).find(c);
-    if (digit == std::string_view::npos) return {};
-    group = group << 6 | static_cast<std::uint32_t>(digit);
-    bits += 6;
-    if (bits >= 8) {
-      bits -= 8;
-      bytes.push_back(static_cast<std::byte>(group >> bits & 0xff));
-    }
-  }
-  return bytes;
 }
 
 const MessageDescription* find_message(std::span<const MessageDescription> messages, std::int64_t number, std::string_view suffix) {

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/text/base64.h"
 #include "offline/records/message_description.h"
 
 namespace cordwood::offline {
@@ -60,9 +61,6 @@ void append_json(std::string& out, const MessageDescription& message, std::int16
 // A field of the outermost object is replaced while it is written: answers whether `replacement` was set.
 using FieldHook = bool (*)(const FieldDescription& field, std::string_view json, std::string& replacement);
 void append_json(std::string& out, const MessageDescription& message, std::int16_t version, FaultReader& reader, FieldHook hook);
-
-std::string to_base64(BytesView bytes);
-std::optional<ByteVector> from_base64(std::string_view text);
 
 // Null when there is none.
 const MessageDescription* find_message(std::span<const MessageDescription> messages, std::int64_t number, std::string_view suffix);
