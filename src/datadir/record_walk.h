@@ -12,13 +12,13 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/file_range.h"
 #include "base/mutex.h"
+#include "base/parallel.h"
 #include "base/result.h"
 #include "base/types.h"
 #include "io/file_system.h"
@@ -161,10 +161,7 @@ void for_each_piece(PiecePlan& plan, int threads, const std::atomic<bool>& inter
       hand_on(number, std::move(*piece), std::move(part));
     }
   };
-  std::vector<std::thread> crew;
-  for (int i = 1; i < threads; ++i) crew.emplace_back(run);
-  run();
-  for (std::thread& thread : crew) thread.join();
+  run_on_threads(threads, run);
 }
 
 }  // namespace cordwood::offline

@@ -3,12 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cstring>
-#include <mutex>
-#include <thread>
 
 #include "base/crc32c.h"
+#include "base/parallel.h"
 #include "datadir/record_walk.h"
 
 namespace cordwood::offline {
@@ -70,24 +68,7 @@ Error undo(io::FileSystem& fs, const std::vector<io::Path>& made, const Error& w
 }
 
 Result<void> on_all_cores(std::size_t count, const std::function<Result<void>(std::size_t)>& work) {
-  std::atomic<std::size_t> next{0};
-  std::mutex mu;
-  std::optional<Error> failure;
-  const auto run = [&] {
-    for (std::size_t i = next++; i < count; i = next++) {
-      if (Result<void> done = work(i); !done) {
-        const std::lock_guard lock(mu);
-        if (!failure) failure = done.error();
-        next = count;
-      }
-    }
-  };
-  std::vector<std::thread> crew;
-  for (int i = 1; i < walking_threads(); ++i) crew.emplace_back(run);
-  run();
-  for (std::thread& thread : crew) thread.join();
-  if (failure) return *failure;
-  return {};
+  return try_parallel_for(count, walking_threads(), work);
 }
 
 }  // namespace cordwood::offline

@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <optional>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "base/mutex.h"
+#include "base/parallel.h"
 #include "offline/dump/kafka_records.h"
 #include "storage/segment/forward_reader.h"
 
@@ -70,10 +70,7 @@ class ParallelDump {
 
   // Answers where the ordinary entries end, or the output failed.
   Result<FilePosition> print() {
-    std::vector<std::thread> crew;
-    for (int i = 1; i < options_.threads; ++i) crew.emplace_back([this] { work(); });
-    work();
-    for (std::thread& thread : crew) thread.join();
+    run_on_threads(options_.threads, [this] { work(); });
     TRY(std::move(outcome_));
     return printed_;
   }

@@ -4,9 +4,9 @@
 #include <functional>
 #include <map>
 #include <set>
-#include <thread>
 
 #include "base/mutex.h"
+#include "base/parallel.h"
 #include "base/random.h"
 #include "command/command.h"
 #include "command/help.h"
@@ -183,7 +183,6 @@ class Comparison {
   bool run(const std::map<TopicPartition, std::pair<const PartitionOnDisk*, const PartitionOnDisk*>>& pairs) {
     std::vector<std::pair<TopicPartition, std::pair<const PartitionOnDisk*, const PartitionOnDisk*>>> work(pairs.begin(), pairs.end());
     std::vector<PartitionDifference> results(work.size());
-    std::atomic<std::size_t> next{0};
     ByteCount total;
     for (const auto& [partition, pair] : work) total += pair.first->size() + pair.second->size();
     Progress progress(session_, "diff", total);
@@ -192,18 +191,11 @@ class Comparison {
       const MutexLock lock(mu);
       progress.advance(by);
     };
-    const auto worker = [&] {
-      for (std::size_t i = next++; i < work.size(); i = next++) {
-        DiffStream a(session_.files, work[i].second.first, hasher_, bytes_, advance);
-        DiffStream b(session_.files, work[i].second.second, hasher_, bytes_, advance);
-        results[i] = compare(a, b, bytes_, limit_, session_.interrupted);
-      }
-    };
-    std::vector<std::thread> crew;
-    const auto threads = std::min<std::size_t>(static_cast<std::size_t>(walking_threads()), work.size());
-    for (std::size_t i = 1; i < threads; ++i) crew.emplace_back(worker);
-    worker();
-    for (std::thread& thread : crew) thread.join();
+    parallel_for(work.size(), walking_threads(), [&](std::size_t i) {
+      DiffStream a(session_.files, work[i].second.first, hasher_, bytes_, advance);
+      DiffStream b(session_.files, work[i].second.second, hasher_, bytes_, advance);
+      results[i] = compare(a, b, bytes_, limit_, session_.interrupted);
+    });
     progress.clear();
     bool differs = false;
     for (std::size_t i = 0; i < work.size(); ++i) {
