@@ -1,4 +1,7 @@
-// cli/support/regex_check.h — whether a text is a regular expression as RE2/J takes it, which brokers match topics with.
+// Checks whether Kafka's brokers would accept a regular expression for topic names. They use RE2/J.
+//
+// The check runs on RE2, whose syntax is nearly the same. If an expression has several errors, the two libraries may
+// report different ones.
 #pragma once
 
 #include <optional>
@@ -7,8 +10,7 @@
 
 namespace cordwood::cli {
 
-// What is wrong, in the words of RE2/J 1.8: "missing closing )". Nothing when it is good. Flags of a group, classes and
-// repeats are checked; whether a Unicode class exists is not, beyond one-letter names and scripts' form.
+// Returns the syntax error in the words of RE2/J 1.8, such as "missing closing )", or nothing if `regex` is valid.
 std::optional<std::string> regex_mistake(std::string_view regex);
 
 }  // namespace cordwood::cli

@@ -42,5 +42,24 @@ TEST(RegexCheck, TellsWhatIsWrong) {
   for (auto [regex, mistake] : kBad) EXPECT_EQ(regex_mistake(regex), std::optional<std::string>(mistake)) << regex;
 }
 
+// The expected results are those of re2j-1.8.jar.
+TEST(RegexCheck, FollowsRe2jWhereRe2Differs) {
+  constexpr std::pair<std::string_view, std::string_view> kCases[] = {
+      {"\\\u00E9", "valid"},
+      {"[{*]", "valid"},
+      {"\\Q\\C(", "valid"},
+      {"[\\x{999}-\\x{1000}]", "valid"},
+      {"\\p{Greek}", "valid"},
+      {"\\p{Foo}", "invalid character class range"},
+      {"\\C", "invalid escape sequence"},
+      {"\\x{", "invalid escape sequence"},
+      {"{*", "invalid nested repetition operator"},
+      {"(?<", "invalid named capture"},
+      {"(?<=a)", "invalid named capture"},
+      {"(?<\u00E9>a)", "invalid named capture"},
+  };
+  for (auto [regex, result] : kCases) EXPECT_EQ(regex_mistake(regex).value_or("valid"), result) << regex;
+}
+
 }  // namespace
 }  // namespace cordwood::cli::regex_check_test
