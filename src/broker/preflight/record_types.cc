@@ -1,14 +1,16 @@
 #include "broker/preflight/record_types.h"
 
+#include "broker/metadata/topic_name.h"
+
 namespace cordwood::broker::preflight {
 namespace record_table {
 
 using enum Treatment;
 
 constexpr std::string_view kMetadata = "__cluster_metadata";
-constexpr std::string_view kOffsets = "__consumer_offsets";
-constexpr std::string_view kTransactions = "__transaction_state";
-constexpr std::string_view kShareState = "__share_group_state";
+constexpr std::string_view kOffsets = metadata::kConsumerOffsets;
+constexpr std::string_view kTransactions = metadata::kTransactionState;
+constexpr std::string_view kShareState = metadata::kShareGroupState;
 constexpr std::string_view kRemoteLog = "__remote_log_metadata";
 
 // record_types_test.cc compares this table with the types in Kafka's jars and with Cordwood's behaviour.

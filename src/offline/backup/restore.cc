@@ -10,6 +10,7 @@
 #include <set>
 
 #include "base/log.h"
+#include "broker/metadata/topic_name.h"
 #include "command/command.h"
 #include "command/help.h"
 #include "datadir/data_directory.h"
@@ -142,7 +143,7 @@ class Restore {
       for (const std::string& topic : topics) warn(describe_unknown_origin(topic));
     }
     for (std::size_t i = 0; i < targets_.size(); ++i) TRY(copy_file_modes(fs_, source(i), targets_[i]));
-    if (topics.contains("__consumer_offsets")) warn_of_stale_offsets();
+    if (topics.contains(std::string(broker::metadata::kConsumerOffsets))) warn_of_stale_offsets();
     return {};
   }
 
@@ -354,7 +355,7 @@ Result<int> restore_backup(const cli::Options& options, cli::Session& session) {
   std::set<TopicPartition> partitions = TRY(restore.choose_partitions(topics));
   if (options.has("with-groups")) {
     for (const TopicPartition& partition : restore.all_partitions()) {
-      if (partition.topic == "__consumer_offsets") partitions.insert(partition);
+      if (partition.topic == broker::metadata::kConsumerOffsets) partitions.insert(partition);
     }
   }
   for (const io::Path& target : targets) TRY(expect_nothing_at(session.files, target));

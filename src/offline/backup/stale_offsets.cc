@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "broker/groups/group_replay.h"
+#include "broker/metadata/topic_name.h"
 #include "broker/preflight/finding.h"
 #include "datadir/data_directory.h"
 #include "datadir/record_walk.h"
@@ -66,7 +67,7 @@ Result<std::vector<std::string>> describe_stale_offsets(io::FileSystem& fs, std:
 
   std::map<std::string, StaleTopic> stale;
   for (const PartitionOnDisk& partition : partitions) {
-    if (partition.partition.topic != "__consumer_offsets") continue;
+    if (partition.partition.topic != broker::metadata::kConsumerOffsets) continue;
     const broker::groups::ReplayedGroups replayed = TRY(replay_offsets_partition(fs, partition));
     for (const auto& [group_id, group] : replayed.groups) {
       for (const auto& [committed, offset] : group.offsets) {
