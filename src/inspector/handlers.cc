@@ -6,6 +6,7 @@
 #include <map>
 #include <numeric>
 
+#include "base/text/strings.h"
 #include "inspector/group_view.h"
 #include "inspector/views/partition_checks.h"
 #include "inspector/views/segment_maps.h"
@@ -18,14 +19,6 @@ namespace {
 constexpr std::size_t kMostRetentionsAsked = 500;
 
 Error refused() { return {Errc::unsupported, "this is a directory: it is read, and never changed"}; }
-
-std::string lower(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return out;
-}
 
 struct Page {
   std::size_t from = 0;
@@ -41,10 +34,10 @@ Result<Page> page_of(const std::optional<std::int64_t>& from, const std::optiona
 // Those whose name contains the search, in order, as their places.
 template <class Item>
 std::vector<std::size_t> matching(const std::vector<Item>& items, const std::optional<std::string>& search) {
-  const std::string wanted = lower(search.value_or(""));
+  const std::string wanted = to_ascii_lower(search.value_or(""));
   std::vector<std::size_t> found;
   for (std::size_t i = 0; i < items.size(); ++i) {
-    if (wanted.empty() || lower(items[i].name).find(wanted) != std::string::npos) found.push_back(i);
+    if (wanted.empty() || to_ascii_lower(items[i].name).find(wanted) != std::string::npos) found.push_back(i);
   }
   return found;
 }

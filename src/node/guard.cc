@@ -5,24 +5,18 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/text/strings.h"
+
 namespace cordwood::node {
 namespace {
-
-std::string lower_case(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return out;
-}
 
 // Without the port. "[::1]:9192" gives "::1".
 std::string host_of(std::string_view header) {
   if (header.starts_with('[')) {
     const std::size_t end = header.find(']');
-    return end == std::string_view::npos ? std::string() : lower_case(header.substr(1, end - 1));
+    return end == std::string_view::npos ? std::string() : to_ascii_lower(header.substr(1, end - 1));
   }
-  return lower_case(header.substr(0, header.find(':')));
+  return to_ascii_lower(header.substr(0, header.find(':')));
 }
 
 bool is_loopback_v4(std::string_view host) {
@@ -51,7 +45,7 @@ bool same_secret(std::string_view given, std::string_view wanted) {
 
 bool has_token(const GuardRules& rules, const net::HttpRequest& request, std::string_view token_in_query) {
   constexpr std::string_view kBearer = "bearer ";
-  if (lower_case(std::string_view(request.authorization).substr(0, kBearer.size())) == kBearer) {
+  if (to_ascii_lower(std::string_view(request.authorization).substr(0, kBearer.size())) == kBearer) {
     return same_secret(std::string_view(request.authorization).substr(kBearer.size()), rules.token);
   }
   if (!token_in_query.empty()) return same_secret(token_in_query, rules.token);
@@ -61,14 +55,14 @@ bool has_token(const GuardRules& rules, const net::HttpRequest& request, std::st
 bool is_json(std::string_view content_type) {
   std::string_view type = content_type.substr(0, content_type.find(';'));
   while (type.ends_with(' ')) type.remove_suffix(1);
-  return lower_case(type) == "application/json";
+  return to_ascii_lower(type) == "application/json";
 }
 
 // Whether a browser sends it on behalf of another site's page.
 bool is_cross_site(const net::HttpRequest& request, std::string_view path) {
   if (!request.origin.empty()) {
-    const std::string origin = lower_case(request.origin);
-    const std::string host = lower_case(request.host);
+    const std::string origin = to_ascii_lower(request.origin);
+    const std::string host = to_ascii_lower(request.host);
     if (origin != "http://" + host && origin != "https://" + host) return true;
   }
   if (request.fetch_site.empty() || request.fetch_site == "same-origin" || request.fetch_site == "none") return false;

@@ -573,7 +573,7 @@ std::shared_ptr<const DirectoryGroups> DirectorySource::groups_of(const std::sha
   MutexLock lock(groups_mu_);
   if (groups_ && groups_look_) {
     const auto offsets_of = [](const Look& one) {
-      return std::ranges::equal_range(one.data.partitions, std::string("__consumer_offsets"), {},
+      return std::ranges::equal_range(one.data.partitions, std::string(broker::metadata::kConsumerOffsets), {},
                                       [](const PartitionOnDisk& partition) -> const std::string& { return partition.partition.topic; });
     };
     if (groups_look_ == look || std::ranges::equal(offsets_of(*groups_look_), offsets_of(*look), same_files)) return groups_;
