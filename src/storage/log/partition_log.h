@@ -5,6 +5,9 @@
 // stop everything from the recovery point on is checked, the torn tail cut, indexes and snapshots rebuilt.
 // Threads: append(), truncate and the setters exclude each other by the log's own lock; readers (read, lookups, the
 // offsets) take none of it: they load an immutable list of segments and an atomic end offset.
+// These methods never wait for the disk or for a thread that does: read_if_cached(), append_may_wait(), the offset and
+// epoch getters, config(), topic_id(), directory(), size(), segment_list() and is_short_of_space().
+// This class is a facade. storage/log/log_parts.h lists the classes that do the work.
 // Rules: docs/formats/partition_log.md; each was seen on Apache Kafka 4.4.0.
 #pragma once
 
@@ -193,12 +196,16 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   AppendResult append_as_leader(MutableBytesView batch, LeaderEpoch leader_epoch, AppendOrigin origin,
                                 const TransactionRules& rules = {}, DueFlush due_flush = DueFlush::by_append);
   // The same for several batches, one after the other, as with DueFlush::by_caller: each gets the result that it would get
-  // alone, but as many as can go to the file in one write (gathered_append.cc). When that fails none of them is in the log,
+  // alone, but as many as can go to the file in one write. When that fails none of them is in the log,
   // and those behind are not tried: all get the failure's result. `results` becomes as long as `batches`.
   void append_all_as_leader(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch, AppendOrigin origin,
                             std::vector<AppendResult>& results);
   // Several batches that already have offsets and epochs: a follower's, or the metadata log's.
   AppendResult append_as_follower(BytesView batches);
+  // Whether an append of `size` bytes may wait for the disk: it would roll, create or open files, or another thread holds
+  // the append lock across disk I/O. This is a hint that can be out of date when it is returned. It assumes data with
+  // current timestamps. A transaction marker may always wait, and so may the flush of DueFlush::by_append.
+  bool append_may_wait(ByteCount size) const;
   // Becoming leader: notes (epoch, log end offset) at once.
   Result<void> begin_leader_epoch(LeaderEpoch epoch);
   // A new segment at the log end, unless the active one is empty. Errors: io, closed; no_space, after which the log
@@ -219,7 +226,7 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // DeleteRecords and retention. Errors: out_of_range above the high watermark. At or below the present start: nothing.
   Result<void> advance_log_start(Offset to);
 
-  // --- retention (retention.h has the rule; partition_log_retention.cc) ---
+  // --- retention (retention.h has the rule) ---
   // Whether the rule would remove something at `now`. Takes no lock that waits for a disk and allocates nothing; what
   // keeps a log that is over its limit is logged, once in kComplaintInterval and whenever it changes. Errors: io.
   Result<bool> retention_due(TimestampMs now);
@@ -233,7 +240,13 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // --- reading ---
   // Errors: out_of_range below the log start or above the log end.
   // `trace`, when there is one, is told the steps of the search.
+  // With ReadLimit::last_stable it verifies, and if necessary rewrites, each transaction index before its first use.
   Result<ReadResult> read(const ReadOptions& options, LookupTrace* trace = nullptr) const;
+  // read() for a thread that must not wait. Returns nullopt, and changes nothing, if the read could wait: for data, batch
+  // headers or index pages that are not in the page cache, for a file that must be opened, or for an index that must be
+  // verified or rebuilt. Call read() on another thread then. The returned range is in the page cache.
+  // Errors: out_of_range, closed. Any other problem gives nullopt, and read() reports it.
+  Result<std::optional<ReadResult>> read_if_cached(const ReadOptions& options, LookupTrace* trace = nullptr) const;
   // First record with timestamp >= target at or after the log start. Not limited by the high watermark: the caller is.
   Result<std::optional<FoundRecord>> find_by_timestamp(TimestampMs target, LookupTrace* trace = nullptr) const;
   // The record with the largest timestamp (the first one of equals, as Kafka finds it).
@@ -296,7 +309,7 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   Result<void> remove_retired_files();
   std::vector<RetiredFiles> retired_files() const;
 
-  // --- files that another process removes (missing_files.cc) ---
+  // --- files that another process removes (write/missing_files.h) ---
   // Checks the files of every segment, and lets the log go on without those that are gone. Reads, appends, flushes and
   // retention do this by themselves when they fail with not_found. Returns whether anything changed.
   // Errors: io, no_space; not_found if the log's directory is gone, which fails this log alone.
@@ -305,7 +318,7 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // LogManager calls it every second. Failures are reported through on_failure().
   void check_recent_appends();
 
-  // --- cleaning (log_replacement.cc) ---
+  // --- cleaning ---
   // What decides whether the log is cleaned. `checkpoint`: where the last pass ended. Reads the first batch or the time of
   // a segment only where the settings ask for it.
   Result<CleanableFacts> cleanable_facts(std::optional<Offset> checkpoint) const;
@@ -319,7 +332,7 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // changed and `fresh` the caller's to remove; any other is a failure of the log, whose next load repairs it.
   Result<void> replace_segments(const CleaningView& view, const SegmentList& old, const SegmentList& fresh);
 
-  // --- moving to another directory (log_move.h) ---
+  // --- moving to another directory (maintenance/log_copy.h) ---
   // Copies up to `at_most` bytes of what `copy` has not got yet, and answers how many are still missing. Errors: io, no_space,
   // closed. The log is not touched by an error of the copy's disk.
   Result<ByteCount> copy_into(LogCopy& copy, ByteCount at_most) const;

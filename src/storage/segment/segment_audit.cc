@@ -16,10 +16,10 @@ namespace {
 
 enum class AuditChecksums { markers, all_batches };
 
-Result<void> feed_audit(TxnIndexAudit& audit, const Segment& segment, AuditChecksums checksums) {
+Result<void> feed_audit(TxnIndexAudit& audit, const Segment& segment, FilePosition end, AuditChecksums checksums) {
   if (segment.empty()) return {};
   const std::shared_ptr<io::File> log = TRY(segment.file());
-  ResumingScan scan(*log, FilePosition{0}, segment.valid_end(), segment.base_offset());
+  ResumingScan scan(*log, FilePosition{0}, end, segment.base_offset());
   ByteVector bytes;
   FilePosition reached{0};
   while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
@@ -36,7 +36,7 @@ Result<void> feed_audit(TxnIndexAudit& audit, const Segment& segment, AuditCheck
     }
     audit.see(header, bytes);
   }
-  if (scan.has_resumed() || reached < segment.valid_end()) audit.see_corruption();
+  if (scan.has_resumed() || reached < end) audit.see_corruption();
   return {};
 }
 
@@ -62,7 +62,8 @@ Result<IndexInUse> read_index_in_use(io::FileSystem& fs, const io::Path& path, B
 }  // namespace
 
 Result<AuditedTxnIndex> audit_txn_index(io::FileSystem& fs, const io::Path& directory, const SegmentList& segments,
-                                        std::size_t index, Offset log_start, Offset log_end) {
+                                        std::size_t index, Offset log_start, Offset log_end,
+                                        std::optional<FilePosition> scan_end) {
   const Offset first_base = segments.front()->base_offset();
   AuditChecksums checksums = AuditChecksums::markers;
   std::size_t from = index;
@@ -81,7 +82,7 @@ Result<AuditedTxnIndex> audit_txn_index(io::FileSystem& fs, const io::Path& dire
       if (segment.has_txn_index()) content = TRY(read_txn_index(fs, segment.path_of(kTxnIndexSuffix)));
       audit.begin_segment(base, i + 1 < segments.size() ? segments[i + 1]->base_offset() : log_end, std::move(content));
       if (snapshot) audit.see_snapshot(base, *snapshot);
-      TRY(feed_audit(audit, segment, checksums));
+      TRY(feed_audit(audit, segment, i == index && scan_end ? *scan_end : segment.valid_end(), checksums));
       verdict = audit.end_segment();
     }
     if (!can_start) {

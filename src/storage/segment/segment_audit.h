@@ -1,6 +1,7 @@
 // Compares the index files of an open log with its batches, before the broker trusts or rebuilds them.
 //
-// The caller must keep the segment in question from being appended to, truncated or renamed meanwhile.
+// The caller must keep the segment in question from being truncated or renamed meanwhile. Appends are allowed only
+// where a function says so.
 #pragma once
 
 #include <cstddef>
@@ -23,8 +24,10 @@ struct AuditedTxnIndex {
 
 // Audits the .txnindex of `segments[index]`. A sound index usually costs one pass over the batch headers of that
 // segment. Earlier segments and checksums are read only before the index is declared wrong. Errors: io.
+// With `scan_end`, the position of `log_end` in the segment, batches other than markers may be appended meanwhile.
 Result<AuditedTxnIndex> audit_txn_index(io::FileSystem& fs, const io::Path& directory, const SegmentList& segments,
-                                        std::size_t index, Offset log_start, Offset log_end);
+                                        std::size_t index, Offset log_start, Offset log_end,
+                                        std::optional<FilePosition> scan_end = {});
 
 // The state of a segment's offset index and time index.
 struct AuditedIndexes {

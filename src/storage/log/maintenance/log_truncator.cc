@@ -1,0 +1,112 @@
+#include "storage/log/maintenance/log_truncator.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace cordwood::storage {
+
+Result<void> LogTruncator::truncate_to(Offset offset) {
+  TRY(context_.lifecycle().check_not_failed());
+  if (offset < Offset{0}) return Error{Errc::invalid, fmt::format("cannot truncate to {}", offset)};
+  return truncate(offset, Extent::from_offset);
+}
+
+Result<void> LogTruncator::truncate_fully_and_start_at(Offset offset) {
+  TRY(context_.lifecycle().check_not_failed());
+  if (offset < Offset{0}) return Error{Errc::invalid, fmt::format("a log cannot start at {}", offset)};
+  return truncate(offset, Extent::whole_log);
+}
+
+Result<void> LogTruncator::truncate(Offset offset, Extent extent) {
+  const auto fail_on_error = [&](Result<void> result) {
+    if (!result && result.error().code != Errc::closed) context_.lifecycle().fail(result.error());
+    return result;
+  };
+  FilesLock files_lock(segments_.locks());
+  {
+    // A failure is recorded under this lock, so that no append reaches a log that is half truncated.
+    AppendLock lock(segments_.locks(), LockHold::across_io);
+    TRY(context_.lifecycle().check_open());
+    TRY(fail_on_error(extent == Extent::whole_log ? remove_all(offset) : remove_from(offset)));
+  }
+  return fail_on_error(ledger_.epochs().save(context_.fs(), context_.directory()));
+}
+
+Result<void> LogTruncator::remove_all(Offset new_start) {
+  segments_.count_truncation();
+  segments_.set_high_watermark(new_start);
+  // Newest first, so that a crash leaves a shorter log and no gap.
+  TRY(deleter_.retire(SegmentList(segments_.list().rbegin(), segments_.list().rend()), {}));
+  const std::shared_ptr<Segment> fresh =
+      TRY(Segment::create(context_.fs(), context_.directory(), new_start, context_.segment_settings(),
+                          context_.clock().now(), Segment::IndexFiles::at_once));
+  segments_.publish({fresh});
+  segments_.set_end({new_start, new_start, FilePosition{0}});
+  TRY(ledger_.epochs().clear());
+  TRY(ledger_.snapshots().truncate_fully(ledger_.producers(), new_start));
+  segments_.set_log_start(new_start);
+  durability_.note_truncation(new_start);
+  ledger_.publish_first_unstable();
+  return context_.fs().sync_directory(context_.directory());
+}
+
+Result<void> LogTruncator::remove_from(Offset offset) {
+  const Offset log_end = segments_.end().offset;
+  // No record is removed, but a leader that appended nothing has left an epoch entry at the end.
+  if (offset >= log_end) return ledger_.epochs().truncate_from_end(log_end);
+  if (segments_.list().front()->base_offset() > offset) return remove_all(offset);
+
+  segments_.count_truncation();
+  // Readers must stop before the bytes are removed.
+  if (segments_.high_watermark() > offset) segments_.set_high_watermark(offset);
+  SegmentList kept = segments_.list();
+  SegmentList deleted;
+  while (kept.back()->base_offset() > offset) {
+    deleted.push_back(kept.back());
+    kept.pop_back();
+  }
+  const std::shared_ptr<Segment> active = kept.back();
+  const FilePosition file_end{active->size().value};
+  if (!deleted.empty()) {
+    segments_.publish(std::move(kept));
+    segments_.set_end({offset, active->base_offset(), file_end});
+    TRY(deleter_.retire(deleted, ledger_.forget_snapshots(deleted)));
+  }
+  const std::optional<BatchInfo> first_removed = TRY(active->find_readable_batch(offset, file_end));
+  segments_.set_end({offset, active->base_offset(), first_removed ? first_removed->position : file_end});
+  TRY(active->truncate_to(offset, context_.clock().now()));
+  TRY(ledger_.epochs().truncate_from_end(offset));
+  durability_.note_truncation(offset);
+  segments_.set_log_start(std::min(segments_.log_start(), offset));
+  TRY(rebuild_producer_state(ledger_.producers(), ledger_.snapshots(), segments_.list(), segments_.log_start(), offset,
+                             context_.clock().now(), Reload::replay));
+  ledger_.producers().on_high_watermark(segments_.high_watermark());
+  ledger_.publish_first_unstable();
+  return {};
+}
+
+Result<void> LogTruncator::advance_log_start(Offset to) {
+  TRY(context_.lifecycle().check_not_failed());
+  AppendLock lock(segments_.locks());
+  if (to > segments_.high_watermark()) {
+    return Error{Errc::out_of_range, fmt::format("{}: start {} lies above the high watermark {}",
+                                                 context_.partition().to_string(), to, segments_.high_watermark())};
+  }
+  Result<void> moved = move_log_start(to);
+  if (!moved) context_.lifecycle().fail(moved.error());
+  return moved;
+}
+
+Result<void> LogTruncator::move_log_start(Offset to) {
+  if (to <= segments_.log_start()) return {};
+  segments_.set_log_start(to);
+  durability_.note_deleted_below(to);
+  Result<void> truncated = ledger_.epochs().truncate_from_start(to);
+  ledger_.producers().on_log_start(to);
+  ledger_.publish_first_unstable();
+  return truncated;
+}
+
+}  // namespace cordwood::storage

@@ -1,0 +1,171 @@
+#include "storage/log/maintenance/retention_enforcer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/segment/open_files.h"
+
+namespace cordwood::storage {
+namespace {
+
+RetentionSegment facts_of(const SegmentList& list, std::size_t index, Offset log_end) {
+  RetentionSegment facts;
+  facts.base_offset = list[index]->base_offset();
+  facts.active = index + 1 == list.size();
+  facts.next_offset = facts.active ? std::max(log_end, facts.base_offset) : list[index + 1]->base_offset();
+  facts.size = list[index]->size();
+  return facts;
+}
+
+Result<void> fill_largest_timestamp(RetentionSegment& facts, const Segment& segment) {
+  facts.largest_timestamp = TRY(segment.max_timestamp()).timestamp;
+  if (facts.largest_timestamp >= TimestampMs{0}) return {};
+  facts.timestamp_source = TimestampSource::file;
+  // A missing segment has no records to keep, and must not hold up the segments after it.
+  facts.largest_timestamp = segment.is_missing() ? TimestampMs{0} : TRY(segment.file_time());
+  return {};
+}
+
+}  // namespace
+
+Result<RetentionEnforcer::Finding> RetentionEnforcer::judge(const SegmentList& list, Offset log_end, TimestampMs now,
+                                                            std::vector<RetentionVerdict>* deletable) const {
+  const RetentionLimits limits = RetentionLimits::of(context_.config());
+  const bool has_size_limit = limits.deletes && limits.retention_bytes >= ByteCount{0};
+  RetentionWalk walk(limits, segments_.log_start(), segments_.high_watermark(),
+                     has_size_limit ? total_log_size(list) : ByteCount{0}, now);
+  Finding finding;
+  for (; finding.deletable < list.size(); ++finding.deletable) {
+    RetentionSegment facts = facts_of(list, finding.deletable, log_end);
+    if (walk.needs_timestamp(facts)) TRY(fill_largest_timestamp(facts, *list[finding.deletable]));
+    const RetentionVerdict verdict = walk.judge(facts);
+    if (!verdict.goes) {
+      finding.first_kept = verdict;
+      break;
+    }
+    if (deletable != nullptr) deletable->push_back(verdict);
+  }
+  return finding;
+}
+
+Result<bool> RetentionEnforcer::retention_due(TimestampMs now) {
+  TRY(context_.lifecycle().check_not_failed());
+  const Finding finding = TRY(steps_.missing_files.retry([&] {
+    const Offset log_end = segments_.end().offset;
+    const auto list = segments_.published();
+    return judge(*list, log_end, now, nullptr);
+  }));
+  if (finding.deletable == 0 && finding.first_kept) warn_if_held_up(*finding.first_kept);
+  return finding.deletable > 0;
+}
+
+// The oldest segment holds up all later ones if a future timestamp, the high watermark or a missing roll keeps it.
+void RetentionEnforcer::warn_if_held_up(const RetentionVerdict& oldest) {
+  const bool is_held_up = oldest.hold == RetentionHold::future_timestamp ||
+                          oldest.hold == RetentionHold::above_high_watermark || oldest.awaits_roll();
+  if (!is_held_up) return;
+  const MonotonicNs now = context_.clock().monotonic();
+  {
+    MutexLock lock(mu_);
+    const bool is_repeat = last_warning_.hold == oldest.hold && last_warning_.segment == oldest.segment.base_offset;
+    if (is_repeat && now - last_warning_.at < to_ns(PartitionLog::kComplaintInterval)) return;
+    last_warning_ = {now, oldest.segment.base_offset, oldest.hold};
+  }
+  context_.logger().warn("retention: {}: {}", context_.partition().to_string(), describe(oldest));
+}
+
+// Decides again under the lock, where the list, the end and the configuration cannot change.
+Result<RetentionEnforcer::Deletion> RetentionEnforcer::remove_from_list(TimestampMs now) {
+  AppendLock lock(segments_.locks(), LockHold::across_io);
+  TRY(context_.lifecycle().check_open());
+  Deletion deletion;
+  const Offset log_end = segments_.end().offset;
+  std::size_t count = TRY(judge(segments_.list(), log_end, now, &deletion.verdicts)).deletable;
+  if (count == 0) return deletion;
+  if (count == segments_.list().size()) {
+    const Result<void> rolled = steps_.roller.roll(log_end);
+    if (rolled) {
+      deletion.rolled_to = log_end;
+    } else if (is_shortage(rolled.error())) {
+      // Deleting the other segments frees space. The next check deletes the active one.
+      --count;
+      deletion.verdicts.pop_back();
+    } else {
+      return rolled.error();
+    }
+  }
+  const SegmentList& list = segments_.list();
+  const auto first_kept = list.begin() + static_cast<std::ptrdiff_t>(count);
+  deletion.segments.assign(list.begin(), first_kept);
+  if (count > 0) deleting_from_.store(list.front()->base_offset());
+  // Readers see the new start before the segments leave the list, so none of them looks for a deleted offset.
+  TRY(steps_.truncator.move_log_start((*first_kept)->base_offset()));
+  segments_.publish(SegmentList(first_kept, list.end()));
+  deletion.snapshots = ledger_.forget_snapshots(deletion.segments);
+  return deletion;
+}
+
+Result<RetentionEnforcer::Deletion> RetentionEnforcer::delete_segments(TimestampMs now) {
+  FilesLock files_lock(segments_.locks());
+  Deletion deletion = TRY(remove_from_list(now));
+  if (deletion.segments.empty()) return deletion;
+  // Only the name of the first segment tells where the log starts, and that of an empty one where it ends.
+  if (deletion.rolled_to) TRY(context_.fs().sync_directory(context_.directory()));
+  TRY(steps_.deleter.retire(deletion.segments, deletion.snapshots));
+  TRY(context_.fs().sync_directory(context_.directory()));
+  deleting_from_.store(kNotDeleting);
+  return deletion;
+}
+
+Result<std::vector<RetentionVerdict>> RetentionEnforcer::apply_retention(TimestampMs now) {
+  TRY(context_.lifecycle().check_not_failed());
+  const auto tried_on = segments_.published();
+  Result<Deletion> deletion = delete_segments(now);
+  if (!deletion) {
+    const Error& why = deletion.error();
+    {
+      AppendLock lock(segments_.locks());
+      if (steps_.missing_files.survives(why, tried_on) || why.code == Errc::closed || is_out_of_descriptors(why)) {
+        return why;
+      }
+      context_.lifecycle().fail(why);
+    }
+    context_.listeners().notify_failure(why);
+    return why;
+  }
+  if (deletion->rolled_to) context_.listeners().notify_roll(*deletion->rolled_to);
+  for (const RetentionVerdict& verdict : deletion->verdicts) {
+    context_.logger().info("retention: {}: {}", context_.partition().to_string(), describe(verdict));
+  }
+  if (!deletion->segments.empty()) {
+    context_.logger().info("retention: {} now starts at offset {}", context_.partition().to_string(),
+                           segments_.log_start());
+  }
+  return std::move(deletion->verdicts);
+}
+
+Result<std::vector<RetentionVerdict>> RetentionEnforcer::explain_retention(TimestampMs now) const {
+  return steps_.missing_files.retry([&]() -> Result<std::vector<RetentionVerdict>> {
+    const Offset log_end = segments_.end().offset;
+    const auto list = segments_.published();
+    RetentionWalk walk(RetentionLimits::of(context_.config()), segments_.log_start(), segments_.high_watermark(),
+                       total_log_size(*list), now);
+    std::vector<RetentionVerdict> verdicts;
+    for (std::size_t i = 0; i < list->size(); ++i) {
+      const Segment& segment = *(*list)[i];
+      RetentionSegment facts = facts_of(*list, i, log_end);
+      if (facts.size > ByteCount{0} || segment.is_missing()) TRY(fill_largest_timestamp(facts, segment));
+      verdicts.push_back(walk.judge(facts));
+    }
+    return verdicts;
+  });
+}
+
+std::optional<Offset> RetentionEnforcer::first_segment_base() const {
+  const auto list = segments_.published();
+  if (list->empty()) return std::nullopt;
+  // This is the base that a restart would find. Checkpoints leave out a log start that is not above it.
+  return std::min(list->front()->base_offset(), deleting_from_.load());
+}
+
+}  // namespace cordwood::storage

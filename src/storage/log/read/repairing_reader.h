@@ -1,0 +1,42 @@
+// Runs reads and lookups together with the repairs that they need.
+//
+// LogReader and TimeLookup only report problems. This class acts on them in steps of their own: it has transaction
+// indexes verified, continues without missing files, requests index rebuilds and logs corruption.
+// The methods implement those of PartitionLog with the same names. Thread safety: any thread.
+#pragma once
+
+#include <atomic>
+#include <optional>
+#include <string_view>
+
+#include "storage/log/read/log_reader.h"
+#include "storage/log/state/log_context.h"
+#include "storage/log/write/missing_files.h"
+#include "storage/log/write/txn_index_verifier.h"
+
+namespace cordwood::storage {
+
+class RepairingReader {
+ public:
+  RepairingReader(LogContext& context, const LogSegments& segments, TxnIndexVerifier& verifier,
+                  MissingFiles& missing_files)
+      : context_(context), segments_(segments), verifier_(verifier), missing_files_(missing_files) {}
+
+  Result<ReadResult> read(const ReadOptions& options, LookupTrace* trace) EXCLUDES(kFilesLock, kAppendLock);
+  // Repairs nothing. It returns nullopt if there is something to repair or to report.
+  Result<std::optional<ReadResult>> read_if_cached(const ReadOptions& options, LookupTrace* trace) const;
+  Result<std::optional<FoundRecord>> find_by_timestamp(TimestampMs target, LookupTrace* trace) EXCLUDES(kAppendLock);
+  Result<std::optional<FoundRecord>> find_max_timestamp() EXCLUDES(kAppendLock);
+
+ private:
+  Result<ReadResult> read_and_verify(const ReadOptions& options, LookupTrace* trace);
+  void report_corruption(Offset from, std::string_view what);
+
+  LogContext& context_;
+  const LogSegments& segments_;
+  TxnIndexVerifier& verifier_;
+  MissingFiles& missing_files_;
+  std::atomic<bool> reported_corruption_{false};  // It is logged once, because clients keep retrying.
+};
+
+}  // namespace cordwood::storage

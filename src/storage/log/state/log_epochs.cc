@@ -1,0 +1,80 @@
+#include "storage/log/state/log_epochs.h"
+
+#include <utility>
+
+#include "storage/directory_files.h"
+
+namespace cordwood::storage {
+
+LogEpochs::LogEpochs(LeaderEpochCache cache) : cache_(std::move(cache)) {
+  cache_.defer_writes();
+}
+
+std::optional<EpochEntry> LogEpochs::latest() const {
+  MutexLock lock(mu_);
+  return cache_.latest();
+}
+
+std::optional<EpochEntry> LogEpochs::earliest() const {
+  MutexLock lock(mu_);
+  return cache_.earliest();
+}
+
+std::vector<EpochEntry> LogEpochs::entries() const {
+  MutexLock lock(mu_);
+  return cache_.entries();
+}
+
+std::optional<LeaderEpoch> LogEpochs::epoch_of(Offset offset) const {
+  MutexLock lock(mu_);
+  return cache_.epoch_of(offset);
+}
+
+EpochEndOffset LogEpochs::end_offset_for(std::int32_t epoch, const LogSegments& segments) const {
+  // The end is loaded under the lock, so that it cannot include records of an epoch that this call does not see.
+  MutexLock lock(mu_);
+  return cache_.end_offset_for(epoch, segments.end().offset);
+}
+
+Result<void> LogEpochs::assign(LeaderEpoch epoch, Offset start_offset) {
+  if (last_assigned_ && last_assigned_->epoch == epoch && last_assigned_->start_offset <= start_offset) return {};
+  MutexLock lock(mu_);
+  TRY(cache_.assign(epoch, start_offset));
+  last_assigned_ = EpochEntry{epoch, start_offset};
+  return {};
+}
+
+Result<void> LogEpochs::truncate_from_start(Offset start) {
+  last_assigned_.reset();
+  MutexLock lock(mu_);
+  return cache_.truncate_from_start(start);
+}
+
+Result<void> LogEpochs::truncate_from_end(Offset end) {
+  last_assigned_.reset();
+  MutexLock lock(mu_);
+  return cache_.truncate_from_end(end);
+}
+
+Result<void> LogEpochs::clear() {
+  last_assigned_.reset();
+  MutexLock lock(mu_);
+  return cache_.clear();
+}
+
+Result<void> LogEpochs::save(io::FileSystem& fs, const io::Path& directory) {
+  std::vector<EpochEntry> unwritten;
+  std::uint64_t version = 0;
+  {
+    MutexLock lock(mu_);
+    if (!cache_.is_unwritten()) return {};
+    unwritten = cache_.entries();
+    version = cache_.version();
+  }
+  TRY(write_epoch_checkpoint(fs, io::join(directory, kLeaderEpochCheckpoint), unwritten));
+  MutexLock lock(mu_);
+  cache_.mark_written(version);
+  return {};
+}
+
+}  // namespace cordwood::storage

@@ -1,0 +1,45 @@
+// The leader epochs of a log.
+//
+// Changes stay in memory until save(). After a crash the missing entries are found again in the batches after the
+// recovery point, so save() must succeed before the recovery point moves.
+// Thread safety: the queries may be called from any thread, and never wait for the disk or for an append.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "storage/leader_epoch_cache.h"
+#include "storage/log/state/log_locks.h"
+#include "storage/log/state/log_segments.h"
+
+namespace cordwood::storage {
+
+class LogEpochs {
+ public:
+  explicit LogEpochs(LeaderEpochCache cache);
+
+  // These follow the rules of the LeaderEpochCache methods of the same names.
+  std::optional<EpochEntry> latest() const;
+  std::optional<EpochEntry> earliest() const;
+  std::vector<EpochEntry> entries() const;
+  std::optional<LeaderEpoch> epoch_of(Offset offset) const;
+  // The latest epoch ends at the end of `segments`.
+  EpochEndOffset end_offset_for(std::int32_t epoch, const LogSegments& segments) const;
+
+  Result<void> assign(LeaderEpoch epoch, Offset start_offset) REQUIRES(kAppendLock);
+  Result<void> truncate_from_start(Offset start) REQUIRES(kAppendLock);
+  Result<void> truncate_from_end(Offset end) REQUIRES(kAppendLock);
+  Result<void> clear() REQUIRES(kAppendLock);
+
+  // Writes leader-epoch-checkpoint in `directory`, durably, if it is out of date. Errors: io, no_space.
+  Result<void> save(io::FileSystem& fs, const io::Path& directory) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
+
+ private:
+  mutable Mutex mu_;
+  LeaderEpochCache cache_ GUARDED_BY(mu_);
+  // The arguments of the last assign(), if nothing was removed since. Appends in the same epoch then skip `mu_`.
+  std::optional<EpochEntry> last_assigned_ GUARDED_BY(kAppendLock);
+};
+
+}  // namespace cordwood::storage

@@ -1,0 +1,98 @@
+// The segments and offsets of a log, as one writer changes them and as readers see them.
+//
+// When several values change, the writer stores them in this order: the list, the end, the high watermark. A reader
+// loads them in the opposite order. Its end then lies in its list, and its high watermark at or below its end.
+//
+// Thread safety: methods without a lock annotation may be called from any thread. This class owns the log's two locks.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "storage/log/partition_log.h"
+#include "storage/log/state/log_locks.h"
+#include "storage/published.h"
+#include "storage/segment/segment.h"
+
+namespace cordwood::storage {
+
+struct LogEnd {
+  Offset offset;          // the next offset to be assigned
+  Offset segment_base;    // of the active segment
+  FilePosition position;  // after the last whole batch of the active segment
+
+  // Where the batches of `segment` end for a reader that has loaded this value. A segment that was created later has
+  // no batches for that reader.
+  FilePosition position_in(const Segment& segment) const {
+    if (segment.base_offset() == segment_base) return position;
+    return segment.base_offset() > segment_base ? FilePosition{0} : segment.valid_end();
+  }
+};
+
+// The size of all .log files in `list`.
+ByteCount total_log_size(const SegmentList& list);
+
+class LogSegments {
+ public:
+  // `list` must not be empty. The high watermark is clamped to [log_start, end.offset].
+  LogSegments(SegmentList list, const LogEnd& end, Offset log_start, Offset high_watermark);
+
+  LogLocks& locks() const { return locks_; }
+
+  // --- for readers ---
+
+  // Every change publishes a new list, so two results are equal only if nothing changed. Empty after withdraw().
+  std::shared_ptr<const SegmentList> published() const { return published_.load(); }
+  [[gnu::always_inline]] LogEnd end() const { return end_.load(); }
+  Offset log_start() const { return log_start_.load(std::memory_order_acquire); }
+  Offset high_watermark() const { return high_watermark_.load(std::memory_order_acquire); }
+  // `high_watermark` is a value that the caller has just loaded.
+  Offset last_stable(Offset high_watermark) const {
+    const Offset unstable = first_unstable_.load(std::memory_order_acquire);
+    return unstable >= Offset{0} && unstable < high_watermark ? unstable : high_watermark;
+  }
+  // May read the disk, for the largest timestamps.
+  std::vector<SegmentInfo> describe() const;
+
+  // --- for the writer ---
+
+  // Never empty. The reference is valid until the next publish().
+  const SegmentList& list() const REQUIRES(kAppendLock) { return *list_; }
+  Segment& active() const REQUIRES(kAppendLock) { return *list_->back(); }
+  // Whether the active segment has bytes after its last whole batch. Loading after a clean stop leaves them in place.
+  bool has_torn_tail() const REQUIRES(kAppendLock) { return end().position < FilePosition{active().size().value}; }
+
+  // Replaces the list. Readers keep the list that they have loaded.
+  void publish(SegmentList list) REQUIRES(kAppendLock);
+  // Publishes an empty list. The writer's list stays.
+  void withdraw() REQUIRES(kAppendLock);
+  void set_end(const LogEnd& end) REQUIRES(kAppendLock) { end_.store(end); }
+  void set_log_start(Offset offset) REQUIRES(kAppendLock) { log_start_.store(offset, std::memory_order_release); }
+  void set_high_watermark(Offset offset) REQUIRES(kAppendLock) {
+    high_watermark_.store(offset, std::memory_order_release);
+  }
+  // The first offset of the earliest transaction that is open or not replicated. It is raised to the log start.
+  void set_first_unstable(std::optional<Offset> offset) REQUIRES(kAppendLock);
+
+  // The cleaner and the mover compare this number to find out whether bytes that they have read are still valid.
+  std::uint64_t truncations() const REQUIRES(kAppendLock) { return truncations_; }
+  void count_truncation() REQUIRES(kAppendLock) { ++truncations_; }
+
+ private:
+  static constexpr Offset kAllStable{-1};
+
+  PublishedPointer<SegmentList> published_;
+  PublishedValue<LogEnd> end_;
+  std::atomic<Offset> log_start_;
+  std::atomic<Offset> high_watermark_;
+  std::atomic<Offset> first_unstable_{kAllStable};
+
+  mutable LogLocks locks_;
+  std::shared_ptr<const SegmentList> list_ GUARDED_BY(kAppendLock);
+  std::uint64_t truncations_ GUARDED_BY(kAppendLock) = 0;
+};
+
+}  // namespace cordwood::storage

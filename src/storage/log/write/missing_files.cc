@@ -1,0 +1,125 @@
+#include "storage/log/write/missing_files.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "record/builder.h"
+#include "storage/directory_files.h"
+#include "storage/segment/open_files.h"
+#include "storage/segment/segment_file_name.h"
+
+namespace cordwood::storage {
+namespace {
+
+// A batch without records at `offset`. Compaction leaves the same at the end of a log, so that consumers reach the end.
+ByteVector empty_batch_at(Offset offset, std::optional<LeaderEpoch> epoch) {
+  record::BatchBuilder builder({.base_offset = offset, .partition_leader_epoch = epoch ? epoch->value : -1});
+  builder.add(kNoTimestamp, {}, {});
+  const ByteVector batch = builder.build();
+  return record::make_empty_batch(record::BatchView(batch).header());
+}
+
+}  // namespace
+
+Result<bool> MissingFiles::replace_if_lost(SegmentList& list, std::size_t index) {
+  Segment& segment = *list[index];
+  const Segment::Loss loss = TRY(segment.find_loss());
+  if (loss == Segment::Loss::none) return false;
+  if (loss == Segment::Loss::txn_index) {
+    list[index] = segment.without_txn_index();
+    return true;
+  }
+  const Offset last_offset{list[index + 1]->base_offset().value - 1};
+  const bool is_last_with_records =
+      std::ranges::all_of(std::span(list).subspan(index + 1), [](const auto& later) { return later->empty(); });
+  const ByteVector batches =
+      is_last_with_records ? empty_batch_at(last_offset, epochs_.epoch_of(last_offset)) : ByteVector();
+  std::shared_ptr<Segment> stand_in = TRY(segment.make_stand_in(batches, context_.clock().now()));
+  context_.logger().error(
+      "{}: {} was removed while the broker ran. Offsets {} to {} are lost, and consumers skip them. If "
+      "you have a copy of the file, stop the broker and put it back",
+      context_.partition().to_string(), segment.path_of(kLogSuffix), segment.base_offset(), last_offset);
+  segment.mark_missing();
+  list[index] = std::move(stand_in);
+  return true;
+}
+
+Result<bool> MissingFiles::replace_missing() {
+  if (context_.lifecycle().state() >= LogState::renamed) return false;
+  segments_.locks().expect_io();
+  if (!TRY(context_.fs().exists(context_.directory()))) {
+    Error gone{Errc::not_found, fmt::format("{} was removed while the broker ran", context_.directory())};
+    context_.lifecycle().fail(gone);
+    return gone;
+  }
+  bool changed = TRY(roller_.restore_active_file());
+  if (context_.is_metadata_log()) return false;
+  if (TRY(segments_.active().is_log_file_gone())) segments_.active().mark_missing();
+  // Only closed segments are replaced. The name of the new segment also keeps the log end over a restart.
+  if (TRY(segments_.active().find_loss()) != Segment::Loss::none) {
+    TRY(roller_.roll(segments_.end().offset));
+    changed = true;
+  }
+  SegmentList list = segments_.list();
+  Result<bool> replaced = false;
+  // Newest first, so that each stand-in knows whether any records follow it.
+  for (std::size_t i = list.size() - 1; replaced.has_value() && i > 0; --i) {
+    replaced = replace_if_lost(list, i - 1);
+    changed = changed || (replaced.has_value() && *replaced);
+  }
+  if (changed) segments_.publish(std::move(list));
+  if (!replaced) return replaced;
+  return changed;
+}
+
+Result<bool> MissingFiles::prepare_retry(std::shared_ptr<const SegmentList>& failed_on) {
+  AppendLock lock(segments_.locks());  // Waits for a rename of the directory.
+  TRY(context_.lifecycle().check_open());
+  const auto list = segments_.published();
+  if (std::exchange(failed_on, list) != list) return true;
+  return replace_missing();
+}
+
+bool MissingFiles::survives(const Error& why, const std::shared_ptr<const SegmentList>& tried_on) {
+  if (why.code != Errc::not_found) return false;
+  const Result<bool> replaced = replace_missing();
+  if (!replaced) return is_shortage(replaced.error());
+  // Another thread may have replaced the segment first.
+  return *replaced || segments_.published() != tried_on;
+}
+
+Result<void> MissingFiles::check_active_file() {
+  if (TRY(segments_.active().is_log_file_gone())) TRY(replace_missing());
+  return {};
+}
+
+Result<bool> MissingFiles::check_files() {
+  AppendLock lock(segments_.locks());
+  if (context_.lifecycle().is_closed()) return false;
+  return replace_missing();
+}
+
+void MissingFiles::check_recent_appends() {
+  LogLifecycle& lifecycle = context_.lifecycle();
+  const Offset log_end = segments_.end().offset;
+  if (log_end == checked_end_.load(std::memory_order_relaxed) || lifecycle.has_failed()) return;
+  const auto check = [&]() -> Result<void> {
+    // The first check takes no lock, so that appends do not wait for it.
+    const auto list = segments_.published();
+    if (list->empty() || !TRY(list->back()->is_log_file_gone())) return {};
+    AppendLock lock(segments_.locks(), LockHold::across_io);
+    return lifecycle.is_closed() ? Result<void>() : check_active_file();
+  };
+  const Result<void> checked = check();
+  if (checked) {
+    checked_end_.store(log_end, std::memory_order_relaxed);
+  } else if (!is_shortage(checked.error())) {
+    lifecycle.fail(checked.error());
+    context_.listeners().notify_failure(checked.error());
+  }
+}
+
+}  // namespace cordwood::storage
