@@ -152,8 +152,7 @@ class DelayedFetch final : public DelayedOperation {
       return finish(std::move(disk_read->result));
     }
     const storage::PartitionLog& log = *reading.partition->log();
-    Result<std::optional<storage::ReadResult>> cached = std::optional<storage::ReadResult>();
-    if (auto read = log.read(*options)) cached = std::optional(std::move(*read)); else cached = read.error();
+    Result<std::optional<storage::ReadResult>> cached = log.read_if_cached(*options);
     if (!cached) {
       broker_.log_failed(log, cached.error());
       return finish(cached.error());

@@ -140,7 +140,7 @@ std::vector<Partition::Appended> Partition::append_all(std::span<const MutableBy
   return all;
 }
 
-bool Partition::append_may_wait(ByteCount) const { return unwritten_ > 0; }
+bool Partition::append_may_wait(ByteCount size) const { return unwritten_ > 0 || log_->append_may_wait(size); }
 
 std::optional<std::vector<Partition::Appended>> Partition::try_append_all(std::span<const MutableBytesView> batches,
                                                                           storage::AppendOrigin origin) {

@@ -57,6 +57,24 @@ TEST_F(PartitionTest, IsLedByNobodyBeforeTheMetadataSaysSo) {
   EXPECT_EQ(append().code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
 }
 
+TEST_F(PartitionTest, NoAppendOvertakesQueuedOnes) {
+  ASSERT_TRUE(partition_->apply(led_by(kUs, 0)));
+  ASSERT_EQ(append().base_offset, Offset{0});
+  ByteVector bytes = batch();
+  const std::vector<MutableBytesView> batches{bytes};
+  ASSERT_EQ(partition_->try_append_all(batches, storage::AppendOrigin::client).value().at(0).base_offset, Offset{1});
+
+  ByteVector queued = batch();
+  std::vector<Partition::Appended> results;
+  partition_->queue_appends({queued}, storage::AppendOrigin::client,
+                            [&](std::vector<Partition::Appended> all) { results = std::move(all); });
+  EXPECT_FALSE(partition_->try_append_all(batches, storage::AppendOrigin::client));
+  EXPECT_EQ(append().base_offset, Offset{3}) << "a caller that may wait writes the queue first";
+  EXPECT_EQ(results.at(0).base_offset, Offset{2});
+  partition_->write_queued();
+  EXPECT_EQ(partition_->try_append_all(batches, storage::AppendOrigin::client).value().at(0).base_offset, Offset{4});
+}
+
 TEST_F(PartitionTest, LeaderAppendsAndLiftsTheHighWatermark) {
   ASSERT_TRUE(partition_->apply(led_by(kUs, 4)));
   EXPECT_EQ(partition_->leadership().leader_epoch, 4);
