@@ -213,7 +213,7 @@ void LogAppender::finish(AppendResult& result, Offset active_base, DueFlush due_
   }
   if (due_flush == DueFlush::by_caller || !result.flush_to) return;
   const Offset flush_to = *std::exchange(result.flush_to, std::nullopt);
-  if (const Result<void> flushed = steps_.flusher.flush(flush_to, FlushScope::everything); !flushed) {
+  if (const Result<void> flushed = steps_.flusher.flush_and_report(flush_to, FlushScope::everything); !flushed) {
     const bool rolled = result.rolled;
     result = storage_error(flushed.error());
     result.rolled = rolled;

@@ -1,6 +1,7 @@
 #include "storage/log/write/log_appender.h"
 
 #include <cerrno>
+#include <vector>
 
 #include "storage/log/log_parts_testing.h"
 
@@ -19,6 +20,18 @@ TEST_F(LogAppenderTest, AFullDiskLeavesTheLogOpenAndAnyOtherErrorFailsIt) {
   EXPECT_EQ(add().error.value().code, Errc::io);
   EXPECT_EQ(add().error.value().code, Errc::closed);
   EXPECT_EQ(end(), Offset{2});
+}
+
+TEST_F(LogAppenderTest, AFailedFlushByTheAppendIsReportedOnce) {
+  options.config.flush_messages = 1;
+  load();
+  add();
+  std::vector<Errc> failures;
+  log->context.listeners().on_failure([&](const Error& why) { failures.push_back(why.code); });
+  disk.arm({.counted = io::FileCall::sync, .fail_at = 1});
+  EXPECT_EQ(add().error.value().code, Errc::io);
+  EXPECT_EQ(add().error.value().code, Errc::closed);
+  EXPECT_EQ(failures, std::vector{Errc::io});
 }
 
 TEST_F(LogAppenderTest, ADuplicateWaitsForTheFlushOfTheOriginal) {
