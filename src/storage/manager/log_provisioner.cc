@@ -186,9 +186,11 @@ Result<void> LogProvisioner::relocate(const TopicPartition& partition, std::size
   const MutexLock lock(mu_);
   const std::optional<RegisteredLog> entry = deps_.registry.find_entry(partition);
   if (!entry) return Error{Errc::not_found, fmt::format("no log of {}", partition.to_string())};
-  if (deps_.registry.is_shutting_down() || deps_.directories.is_offline(to)) {
+  const auto check_target = [&]() -> Result<void> {
+    if (!deps_.registry.is_shutting_down() && !deps_.directories.is_offline(to)) return {};
     return Error{Errc::closed, fmt::format("{} is offline", deps_.directories.path(to))};
-  }
+  };
+  TRY(check_target());
   const std::size_t from = entry->directory;
   const io::Path target = io::join(deps_.directories.path(to), partition.to_string());
   const io::Path old_files = deleted_path(from, partition);
@@ -200,8 +202,10 @@ Result<void> LogProvisioner::relocate(const TopicPartition& partition, std::size
   if (moved) {
     // An earlier log with this name may have left an entry in the cleaner's checkpoint there.
     deps_.cleaner.truncated(partition, to, Offset{0});
-    moved = entry->log->move_into(copy, target, old_files, kMaxCopyLag);
+    // The two writes above return no error if the target has gone offline, and its files may then lack the log start.
+    moved = check_target();
   }
+  if (moved) moved = entry->log->move_into(copy, target, old_files, kMaxCopyLag);
   if (moved) deps_.registry.set_directory(partition, to);
   deps_.checkpoints.set_incoming(std::nullopt);
   if (moved) deps_.cleaner.moved(partition, from, to);

@@ -4,6 +4,7 @@
 #include <thread>
 #include <vector>
 
+#include "storage/manager/log_move.h"
 #include "storage/manager/manager_testing.h"
 
 namespace cordwood::storage::log_provisioner_test {
@@ -53,6 +54,41 @@ TEST(LogProvisioner, ALogWhoseDirectoryFailsDuringItsCreationIsNotServed) {
   test.fs.before_each_call(nullptr);
   EXPECT_FALSE(test.registry.find(partition_of("t")));
   EXPECT_FALSE(test.exists("/d1/t-0"));
+}
+
+// Moves the log t-0 from /d0 to /d1, and takes /d1 offline during the first rename whose subject contains `trigger`.
+Result<void> relocate_while_target_fails(Provisioning& test, PartitionLog& log, const std::string& trigger) {
+  test.checkpoints.enable();
+  LogCopy copy;
+  copy.directory = "/d1/t-0.0123456789abcdef0123456789abcdef-future";
+  TRY(log.copy_into(copy, ByteCount{1 * MiB}));
+  test.fs.before_each_call([&](io::FileCall call, const std::string& subject) {
+    if (call != io::FileCall::rename || !subject.contains(trigger)) return;
+    test.directories->mark_offline(1, Error{Errc::io, "another log failed"});
+  });
+  Result<void> moved = test.provisioner.relocate(log.partition(), 1, copy);
+  test.fs.before_each_call(nullptr);
+  EXPECT_TRUE(test.directories->is_offline(1));
+  return moved;
+}
+
+TEST(LogProvisioner, ALogStaysIfItsTargetFailsBeforeTheMove) {
+  Provisioning test;
+  const auto log = test.create("t").value();
+  ASSERT_FALSE(relocate_while_target_fails(test, *log, "/d1/replication-offset-checkpoint"));
+  EXPECT_EQ(log->directory(), "/d0/t-0");
+  EXPECT_EQ(test.registry.directory_of(log->partition()), 0u);
+  EXPECT_TRUE(log->flush());
+}
+
+TEST(LogProvisioner, ALogIsClosedIfItsTargetFailsDuringTheMove) {
+  Provisioning test;
+  const auto log = test.create("t").value();
+  // The move succeeds, so that the broker records where the log's files are.
+  ASSERT_TRUE(relocate_while_target_fails(test, *log, "-future"));
+  EXPECT_FALSE(test.registry.find(log->partition()));
+  EXPECT_EQ(test.registry.count_in(0) + test.registry.count_in(1), 0u);
+  EXPECT_FALSE(log->flush());
 }
 
 TEST(LogProvisioner, ALateRemovalDoesNotHitANewLogWithTheSameName) {

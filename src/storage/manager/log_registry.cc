@@ -59,12 +59,21 @@ std::optional<RegisteredLog> LogRegistry::take(const TopicPartition& partition) 
 }
 
 void LogRegistry::set_directory(const TopicPartition& partition, std::size_t directory) {
-  const std::unique_lock lock(mu_);
-  const auto it = logs_.find(partition);
-  if (it == logs_.end()) return;
-  --directories_[it->second.directory].log_count;
-  ++directories_[directory].log_count;
-  it->second.directory = directory;
+  std::shared_ptr<PartitionLog> evicted;
+  {
+    const std::unique_lock lock(mu_);
+    const auto it = logs_.find(partition);
+    if (it == logs_.end()) return;
+    --directories_[it->second.directory].log_count;
+    if (!directories_[directory].is_evicted) {
+      ++directories_[directory].log_count;
+      it->second.directory = directory;
+      return;
+    }
+    evicted = std::move(it->second.log);
+    logs_.erase(it);
+  }
+  evicted->close_abruptly();
 }
 
 void LogRegistry::evict(std::size_t directory) {

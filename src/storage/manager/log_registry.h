@@ -47,7 +47,8 @@ class LogRegistry {
   [[nodiscard]] bool add(const RegisteredLog& entry);
   // Removes the log from the table without closing it.
   std::optional<RegisteredLog> take(const TopicPartition& partition);
-  // Records that the log has moved. Does nothing if the log is not in the table.
+  // Records that the log has moved. Does nothing if the log is not in the table. If `directory` was evicted, the log is
+  // removed and closed like the other logs in it.
   void set_directory(const TopicPartition& partition, std::size_t directory);
   // Removes the logs of a failed directory, closes them without flushing, and rejects logs in it from then on.
   // Closing waits for appends in progress.
