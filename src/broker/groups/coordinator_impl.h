@@ -11,7 +11,7 @@
 #include "base/mutex.h"
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
-#include "broker/groups/group.h"
+#include "broker/groups/classic/group.h"
 #include "broker/groups/preserved_groups.h"
 #include "broker/groups/record_codec.h"
 #include "broker/replication/partition.h"

@@ -1,4 +1,4 @@
-#include "broker/groups/group.h"
+#include "broker/groups/classic/group.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-// broker/groups/group.h — one classic group: its members, its state, and the rules that need no I/O.
+// broker/groups/classic/group.h — one classic group: its members, its state, and the rules that need no I/O.
 //
 // Follows Kafka's classic group protocol (JoinGroup, SyncGroup, Heartbeat, LeaveGroup; KIP-345 static members). What is
 // persisted is what GroupMetadataValue holds; all else (who waits, deadlines, pending ids) is of this process only.
