@@ -10,6 +10,7 @@ find_package(Python3 COMPONENTS Interpreter REQUIRED)
 # The fields of every record that can be printed, as tables.
 set(broker ${CMAKE_SOURCE_DIR}/src/broker)
 set(records ${CMAKE_CURRENT_SOURCE_DIR}/records)
+set(consumer_protocol ${CMAKE_SOURCE_DIR}/src/protocol/consumer/consumer_protocol.schema)
 set(descriptions ${CMAKE_BINARY_DIR}/generated/offline/records/message_descriptions.cc)
 file(GLOB schemas CONFIGURE_DEPENDS records/*.schema)
 add_custom_command(
@@ -20,8 +21,9 @@ add_custom_command(
           transaction_log_messages=${records}/transaction_log_records.schema
           share_group_state_messages=${records}/share_group_state_records.schema
           remote_log_metadata_messages=${records}/remote_log_metadata_records.schema
-          consumer_protocol_messages=${records}/consumer_protocol.schema
+          consumer_protocol_messages=${consumer_protocol}
   DEPENDS ${schemas} ${broker}/metadata/metadata_records.schema ${broker}/groups/group_records.schema
+          ${consumer_protocol}
           ${CMAKE_SOURCE_DIR}/tools/schema_descriptions.py ${CMAKE_SOURCE_DIR}/tools/schema_language.py
           ${CMAKE_SOURCE_DIR}/tools/schema_compiler.py
   COMMENT "Compiling the descriptions of records"

@@ -4,6 +4,8 @@ cordwood_library(protocol DEPS cordwood_base TEST_DEPS cordwood_protocol_message
 
 file(GLOB schemas CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/schemas/*.schema)
 cordwood_schema(protocol PREFIX protocol/messages NAMESPACE cordwood::protocol NAME message UNITS 4 SCHEMAS ${schemas})
+cordwood_schema(protocol PREFIX protocol/consumer NAMESPACE cordwood::protocol::consumer NAME consumer_message UNITS 1
+                SCHEMAS ${CMAKE_CURRENT_SOURCE_DIR}/consumer/consumer_protocol.schema)
 
 if(CORDWOOD_TESTS)
   add_test(NAME protocol.schema_language COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/schema_language_test.py)

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text/java_order.h"
+#include "protocol/consumer/codec.h"
 #include "protocol/messages/consumer_group_describe.h"
 #include "protocol/messages/delete_groups.h"
 #include "protocol/messages/describe_groups.h"
@@ -59,15 +60,10 @@ std::string GroupPartition::to_string() const {
 }
 
 std::vector<GroupPartition> parse_consumer_assignment(BytesView bytes) {
-  protocol::Decoder decoder(bytes, protocol::Form::classic);
-  (void)decoder.i16();  // version: later ones only add behind
+  auto assigned = protocol::consumer::read_assigned_partitions(bytes);
+  if (!assigned) return {};
   std::vector<GroupPartition> partitions;
-  for (std::int64_t topics = decoder.array_count(); topics > 0; --topics) {
-    std::string topic;
-    decoder.string(topic);
-    for (std::int64_t count = decoder.array_count(); count > 0; --count) partitions.push_back({topic, decoder.i32()});
-  }
-  if (!decoder.ok()) return {};
+  for (TopicPartition& one : *assigned) partitions.push_back({std::move(one.topic), one.partition.value});
   std::ranges::sort(partitions);
   return partitions;
 }

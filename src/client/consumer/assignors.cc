@@ -5,11 +5,10 @@
 
 #include "base/check.h"
 #include "client/consumer/trading.h"
+#include "protocol/consumer/codec.h"
 
 namespace cordwood::client {
 namespace {
-
-constexpr std::int16_t kNewestSubscription = 3;
 
 // Members with an instance id come first, in its order: static members keep their place whatever id they get.
 std::vector<std::string> in_order(const Subscriptions& members) {
@@ -155,40 +154,6 @@ RangeSharing share_ranges(const AlikeTopics& topics, bool racks_matter_anywhere,
   return sharing;
 }
 
-void write_string(ByteWriter& writer, std::string_view text) {
-  writer.i16(static_cast<std::int16_t>(text.size()));
-  writer.text(text);
-}
-
-std::string read_string(ByteReader& reader) {
-  return std::string(as_text(reader.bytes(reader.i16())));
-}
-
-void write_partitions(ByteWriter& writer, const std::vector<TopicPartition>& partitions) {
-  std::map<std::string, std::vector<std::int32_t>> by_topic;
-  for (const TopicPartition& partition : partitions) by_topic[partition.topic].push_back(partition.partition.value);
-  writer.i32(static_cast<std::int32_t>(by_topic.size()));
-  for (const auto& [topic, indexes] : by_topic) {
-    write_string(writer, topic);
-    writer.i32(static_cast<std::int32_t>(indexes.size()));
-    for (std::int32_t index : indexes) writer.i32(index);
-  }
-}
-
-std::vector<TopicPartition> read_partitions(ByteReader& reader) {
-  std::vector<TopicPartition> partitions;
-  std::int32_t topics = reader.i32();
-  for (std::int32_t i = 0; i < topics && reader.ok(); ++i) {
-    std::string topic = read_string(reader);
-    std::int32_t count = reader.i32();
-    for (std::int32_t k = 0; k < count && reader.ok(); ++k) {
-      std::int32_t index = reader.i32();
-      if (reader.ok()) partitions.push_back({topic, {index}});
-    }
-  }
-  return partitions;
-}
-
 // What the eager sticky assignor of Kafka's client tells: partitions and their generation; of the cooperative one, the
 // generation alone.
 void read_sticky_data(BytesView user_data, Subscription& subscription) {
@@ -198,8 +163,8 @@ void read_sticky_data(BytesView user_data, Subscription& subscription) {
     if (subscription.generation < 0) subscription.generation = generation;
     return;
   }
-  ByteReader reader(user_data);
-  std::vector<TopicPartition> owned = read_partitions(reader);
+  protocol::Decoder reader(user_data, protocol::Form::classic);
+  std::vector<TopicPartition> owned = protocol::consumer::read_partition_list(reader);
   const std::int32_t owned_in = reader.i32();
   if (!reader.ok() || reader.remaining() > 0) return;
   subscription.owned = std::move(owned);
@@ -414,62 +379,41 @@ Assignment assign_cooperatively(const PartitionCounts& counts, const Subscriptio
 
 ByteVector encode_subscription(const Subscription& subscription, StickyProtocol protocol) {
   const bool is_eager = protocol == StickyProtocol::eager;
-  ByteWriter writer;
-  writer.i16(kNewestSubscription);
-  std::set<std::string> topics(subscription.topics.begin(), subscription.topics.end());
-  writer.i32(static_cast<std::int32_t>(topics.size()));
-  for (const std::string& topic : topics) write_string(writer, topic);
-  ByteWriter user_data;
-  if (is_eager) write_partitions(user_data, subscription.owned);
-  if (protocol != StickyProtocol::none) user_data.i32(subscription.generation);
-  if (user_data.size() == 0) {
-    writer.i32(-1);
-  } else {
-    writer.i32(static_cast<std::int32_t>(user_data.size()));
-    writer.bytes(user_data.view());
+  protocol::consumer::ConsumerProtocolSubscription message;
+  const std::set<std::string> topics(subscription.topics.begin(), subscription.topics.end());
+  message.topics.assign(topics.begin(), topics.end());
+  if (protocol != StickyProtocol::none) {
+    protocol::Encoder user_data(protocol::Form::classic);
+    if (is_eager) protocol::consumer::write_partition_list(subscription.owned, user_data);
+    user_data.i32(subscription.generation);
+    message.user_data = user_data.take_bytes();
   }
-  write_partitions(writer, is_eager ? std::vector<TopicPartition>() : subscription.owned);
-  writer.i32(subscription.generation);
-  if (subscription.rack.empty()) {
-    writer.i16(-1);
-  } else {
-    write_string(writer, subscription.rack);
-  }
-  return writer.take();
+  if (!is_eager) protocol::consumer::set_owned_partitions(message, subscription.owned);
+  message.generation_id = subscription.generation;
+  if (!subscription.rack.empty()) message.rack_id = subscription.rack;
+  return protocol::consumer::write_subscription(message);
 }
 
 Result<Subscription> decode_subscription(BytesView bytes) {
-  ByteReader reader(bytes);
+  auto message = protocol::consumer::read_subscription(bytes);
+  if (!message) return Error{Errc::corrupt, "a member's subscription does not parse"};
   Subscription subscription;
-  std::int16_t version = reader.i16();
-  std::int32_t topics = reader.i32();
-  for (std::int32_t i = 0; i < topics && reader.ok(); ++i) subscription.topics.push_back(read_string(reader));
-  std::int32_t user_data_size = reader.i32();
-  const BytesView user_data = user_data_size > 0 ? reader.bytes(user_data_size) : BytesView();
-  if (version >= 1) subscription.owned = read_partitions(reader);
-  if (version >= 2) subscription.generation = reader.i32();
-  if (const int rack_size = version >= 3 ? reader.i16() : 0; rack_size > 0)
-    subscription.rack = as_text(reader.bytes(rack_size));
-  if (!reader.ok() || version < 0) return Error{Errc::corrupt, "a member's subscription does not parse"};
-  if (subscription.owned.empty()) read_sticky_data(user_data, subscription);
+  subscription.owned = protocol::consumer::owned_partitions(*message);
+  subscription.topics = std::move(message->topics);
+  subscription.generation = message->generation_id;
+  subscription.rack = message->rack_id.value_or("");
+  if (subscription.owned.empty() && message->user_data) read_sticky_data(*message->user_data, subscription);
   return subscription;
 }
 
 ByteVector encode_assignment(const std::vector<TopicPartition>& partitions) {
-  ByteWriter writer;
-  writer.i16(kNewestSubscription);
-  write_partitions(writer, partitions);
-  writer.i32(-1);  // user data: none
-  return writer.take();
+  return protocol::consumer::write_assignment(partitions);
 }
 
 Result<std::vector<TopicPartition>> decode_assignment(BytesView bytes) {
-  if (bytes.empty()) return std::vector<TopicPartition>();
-  ByteReader reader(bytes);
-  std::int16_t version = reader.i16();
-  std::vector<TopicPartition> partitions = read_partitions(reader);
-  if (!reader.ok() || version < 0) return Error{Errc::corrupt, "the assignment does not parse"};
-  return partitions;
+  auto partitions = protocol::consumer::read_assigned_partitions(bytes);
+  if (!partitions) return Error{Errc::corrupt, "the assignment does not parse"};
+  return std::move(*partitions);
 }
 
 }  // namespace cordwood::client
