@@ -1,418 +1,418 @@
-// Shards, replay and administration; membership.cc has the rebalance protocol, offsets.cc the committed offsets.
 #include "broker/groups/coordinator.h"
 
 #include <algorithm>
-#include <cctype>
+#include <atomic>
+#include <future>
+#include <set>
+#include <span>
+#include <utility>
+#include <variant>
 
-#include "broker/groups/coordinator_impl.h"
-#include "broker/groups/group_replay.h"
-#include "record/builder.h"
-#include "record/record.h"
+#include "broker/broker.h"
+#include "broker/groups/classic/responses.h"
+#include "broker/groups/descriptions.h"
+#include "broker/groups/offsets/deletion.h"
+#include "broker/groups/offsets/offset_commit.h"
+#include "broker/groups/offsets/offset_fetch.h"
+#include "broker/groups/shard/local_shard_log.h"
+#include "broker/groups/shard/shard_table.h"
 
 namespace cordwood::broker::groups {
 
 using protocol::ErrorCode;
 
-PartitionId partition_of(std::string_view group, std::int32_t partitions) {
-  // Java hashes UTF-16 code units. Group ids outside of ASCII are decoded for that.
-  std::uint32_t hash = 0;
-  for (std::size_t i = 0; i < group.size();) {
-    auto byte = static_cast<unsigned char>(group[i]);
-    std::uint32_t code = byte;
-    std::size_t length = 1;
-    if (byte >= 0xf0) {
-      code = byte & 0x07;
-      length = 4;
-    } else if (byte >= 0xe0) {
-      code = byte & 0x0f;
-      length = 3;
-    } else if (byte >= 0xc0) {
-      code = byte & 0x1f;
-      length = 2;
-    }
-    if (i + length > group.size()) {
-      code = 0xfffd;
-      length = 1;
-    } else {
-      for (std::size_t k = 1; k < length; ++k) code = (code << 6) | (static_cast<unsigned char>(group[i + k]) & 0x3f);
-    }
-    i += length;
-    if (code >= 0x10000) {
-      code -= 0x10000;
-      hash = hash * 31 + (0xd800 + (code >> 10));
-      hash = hash * 31 + (0xdc00 + (code & 0x3ff));
-    } else {
-      hash = hash * 31 + code;
-    }
-  }
-  auto value = static_cast<std::int32_t>(hash);
-  if (value == INT32_MIN) value = 0;
-  return {(value < 0 ? -value : value) % partitions};
-}
-
-std::set<TopicPartition> Shard::partitions_with_offsets(const Group& group) const {
-  std::set<TopicPartition> partitions = preserved.undecided_partitions(group.id());
-  for (const auto& entry : group.offsets()) partitions.insert(entry.first);
-  return partitions;
-}
-
-std::shared_ptr<Shard> Coordinator::Impl::shard_of(std::string_view group) {
-  std::shared_lock lock(shards_mu);
-  if (partition_count == 0) return nullptr;
-  auto at = shards.find(partition_of(group, partition_count));
-  return at == shards.end() ? nullptr : at->second;
-}
-
-bool Coordinator::Impl::is_loading() {
-  auto topic = broker.image()->topic(kOffsetsTopic);
-  return topic && std::ranges::any_of(topic->partitions, [&](const auto& entry) { return is_loading(entry.first); });
-}
-
-// Its log is, or it is in the table of partitions and not replayed yet. In this order: it leaves the first for the second.
-bool Coordinator::Impl::is_loading(PartitionId partition) const {
-  if (broker.partitions().is_loading(kOffsetsTopic, partition)) return true;
-  if (!broker.partitions().find(kOffsetsTopic, partition)) return false;
-  std::shared_lock lock(shards_mu);
-  return !shards.contains(partition) && !unreadable.contains(partition);
-}
-
-ErrorCode Coordinator::Impl::why_no_shard(std::string_view group) {
-  PartitionId partition{-1};
-  {
-    std::shared_lock lock(shards_mu);
-    if (partition_count > 0) partition = partition_of(group, partition_count);
-  }
-  // Its shard may have come since it was looked for.
-  const bool comes = partition.value >= 0 && (is_loading(partition) || shard_of(group));
-  return comes ? ErrorCode::COORDINATOR_LOAD_IN_PROGRESS : ErrorCode::NOT_COORDINATOR;
-}
-
-std::vector<std::shared_ptr<Shard>> Coordinator::Impl::all_shards() {
-  std::shared_lock lock(shards_mu);
-  std::vector<std::shared_ptr<Shard>> out;
-  for (const auto& [id, shard] : shards) out.push_back(shard);
-  return out;
-}
-
-void Coordinator::Impl::adopt(const metadata::Image& image) {
-  auto topic = image.topic(kOffsetsTopic);
-  std::vector<std::shared_ptr<Shard>> fresh;
-  {
-    std::shared_lock lock(shards_mu);
-    std::size_t wanted = topic ? topic->partitions.size() : 0;
-    if (wanted == shards.size() && (wanted > 0) == (partition_count > 0)) return;
-  }
-  std::map<PartitionId, std::shared_ptr<Shard>> next;
-  if (topic) {
-    for (const auto& [id, state] : topic->partitions) {
-      if (auto partition = broker.partitions().find({kOffsetsTopic, id})) {
-        std::shared_lock lock(shards_mu);
-        auto at = shards.find(id);
-        if (at != shards.end() && at->second->partition == partition) {
-          next[id] = at->second;
-        } else {
-          next[id] = std::make_shared<Shard>(std::move(partition));
-          fresh.push_back(next[id]);
-        }
-      }
-    }
-  }
-  {
-    // From now on the groups of all partitions are known to be somewhere. Partitions that are added later change nothing before the next
-    // start, as with Kafka: groups that run must not move under their members.
-    std::unique_lock lock(shards_mu);
-    if (!topic) {
-      partition_count = 0;
-    } else if (partition_count == 0) {
-      partition_count = static_cast<std::int32_t>(topic->partitions.size());
-    }
-  }
-  std::set<PartitionId> failed;
-  PreservedGroups to_report;
-  for (auto& shard : fresh) {
-    if (auto loaded = load(*shard, to_report); !loaded) {
-      failed.insert(shard->partition->name().partition);
-      broker.logger().error("groups of {} cannot be loaded and are not served: {}; see cordwood verify {}",
-                            shard->partition->name().to_string(), loaded.error().message(),
-                            shard->partition->log()->directory());
-      std::erase_if(next, [&](const auto& entry) { return entry.second == shard; });
-      shard.reset();
-    }
-  }
-  for (const std::string& warning : to_report.warnings()) broker.logger().warn("{}", warning);
-  {
-    std::unique_lock lock(shards_mu);
-    shards = std::move(next);
-    unreadable = std::move(failed);
-  }
-  for (const auto& shard : fresh) {
-    if (!shard) continue;
-    MutexLock lock(shard->mu);
-    for (auto& [id, group] : shard->groups) {
-      for (auto& [member_id, member] : group.members()) restart_session(shard, group, member);
-    }
-  }
-}
-
-Result<void> Coordinator::Impl::load(Shard& shard, PreservedGroups& to_report) {
-  MutexLock lock(shard.mu);
-  GroupReplay replay;
-  const auto& log = *shard.partition->log();
-  Offset at = log.log_start_offset();
-  const Offset end = log.log_end_offset();
-  while (at < end) {
-    auto read = TRY(log.read({.from = at,
-                              .max_bytes = {4 * MiB},
-                              .at_least_one_batch = true,
-                              .limit = storage::ReadLimit::log_end}));
-    if (read.range.size.value == 0) break;
-    ByteVector bytes(static_cast<std::size_t>(read.range.size.value));
-    std::size_t got = TRY(read.range.source->read_at(read.range.position, bytes));
-    BytesView rest = BytesView(bytes).first(got);
-    while (!rest.empty()) {
-      auto batch = TRY(record::BatchView::parse(rest));
-      rest = rest.subspan(batch.bytes().size());
-      if (!batch.crc_is_valid()) {
-        broker.logger().warn("{}: the batch at offset {} has a wrong checksum and is passed over", log.directory(),
-                             batch.base_offset());
-        at = next(at);
-        continue;
-      }
-      at = next(batch.last_offset());
-      auto header = batch.header();
-      TRY(record::for_each_record(batch, [&](const record::RecordView& record) {
-        if (const Result<void> added = replay.add(&header, record); !added) {
-          broker.logger().warn("{}: record at offset {} is passed over: {}", shard.partition->name().to_string(),
-                               record.offset, added.error().message());
-        }
-        return record::Walk::go_on;
-      }));
-    }
-  }
-  ReplayedGroups replayed = std::move(replay).finish();
-  shard.preserved.add(replayed);
-  to_report.add(replayed);
-  const TimestampMs now = broker.clock().now();
-  for (auto& [id, stored] : replayed.groups) {
-    Group group = stored.metadata ? Group::from_record(id, *stored.metadata, now) : Group(id);
-    if (!stored.metadata) group.set_state(GroupState::empty, now);
-    group.offsets() = std::move(stored.offsets);
-    shard.groups.insert_or_assign(id, std::move(group));
-  }
-  // Members of a loaded group have a session from now on.
-  for (auto& [id, group] : shard.groups) {
-    for (auto& [member_id, member] : group.members()) {
-      member.session_deadline = broker.clock().monotonic() + to_ns(member.session_timeout);
-    }
-  }
-  return {};
-}
-
-ErrorCode Coordinator::Impl::append(Shard& shard, const std::vector<GroupRecord>& records, bool* flush_due) {
-  if (records.empty()) return ErrorCode::NONE;
-  const std::int16_t offset_version = broker.image()->metadata_version() >= 26 ? 4 : 3;
-  // Kafka's coordinators write base sequence 0 with producer id -1 (seen on 4.4.0).
-  record::BatchBuilder builder({.base_sequence = 0});
-  for (const auto& record : records) {
-    EncodedRecord encoded = encode(record, offset_version);
-    builder.add(broker.clock().now(), BytesView(encoded.key),
-                encoded.value ? std::optional<BytesView>(*encoded.value) : std::nullopt);
-  }
-  if (shard.partition->check_leader(-1) != ErrorCode::NONE) return ErrorCode::NOT_COORDINATOR;
-  ByteVector batch = builder.build();
-  auto limit = shard.partition->log()->config().max_message_bytes;
-  if (static_cast<std::int64_t>(batch.size()) > limit.value) return ErrorCode::UNKNOWN_SERVER_ERROR;
-  auto result = shard.partition->append(batch, storage::AppendOrigin::coordinator,
-                                        flush_due == nullptr ? storage::DueFlush::by_append : storage::DueFlush::by_caller);
-  if (flush_due != nullptr) *flush_due = result.flush_to.has_value();
-  switch (result.fault) {
-    case storage::AppendFault::none: return ErrorCode::NONE;
-    case storage::AppendFault::storage_error: return ErrorCode::NOT_COORDINATOR;
-    default: return ErrorCode::UNKNOWN_SERVER_ERROR;
-  }
-}
-
-void Coordinator::Impl::remove_group(Shard& shard, const std::string& id) {
-  auto at = shard.groups.find(id);
-  if (at == shard.groups.end()) return;
-  ++at->second.phase;
-  shard.groups.erase(at);
-}
-
-void Coordinator::Impl::apply(Shard& shard, const OffsetRecord& record) {
-  if (!record.value) {
-    shard.preserved.forget_undecided(record.group, record.partition);
-    auto at = shard.groups.find(record.group);
-    if (at != shard.groups.end()) at->second.offsets().erase(record.partition);
-    return;
-  }
-  auto [at, fresh] = shard.groups.try_emplace(record.group, record.group);
-  if (fresh) at->second.set_state(GroupState::empty, broker.clock().now());
-  at->second.offsets()[record.partition] = to_committed_offset(*record.value);
-}
-
-Coordinator::Coordinator(Broker& broker) : impl_(std::make_shared<Impl>(broker)) {}
-Coordinator::~Coordinator() { stop(); }
-
-Result<void> Coordinator::start() {
-  impl_->adopt(*impl_->broker.image());
-  impl_->arm_expiry();
-  return {};
-}
-
-void Coordinator::stop() { impl_->stopped = true; }
-
-void Coordinator::partition_loaded(const metadata::Image& image) { impl_->adopt(image); }
-
-void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
-  impl_->adopt(*after);
-  std::vector<std::string> gone;
-  for (const auto& [name, topic] : before.topics) {
-    if (!after->topics.contains(name)) gone.push_back(name);
-  }
-  if (gone.empty()) return;
-  for (auto& shard : impl_->all_shards()) {
-    MutexLock lock(shard->mu);
-    std::vector<GroupRecord> records;
-    for (const auto& [id, group] : shard->groups) {
-      for (const TopicPartition& partition : shard->partitions_with_offsets(group)) {
-        if (std::ranges::binary_search(gone, partition.topic)) {  // sorted, because before.topics is a map
-          records.emplace_back(OffsetRecord{id, partition, std::nullopt});
-        }
-      }
-    }
-    if (records.empty()) continue;
-    if (auto error = impl_->append(*shard, records); error != ErrorCode::NONE) {
-      impl_->broker.logger().warn("offsets of deleted topics stay in {}: {}", shard->partition->name().to_string(),
-                                  protocol::name_of(error));
-      continue;
-    }
-    for (const auto& record : records) impl_->apply(*shard, std::get<OffsetRecord>(record));
-  }
-}
-
 namespace {
-bool equals_ignoring_case(std::string_view a, std::string_view b) {
-  return std::ranges::equal(a, b, [](char x, char y) {
-    return std::tolower(static_cast<unsigned char>(x)) == std::tolower(static_cast<unsigned char>(y));
+
+std::shared_ptr<Shard> make_local_shard(Broker& broker, std::shared_ptr<Partition> partition) {
+  const ShardEnvironment environment{broker.clock(), broker.random(), broker.logger(), broker.timers(),
+                                     broker.io_pool()};
+  const ClassicSettings settings{broker.config().group_initial_rebalance_delay_ms,
+                                 static_cast<std::size_t>(broker.config().group_max_size)};
+  return std::make_shared<Shard>(std::make_unique<LocalShardLog>(broker, std::move(partition)), environment, settings);
+}
+
+// Calls `start(done)` and blocks until `done(response)` is called. The request may write to the shards of `groups`.
+template <class Response, class Start>
+Response wait_for_response(const ShardTable& shards, std::span<const std::string> groups, Start start) {
+  Response result;
+  const auto responded = std::make_shared<std::promise<void>>();
+  const std::future<void> response_arrived = responded->get_future();
+  start([&result, responded](Response response) {
+    result = std::move(response);
+    responded->set_value();
+  });
+  for (const std::string& group : groups) {
+    if (const ShardTable::Route route = shards.find(group); route.shard) route.shard->append_queued();
+  }
+  response_arrived.wait();
+  return result;
+}
+
+// A deletion that the broker makes by itself, across all groups of a shard.
+struct Cleanup {
+  std::function<std::vector<GroupRecord>(const GroupStore&)> decide;
+  // Runs under the shard's lock when the write is done, unless there was nothing to delete.
+  std::function<void(const std::string& shard, const std::vector<GroupRecord>&, ErrorCode)> report;
+};
+
+void start_cleanup(Shard& shard, const Cleanup& cleanup, TimestampMs now, PendingResponse done) {
+  shard.run_on_all_groups([&](ShardState& state, Effects& effects) {
+    if (done) effects.responses.push_back(std::move(done));
+    std::vector<GroupRecord> records = cleanup.decide(state.store);
+    if (records.empty()) return;
+    Write write = state.store.apply(std::move(records), now);
+    write.done = [report = cleanup.report, name = shard.name()](const std::vector<GroupRecord>& written,
+                                                                ErrorCode error,
+                                                                Effects&) { report(name, written, error); };
+    effects.writes.push_back(std::move(write));
   });
 }
-bool passes(const std::vector<std::string>& filter, std::string_view value) {
-  return filter.empty() || std::ranges::any_of(filter, [&](const auto& f) { return equals_ignoring_case(f, value); });
+
+// Cleans all shards and blocks until their writes are done.
+void run_cleanup(const ShardTable& shards, const Cleanup& cleanup, TimestampMs now) {
+  for (const std::shared_ptr<Shard>& shard : shards.active_shards()) {
+    const auto written = std::make_shared<std::promise<void>>();
+    const std::future<void> write_done = written->get_future();
+    start_cleanup(*shard, cleanup, now, [written](ErrorCode) { written->set_value(); });
+    shard->append_queued();
+    write_done.wait();
+  }
 }
+
+// `expired`, if given, counts the offsets that were removed.
+Cleanup expiry_cleanup(const Broker& broker, std::size_t* expired) {
+  const DurationMs retention{broker.config().offsets_retention_minutes * 60'000};
+  Cleanup cleanup;
+  cleanup.decide = [now = broker.clock().now(), retention](const GroupStore& store) {
+    return decide_expiry(store, now, retention);
+  };
+  cleanup.report = [&logger = broker.logger(), expired](const std::string& shard,
+                                                        const std::vector<GroupRecord>& records, ErrorCode error) {
+    if (error != ErrorCode::NONE) return logger.warn("expired offsets of {} stay: {}", shard, protocol::name_of(error));
+    for (const GroupRecord& record : records) {
+      const auto* offset = std::get_if<OffsetRecord>(&record);
+      if (offset == nullptr) continue;
+      logger.info("offset of group {} for {} expired and was removed", offset->group, offset->partition.to_string());
+      if (expired != nullptr) ++*expired;
+    }
+  };
+  return cleanup;
+}
+
+// The timer only starts the writes, so a slow disk does not delay other timers.
+void schedule_offset_expiry(Broker& broker, const std::shared_ptr<ShardTable>& table) {
+  const MonotonicNs deadline = broker.clock().monotonic() + to_ns(broker.config().offsets_retention_check_interval_ms);
+  broker.timers().schedule(deadline, [&broker, weak = std::weak_ptr(table)] {
+    const std::shared_ptr<ShardTable> shards = weak.lock();
+    if (!shards || shards->is_stopped()) return;
+    const Cleanup expiry = expiry_cleanup(broker, nullptr);
+    for (const auto& shard : shards->active_shards()) start_cleanup(*shard, expiry, broker.clock().now(), nullptr);
+    schedule_offset_expiry(broker, shards);
+  });
+}
+
+// Calls `visit` for every group. A shard's lock is released after every few groups, so that requests barely wait.
+void visit_all_groups(const ShardTable& shards, const std::function<void(const GroupStore&, const Group&)>& visit) {
+  constexpr std::size_t kGroupsPerLock = 16;
+  for (const std::shared_ptr<Shard>& shard : shards.active_shards()) {
+    std::optional<std::string> last_id;
+    const auto visit_some = [&](const GroupStore& store) {
+      auto next = last_id ? store.groups().upper_bound(*last_id) : store.groups().begin();
+      for (std::size_t i = 0; i < kGroupsPerLock && next != store.groups().end(); ++i, ++next) {
+        visit(store, next->second);
+        last_id = next->first;
+      }
+      return next != store.groups().end();
+    };
+    for (bool has_more = true; has_more;) has_more = shard->read(visit_some);
+  }
+}
+
 }  // namespace
 
-protocol::ListGroupsResponse Coordinator::list(const protocol::ListGroupsRequest& request) {
-  protocol::ListGroupsResponse response;
-  if (!passes(request.types_filter, "classic")) return response;
-  if (impl_->is_loading()) {
-    response.error_code = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
-    return response;
+Coordinator::Coordinator(Broker& broker)
+    : broker_(broker),
+      shards_(std::make_shared<ShardTable>(
+          broker.partitions(),
+          [&broker](std::shared_ptr<Partition> partition) { return make_local_shard(broker, std::move(partition)); },
+          broker.logger())) {}
+
+Coordinator::~Coordinator() {
+  stop();
+}
+
+Result<void> Coordinator::start() {
+  shards_->follow(*broker_.image());
+  schedule_offset_expiry(broker_, shards_);
+  return {};
+}
+
+void Coordinator::stop() {
+  shards_->stop();
+}
+
+void Coordinator::partition_loaded(const metadata::Image& image) {
+  shards_->follow(image);
+}
+
+void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
+  shards_->follow(*after);
+  std::set<std::string> deleted_topics;
+  for (const auto& [name, topic] : before.topics) {
+    if (!after->topics.contains(name)) deleted_topics.insert(name);
   }
-  for (auto& shard : impl_->all_shards()) {
-    MutexLock lock(shard->mu);
-    for (const auto& [id, group] : shard->groups) {
-      if (!passes(request.states_filter, to_string(group.state()))) continue;
-      protocol::ListGroupsResponse::Group entry;
-      entry.group_id = id;
-      entry.protocol_type = group.protocol_type();
-      entry.group_state = to_string(group.state());
-      entry.group_type = "classic";
-      response.groups.push_back(std::move(entry));
+  if (deleted_topics.empty()) return;
+  Cleanup cleanup;
+  cleanup.decide = [&](const GroupStore& store) { return decide_topic_deletion(store, deleted_topics); };
+  cleanup.report = [this](const std::string& shard, const std::vector<GroupRecord>&, ErrorCode error) {
+    if (error == ErrorCode::NONE) return;
+    broker_.logger().warn("offsets of deleted topics stay in {}: {}", shard, protocol::name_of(error));
+  };
+  // The controller waits for this, so that a new topic of the same name cannot inherit the offsets after a crash.
+  run_cleanup(*shards_, cleanup, broker_.clock().now());
+}
+
+std::size_t Coordinator::expire() {
+  std::size_t expired = 0;
+  run_cleanup(*shards_, expiry_cleanup(broker_, &expired), broker_.clock().now());
+  return expired;
+}
+
+void Coordinator::join(const protocol::JoinGroupRequest& request, const Caller& caller, JoinDone done) {
+  if (request.group_id.empty()) return done(join_error(ErrorCode::INVALID_GROUP_ID));
+  if (request.session_timeout_ms < broker_.config().group_min_session_timeout_ms.value ||
+      request.session_timeout_ms > broker_.config().group_max_session_timeout_ms.value) {
+    return done(join_error(ErrorCode::INVALID_SESSION_TIMEOUT));
+  }
+  const ShardTable::Route route = shards_->find(request.group_id);
+  if (!route.shard) return done(join_error(route.error));
+  route.shard->run(request.group_id, [&](ShardState& state, Effects& effects) {
+    state.classic.join(request, caller, std::move(done), effects);
+  });
+}
+
+void Coordinator::sync(const protocol::SyncGroupRequest& request, const Caller& caller, SyncDone done) {
+  if (caller.version >= 5 && (!request.protocol_type || !request.protocol_name)) {
+    return done(sync_error(ErrorCode::INCONSISTENT_GROUP_PROTOCOL));
+  }
+  if (request.group_id.empty()) return done(sync_error(ErrorCode::INVALID_GROUP_ID));
+  const ShardTable::Route route = shards_->find(request.group_id);
+  if (!route.shard) return done(sync_error(route.error));
+  route.shard->run(request.group_id,
+                   [&](ShardState& state, Effects& effects) { state.classic.sync(request, std::move(done), effects); });
+}
+
+protocol::HeartbeatResponse Coordinator::heartbeat(const protocol::HeartbeatRequest& request) {
+  if (request.group_id.empty()) return {.error_code = ErrorCode::INVALID_GROUP_ID};
+  const ShardTable::Route route = shards_->find(request.group_id);
+  // A member must not leave its group just because the group is still loading.
+  if (route.error == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS) return {};
+  if (!route.shard) return {.error_code = route.error};
+  protocol::HeartbeatResponse response;
+  route.shard->run(request.group_id, [&](ShardState& state, Effects& effects) {
+    response.error_code = state.classic.heartbeat(request, effects);
+  });
+  return response;
+}
+
+void Coordinator::async_leave(const protocol::LeaveGroupRequest& request, const Caller& caller,
+                              std::function<void(protocol::LeaveGroupResponse)> done) {
+  if (request.group_id.empty()) return done({.error_code = ErrorCode::INVALID_GROUP_ID});
+  const ShardTable::Route route = shards_->find(request.group_id);
+  if (!route.shard) return done({.error_code = route.error});
+  route.shard->run(request.group_id, [&](ShardState& state, Effects& effects) {
+    protocol::LeaveGroupResponse response = state.classic.leave(request, caller, effects);
+    // The members have left even if the write fails.
+    effects.responses.emplace_back(
+        [done = std::move(done), response = std::move(response)](ErrorCode) mutable { done(std::move(response)); });
+  });
+}
+
+void Coordinator::async_commit(const protocol::OffsetCommitRequest& request, const Caller& caller,
+                               std::function<void(protocol::OffsetCommitResponse)> done) {
+  const TimestampMs now = broker_.clock().now();
+  CommitDecision decision = decide_committed_partitions(request, caller.version, *broker_.image(),
+                                                        broker_.config().offset_metadata_max_bytes, now);
+  const ShardTable::Route route = shards_->find(request.group_id);
+  if (!route.shard) {
+    fail_all_partitions(decision.response, route.error);
+    return done(std::move(decision.response));
+  }
+  route.shard->run(request.group_id, [&](ShardState& state, Effects& effects) {
+    if (const ErrorCode error = check_committer(state.store, request, caller.version); error != ErrorCode::NONE) {
+      fail_all_partitions(decision.response, error);
+    } else {
+      state.classic.keep_alive(request.group_id, request.member_id, effects);
+      if (!decision.records.empty()) effects.writes.push_back(state.store.apply(std::move(decision.records), now));
     }
+    effects.responses.emplace_back(
+        [done = std::move(done), response = std::move(decision.response)](ErrorCode write_error) mutable {
+          if (write_error != ErrorCode::NONE) fail_accepted_partitions(response, write_error);
+          done(std::move(response));
+        });
+  });
+}
+
+void Coordinator::async_delete_offsets(const protocol::OffsetDeleteRequest& request,
+                                       std::function<void(protocol::OffsetDeleteResponse)> done) {
+  const auto image = broker_.image();
+  const ShardTable::Route route = shards_->find(request.group_id);
+  if (!route.shard) return done({.error_code = route.error});
+  route.shard->run(request.group_id, [&](ShardState& state, Effects& effects) {
+    OffsetDeletion deletion = decide_offset_deletion(state.store, request, *image);
+    if (!deletion.records.empty()) {
+      effects.writes.push_back(state.store.apply(std::move(deletion.records), broker_.clock().now()));
+    }
+    effects.responses.emplace_back(
+        [done = std::move(done), response = std::move(deletion.response)](ErrorCode write_error) mutable {
+          if (write_error != ErrorCode::NONE) response.error_code = write_error;
+          done(std::move(response));
+        });
+  });
+}
+
+void Coordinator::async_delete_groups(const protocol::DeleteGroupsRequest& request,
+                                      std::function<void(protocol::DeleteGroupsResponse)> done) {
+  // Each shard fills in its own results, possibly on another thread, and the last one to finish responds.
+  struct Gathered {
+    protocol::DeleteGroupsResponse response;
+    std::function<void(protocol::DeleteGroupsResponse)> done;
+    std::atomic<std::size_t> unfinished = 1;  // the 1 stands for the loop that starts the deletions
+
+    void finish_one() {
+      if (--unfinished == 0) done(std::move(response));
+    }
+  };
+  const auto gathered = std::make_shared<Gathered>();
+  gathered->done = std::move(done);
+  std::set<std::string_view> seen;
+  for (const std::string& id : request.groups_names) {
+    if (seen.insert(id).second) gathered->response.results.emplace_back().group_id = id;
+  }
+  for (auto& result : gathered->response.results) {
+    const ShardTable::Route route = shards_->find(result.group_id);
+    result.error_code = route.error;
+    if (!route.shard) continue;
+    ++gathered->unfinished;
+    route.shard->run(result.group_id, [&](ShardState& state, Effects& effects) {
+      if (const std::optional<UnservedType> type = state.store.preserved().unserved_type(result.group_id)) {
+        broker_.logger().warn("group {} was not deleted: Cordwood does not serve {} groups; delete it under Kafka",
+                              result.group_id, to_string(*type));
+      }
+      GroupDeletion deletion = decide_group_deletion(state.store, result.group_id);
+      result.error_code = deletion.error;
+      if (!deletion.records.empty()) {
+        effects.writes.push_back(state.store.apply(std::move(deletion.records), broker_.clock().now()));
+      }
+      effects.responses.emplace_back([gathered, &result](ErrorCode write_error) {
+        if (write_error != ErrorCode::NONE) result.error_code = write_error;
+        gathered->finish_one();
+      });
+    });
+  }
+  gathered->finish_one();
+}
+
+protocol::LeaveGroupResponse Coordinator::leave(const protocol::LeaveGroupRequest& request, const Caller& caller) {
+  return wait_for_response<protocol::LeaveGroupResponse>(
+      *shards_, {&request.group_id, 1}, [&](auto done) { async_leave(request, caller, std::move(done)); });
+}
+
+protocol::OffsetCommitResponse Coordinator::commit(const protocol::OffsetCommitRequest& request, const Caller& caller,
+                                                   std::shared_ptr<Partition>* /*waits_for*/) {
+  return wait_for_response<protocol::OffsetCommitResponse>(
+      *shards_, {&request.group_id, 1}, [&](auto done) { async_commit(request, caller, std::move(done)); });
+}
+
+protocol::OffsetDeleteResponse Coordinator::delete_offsets(const protocol::OffsetDeleteRequest& request) {
+  return wait_for_response<protocol::OffsetDeleteResponse>(
+      *shards_, {&request.group_id, 1}, [&](auto done) { async_delete_offsets(request, std::move(done)); });
+}
+
+protocol::DeleteGroupsResponse Coordinator::delete_groups(const protocol::DeleteGroupsRequest& request) {
+  return wait_for_response<protocol::DeleteGroupsResponse>(
+      *shards_, request.groups_names, [&](auto done) { async_delete_groups(request, std::move(done)); });
+}
+
+protocol::OffsetFetchResponse Coordinator::fetch(const protocol::OffsetFetchRequest& request, const Caller& caller) {
+  if (caller.version < 8) {
+    const ShardTable::Route route = shards_->find(request.group_id);
+    if (!route.shard) return single_group_error(request, caller.version, route.error);
+    return route.shard->read([&](const GroupStore& store) { return fetch_single_group(store.offsets(), request); });
+  }
+  const auto image = broker_.image();
+  protocol::OffsetFetchResponse response;
+  for (const auto& group : request.groups) {
+    const ShardTable::Route route = shards_->find(group.group_id);
+    if (!route.shard) {
+      response.groups.push_back({.group_id = group.group_id, .error_code = route.error});
+      continue;
+    }
+    response.groups.push_back(route.shard->read(
+        [&](const GroupStore& store) { return fetch_listed_group(store.offsets(), group, caller.version, *image); }));
+  }
+  return response;
+}
+
+protocol::ListGroupsResponse Coordinator::list(const protocol::ListGroupsRequest& request) {
+  if (!matches_list_filter(request.types_filter, "classic")) return {};
+  if (shards_->is_loading(*broker_.image())) return {.error_code = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS};
+  protocol::ListGroupsResponse response;
+  for (const std::shared_ptr<Shard>& shard : shards_->active_shards()) {
+    shard->read([&](const GroupStore& store) { list_groups(store, request.states_filter, response); });
   }
   return response;
 }
 
 protocol::DescribeGroupsResponse Coordinator::describe(const protocol::DescribeGroupsRequest& request,
                                                        const Caller& caller) {
-  constexpr std::int32_t kAllGroupOperations = 3400;  // what Kafka answers without an authorizer (seen on 4.4.0)
+  constexpr std::int32_t kAllGroupOperations = 3400;  // as returned by Kafka 4.4.0 without an authorizer
   protocol::DescribeGroupsResponse response;
-  for (const auto& id : request.groups) {
-    protocol::DescribeGroupsResponse::Group entry;
+  for (const std::string& id : request.groups) {
+    auto& entry = response.groups.emplace_back();
     entry.group_id = id;
     if (request.include_authorized_operations) entry.authorized_operations = kAllGroupOperations;
-    auto shard = impl_->shard_of(id);
-    if (!shard) {
-      entry.error_code = impl_->why_no_shard(id);
-      response.groups.push_back(std::move(entry));
-      continue;
-    }
-    MutexLock lock(shard->mu);
-    auto at = shard->groups.find(id);
-    if (at == shard->groups.end()) {
-      entry.group_state = to_string(GroupState::dead);
-      if (caller.version >= 6) {
-        entry.error_code = ErrorCode::GROUP_ID_NOT_FOUND;
-        entry.error_message = fmt::format("Group {} not found.", id);
-      }
-      response.groups.push_back(std::move(entry));
-      continue;
-    }
-    const Group& group = at->second;
-    const bool stable = group.state() == GroupState::stable;
-    entry.group_state = to_string(group.state());
-    entry.protocol_type = group.protocol_type();
-    if (stable) entry.protocol_data = group.protocol().value_or("");
-    for (const auto& [member_id, member] : group.members()) {
-      protocol::DescribeGroupsResponse::Member m;
-      m.member_id = member_id;
-      m.group_instance_id = member.instance_id;
-      m.client_id = member.client_id;
-      m.client_host = member.client_host;
-      if (stable) {
-        if (const ByteVector* metadata = member.metadata_of(*group.protocol())) m.member_metadata = *metadata;
-        m.member_assignment = member.assignment;
-      }
-      entry.members.push_back(std::move(m));
-    }
-    response.groups.push_back(std::move(entry));
+    const ShardTable::Route route = shards_->find(id);
+    entry.error_code = route.error;
+    if (route.shard) route.shard->read([&](const GroupStore& store) { describe_group(store, caller.version, entry); });
   }
   return response;
 }
 
-protocol::DeleteGroupsResponse Coordinator::delete_groups(const protocol::DeleteGroupsRequest& request) {
-  protocol::DeleteGroupsResponse response;
-  std::set<std::string> asked;
-  for (const auto& id : request.groups_names) {
-    if (!asked.insert(id).second) continue;
-    protocol::DeleteGroupsResponse::Result result;
-    result.group_id = id;
-    auto shard = impl_->shard_of(id);
-    if (!shard) {
-      result.error_code = impl_->why_no_shard(id);
-      response.results.push_back(std::move(result));
-      continue;
-    }
-    MutexLock lock(shard->mu);
-    auto at = shard->groups.find(id);
-    if (const std::optional<UnservedType> type = shard->preserved.unserved_type(id)) {
-      // Deleting only its offsets would leave Kafka with a group that has lost its position.
-      result.error_code = ErrorCode::NON_EMPTY_GROUP;
-      impl_->broker.logger().warn("group {} was not deleted: Cordwood does not serve {} groups; delete it under Kafka",
-                                  id, to_string(*type));
-    } else if (id.empty() || at == shard->groups.end()) {
-      result.error_code = ErrorCode::GROUP_ID_NOT_FOUND;
-    } else if (at->second.state() != GroupState::empty) {
-      result.error_code = ErrorCode::NON_EMPTY_GROUP;
-    } else {
-      std::vector<GroupRecord> records;
-      const std::set<TopicPartition> partitions = shard->partitions_with_offsets(at->second);
-      for (const TopicPartition& partition : partitions) {
-        records.emplace_back(OffsetRecord{id, partition, std::nullopt});
-      }
-      records.emplace_back(GroupRecordOf{id, std::nullopt});
-      result.error_code = impl_->append(*shard, records);
-      if (result.error_code == ErrorCode::NONE) {
-        for (const TopicPartition& partition : partitions) shard->preserved.forget_undecided(id, partition);
-        impl_->remove_group(*shard, id);
-      }
-    }
-    response.results.push_back(std::move(result));
-  }
-  return response;
+std::vector<GroupView> Coordinator::view_all() const {
+  std::vector<GroupView> views;
+  visit_all_groups(*shards_, [&](const GroupStore& store, const Group& group) {
+    views.push_back(view_group(store, group, WithMembers::no));
+  });
+  return views;
 }
 
-std::size_t Coordinator::expire() { return impl_->expire(); }
+std::optional<GroupView> Coordinator::view(const std::string& id) const {
+  const ShardTable::Route route = shards_->find(id);
+  if (!route.shard) return std::nullopt;
+  return route.shard->read([&](const GroupStore& store) -> std::optional<GroupView> {
+    const Group* group = store.find(id);
+    if (group == nullptr) return std::nullopt;
+    return view_group(store, *group, WithMembers::yes);
+  });
+}
+
+std::vector<CommittedView> Coordinator::view_committed(const TopicPartition& partition) const {
+  std::vector<CommittedView> committed;
+  visit_all_groups(*shards_, [&](const GroupStore& store, const Group& group) {
+    if (const CommittedOffset* offset = store.offsets().find(group.id(), partition)) {
+      committed.push_back({group.id(), offset->offset, offset->committed_at});
+    }
+  });
+  return committed;
+}
+
+std::size_t Coordinator::count() const {
+  std::size_t count = 0;
+  for (const std::shared_ptr<Shard>& shard : shards_->active_shards()) {
+    count += shard->read([](const GroupStore& store) { return store.groups().size(); });
+  }
+  return count;
+}
 
 }  // namespace cordwood::broker::groups

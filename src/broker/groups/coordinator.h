@@ -1,9 +1,9 @@
-// broker/groups/coordinator.h — the group coordinator: every classic group, its members and its committed offsets.
+// The group coordinator: every classic group, its members and its committed offsets.
 //
-// A group lives in the shard of its __consumer_offsets partition (Java's string hash). A shard has one mutex; records are
-// appended to the internal topic before an answer leaves, and a restart replays them. Answers are given after the
-// shard's lock was released.
-// Threads: safe for all. Timers run on the broker's timer thread; they hold the shards weakly.
+// It routes each request to the shard of the group's __consumer_offsets partition (shard/shard.h). A response is sent
+// once the group's records are as durable as flush.messages requires, and a restart replays them.
+// Thread safety: safe for all threads. Only the methods that say so wait for the disk; an event loop may call all
+// others. A `done` callback runs once, with no lock held, either before the method returns or later on any thread.
 #pragma once
 
 #include <functional>
@@ -15,6 +15,8 @@
 
 #include "base/result.h"
 #include "base/types.h"
+#include "broker/groups/caller.h"
+#include "broker/groups/offsets_topic.h"
 #include "broker/metadata/image.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/delete_groups.h"
@@ -37,26 +39,17 @@ struct GroupView;
 
 namespace cordwood::broker::groups {
 
-inline constexpr const char* kOffsetsTopic = "__consumer_offsets";
-
-// Who asks.
-struct Caller {
-  std::int16_t version = 0;
-  std::string client_id;
-  std::string client_host;  // "127.0.0.1"; stored with the slash that Java prints
-};
-
-// abs(Java's String.hashCode) mod `partitions`; the smallest int counts as 0.
-PartitionId partition_of(std::string_view group, std::int32_t partitions);
+class ShardTable;
 
 class Coordinator {
  public:
   explicit Coordinator(Broker& broker);
   ~Coordinator();
 
+  // These four methods wait for the disk.
   // Loads every group from the partitions of __consumer_offsets that are here. Errors: io.
   Result<void> start();
-  // No timer acts any more.
+  // Disables the timers and appends the records that are still queued.
   void stop();
   // A partition of __consumer_offsets whose log was still loading is in the table now: its groups are loaded. On the
   // controller's thread, as on_image().
@@ -70,21 +63,30 @@ class Coordinator {
   void sync(const protocol::SyncGroupRequest& request, const Caller& caller,
             std::function<void(protocol::SyncGroupResponse)> done);
   protocol::HeartbeatResponse heartbeat(const protocol::HeartbeatRequest& request);
-  protocol::LeaveGroupResponse leave(const protocol::LeaveGroupRequest& request, const Caller& caller);
+  void async_leave(const protocol::LeaveGroupRequest& request, const Caller& caller,
+                   std::function<void(protocol::LeaveGroupResponse)> done);
 
-  // `waits_for`, when given, becomes the partition of __consumer_offsets whose flush the answer has to wait for
-  // (Broker::when_flushed) where flush.messages made one due; without it the flush has happened.
-  protocol::OffsetCommitResponse commit(const protocol::OffsetCommitRequest& request, const Caller& caller,
-                                        std::shared_ptr<Partition>* waits_for = nullptr);
+  void async_commit(const protocol::OffsetCommitRequest& request, const Caller& caller,
+                    std::function<void(protocol::OffsetCommitResponse)> done);
   protocol::OffsetFetchResponse fetch(const protocol::OffsetFetchRequest& request, const Caller& caller);
-  protocol::OffsetDeleteResponse delete_offsets(const protocol::OffsetDeleteRequest& request);
+  void async_delete_offsets(const protocol::OffsetDeleteRequest& request,
+                            std::function<void(protocol::OffsetDeleteResponse)> done);
 
   protocol::ListGroupsResponse list(const protocol::ListGroupsRequest& request);
   protocol::DescribeGroupsResponse describe(const protocol::DescribeGroupsRequest& request, const Caller& caller);
+  void async_delete_groups(const protocol::DeleteGroupsRequest& request,
+                           std::function<void(protocol::DeleteGroupsResponse)> done);
+
+  // The blocking forms of the async_ methods. They wait for the disk, including a due fsync, so commit() leaves
+  // `waits_for` unchanged.
+  protocol::LeaveGroupResponse leave(const protocol::LeaveGroupRequest& request, const Caller& caller);
+  protocol::OffsetCommitResponse commit(const protocol::OffsetCommitRequest& request, const Caller& caller,
+                                        std::shared_ptr<Partition>* waits_for = nullptr);
+  protocol::OffsetDeleteResponse delete_offsets(const protocol::OffsetDeleteRequest& request);
   protocol::DeleteGroupsResponse delete_groups(const protocol::DeleteGroupsRequest& request);
 
   // Drops offsets past their retention and groups without members and offsets. Runs by itself every
-  // offsets.retention.check.interval.ms; returns how many offsets went.
+  // offsets.retention.check.interval.ms; returns how many offsets went. A direct call waits for the disk.
   std::size_t expire();
 
   // --- for whoever only looks (broker/view.h); a shard is held for a few groups at a time ---
@@ -94,8 +96,8 @@ class Coordinator {
   std::size_t count() const;
 
  private:
-  struct Impl;
-  std::shared_ptr<Impl> impl_;
+  Broker& broker_;
+  std::shared_ptr<ShardTable> shards_;  // the expiry timer holds it weakly
 };
 
 }  // namespace cordwood::broker::groups

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "broker/metadata/topic_name.h"
 #include "broker/preflight/record_types.h"
 #include "record/control_record.h"
 
@@ -11,7 +12,7 @@ namespace {
 
 UnservedType unserved_type_of(std::int16_t key_type) {
   for (const preflight::RecordType& type : preflight::record_types()) {
-    if (type.id != key_type || type.topic != "__consumer_offsets") continue;
+    if (type.id != key_type || type.topic != metadata::kConsumerOffsets) continue;
     if (type.name.starts_with("ConsumerGroup")) return UnservedType::consumer;
     if (type.name.starts_with("ShareGroup")) return UnservedType::share;
     if (type.name.starts_with("StreamsGroup")) return UnservedType::streams;

@@ -18,7 +18,7 @@
 
 #include "base/result.h"
 #include "base/types.h"
-#include "broker/groups/classic/group.h"
+#include "broker/groups/offsets/committed_offset.h"
 #include "broker/groups/record_codec.h"
 #include "record/batch.h"
 #include "record/record.h"

@@ -49,6 +49,10 @@ void PreservedGroups::forget_undecided(const std::string& group, const TopicPart
   if (found->second.empty()) undecided_.erase(found);
 }
 
+void PreservedGroups::restore_undecided(const std::string& group, const TopicPartition& partition) {
+  undecided_[group].insert(partition);
+}
+
 std::vector<std::string> PreservedGroups::warnings() const {
   std::vector<std::string> warnings;
   if (!unserved_.empty()) {

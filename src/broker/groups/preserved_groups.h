@@ -28,8 +28,9 @@ class PreservedGroups {
   // tombstone even if none is committed, or else a later COMMIT marker would bring it back.
   std::set<TopicPartition> undecided_partitions(const std::string& group) const;
   bool is_undecided(const std::string& group, const TopicPartition& partition) const;
-  // Call this after a tombstone for the offset was appended.
+  // Call these when a tombstone for the offset is applied, and when that is undone.
   void forget_undecided(const std::string& group, const TopicPartition& partition);
+  void restore_undecided(const std::string& group, const TopicPartition& partition);
 
   // At most one warning for each of the two kinds. Each names the first few groups and says what to do.
   std::vector<std::string> warnings() const;

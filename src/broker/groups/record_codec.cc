@@ -36,6 +36,11 @@ Result<Message> decode_value(BytesView bytes, const char* what) {
 
 }  // namespace
 
+const std::string& group_of(const GroupRecord& record) {
+  const auto* offset = std::get_if<OffsetRecord>(&record);
+  return offset != nullptr ? offset->group : std::get<GroupRecordOf>(record).group;
+}
+
 EncodedRecord encode(const GroupRecord& record, std::int16_t offset_value_version) {
   EncodedRecord out;
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) {

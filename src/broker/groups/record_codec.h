@@ -33,6 +33,9 @@ struct ForeignRecord {
 };
 using GroupRecord = std::variant<OffsetRecord, GroupRecordOf, ForeignRecord>;
 
+// Returns the id of the record's group. The record must not be a ForeignRecord.
+const std::string& group_of(const GroupRecord& record);
+
 // `offset_value_version`: 4 from metadata.version 26 (4.1-IV0) on, 3 below, so that every Kafka that the directory may be
 // handed to can read it; 1 is taken by itself when the value has an expire timestamp.
 struct EncodedRecord {

@@ -16,7 +16,9 @@ void handle_leave_group(Broker& broker, Exchange exchange) {
     return exchange.answer(response);
   }
   const groups::Caller caller{exchange.version(), exchange.client_id(), exchange.peer().remote_host};
-  exchange.answer(broker.groups().leave(request, caller));
+  auto waiting = std::make_shared<Exchange>(std::move(exchange));
+  broker.groups().async_leave(request, caller,
+                              [waiting](const protocol::LeaveGroupResponse& response) { waiting->answer(response); });
 }
 
 }  // namespace cordwood::broker

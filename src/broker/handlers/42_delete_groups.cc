@@ -16,13 +16,16 @@ void handle_delete_groups(Broker& broker, Exchange exchange) {
     denied.push_back(group);
     return true;
   });
-  auto response = broker.groups().delete_groups(request);
-  for (auto& group_id : denied) {
-    auto& result = response.results.emplace_back();
-    result.group_id = std::move(group_id);
-    result.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
-  }
-  exchange.answer(response);
+  auto waiting = std::make_shared<Exchange>(std::move(exchange));
+  broker.groups().async_delete_groups(
+      request, [waiting, denied = std::move(denied)](protocol::DeleteGroupsResponse response) {
+        for (const auto& group_id : denied) {
+          auto& result = response.results.emplace_back();
+          result.group_id = group_id;
+          result.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
+        }
+        waiting->answer(response);
+      });
 }
 
 }  // namespace cordwood::broker

@@ -15,7 +15,9 @@ void handle_offset_delete(Broker& broker, Exchange exchange) {
     response.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
     return exchange.answer(response);
   }
-  exchange.answer(broker.groups().delete_offsets(request));
+  auto waiting = std::make_shared<Exchange>(std::move(exchange));
+  broker.groups().async_delete_offsets(
+      request, [waiting](const protocol::OffsetDeleteResponse& response) { waiting->answer(response); });
 }
 
 }  // namespace cordwood::broker

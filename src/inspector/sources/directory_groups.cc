@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "broker/groups/group_replay.h"
+#include "broker/metadata/topic_name.h"
 #include "inspector/sources/live_source.h"
 #include "datadir/record_walk.h"
 
@@ -48,7 +49,7 @@ DirectoryGroups read_groups(io::FileSystem& fs, const offline::DataDirectory& da
   std::vector<const offline::PartitionOnDisk*> partitions;
   ByteCount total{0};
   for (const offline::PartitionOnDisk& partition : data.partitions) {
-    if (partition.partition.topic != "__consumer_offsets") continue;
+    if (partition.partition.topic != broker::metadata::kConsumerOffsets) continue;
     if (partition.kind != storage::PartitionDirectoryName::Kind::current) continue;
     ByteCount size{0};
     for (const offline::SegmentOnDisk& segment : partition.segments) size += segment.size;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "protocol/consumer/codec.h"
 
 namespace cordwood::broker::groups {
 
@@ -120,14 +121,9 @@ std::optional<std::set<std::string>> Group::subscribed_topics() const {
   for (const auto& [id, member] : members_) {
     const ByteVector* metadata = member.metadata_of(*protocol_);
     if (metadata == nullptr) return std::nullopt;
-    // ConsumerProtocolSubscription: version i16, then an array of topic names, then what later versions add.
-    ByteReader reader(*metadata);
-    if (reader.i16() < 0) return std::nullopt;
-    std::int32_t count = reader.i32();
-    for (std::int32_t i = 0; reader.ok() && i < count; ++i) {
-      topics.emplace(as_text(reader.bytes(reader.i16())));
-    }
-    if (!reader.ok()) return std::nullopt;
+    const auto subscribed = protocol::consumer::read_subscribed_topics(*metadata);
+    if (!subscribed) return std::nullopt;
+    topics.insert(subscribed->begin(), subscribed->end());
   }
   return topics;
 }

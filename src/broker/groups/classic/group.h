@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/types.h"
 #include "broker/groups/group_records.h"
+#include "broker/groups/offsets/committed_offset.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/join_group.h"
 #include "protocol/messages/sync_group.h"
@@ -54,16 +55,6 @@ struct Member {
 
   const ByteVector* metadata_of(const std::string& protocol) const;  // null when it does not support it
   bool is_static() const { return instance_id.has_value(); }
-};
-
-struct CommittedOffset {
-  Offset offset;
-  std::int32_t leader_epoch = -1;
-  std::string metadata;
-  TimestampMs committed_at;
-  std::optional<TimestampMs> expires_at;  // explicit, from OffsetCommit v2-v4
-  Uuid topic_id;
-  bool operator==(const CommittedOffset&) const = default;
 };
 
 class Group {
@@ -125,7 +116,7 @@ class Group {
   GroupMetadataValue to_record(const std::map<std::string, ByteVector>& assignments) const;
   static Group from_record(const std::string& id, const GroupMetadataValue& value, TimestampMs now);
 
-  // --- offsets: (topic, partition) -> committed ---
+  // For programs that use Group by itself. The coordinator keeps offsets in its OffsetStore and leaves these empty.
   std::map<TopicPartition, CommittedOffset>& offsets() { return offsets_; }
   const std::map<TopicPartition, CommittedOffset>& offsets() const { return offsets_; }
 

@@ -1,0 +1,80 @@
+// Moves classic groups through their states, and runs the timers that do so: sessions, the join phase, the sync phase.
+//
+// As in Kafka:
+//  1. An empty group waits group.initial.rebalance.delay.ms for more members.
+//  2. Any other join phase ends when every member has rejoined, or after the largest rebalance timeout.
+//  3. The leader's assignment is written to the log before any member receives its part.
+// Thread safety: none; the shard's lock guards it. It must outlive the effects that it produces.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "broker/groups/classic/group.h"
+#include "broker/groups/effects.h"
+#include "broker/groups/group_store.h"
+
+namespace cordwood::broker::groups {
+
+class Rebalancer {
+ public:
+  Rebalancer(GroupStore& store, DurationMs initial_delay, const Clock& clock, Logger& logger)
+      : store_(store), initial_delay_(initial_delay), clock_(clock), logger_(logger) {}
+  Rebalancer(const Rebalancer&) = delete;
+  Rebalancer& operator=(const Rebalancer&) = delete;
+
+  // Remembers an id that was returned with MEMBER_ID_REQUIRED. It is forgotten unless it joins within `timeout`.
+  void add_pending_member(Group& group, const std::string& member_id, DurationMs timeout, Effects& effects);
+  // Returns false if the id is not pending.
+  bool remove_pending_member(Group& group, const std::string& member_id, Effects& effects);
+
+  // Adds a member that is waiting for its JoinGroup response, and rebalances.
+  void add_member(Group& group, Member member, const std::string& protocol_type, Effects& effects);
+  // Starts a rebalance, or ends the join phase if the member that has just rejoined was the last one missing.
+  void member_rejoined(Group& group, Effects& effects);
+  // `member_id` must name a member and must not refer into it.
+  void remove_member(Group& group, const std::string& member_id, Effects& effects);
+
+  // Writes the leader's assignment for a group in CompletingRebalance. The group becomes Stable once the write is
+  // done, or rebalances if it fails. Only the first call in a generation counts.
+  void store_assignment(Group& group, const std::map<std::string, ByteVector>& assignments, Effects& effects);
+
+  // Gives the member a full session timeout from now.
+  void restart_session(const Group& group, Member& member, Effects& effects);
+
+ private:
+  void prepare_rebalance(Group& group, Effects& effects);
+  void wait_for_more_members(Group& group, DurationMs delay, DurationMs remaining, Effects& effects);
+  void complete_join_if_ready(Group& group, Effects& effects);
+  void complete_join(Group& group, Effects& effects);
+  void complete_join_at_timeout(Group& group, Effects& effects);
+  void write_empty_group(const Group& group, Effects& effects);
+  void remove_unsynced_members(Group& group, Effects& effects);
+  void complete_sync(Group& group, const GroupMetadataValue& stored, Effects& effects);
+  static void abort_sync(Group& group, protocol::ErrorCode error, Effects& effects);
+
+  void start_session_timer(const Group& group, Member& member, Effects& effects);
+  void check_session(const std::string& group_id, const std::string& member_id, MonotonicNs timer_at, Effects& effects);
+
+  // Invalidates the timers and the pending assignment of the group's previous phase.
+  void start_phase(Group& group) { group.phase = ++last_phase_; }
+  // Returns null if the group is gone or has moved on to another phase.
+  Group* find_in_phase(const std::string& id, std::uint64_t phase);
+  void schedule_in_phase(const Group& group, DurationMs delay, std::function<void(Group&, Effects&)> action,
+                         Effects& effects);
+
+  GroupStore& store_;
+  const DurationMs initial_delay_;
+  const Clock& clock_;
+  Logger& logger_;
+  // Phases are numbered across groups, so a group that is deleted and created again does not inherit old timers.
+  std::uint64_t last_phase_ = 0;
+  std::set<std::uint64_t> phases_storing_assignment_;
+};
+
+}  // namespace cordwood::broker::groups
