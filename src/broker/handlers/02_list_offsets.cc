@@ -17,6 +17,7 @@
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/handlers/partition_lookup.h"
+#include "broker/handlers/scratch.h"
 #include "broker/storage_errors.h"
 #include "protocol/messages/list_offsets.h"
 
@@ -33,6 +34,8 @@ constexpr std::int64_t kMaxTimestamp = -3;
 constexpr std::int64_t kEarliestLocal = -4;
 constexpr std::int64_t kLatestTiered = -5;
 constexpr std::int64_t kEarliestPendingUpload = -6;
+// The largest decompressed batch that a search on the I/O pool may hold.
+constexpr std::int64_t kMaxPoolSearchBytes = 16 * MiB;
 
 bool timestamp_is_served(std::int64_t timestamp, std::int16_t version) {
   switch (timestamp) {
@@ -53,6 +56,8 @@ bool timestamp_is_served(std::int64_t timestamp, std::int16_t version) {
 }
 
 // Lookups that read only memory are done at once. Searches run on the I/O pool, and the last of them responds.
+// A search that meets a very large compressed batch is repeated on the request worker, so that only one such batch at a
+// time is in memory.
 class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
  public:
   ListOffsetsCall(Broker& broker, Exchange exchange, ListOffsetsRequest request)
@@ -76,10 +81,49 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
       }
       if (answers.partitions.empty() && !topic.partitions.empty()) response_.topics.pop_back();
     }
-    broker_.io_pool().post_all(std::move(searches_), [self = shared_from_this()] { self->exchange_.answer(self->response_); });
+    std::vector<IoPool::Task> tasks;
+    for (Search& entry : searches_) {
+      tasks.push_back({entry.partition->read_lane(), [self = shared_from_this(), &entry] { self->search_on_pool(entry); }});
+    }
+    broker_.io_pool().post_all(std::move(tasks), [self = shared_from_this()] { self->finish(); });
   }
 
  private:
+  struct Search {
+    std::shared_ptr<Partition> partition;
+    const ListOffsetsRequest::Partition& asked;
+    ListOffsetsResponse::Partition& into;
+    bool needs_worker = false;
+  };
+  using Found = Result<std::optional<storage::FoundRecord>>;
+
+  void search_on_pool(Search& search) {
+    const storage::PartitionLog& log = *search.partition->log();
+    const ByteCount limit{kMaxPoolSearchBytes};
+    const Found record = search.asked.timestamp == kMaxTimestamp
+                             ? log.find_max_timestamp_within(limit)
+                             : log.find_by_timestamp_within(TimestampMs{search.asked.timestamp}, limit);
+    search.needs_worker = !record && record.error().code == Errc::limit;
+    if (!search.needs_worker) search.into.error_code = found(search, record);
+  }
+
+  void search_on_worker(Search& search) {
+    const storage::PartitionLog& log = *search.partition->log();
+    const std::int64_t timestamp = search.asked.timestamp;
+    search.into.error_code =
+        found(search, timestamp == kMaxTimestamp ? log.find_max_timestamp() : log.find_by_timestamp(TimestampMs{timestamp}));
+  }
+
+  void finish() {
+    if (std::ranges::none_of(searches_, &Search::needs_worker)) return exchange_.answer(response_);
+    broker_.scratch().worker.post(broker_.clock(), [self = shared_from_this()] {
+      for (Search& search : self->searches_) {
+        if (search.needs_worker) self->search_on_worker(search);
+      }
+      self->exchange_.answer(self->response_);
+    });
+  }
+
   void note_duplicates() {
     std::set<TopicPartition> seen;
     for (const auto& topic : request_.topics) {
@@ -116,9 +160,7 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
         // Nothing is ever tiered.
         return ErrorCode::NONE;
       default:
-        searches_.push_back({partition.read_lane(), [self = shared_from_this(), held = located.partition, &asked, &into] {
-                               into.error_code = self->search(*held, asked, into);
-                             }});
+        searches_.push_back({located.partition, asked, into});
         return ErrorCode::NONE;
     }
   }
@@ -136,13 +178,11 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
     if (first && first->start_offset <= start) into.leader_epoch = first->epoch.value;
   }
 
-  ErrorCode search(const Partition& partition, const ListOffsetsRequest::Partition& asked,
-                   ListOffsetsResponse::Partition& into) const {
-    const storage::PartitionLog& log = *partition.log();
-    const Result<std::optional<storage::FoundRecord>> record =
-        asked.timestamp == kMaxTimestamp ? log.find_max_timestamp() : log.find_by_timestamp(TimestampMs{asked.timestamp});
-    if (!record) broker_.log_failed(log, record.error());
-    if (ErrorCode error = recheck_leader(broker_, partition, asked.current_leader_epoch); error != ErrorCode::NONE) return error;
+  ErrorCode found(const Search& search, const Found& record) const {
+    const Partition& partition = *search.partition;
+    ListOffsetsResponse::Partition& into = search.into;
+    if (!record) broker_.log_failed(*partition.log(), record.error());
+    if (ErrorCode error = recheck_leader(broker_, partition, search.asked.current_leader_epoch); error != ErrorCode::NONE) return error;
     if (!record) return error_code_of(record.error().code);
     if (!*record || (*record)->offset >= visible_end(partition)) return ErrorCode::NONE;
     into.offset = (*record)->offset.value;
@@ -155,7 +195,7 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
   Exchange exchange_;
   const ListOffsetsRequest request_;
   ListOffsetsResponse response_;
-  std::vector<IoPool::Task> searches_;
+  std::vector<Search> searches_;
   std::set<TopicPartition> duplicates_;
 };
 

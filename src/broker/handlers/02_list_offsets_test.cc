@@ -2,9 +2,12 @@
 // batches with record times T, T+10 / T+3000, T+3010 / T+1000, T+1010.
 #include <gtest/gtest.h>
 
+#include <future>
+#include <optional>
 #include <tuple>
 
 #include "broker/broker_testing.h"
+#include "broker/handlers/scratch.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
@@ -248,6 +251,38 @@ TEST_F(LookUpTest, DeletedRecordsStayDeletedAfterARestart) {
 TEST_F(LookUpTest, DeleteRecordsWhoseCheckpointFailsSaysSo) {
   broker_.faults().arm({.counted = io::FileCall::rename, .fail_at = 1});
   EXPECT_EQ(delete_records("log", 3).first, ErrorCode::KAFKA_STORAGE_ERROR);
+}
+
+TEST(ListOffsetsSearch, OnlyTheRequestWorkerDecompressesVeryLargeBatches) {
+  TestBroker broker;
+  broker.create_topic("large");
+  record::BatchOptions options;
+  options.compression.codec = record::Codec::zstd;
+  record::BatchBuilder builder(options);
+  builder.add(TimestampMs{1000}, {}, as_bytes(std::string(17 * MiB, 'v')));
+  ByteVector batch = builder.build();
+  ASSERT_EQ(broker->partitions().find("large", PartitionId{0})->append(batch, storage::AppendOrigin::client).code, ErrorCode::NONE);
+
+  for (const std::int64_t timestamp : {0, -3}) {
+    ListOffsetsRequest request;
+    request.topics.emplace_back().name = "large";
+    request.topics[0].partitions.push_back({0, -1, timestamp});
+    // The worker passes the search to the pool and then stays busy. Only after that does the test run the pool.
+    std::promise<void> is_busy;
+    std::optional<std::promise<void>> release(std::in_place);
+    broker->scratch().worker.post(broker.clock(), [released = release->get_future().share()] { released.wait(); });
+    auto waiting = broker.send<ListOffsetsResponse>(request, 7);
+    std::optional<std::promise<void>> release_again(std::in_place);
+    broker->scratch().worker.post(broker.clock(), [&is_busy, released = release_again->get_future().share()] {
+      is_busy.set_value();
+      released.wait();
+    });
+    release.reset();
+    is_busy.get_future().wait();
+    EXPECT_FALSE(waiting.done());
+    release_again.reset();
+    EXPECT_EQ(waiting.get()->topics.at(0).partitions.at(0).timestamp, 1000);
+  }
 }
 
 }  // namespace

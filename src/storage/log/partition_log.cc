@@ -159,6 +159,15 @@ Result<std::optional<FoundRecord>> PartitionLog::find_max_timestamp() const {
   return impl_->reader.find_max_timestamp();
 }
 
+Result<std::optional<FoundRecord>> PartitionLog::find_by_timestamp_within(TimestampMs target,
+                                                                          ByteCount max_batch_bytes) const {
+  return impl_->reader.find_by_timestamp(target, nullptr, max_batch_bytes);
+}
+
+Result<std::optional<FoundRecord>> PartitionLog::find_max_timestamp_within(ByteCount max_batch_bytes) const {
+  return impl_->reader.find_max_timestamp(max_batch_bytes);
+}
+
 // --- leader epochs and producers ---
 
 EpochEndOffset PartitionLog::end_offset_for_epoch(std::int32_t epoch) const {

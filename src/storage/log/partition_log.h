@@ -251,6 +251,9 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   Result<std::optional<FoundRecord>> find_by_timestamp(TimestampMs target, LookupTrace* trace = nullptr) const;
   // The record with the largest timestamp (the first one of equals, as Kafka finds it).
   Result<std::optional<FoundRecord>> find_max_timestamp() const;
+  // The same two lookups, which fail with Errc::limit if a batch decompresses to more than `max_batch_bytes`.
+  Result<std::optional<FoundRecord>> find_by_timestamp_within(TimestampMs target, ByteCount max_batch_bytes) const;
+  Result<std::optional<FoundRecord>> find_max_timestamp_within(ByteCount max_batch_bytes) const;
   EpochEndOffset end_offset_for_epoch(std::int32_t epoch) const;
   std::optional<EpochEntry> latest_epoch() const;
   std::optional<EpochEntry> earliest_epoch() const;

@@ -49,19 +49,21 @@ Result<std::optional<ReadResult>> RepairingReader::read_if_cached(const ReadOpti
   return std::move(read.result);
 }
 
-Result<std::optional<FoundRecord>> RepairingReader::find_by_timestamp(TimestampMs target, LookupTrace* trace) {
+Result<std::optional<FoundRecord>> RepairingReader::find_by_timestamp(TimestampMs target, LookupTrace* trace,
+                                                                      std::optional<ByteCount> max_batch_bytes) {
   TRY(context_.lifecycle().check_not_failed());
   return missing_files_.retry([&] {
-    TimeLookup lookup(segments_, context_.config());
+    TimeLookup lookup(segments_, context_.config(), max_batch_bytes);
     Result<std::optional<FoundRecord>> found = lookup.first_at_or_after(target, trace);
     if (lookup.met_suspect_index()) context_.listeners().request_repair();
     return found;
   });
 }
 
-Result<std::optional<FoundRecord>> RepairingReader::find_max_timestamp() {
+Result<std::optional<FoundRecord>> RepairingReader::find_max_timestamp(std::optional<ByteCount> max_batch_bytes) {
   TRY(context_.lifecycle().check_not_failed());
-  return missing_files_.retry([&] { return TimeLookup(segments_, context_.config()).with_max_timestamp(); });
+  return missing_files_.retry(
+      [&] { return TimeLookup(segments_, context_.config(), max_batch_bytes).with_max_timestamp(); });
 }
 
 void RepairingReader::report_corruption(Offset from, std::string_view what) {

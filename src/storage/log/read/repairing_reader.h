@@ -25,8 +25,12 @@ class RepairingReader {
   Result<ReadResult> read(const ReadOptions& options, LookupTrace* trace) EXCLUDES(kFilesLock, kAppendLock);
   // Repairs nothing. It returns nullopt if there is something to repair or to report.
   Result<std::optional<ReadResult>> read_if_cached(const ReadOptions& options, LookupTrace* trace) const;
-  Result<std::optional<FoundRecord>> find_by_timestamp(TimestampMs target, LookupTrace* trace) EXCLUDES(kAppendLock);
-  Result<std::optional<FoundRecord>> find_max_timestamp() EXCLUDES(kAppendLock);
+  // See TimeLookup for `max_batch_bytes`.
+  Result<std::optional<FoundRecord>> find_by_timestamp(TimestampMs target, LookupTrace* trace,
+                                                       std::optional<ByteCount> max_batch_bytes = {})
+      EXCLUDES(kAppendLock);
+  Result<std::optional<FoundRecord>> find_max_timestamp(std::optional<ByteCount> max_batch_bytes = {})
+      EXCLUDES(kAppendLock);
 
  private:
   Result<ReadResult> read_and_verify(const ReadOptions& options, LookupTrace* trace);

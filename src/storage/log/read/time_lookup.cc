@@ -42,9 +42,10 @@ void trace_answer(LookupTrace& trace, std::optional<Offset> segment, const std::
 
 }  // namespace
 
-TimeLookup::TimeLookup(const LogSegments& segments, const LogConfig& config)
+TimeLookup::TimeLookup(const LogSegments& segments, const LogConfig& config, std::optional<ByteCount> max_batch_bytes)
     : log_end_(segments.end()), list_(segments.published()), log_start_(segments.log_start()) {
   limits_.largest_record = config.max_decompressed_message_bytes;
+  if (max_batch_bytes) limits_.largest_batch = *max_batch_bytes;
 }
 
 Result<std::optional<FoundRecord>> TimeLookup::scan_segment(const Segment& segment, const ByteSource& log,

@@ -15,7 +15,8 @@ namespace cordwood::storage {
 
 class TimeLookup {
  public:
-  TimeLookup(const LogSegments& segments, const LogConfig& config);
+  // `max_batch_bytes` replaces the default limit on the decompressed size of a batch.
+  TimeLookup(const LogSegments& segments, const LogConfig& config, std::optional<ByteCount> max_batch_bytes = {});
 
   // The first record at or after the log start whose timestamp is at least `target`. `trace` may be null.
   Result<std::optional<FoundRecord>> first_at_or_after(TimestampMs target, LookupTrace* trace);
