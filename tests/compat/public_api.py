@@ -1,0 +1,83 @@
+"""Lists the public declarations of an installed include folder, one per line.
+
+    public_api.py PREFIX/include/cordwood > tests/compat/api-COMMIT.txt
+
+A line is `#include PATH` for a header, or `NAME: TYPE` for a declaration, with the type as the header spells it.
+Default arguments appear as the number of required arguments, and enumerators with their values. Run it with the
+system's Python, which has the package python3-clang-19.
+"""
+
+import sys
+from pathlib import Path
+
+from clang.cindex import AccessSpecifier, CursorKind, Diagnostic, Index, TokenKind, TranslationUnit
+
+RECORDS = {CursorKind.STRUCT_DECL, CursorKind.CLASS_DECL, CursorKind.CLASS_TEMPLATE, CursorKind.ENUM_DECL}
+FUNCTIONS = {CursorKind.FUNCTION_DECL, CursorKind.CXX_METHOD, CursorKind.CONSTRUCTOR, CursorKind.CONVERSION_FUNCTION}
+VARIABLES = {CursorKind.FIELD_DECL, CursorKind.VAR_DECL}
+ALIASES = {CursorKind.TYPE_ALIAS_DECL, CursorKind.TYPEDEF_DECL}
+TEMPLATES = {CursorKind.FUNCTION_TEMPLATE, CursorKind.TYPE_ALIAS_TEMPLATE_DECL, CursorKind.CONCEPT_DECL}
+
+
+def is_internal(header):
+    return header.endswith("_impl.h") or header.startswith("broker/handlers/")
+
+
+def has_default(parameter):
+    return any(token.kind == TokenKind.PUNCTUATION and token.spelling == "=" for token in parameter.get_tokens())
+
+
+def describe(cursor):
+    """Returns the part of a declaration that programs depend on, or None if it declares nothing of interest."""
+    if cursor.kind in FUNCTIONS:
+        required = sum(not has_default(parameter) for parameter in cursor.get_arguments())
+        return f"{cursor.type.spelling} requires {required}" + (" pure" if cursor.is_pure_virtual_method() else "")
+    if cursor.kind in VARIABLES:
+        return cursor.type.spelling
+    if cursor.kind in ALIASES:
+        return cursor.underlying_typedef_type.spelling
+    if cursor.kind == CursorKind.ENUM_CONSTANT_DECL:
+        return str(cursor.enum_value)
+    if cursor.kind in TEMPLATES:
+        return "template"
+    return "type" if cursor.kind in RECORDS and cursor.is_definition() else None
+
+
+def declarations(parent, prefix, folder):
+    for cursor in parent.get_children():
+        if not cursor.kind.is_declaration() and cursor.kind not in TEMPLATES:
+            continue
+        is_defined_out_of_class = parent.kind == CursorKind.NAMESPACE and cursor.semantic_parent.kind != parent.kind
+        if cursor.access_specifier == AccessSpecifier.PRIVATE or is_defined_out_of_class:
+            continue
+        if is_internal(str(Path(cursor.location.file.name).relative_to(folder))) or cursor.is_anonymous():
+            continue
+        # A template's members are listed by name only: its parameters may be renamed, or gain defaults.
+        in_template = "<" in parent.displayname
+        name = prefix + (cursor.spelling if cursor.spelling.startswith("operator") else cursor.spelling.split("<")[0])
+        if (description := describe(cursor)) is not None:
+            yield f"{name}: {'member' if in_template else description}"
+        if cursor.kind in RECORDS or (cursor.kind == CursorKind.NAMESPACE and not name.endswith("detail")):
+            yield from declarations(cursor, name + "::", folder)
+
+
+def public_api(folder):
+    headers = sorted(str(path.relative_to(folder)) for path in folder.rglob("*.h"))
+    includes = [f"#include <{header}>" for header in headers if not is_internal(header)]
+    unit = Index.create().parse(
+        "all.cc",
+        ["-std=gnu++23", "-w", f"-I{folder}"],
+        [("all.cc", "\n".join(includes))],
+        TranslationUnit.PARSE_SKIP_FUNCTION_BODIES,
+    )
+    if errors := [str(found) for found in unit.diagnostics if found.severity >= Diagnostic.Error]:
+        sys.exit("\n".join(errors))
+    lines = set()
+    for cursor in unit.cursor.get_children():
+        if cursor.kind == CursorKind.NAMESPACE and cursor.spelling == "cordwood":
+            lines.update(declarations(cursor, "", folder))
+    return includes + sorted(lines)
+
+
+if __name__ == "__main__":
+    print("\n".join(public_api(Path(sys.argv[1]).resolve())))
