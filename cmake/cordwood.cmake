@@ -20,7 +20,9 @@ target_include_directories(cordwood_settings INTERFACE $<BUILD_INTERFACE:${PROJE
 target_compile_features(cordwood_settings INTERFACE cxx_std_23)
 if(CORDWOOD_SANITIZE)
   target_compile_options(cordwood_settings INTERFACE -fsanitize=${CORDWOOD_SANITIZE} -fno-sanitize-recover=all)
-  target_link_options(cordwood_settings INTERFACE -fsanitize=${CORDWOOD_SANITIZE})
+  # Sanitizers add over a million relocations, which a position-independent program would apply at every start.
+  target_compile_options(cordwood_settings INTERFACE $<BUILD_INTERFACE:-fno-pie>)
+  target_link_options(cordwood_settings INTERFACE -fsanitize=${CORDWOOD_SANITIZE} $<BUILD_INTERFACE:-no-pie>)
 endif()
 find_program(CORDWOOD_MOLD mold)
 if(CORDWOOD_MOLD)
@@ -31,11 +33,24 @@ endif()
 # file goes into headers and templates that its neighbours use too. File-local names must therefore be unique within a folder,
 # and each x_test.cc has a namespace x_test.
 #
-# A group is one folder, or a part of a large folder chosen by the first word of the file name. Adding a file thus leaves the
-# other groups, and their entries in the compiler cache, as they are. Sources added after this call are compiled alone.
+# With CORDWOOD_UNITY_FILES=0 a group is one folder, or half of a large one, so an edit recompiles little. Otherwise the target's
+# files are cut into equal groups of at most that many, which is faster from scratch. Sources added after this call are
+# compiled alone.
 function(cordwood_join_sources target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${CORDWOOD_UNITY} UNITY_BUILD_MODE GROUP)
   get_target_property(sources ${target} SOURCES)
+  if(CORDWOOD_UNITY_FILES)
+    list(SORT sources)
+    list(LENGTH sources count)
+    math(EXPR groups "(${count} + ${CORDWOOD_UNITY_FILES} - 1) / ${CORDWOOD_UNITY_FILES}")
+    set(index 0)
+    foreach(source IN LISTS sources)
+      math(EXPR group "${index} * ${groups} / ${count}")
+      math(EXPR index "${index} + 1")
+      set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+    endforeach()
+    return()
+  endif()
   foreach(source IN LISTS sources)
     cmake_path(GET source PARENT_PATH folder)
     string(MD5 key "${folder}")

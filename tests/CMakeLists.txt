@@ -23,6 +23,7 @@ function(script_test name)
   endif()
   add_test(NAME ${name} COMMAND ${ARG_COMMAND} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT}
+                       COST ${ARG_TIMEOUT}  # the long tests start first, so that none runs alone at the end
                        ENVIRONMENT "CORDWOOD_BINARY=$<TARGET_FILE:cordwood>")
   if(ARG_SERIAL)
     set_tests_properties(${name} PROPERTIES RUN_SERIAL TRUE)
@@ -31,7 +32,7 @@ endfunction()
 
 script_test(lint.rules COMMAND ${Python3_EXECUTABLE} tools/lint.py --self-test LABELS quick)
 script_test(lint.layers COMMAND ${Python3_EXECUTABLE} tools/lint.py LABELS quick)
-script_test(lint.headers_alone COMMAND ${Python3_EXECUTABLE} tools/lint.py --headers --build ${CMAKE_BINARY_DIR} TIMEOUT 1200)
+script_test(lint.headers_alone COMMAND ${Python3_EXECUTABLE} tools/check_headers.py --build ${CMAKE_BINARY_DIR} TIMEOUT 1200)
 script_test(lint.new_code COMMAND tests/with_clients.sh tools/lint_new_code.py --build ${CMAKE_BINARY_DIR} TIMEOUT 1800)
 
 script_test(dev.machines COMMAND ${Python3_EXECUTABLE} tests/dev_script.py LABELS quick)
