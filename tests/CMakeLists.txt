@@ -32,6 +32,7 @@ endfunction()
 
 script_test(lint.rules COMMAND ${Python3_EXECUTABLE} tools/lint.py --self-test LABELS quick)
 script_test(lint.layers COMMAND ${Python3_EXECUTABLE} tools/lint.py LABELS quick)
+script_test(lint.structure COMMAND ${Python3_EXECUTABLE} tools/check_structure.py LABELS quick)
 script_test(lint.headers_alone COMMAND ${Python3_EXECUTABLE} tools/check_headers.py --build ${CMAKE_BINARY_DIR} TIMEOUT 1200)
 script_test(lint.new_code COMMAND tests/with_clients.sh tools/lint_new_code.py --build ${CMAKE_BINARY_DIR} TIMEOUT 1800)
 

@@ -2,7 +2,6 @@
 """Lint: what the compiler does not check about how the code is laid out.
 
   lint.py                 the layer table against every #include, banned calls, unfinished words (fast)
-  lint.py --headers       every header compiles alone
   lint.py --threads       clang's thread-safety analysis over every source file
   lint.py --tidy          clang-tidy 19 over every source file (slow)
   lint.py --all           all of them
@@ -11,13 +10,11 @@
 """
 import argparse
 import concurrent.futures
-import functools
 import json
 import os
 import re
 import subprocess
 import sys
-import tempfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 
@@ -178,49 +175,6 @@ def run_all(commands):
     return found
 
 
-@functools.cache
-def system_includes(path, build):
-    """The <headers> that a file includes, itself or through headers of ours."""
-    with open(path, encoding="utf-8") as f:
-        text = f.read()
-    found = set(re.findall(r"^#include <([^>]+)>", text, re.MULTILINE))
-    for name in re.findall(r'^#include "([^"]+)"', text, re.MULTILINE):
-        for folder in include_folders(build):
-            if os.path.exists(os.path.join(folder, name)):
-                found |= system_includes(os.path.join(folder, name), build)
-    return frozenset(found)
-
-
-def choose_preambles(includes, count):
-    """For each header a set of <headers> that it includes anyway; `count` different sets, which cover as much as they can."""
-    chosen = dict.fromkeys(includes, frozenset())
-
-    def gains(preamble):
-        return {path: len(preamble) - len(chosen[path]) for path in includes
-                if preamble <= includes[path] and len(preamble) > len(chosen[path])}
-
-    for _ in range(count):
-        best = max(includes.values(), key=lambda preamble: sum(gains(preamble).values()))
-        chosen.update(dict.fromkeys(gains(best), best))
-    return chosen
-
-
-def check_headers(build):
-    """Each header in a unit of its own. Most of that time would go into the standard library, so this is precompiled; but no
-    header is given a part of it that it does not include."""
-    compiler = ["g++", "-std=gnu++23", "-Wall", "-Wextra", "-Werror", *include_flags(build)]
-    headers = [path for path in sources(".h") if path.startswith("src/")]
-    preamble_of = choose_preambles({path: system_includes(os.path.join(ROOT, path), build) for path in headers}, 8)
-    with tempfile.TemporaryDirectory() as folder:
-        files = {preamble: os.path.join(folder, f"{n}.h") for n, preamble in enumerate(set(preamble_of.values()))}
-        for preamble, file in files.items():
-            with open(file, "w", encoding="utf-8") as f:
-                f.writelines(f"#include <{name}>\n" for name in sorted(preamble))
-        found = run_all([(file, [*compiler, "-x", "c++-header", file], ROOT) for file in files.values()])
-        return found + run_all([(path, [*compiler, "-fsyntax-only", "-include", files[preamble_of[path]], "-include", path,
-                                        "-include", path, "-x", "c++", os.devnull], ROOT) for path in headers])
-
-
 def check_threads(build):
     commands = [(path, ["clang++-19", "-std=gnu++23", "-fsyntax-only", "-Wthread-safety", "-Werror=thread-safety",
                         "-Wno-everything", "-Wthread-safety", *include_flags(build), path], ROOT)
@@ -276,9 +230,6 @@ def self_test():
     ]
     wrong = [f"{check.__name__}({path!r}, {text!r}) should be {expected}" for check, path, text, expected in cases
              if bool(check(path, text)) != expected]
-    includes = {"a": frozenset("xy"), "b": frozenset("xyz"), "c": frozenset("z")}
-    if choose_preambles(includes, 1) != {"a": includes["a"], "b": includes["a"], "c": frozenset()}:
-        wrong.append("choose_preambles gives a header what it does not include, or nothing")
     print("\n".join(wrong) if wrong else f"{len(cases)} rules behave")
     return 1 if wrong else 0
 
@@ -286,15 +237,13 @@ def self_test():
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--build")
-    for name in ("headers", "threads", "tidy", "all", "self-test"):
+    for name in ("threads", "tidy", "all", "self-test"):
         parser.add_argument("--" + name, action="store_true")
     args = parser.parse_args()
     if args.self_test:
         return self_test()
     build = os.path.abspath(args.build) if args.build else None
     found = check_texts()
-    if args.headers or args.all:
-        found += check_headers(build)
     if args.threads or args.all:
         found += check_threads(build)
     if args.tidy or args.all:
