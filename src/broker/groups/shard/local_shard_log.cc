@@ -74,10 +74,7 @@ AppendOutcome LocalShardLog::append(MutableBytesView batch) {
 }
 
 std::optional<AppendOutcome> LocalShardLog::try_append(MutableBytesView batch) {
-  const ByteCount size{std::ssize(batch)};
-  // This comes first because check_append() reads the log's settings, which must not wait for a roll either.
-  if (partition_->log()->append_may_wait(size)) return std::nullopt;
-  if (const ErrorCode error = check_append(size); error != ErrorCode::NONE) return AppendOutcome{error};
+  if (const ErrorCode error = check_append({std::ssize(batch)}); error != ErrorCode::NONE) return AppendOutcome{error};
   const auto appended = partition_->try_append_all(std::span(&batch, 1), storage::AppendOrigin::coordinator);
   if (!appended) return std::nullopt;
   return to_append_outcome(appended->front());
