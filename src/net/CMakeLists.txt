@@ -1,9 +1,8 @@
 cordwood_library(net DEPS cordwood_base cordwood_protocol z)
 
-# Boost.Beast takes about 15 seconds to compile, so the files that include it share one unit, which holds nothing else.
-file(GLOB beast_sources CONFIGURE_DEPENDS http/http_*.cc)
-list(FILTER beast_sources EXCLUDE REGEX "_(test|testing)\\.cc$")
-set_source_files_properties(${beast_sources} PROPERTIES UNITY_GROUP beast)
+# Boost.Beast is slow to compile, and the HTTP server is on no hot path.
+set_source_files_properties(http/http_server.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
+                            COMPILE_OPTIONS "${CORDWOOD_COLD_CODE_FLAGS}")
 if(CORDWOOD_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ warns that ThreadSanitizer does not model Asio's fences. Asio's mutexes order the same accesses.
   target_compile_options(cordwood_net PRIVATE -Wno-tsan)

@@ -368,7 +368,7 @@ class LoadSender {
     last_commit_ = session_.clock.now();
     if (committed) return std::monostate{};
     JavaError error = java_error(committed.error());
-    if (!producer_.transaction_failure()) return std::move(error);
+    if (!producer_.transaction_failure()) return error;
     return with_cause({"org.apache.kafka.common.KafkaException",
                                        "Cannot execute transactional method because we are in an error state"},
                                       std::move(error));
