@@ -229,6 +229,11 @@ Result<void> Broker::lead() {
   TRY(controller_->unfence());
   TRY(groups_->start());
   groups_follow_ = true;
+  // Catches up with a log of __consumer_offsets that finished loading between the two lines above.
+  controller_->submit([this](const metadata::Image& image) {
+    groups_->partition_loaded(image);
+    return metadata::Controller::Decision();
+  });
   logs_->start_background(*background_, group_commit_.get());
   log_mover_->go_on(logs_->unfinished_moves());
   keep_start_reserve();

@@ -5,7 +5,7 @@ file(GLOB_RECURSE helpers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/*_testing.cc
 list(FILTER helpers EXCLUDE REGEX "source_path_testing|posix_calls_testing")
 set(threaded)
 foreach(test ${tests})
-  file(STRINGS ${test} starts_threads REGEX "std::j?thread|Executor|HttpServer|BrokerInspector|LogManager|GroupCommit|LogMover|flush\\.messages" LIMIT_COUNT 1)
+  file(STRINGS ${test} starts_threads REGEX "std::j?thread|std::async|IoPool|use_io_threads|parallel_for|HttpEndpoint|serve_http|Executor|HttpServer|BrokerInspector|LogManager|GroupCommit|LogMover|flush\\.messages" LIMIT_COUNT 1)
   if(starts_threads)
     list(APPEND threaded ${test})
   endif()
