@@ -4,8 +4,8 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "offline/change/inspector_client.h"
 #include "client/http_call.h"
+#include "offline/change/inspector_client.h"
 
 using namespace cordwood;
 
@@ -15,7 +15,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     CHECK(reply->status >= 100 && reply->status <= 999, "status {}", reply->status);
     CHECK(reply->body.size() <= size, "a body of {} bytes", reply->body.size());
   }
-  if (const auto address = parse_inspector_address(text)) {
+  if (const auto address = cordwood::offline::parse_inspector_address(text)) {
     // It becomes lines of a request's header.
     CHECK(address->server.host.find_first_of("\r\n") == std::string::npos, "a line feed in {}", address->server.host);
     CHECK(address->token.find_first_of("\r\n") == std::string::npos, "a line feed in {}", address->token);
