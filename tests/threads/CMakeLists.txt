@@ -11,4 +11,5 @@ foreach(test ${tests})
   endif()
 endforeach()
 cordwood_test(threads_test SOURCES ${threaded} ${helpers} DEPS cordwood_broker cordwood_net cordwood_client cordwood_inspector
+              cordwood_node cordwood_offline
               cordwood_broker_records_metadata_record_testing cordwood_broker_records_group_record_testing LABELS threads TIMEOUT 600)
