@@ -43,6 +43,16 @@ def describe(cursor):
     return "type" if cursor.kind in RECORDS and cursor.is_definition() else None
 
 
+def aliased_struct(cursor, folder):
+    """Returns the struct of ours that an alias names, or None. To a program, such an alias is as good as the struct."""
+    if cursor.kind not in ALIASES:
+        return None
+    target = cursor.underlying_typedef_type.get_canonical().get_declaration()
+    if target.kind != CursorKind.STRUCT_DECL or "<" in target.displayname or target == cursor.semantic_parent:
+        return None
+    return target if Path(target.location.file.name).is_relative_to(folder) else None
+
+
 def declarations(parent, prefix, folder):
     for cursor in parent.get_children():
         if not cursor.kind.is_declaration() and cursor.kind not in TEMPLATES:
@@ -57,6 +67,9 @@ def declarations(parent, prefix, folder):
         name = prefix + (cursor.spelling if cursor.spelling.startswith("operator") else cursor.spelling.split("<")[0])
         if (description := describe(cursor)) is not None:
             yield f"{name}: {'member' if in_template else description}"
+        if (struct := aliased_struct(cursor, folder)) is not None:
+            yield f"{name}: type"
+            yield from declarations(struct, name + "::", folder)
         if cursor.kind in RECORDS or (cursor.kind == CursorKind.NAMESPACE and not name.endswith("detail")):
             yield from declarations(cursor, name + "::", folder)
 

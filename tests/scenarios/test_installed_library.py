@@ -60,6 +60,8 @@ def test_gcc_compiles_every_released_header_under_its_old_path(include_folder):
     [
         ("struct Log { int read(int a, int b = 0); void added(); };", False),
         ("struct Log { };", True),
+        ("struct Moved { int read(int a, int b = 0); }; using Log = Moved;", False),
+        ("struct Moved { }; using Log = Moved;", True),
         ("struct Log { int read(long a, int b = 0); };", True),
         ("struct Log { int read(int a, int b); };", True),
         ("class Log { int read(int a, int b = 0); };", True),
