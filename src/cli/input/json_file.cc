@@ -272,7 +272,7 @@ Tried<JsonValue> parse_json_file(TextFile file, TrailingText trailing) {
 Tried<JsonValue> read_json_file(Session& session, const std::string& path, TrailingText trailing) {
   Result<TextFile> file = read_text_file(session, path);
   if (file) return parse_json_file(*std::move(file), trailing);
-  const JavaError cause = file_error(file.error(), path);
+  JavaError cause = file_error(file.error(), path);
   if (is_input_error(cause)) return cause;
   return with_cause({"java.io.IOException", fmt::format("Unable to read file {}", path)}, cause);
 }
