@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <limits>
 
 #include "base/bytes.h"
@@ -70,7 +71,9 @@ Result<OffsetIndex::Neighbors> OffsetIndex::neighbors_of(FilePosition wanted, Re
 }
 
 std::optional<IndexEntry> OffsetIndex::first_at_or_after(FilePosition wanted) const {
-  const std::optional<IndexEntry> found = neighbors_of({wanted.value - 1}, ReadMode::may_wait).value().after;
+  // An entry's position has 32 bits, so the clamp changes no result. It keeps the subtraction from overflowing.
+  const FilePosition before{std::max<std::int64_t>(wanted.value, std::numeric_limits<std::int32_t>::min()) - 1};
+  const std::optional<IndexEntry> found = neighbors_of(before, ReadMode::may_wait).value().after;
   if (found && found->offset < base_offset_) return std::nullopt;
   return found;
 }
