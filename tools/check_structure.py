@@ -22,6 +22,7 @@ LAYERS = [
     [
         {"broker/metadata", "broker/configs"},
         {"broker/preflight", "broker/replication"},
+        {"broker/coordinator"},
         {"broker/groups", "broker/transactions"},
         {"broker/handlers", "broker/pipeline"},
     ],

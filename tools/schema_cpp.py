@@ -3,7 +3,7 @@
 import os
 import re
 
-from schema_language import NEVER
+from schema_language import EMPTY, NEVER
 
 CPP = {"bool": "bool", "int8": "std::int8_t", "int16": "std::int16_t", "int32": "std::int32_t",
        "int64": "std::int64_t", "uint16": "std::uint16_t", "float64": "double", "uuid": "Uuid",
@@ -25,7 +25,7 @@ def cpp_type(field):
 
 def default_text(field):
     """The default as a C++ expression, or None when `{}` says it."""
-    if field.default is None:
+    if field.default in (None, EMPTY):
         return None
     if field.base in ("int64", "int32") and int(field.default) in (-(1 << 63), -(1 << 31)):
         return f"std::numeric_limits<{CPP[field.base]}>::min()"
@@ -43,6 +43,8 @@ def initializer(field):
 
 def set_to_default(field, target):
     """A statement that makes `target` the default, keeping the capacity of what can keep it."""
+    if field.default == EMPTY:
+        return f"{target}.emplace();"
     if field.nullable:
         return f"{target}.reset();"
     if field.array or field.base in ("string", "bytes"):
@@ -217,7 +219,9 @@ def read_field(out, field, decoder, low, high):
                 elements("array", f"protocol::present({target})" if field.nullable else target)
         elif field.struct:
             if null:
-                out.open(f"if ({decoder}.struct_is_present())")
+                # Inside a tag, the mark is a uvarint and null is 0.
+                present = "struct_is_present()" if field.tag is None else "uvarint() != 0"
+                out.open(f"if ({decoder}.{present})")
                 out.line(f"decode(protocol::present({target}), {decoder}, version);")
                 out.depth -= 1
                 out.open("} else")
@@ -322,7 +326,8 @@ def write_field(out, field, encoder, low, high):
             out.line(f"{encoder}.null_array();")
             out.close()
         elif field.struct:
-            out.line(f"{encoder}.struct_mark({source}.has_value());")
+            mark = f"struct_mark({source}.has_value())" if field.tag is None else f"uvarint({source} ? 1 : 0)"
+            out.line(f"{encoder}.{mark};")
             out.line(f"if ({source}) encode(*{source}, {encoder}, version);")
         else:
             out.line(f"{encoder}.nullable_{field.base}({source});")
@@ -339,6 +344,8 @@ def write_field(out, field, encoder, low, high):
 
 def differs_from_default(field):
     source = f"from.{field.name}"
+    if field.default == EMPTY:
+        return f"!({source} && *{source} == std::remove_cvref_t<decltype(*{source})>{{}})"
     if field.nullable:
         return f"{source}.has_value()"
     if field.array or field.base in ("string", "bytes"):

@@ -14,10 +14,8 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from schema_compiler import write_if_changed  # noqa: E402
-from schema_language import NEVER, SchemaError, parse  # noqa: E402
+from schema_language import EMPTY, NEVER, SchemaError, parse  # noqa: E402
 
-# Fields that can be null and whose value is empty, not null, where nothing is said.
-EMPTY_BY_DEFAULT = {"classic_member_metadata", "assignment_epochs", "last_assignment_configs"}
 OTHER_TYPE_NAMES = {"ZkMigrationRecord": "ZK_MIGRATION_STATE_RECORD"}  # in Kafka's enumeration of record types
 
 
@@ -34,9 +32,9 @@ def type_name(struct_name):
 
 def field_row(field, message):
     base = "structure" if field.base == "struct" else {"bool": "boolean"}.get(field.base, field.base)
-    default = {"true": "1", "false": "0"}.get(field.default, field.default) or "0"
+    default = {"true": "1", "false": "0", EMPTY: "0"}.get(field.default, field.default) or "0"
     null_from = "kNever" if field.null_from == NEVER else field.null_from
-    null_default = "false" if field.name in EMPTY_BY_DEFAULT or not field.nullable else "true"
+    null_default = "false" if field.default == EMPTY or not field.nullable else "true"
     structure = f"&k{message.struct_name}{field.struct.name}" if field.struct else "nullptr"
     tag = -1 if field.tag is None else field.tag
     return (f'    {{"{kafka_name(field.name)}", FieldType::{base}, {str(field.array).lower()}, {field.first}, {field.last}, '

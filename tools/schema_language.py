@@ -22,6 +22,7 @@ KINDS = {  # first word of a message -> suffix of the struct's name, word before
     "data": ("", "id"),
 }
 NEVER = 1 << 15  # a first version that no message reaches
+EMPTY = "empty"  # the default of a nullable field whose absent tag means empty, not null
 
 MESSAGE = re.compile(
     r"(?P<kind>\w+) +(?P<name>[A-Z]\w*)(?: +(?P<word>key|id) +(?P<number>\d+))?"
@@ -122,8 +123,12 @@ def parse_field(text, where, message, first, last):
         check(first >= message.flexible, where, "a tagged field needs a flexible version")
         check(null_from in (first, NEVER), where, "a tagged field is nullable in all its versions or in none")
     check(not (array and base == "bool"), where, "no arrays of bool")
-    check(default is None or (not array and base in SCALARS and base not in ("uuid", "error")), where,
-          f"no default for this type: {default}")
+    if default == EMPTY:
+        check(tag is not None and kind["null"] and (array or is_struct), where,
+              "only a tagged, nullable array or struct takes =empty")
+    else:
+        check(default is None or (not array and base in SCALARS and base not in ("uuid", "error")), where,
+              f"no default for this type: {default}")
     return Field(match["name"], "struct" if is_struct else base, array, null_from, first, last, tag, default, rest,
                  Struct(base, first, last) if is_struct else None)
 

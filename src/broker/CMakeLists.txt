@@ -7,7 +7,10 @@ target_link_libraries(cordwood_broker_records PUBLIC cordwood_settings cordwood_
 cordwood_schema(broker_records PREFIX broker/metadata NAMESPACE cordwood::broker::metadata NAME metadata_record UNITS 1
                 SCHEMAS ${CMAKE_CURRENT_SOURCE_DIR}/metadata/metadata_records.schema)
 cordwood_schema(broker_records PREFIX broker/groups NAMESPACE cordwood::broker::groups NAME group_record UNITS 1
-                SCHEMAS ${CMAKE_CURRENT_SOURCE_DIR}/groups/group_records.schema)
+                SCHEMAS ${CMAKE_CURRENT_SOURCE_DIR}/groups/group_records.schema
+                        ${CMAKE_CURRENT_SOURCE_DIR}/groups/consumer_group_records.schema)
+cordwood_schema(broker_records PREFIX broker/transactions NAMESPACE cordwood::broker::transactions NAME transaction_record
+                UNITS 1 SCHEMAS ${CMAKE_CURRENT_SOURCE_DIR}/transactions/transaction_records.schema)
 
 cordwood_library(broker DEPS cordwood_base cordwood_record cordwood_protocol cordwood_storage cordwood_broker_records
                  Boost::json

@@ -9,6 +9,7 @@
 #include "base/text/properties.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/config_bindings.h"
+#include "broker/configs/consumer_group_settings.h"
 #include "broker/configs/listeners.h"
 #include "broker/configs/placeholders.h"
 #include "broker/metadata/image.h"
@@ -178,6 +179,7 @@ Result<Config> make_config(const std::vector<Property>& properties, std::string_
   }
   TRY(configs::read_listeners(config.given, config));
   TRY(check_together(config));
+  TRY(configs::finish_consumer_group_config(config));
   return config;
 }
 

@@ -28,6 +28,10 @@ struct ListenerAddress {
   bool operator==(const ListenerAddress&) const = default;
 };
 
+// group.consumer.migration.policy: in which directions a group with members may change its protocol (KIP-848).
+// An upgrade turns a classic group into a consumer group, and a downgrade does the reverse.
+enum class MigrationPolicy : std::uint8_t { disabled, upgrade, downgrade, bidirectional };
+
 struct Config {
   NodeId node_id{1};
   std::vector<std::string> log_dirs{"./cordwood-data"};
@@ -88,6 +92,36 @@ struct Config {
 
   // Every key that was set, as text, for DescribeConfigs (STATIC_BROKER_CONFIG) and as defaults of topic configs.
   std::map<std::string, std::string> given;
+
+  DurationMs offsets_commit_timeout_ms{5'000};
+  std::vector<std::string> group_coordinator_rebalance_protocols{"classic", "consumer", "streams"};
+  // A group can override some of these: read them through configs/consumer_group_settings.h.
+  DurationMs group_consumer_session_timeout_ms{45'000};
+  DurationMs group_consumer_min_session_timeout_ms{45'000};
+  DurationMs group_consumer_max_session_timeout_ms{60'000};
+  DurationMs group_consumer_heartbeat_interval_ms{5'000};
+  DurationMs group_consumer_min_heartbeat_interval_ms{5'000};
+  DurationMs group_consumer_max_heartbeat_interval_ms{15'000};
+  DurationMs group_consumer_assignment_interval_ms{1'000};
+  DurationMs group_consumer_min_assignment_interval_ms{0};
+  DurationMs group_consumer_max_assignment_interval_ms{15'000};
+  bool group_consumer_assignor_offload_enable = true;
+  std::int32_t group_consumer_max_size = INT32_MAX;
+  std::vector<std::string> group_consumer_assignors{"uniform", "range"};  // short names; the first is the default
+  MigrationPolicy group_consumer_migration_policy = MigrationPolicy::bidirectional;
+  DurationMs group_consumer_regex_refresh_interval_ms{600'000};
+
+  std::int32_t transaction_state_log_num_partitions = 50;
+  std::int16_t transaction_state_log_replication_factor = 1;  // one broker cannot meet Kafka's default of 3
+  std::int32_t transaction_state_log_min_isr = 1;  // nor its default of 2
+  ByteCount transaction_state_log_segment_bytes{104'857'600};
+  bool transaction_partition_verification_enable = true;  // dynamic: see dynamic_settings.h
+  DurationMs transactional_id_expiration_ms{604'800'000};
+  DurationMs transaction_max_timeout_ms{900'000};
+  DurationMs transaction_abort_timed_out_transaction_cleanup_interval_ms{10'000};
+  DurationMs transaction_remove_expired_transaction_cleanup_interval_ms{3'600'000};
+  DurationMs add_partitions_to_txn_retry_backoff_ms{20};
+  DurationMs add_partitions_to_txn_retry_backoff_max_ms{100};
 
   // From "key=value" pairs in order, later ones winning. Bad values: Errc::invalid with Kafka's text. A key that only
   // resembles one of Kafka's: Errc::invalid naming both. Keys that nobody knows and keys without effect: one warning

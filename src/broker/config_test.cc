@@ -97,6 +97,35 @@ TEST(Config, FieldsWithoutAValueHoldWhatTheTableSays) {
     EXPECT_EQ(set.metadata_log_segment_ms, plain.metadata_log_segment_ms);
     EXPECT_EQ(set.metadata_max_retention_bytes, plain.metadata_max_retention_bytes);
     EXPECT_EQ(set.metadata_max_retention_ms, plain.metadata_max_retention_ms);
+    EXPECT_EQ(set.offsets_commit_timeout_ms, plain.offsets_commit_timeout_ms);
+    EXPECT_EQ(set.group_coordinator_rebalance_protocols, plain.group_coordinator_rebalance_protocols);
+    EXPECT_EQ(set.group_consumer_session_timeout_ms, plain.group_consumer_session_timeout_ms);
+    EXPECT_EQ(set.group_consumer_min_session_timeout_ms, plain.group_consumer_min_session_timeout_ms);
+    EXPECT_EQ(set.group_consumer_max_session_timeout_ms, plain.group_consumer_max_session_timeout_ms);
+    EXPECT_EQ(set.group_consumer_heartbeat_interval_ms, plain.group_consumer_heartbeat_interval_ms);
+    EXPECT_EQ(set.group_consumer_min_heartbeat_interval_ms, plain.group_consumer_min_heartbeat_interval_ms);
+    EXPECT_EQ(set.group_consumer_max_heartbeat_interval_ms, plain.group_consumer_max_heartbeat_interval_ms);
+    EXPECT_EQ(set.group_consumer_assignment_interval_ms, plain.group_consumer_assignment_interval_ms);
+    EXPECT_EQ(set.group_consumer_min_assignment_interval_ms, plain.group_consumer_min_assignment_interval_ms);
+    EXPECT_EQ(set.group_consumer_max_assignment_interval_ms, plain.group_consumer_max_assignment_interval_ms);
+    EXPECT_EQ(set.group_consumer_assignor_offload_enable, plain.group_consumer_assignor_offload_enable);
+    EXPECT_EQ(set.group_consumer_max_size, plain.group_consumer_max_size);
+    EXPECT_EQ(set.group_consumer_assignors, plain.group_consumer_assignors);
+    EXPECT_EQ(set.group_consumer_migration_policy, plain.group_consumer_migration_policy);
+    EXPECT_EQ(set.group_consumer_regex_refresh_interval_ms, plain.group_consumer_regex_refresh_interval_ms);
+    EXPECT_EQ(set.transaction_state_log_num_partitions, plain.transaction_state_log_num_partitions);
+    EXPECT_EQ(set.transaction_state_log_replication_factor, plain.transaction_state_log_replication_factor);
+    EXPECT_EQ(set.transaction_state_log_min_isr, plain.transaction_state_log_min_isr);
+    EXPECT_EQ(set.transaction_state_log_segment_bytes, plain.transaction_state_log_segment_bytes);
+    EXPECT_EQ(set.transaction_partition_verification_enable, plain.transaction_partition_verification_enable);
+    EXPECT_EQ(set.transactional_id_expiration_ms, plain.transactional_id_expiration_ms);
+    EXPECT_EQ(set.transaction_max_timeout_ms, plain.transaction_max_timeout_ms);
+    EXPECT_EQ(set.transaction_abort_timed_out_transaction_cleanup_interval_ms,
+              plain.transaction_abort_timed_out_transaction_cleanup_interval_ms);
+    EXPECT_EQ(set.transaction_remove_expired_transaction_cleanup_interval_ms,
+              plain.transaction_remove_expired_transaction_cleanup_interval_ms);
+    EXPECT_EQ(set.add_partitions_to_txn_retry_backoff_ms, plain.add_partitions_to_txn_retry_backoff_ms);
+    EXPECT_EQ(set.add_partitions_to_txn_retry_backoff_max_ms, plain.add_partitions_to_txn_retry_backoff_max_ms);
   }
 }
 

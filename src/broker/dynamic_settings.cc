@@ -18,24 +18,12 @@ constexpr const char* kMaxConnectionsKey = "max.connections";
 constexpr const char* kMaxConnectionsPerIpKey = "max.connections.per.ip";
 constexpr const char* kConnectionOverridesKey = "max.connections.per.ip.overrides";
 constexpr const char* kProducerIdExpirationKey = "producer.id.expiration.ms";
+constexpr const char* kPartitionVerificationKey = "transaction.partition.verification.enable";
 
 // In order of precedence.
 std::array<metadata::ConfigResource, 2> dynamic_resources_of(const Config& config) {
   return {
       {{metadata::ResourceType::broker, std::to_string(config.node_id.value)}, {metadata::ResourceType::broker, ""}}};
-}
-
-// Skips a stored value that is invalid, as Kafka does.
-std::optional<configs::ConfigValue> dynamic_value_of(const Config& config, const metadata::Image& image,
-                                                     const std::string& name) {
-  for (const metadata::ConfigResource& resource : dynamic_resources_of(config)) {
-    const metadata::ConfigValues& values = image.config(resource);
-    const auto text = values.find(name);
-    if (text == values.end()) continue;
-    if (auto value = configs::read_config_value(*configs::find_broker_key(name), text->second))
-      return std::move(*value);
-  }
-  return std::nullopt;
 }
 
 std::string connection_overrides_of(const Config& config, const metadata::Image& image) {
@@ -47,7 +35,7 @@ bool admits_no_connection(const Config& config, const metadata::Image& image, co
   const bool is_final_limit =
       name == kMaxConnectionsKey || (name == kMaxConnectionsPerIpKey && connection_overrides_of(config, image).empty());
   if (!is_final_limit) return false;
-  const auto value = dynamic_value_of(config, image, name);
+  const auto value = configs::dynamic_broker_value(config, image, name);
   return value && value->integer == 0;
 }
 
@@ -67,7 +55,7 @@ std::optional<std::string_view> reason_for_no_effect(const Config& config, const
 
 ConnectionLimitSettings connection_limit_settings(const Config& config, const metadata::Image& image) {
   const auto limit = [&](const std::string& name, std::int64_t from_file) {
-    const auto value = dynamic_value_of(config, image, name);
+    const auto value = configs::dynamic_broker_value(config, image, name);
     return value && !admits_no_connection(config, image, name) ? value->integer : from_file;
   };
   return {limit(kMaxConnectionsKey, config.max_connections),
@@ -75,13 +63,20 @@ ConnectionLimitSettings connection_limit_settings(const Config& config, const me
 }
 
 DurationMs producer_id_expiration(const Config& config, const metadata::Image& image) {
-  const auto value = dynamic_value_of(config, image, kProducerIdExpirationKey);
+  const auto value = configs::dynamic_broker_value(config, image, kProducerIdExpirationKey);
   return value ? DurationMs{value->integer} : config.producer_id_expiration_ms;
+}
+
+bool is_partition_verification_enabled(const Config& config, const metadata::Image& image) {
+  static const std::string kKey = kPartitionVerificationKey;
+  const auto value = configs::dynamic_broker_value(config, image, kKey);
+  return value ? value->integer != 0 : config.transaction_partition_verification_enable;
 }
 
 bool is_applied_dynamically(std::string_view key) {
   for (const char* own :
-       {kMaxConnectionsKey, kMaxConnectionsPerIpKey, kConnectionOverridesKey, kProducerIdExpirationKey}) {
+       {kMaxConnectionsKey, kMaxConnectionsPerIpKey, kConnectionOverridesKey, kProducerIdExpirationKey,
+        kPartitionVerificationKey, "group.consumer.assignment.interval.ms", "group.consumer.assignor.offload.enable"}) {
     if (key == own) return true;
   }
   if (std::ranges::count(configs::cleaner_keys(), key) > 0) return true;

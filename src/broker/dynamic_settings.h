@@ -30,6 +30,9 @@ ConnectionLimitSettings connection_limit_settings(const Config& config, const me
 // Returns the producer.id.expiration.ms in force.
 DurationMs producer_id_expiration(const Config& config, const metadata::Image& image);
 
+// Returns the transaction.partition.verification.enable in force. Cheap enough to call for every request.
+bool is_partition_verification_enabled(const Config& config, const metadata::Image& image);
+
 // Whether a dynamic value of this key takes effect.
 bool is_applied_dynamically(std::string_view key);
 

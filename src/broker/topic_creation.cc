@@ -46,12 +46,12 @@ protocol::CreateTopicsRequest::Topic automatic_topic(const Config& config, const
     set("cleanup.policy", "compact");
     set("segment.bytes", std::to_string(config.offsets_topic_segment_bytes.value));
   } else if (name == metadata::kTransactionState) {
-    topic.num_partitions = given_number(config, "transaction.state.log.num.partitions", 50);
-    topic.replication_factor = given_number<std::int16_t>(config, "transaction.state.log.replication.factor", 1);
+    topic.num_partitions = config.transaction_state_log_num_partitions;
+    topic.replication_factor = config.transaction_state_log_replication_factor;
     set("compression.type", "uncompressed");
     set("cleanup.policy", "compact");
-    set("min.insync.replicas", std::to_string(given_number(config, "transaction.state.log.min.isr", 1)));
-    set("segment.bytes", std::to_string(given_number(config, "transaction.state.log.segment.bytes", 104'857'600)));
+    set("min.insync.replicas", std::to_string(config.transaction_state_log_min_isr));
+    set("segment.bytes", std::to_string(config.transaction_state_log_segment_bytes.value));
     set("unclean.leader.election.enable", "false");
   } else if (name == metadata::kShareGroupState) {
     topic.num_partitions = given_number(config, "share.coordinator.state.topic.num.partitions", 50);

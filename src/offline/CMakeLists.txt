@@ -17,12 +17,13 @@ add_custom_command(
   OUTPUT ${descriptions}
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/schema_descriptions.py --out ${descriptions}
           metadata_messages=${broker}/metadata/metadata_records.schema
-          group_messages=${broker}/groups/group_records.schema,${records}/group_coordinator_records.schema
-          transaction_log_messages=${records}/transaction_log_records.schema
+          group_messages=${broker}/groups/group_records.schema,${broker}/groups/consumer_group_records.schema,${records}/group_coordinator_records.schema
+          transaction_log_messages=${broker}/transactions/transaction_records.schema
           share_group_state_messages=${records}/share_group_state_records.schema
           remote_log_metadata_messages=${records}/remote_log_metadata_records.schema
           consumer_protocol_messages=${consumer_protocol}
   DEPENDS ${schemas} ${broker}/metadata/metadata_records.schema ${broker}/groups/group_records.schema
+          ${broker}/groups/consumer_group_records.schema ${broker}/transactions/transaction_records.schema
           ${consumer_protocol}
           ${CMAKE_SOURCE_DIR}/tools/schema_descriptions.py ${CMAKE_SOURCE_DIR}/tools/schema_language.py
           ${CMAKE_SOURCE_DIR}/tools/schema_compiler.py

@@ -5,7 +5,8 @@ script_test(differential.configs COMMAND ${Python3_EXECUTABLE} tests/differentia
 
 add_executable(message_echo message_echo.cc)
 target_link_libraries(message_echo PRIVATE cordwood_settings cordwood_protocol_message_testing
-                      cordwood_broker_records_metadata_record_testing cordwood_broker_records_group_record_testing GTest::gtest)
+                      cordwood_broker_records_metadata_record_testing cordwood_broker_records_group_record_testing
+                      cordwood_broker_records_transaction_record_testing GTest::gtest)
 script_test(differential.messages COMMAND ${Python3_EXECUTABLE} tests/differential/messages_against_jar.py
                                           $<TARGET_FILE:message_echo>)
 

@@ -17,9 +17,10 @@ import zipfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tools"))
-from schema_language import NEVER, parse  # noqa: E402
+from schema_language import EMPTY, NEVER, parse  # noqa: E402
 
-JARS = ("kafka-clients-*.jar", "kafka-metadata-*.jar", "kafka-group-coordinator-*.jar")
+JARS = ("kafka-clients-*.jar", "kafka-metadata-*.jar", "kafka-group-coordinator-*.jar",
+        "kafka-transaction-coordinator-*.jar")
 OTHER_NAMES = {"ZkMigrationRecord": "ZkMigrationStateRecord"}  # Kafka's file and its class differ in this one
 FOLDERS = re.compile(r"common/(message|metadata)/\w+\.json$")
 
@@ -74,7 +75,8 @@ def their_shape(fields, common, version):
     """The fields that Kafka's definition has in `version`: (untagged in order, tagged by tag)."""
     plain, tagged = [], {}
     for field in fields:
-        if not covers(field["versions"], version):
+        # A field that states only taggedVersions exists in exactly those versions.
+        if not covers(field.get("versions", field.get("taggedVersions")), version):
             continue
         kind = field["type"]
         array = kind.startswith("[]")
@@ -113,7 +115,7 @@ def our_shape(struct, version):
         if field.tag is None:
             plain.append(shape)
         else:
-            shape["default is null"] = nullable
+            shape["default is null"] = nullable and field.default != EMPTY
             tagged[field.tag] = shape
     return [plain, tagged]
 

@@ -67,6 +67,8 @@ constexpr OwnDefault kOwnDefaults[] = {
     {"listeners", "PLAINTEXT://127.0.0.1:9092"},
     {"num.network.threads", "0"},
     {"offsets.topic.replication.factor", "1"},
+    {"transaction.state.log.replication.factor", "1"},
+    {"transaction.state.log.min.isr", "1"},
 };
 
 constexpr std::string_view kListenerPrefix = "listener.name.";
@@ -211,6 +213,15 @@ std::optional<ConfigValue> effective_broker_value(const Config& config, const Im
   auto value = read_config_value(*key, default_of(*key));
   if (!value) return ConfigValue{.text = default_of(*key), .integer = 0, .real = 0, .items = {}};
   return std::move(*value);
+}
+
+std::optional<ConfigValue> dynamic_broker_value(const Config& config, const Image& image, const std::string& name) {
+  for (const ConfigValues* values : {&dynamic_of_this_broker(config, image), &dynamic_defaults(image)}) {
+    const auto text = values->find(name);
+    if (text == values->end()) continue;
+    if (auto value = read_config_value(*find_broker_key(name), text->second)) return std::move(*value);
+  }
+  return std::nullopt;
 }
 
 std::vector<ConfigEntry> describe_broker_configs(const Config& config, const Image& image) {

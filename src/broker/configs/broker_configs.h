@@ -55,6 +55,11 @@ std::vector<ConfigSynonym> broker_synonyms(const Config& config, const metadata:
 std::optional<ConfigValue> effective_broker_value(const Config& config, const metadata::Image& image,
                                                   std::string_view name);
 
+// Returns the dynamic value of a known key: this broker's, or else the cluster-wide one. Skips a stored value that is
+// invalid, as Kafka does. Allocates nothing if the key has no dynamic value.
+std::optional<ConfigValue> dynamic_broker_value(const Config& config, const metadata::Image& image,
+                                                const std::string& name);
+
 // Everything of this broker, and of the cluster-wide dynamic settings, in the order in which Kafka sends them.
 std::vector<ConfigEntry> describe_broker_configs(const Config& config, const metadata::Image& image);
 std::vector<ConfigEntry> describe_broker_defaults(const Config& config, const metadata::Image& image);

@@ -91,6 +91,12 @@ TEST(DescribeBrokerConfigs, AreKafkasButForOurOwnDefaults) {
         "DEFAULT_CONFIG:listeners=PLAINTEXT://127.0.0.1:9092"}},
       {"offsets.topic.replication.factor",
        {"1", "STATIC_BROKER_CONFIG:offsets.topic.replication.factor=1 | DEFAULT_CONFIG:offsets.topic.replication.factor=1"}},
+      {"transaction.state.log.replication.factor",
+       {"1", "STATIC_BROKER_CONFIG:transaction.state.log.replication.factor=1 | "
+             "DEFAULT_CONFIG:transaction.state.log.replication.factor=1"}},
+      {"transaction.state.log.min.isr",
+       {"1", "STATIC_BROKER_CONFIG:transaction.state.log.min.isr=1 | "
+             "DEFAULT_CONFIG:transaction.state.log.min.isr=1"}},
   };
   auto rows = golden_rows("broker.tsv", 8);
   auto entries = describe_broker_configs(golden_config(), first_start());

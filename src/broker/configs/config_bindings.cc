@@ -1,5 +1,9 @@
 #include "broker/configs/config_bindings.h"
 
+#include <algorithm>
+#include <cctype>
+#include <utility>
+
 namespace cordwood::broker::configs {
 namespace {
 
@@ -13,8 +17,23 @@ void assign(Config& config, const ConfigValue& value) {
     config.*Member = static_cast<Field>(value.integer);
   } else if constexpr (std::is_same_v<Field, std::string> || std::is_same_v<Field, std::optional<std::string>>) {
     config.*Member = value.text;
+  } else if constexpr (std::is_same_v<Field, std::vector<std::string>>) {
+    config.*Member = value.items;
   } else {
     config.*Member = Field{static_cast<typename Field::rep>(value.integer)};
+  }
+}
+
+// The rule of the key admits only the four names, in any case.
+void assign_migration_policy(Config& config, const ConfigValue& value) {
+  constexpr std::pair<std::string_view, MigrationPolicy> kPolicies[] = {
+      {"disabled", MigrationPolicy::disabled},
+      {"upgrade", MigrationPolicy::upgrade},
+      {"downgrade", MigrationPolicy::downgrade},
+      {"bidirectional", MigrationPolicy::bidirectional}};
+  const auto lower_case = [](unsigned char letter) { return static_cast<char>(std::tolower(letter)); };
+  for (const auto& [name, policy] : kPolicies) {
+    if (std::ranges::equal(value.text, name, {}, lower_case)) config.group_consumer_migration_policy = policy;
   }
 }
 
@@ -64,6 +83,35 @@ constexpr Binding kBindings[] = {
     {"cordwood.inspector.actions", assign<&Config::inspector_actions>},
     {"producer.id.expiration.ms", assign<&Config::producer_id_expiration_ms>},
     {"producer.id.expiration.check.interval.ms", assign<&Config::producer_id_expiration_check_interval_ms>},
+    {"offsets.commit.timeout.ms", assign<&Config::offsets_commit_timeout_ms>},
+    {"group.coordinator.rebalance.protocols", assign<&Config::group_coordinator_rebalance_protocols>},
+    {"group.consumer.session.timeout.ms", assign<&Config::group_consumer_session_timeout_ms>},
+    {"group.consumer.min.session.timeout.ms", assign<&Config::group_consumer_min_session_timeout_ms>},
+    {"group.consumer.max.session.timeout.ms", assign<&Config::group_consumer_max_session_timeout_ms>},
+    {"group.consumer.heartbeat.interval.ms", assign<&Config::group_consumer_heartbeat_interval_ms>},
+    {"group.consumer.min.heartbeat.interval.ms", assign<&Config::group_consumer_min_heartbeat_interval_ms>},
+    {"group.consumer.max.heartbeat.interval.ms", assign<&Config::group_consumer_max_heartbeat_interval_ms>},
+    {"group.consumer.assignment.interval.ms", assign<&Config::group_consumer_assignment_interval_ms>},
+    {"group.consumer.min.assignment.interval.ms", assign<&Config::group_consumer_min_assignment_interval_ms>},
+    {"group.consumer.max.assignment.interval.ms", assign<&Config::group_consumer_max_assignment_interval_ms>},
+    {"group.consumer.assignor.offload.enable", assign<&Config::group_consumer_assignor_offload_enable>},
+    {"group.consumer.max.size", assign<&Config::group_consumer_max_size>},
+    {"group.consumer.assignors", assign<&Config::group_consumer_assignors>},
+    {"group.consumer.migration.policy", assign_migration_policy},
+    {"group.consumer.regex.refresh.interval.ms", assign<&Config::group_consumer_regex_refresh_interval_ms>},
+    {"transaction.state.log.num.partitions", assign<&Config::transaction_state_log_num_partitions>},
+    {"transaction.state.log.replication.factor", assign<&Config::transaction_state_log_replication_factor>},
+    {"transaction.state.log.min.isr", assign<&Config::transaction_state_log_min_isr>},
+    {"transaction.state.log.segment.bytes", assign<&Config::transaction_state_log_segment_bytes>},
+    {"transaction.partition.verification.enable", assign<&Config::transaction_partition_verification_enable>},
+    {"transactional.id.expiration.ms", assign<&Config::transactional_id_expiration_ms>},
+    {"transaction.max.timeout.ms", assign<&Config::transaction_max_timeout_ms>},
+    {"transaction.abort.timed.out.transaction.cleanup.interval.ms",
+     assign<&Config::transaction_abort_timed_out_transaction_cleanup_interval_ms>},
+    {"transaction.remove.expired.transaction.cleanup.interval.ms",
+     assign<&Config::transaction_remove_expired_transaction_cleanup_interval_ms>},
+    {"add.partitions.to.txn.retry.backoff.ms", assign<&Config::add_partitions_to_txn_retry_backoff_ms>},
+    {"add.partitions.to.txn.retry.backoff.max.ms", assign<&Config::add_partitions_to_txn_retry_backoff_max_ms>},
 };
 
 }  // namespace

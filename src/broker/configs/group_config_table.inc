@@ -1,10 +1,10 @@
 // Every group setting of Apache Kafka 4.4.0, in the order in which it defines them.
 // GROUP_CONFIG(name, type, default, rule, the broker's key for it or kNoDefault, visibility, effect); included by
 // group_configs.cc. Rules: config_value.h.
-GROUP_CONFIG("consumer.session.timeout.ms", int32, "45000", at_least(1), "group.consumer.session.timeout.ms", shown, ignored)
-GROUP_CONFIG("consumer.heartbeat.interval.ms", int32, "5000", at_least(1), "group.consumer.heartbeat.interval.ms", shown, ignored)
-GROUP_CONFIG("consumer.assignment.interval.ms", int32, "1000", at_least(0), "group.consumer.assignment.interval.ms", shown, ignored)
-GROUP_CONFIG("consumer.assignor.offload.enable", boolean, "true", anything(), "group.consumer.assignor.offload.enable", hidden, ignored)
+GROUP_CONFIG("consumer.session.timeout.ms", int32, "45000", at_least(1), "group.consumer.session.timeout.ms", shown, acted)
+GROUP_CONFIG("consumer.heartbeat.interval.ms", int32, "5000", at_least(1), "group.consumer.heartbeat.interval.ms", shown, acted)
+GROUP_CONFIG("consumer.assignment.interval.ms", int32, "1000", at_least(0), "group.consumer.assignment.interval.ms", shown, acted)
+GROUP_CONFIG("consumer.assignor.offload.enable", boolean, "true", anything(), "group.consumer.assignor.offload.enable", hidden, acted)
 GROUP_CONFIG("share.session.timeout.ms", int32, "45000", at_least(1), "group.share.session.timeout.ms", shown, ignored)
 GROUP_CONFIG("share.heartbeat.interval.ms", int32, "5000", at_least(1), "group.share.heartbeat.interval.ms", shown, ignored)
 GROUP_CONFIG("share.record.lock.duration.ms", int32, "30000", at_least(1000), "group.share.record.lock.duration.ms", shown, ignored)

@@ -1,7 +1,7 @@
 // broker/configs/group_configs.h — the settings of consumer, share and streams groups, and of client metrics subscriptions.
 //
-// They are kept, validated and described as Apache Kafka 4.4.0 does; the group types that most of them are for are not
-// served yet (docs/compat.md).
+// They are kept, validated and described as Apache Kafka 4.4.0 does. Only those of consumer groups take effect
+// (consumer_group_settings.h), because the other group types are not served (docs/compat.md).
 // Threads: pure functions, safe for all.
 #pragma once
 

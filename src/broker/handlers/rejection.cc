@@ -118,6 +118,21 @@ void add_entry(OffsetForLeaderEpochResponse& response, const Rejection& rejectio
   rejection.add_partition(rejection.add_topic(response.topics).partitions,
                           &OffsetForLeaderEpochResponse::Partition::partition);
 }
+void add_entry(AddPartitionsToTxnResponse& response, const Rejection& rejection) {
+  auto& partitions = rejection.add_topic(response.results_by_topic_v3_and_below).results_by_partition;
+  rejection.add_partition(partitions, &AddPartitionsToTxnResponse::Partition::partition_index).partition_error_code =
+      ErrorCode::INVALID_REQUEST;
+}
+void add_entry(WriteTxnMarkersResponse& response, const Rejection& rejection) {
+  auto& marker = response.markers.emplace_back();
+  marker.producer_id = -1;
+  auto& topic = marker.topics.emplace_back();
+  topic.name = rejection.name(2);
+  rejection.add_partition(topic.partitions, &WriteTxnMarkersResponse::Partition::partition_index, 3);
+}
+void add_entry(TxnOffsetCommitResponse& response, const Rejection& rejection) {
+  rejection.add_topic_partition(response.topics);
+}
 void add_entry(DescribeConfigsResponse& response, const Rejection& rejection) {
   rejection.add_config_resource(response.results);
 }
@@ -147,6 +162,12 @@ void add_entry(IncrementalAlterConfigsResponse& response, const Rejection& rejec
 }
 void add_entry(DescribeProducersResponse& response, const Rejection& rejection) {
   rejection.add_topic_partition(response.topics);
+}
+void add_entry(DescribeTransactionsResponse& response, const Rejection& rejection) {
+  rejection.mark(response.transaction_states.emplace_back()).transactional_id = rejection.name();
+}
+void add_entry(ConsumerGroupDescribeResponse& response, const Rejection& rejection) {
+  rejection.mark(response.groups.emplace_back()).group_id = rejection.name();
 }
 void add_entry(DescribeTopicPartitionsResponse& response, const Rejection& rejection) {
   rejection.add_topic(response.topics);

@@ -282,7 +282,7 @@ TEST(MetadataHandler, CreatesNothingWhenTheBrokerDoesNotWantIt) {
 TEST(MetadataHandler, InternalTopicsHaveTheirOwnSettings) {
   Config config = TestBroker::test_config();
   config.offsets_topic_num_partitions = 3;
-  config.given["transaction.state.log.num.partitions"] = "2";
+  config.transaction_state_log_num_partitions = 2;
   TestBroker broker(config);
   MetadataRequest request = ask({"__consumer_offsets", "__transaction_state"});
   EXPECT_TRUE(broker.call<MetadataResponse>(request, 13)->topics[0].is_internal);

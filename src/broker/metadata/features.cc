@@ -6,6 +6,8 @@
 #include <array>
 #include <vector>
 
+#include "broker/metadata/image.h"
+
 namespace cordwood::broker::metadata {
 namespace {
 
@@ -26,6 +28,16 @@ static_assert(kVersionNames[kDefaultMetadataVersion - kLowestNamed] == "4.0-IV3"
 }  // namespace
 
 std::span<const SupportedFeature> supported_features() { return kFeatures; }
+
+std::int16_t transaction_version(const Image& image) {
+  static const std::string kName(kTransactionVersion);
+  return image.feature(kName);
+}
+
+std::int16_t group_version(const Image& image) {
+  static const std::string kName(kGroupVersion);
+  return image.feature(kName);
+}
 
 std::string metadata_version_name(std::int16_t level) {
   int index = level - kLowestNamed;

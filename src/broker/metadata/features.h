@@ -41,6 +41,15 @@ inline constexpr std::int16_t kCordonedDirectoriesFrom = 30;
 // Our own directories: the lowest level that has all we need opens in Kafka 4.0 to 4.4.
 inline constexpr std::int16_t kDefaultMetadataVersion = 25;
 
+struct Image;
+
+// The finalized transaction.version. At 0, transaction records are written in v0. From 1 on they are flexible. At 2,
+// clients may use the second generation of the protocol, which bumps the epoch with every transaction (KIP-890).
+std::int16_t transaction_version(const Image& image);
+
+// The finalized group.version. At 1, consumer groups (KIP-848) are enabled.
+std::int16_t group_version(const Image& image);
+
 // "4.0-IV3" for 25; "level 99" for one that is not known.
 std::string metadata_version_name(std::int16_t level);
 

@@ -87,6 +87,7 @@ Request for_partition() {
   Request request;
   auto& topic = request.topics.emplace_back();
   if constexpr (requires { request.group_id; }) request.group_id = "g";
+  if constexpr (requires { request.transactional_id; }) request.transactional_id = "x";
   if constexpr (requires { request.timeout_ms; }) request.timeout_ms = 60'000;
   if constexpr (requires { topic.name; }) topic.name = "t";
   if constexpr (requires { topic.topic; }) topic.topic = "t";
@@ -104,6 +105,7 @@ std::vector<Sample> samples() {
   constexpr ErrorCode kTopic = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
   constexpr ErrorCode kGroup = ErrorCode::GROUP_AUTHORIZATION_FAILED;
   constexpr ErrorCode kCluster = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
+  constexpr ErrorCode kTransaction = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
   MetadataRequest metadata;
   metadata.topics.emplace().emplace_back().name = "t";
   return {
@@ -126,6 +128,13 @@ std::vector<Sample> samples() {
       {for_partition<DeleteRecordsRequest>(), kTopic},
       {InitProducerIdRequest{}, kCluster},
       {for_partition<OffsetForLeaderEpochRequest>(), kTopic},
+      {AddPartitionsToTxnRequest{.v3_and_below_transactional_id = "x",
+                                 .v3_and_below_topics = {{.name = "t", .partitions = {0}}}},
+       kTransaction, 3},
+      {AddOffsetsToTxnRequest{.transactional_id = "x", .group_id = "g"}, kTransaction},
+      {EndTxnRequest{.transactional_id = "x"}, kTransaction},
+      {WriteTxnMarkersRequest{.markers = {{.topics = {{.name = "unknown", .partition_indexes = {0}}}}}}, kCluster},
+      {for_partition<TxnOffsetCommitRequest>(), kTransaction, 5},
       {for_topic_config<DescribeConfigsRequest>(), kTopic},
       {for_topic_config<AlterConfigsRequest>(), kTopic},
       {AlterReplicaLogDirsRequest{.dirs = {{.path = "/data", .topics = {{.name = "t", .partitions = {0}}}}}}, kCluster},
@@ -138,9 +147,13 @@ std::vector<Sample> samples() {
       {ListPartitionReassignmentsRequest{}, kCluster},
       {for_partition<OffsetDeleteRequest>(), kGroup},
       {DescribeQuorumRequest{}, kCluster},
+      {UpdateFeaturesRequest{}, kCluster},
       {DescribeClusterRequest{}, ErrorCode::NONE},
       {for_partition<DescribeProducersRequest>(), kTopic},
+      {DescribeTransactionsRequest{.transactional_ids = {"x"}}, kTransaction},
+      {ListTransactionsRequest{}, ErrorCode::NONE},
       {ConsumerGroupHeartbeatRequest{.group_id = "g"}, kGroup},
+      {ConsumerGroupDescribeRequest{.group_ids = {"g"}}, kGroup},
       {ListConfigResourcesRequest{}, kCluster},
       {for_partition<DescribeTopicPartitionsRequest>(), kTopic},
   };
@@ -250,7 +263,8 @@ TEST_F(RequestPipelineTest, EveryApiIsThrottledAndMeasuredOnce) {
     const char* api = find_api(sample.key)->name;
     SCOPED_TRACE(api);
     const Decoded response = call(sample);
-    const bool has_throttle_time = sample.key != DescribeQuorumRequest::kApiKey;
+    const bool has_throttle_time =
+        sample.key != DescribeQuorumRequest::kApiKey && sample.key != WriteTxnMarkersRequest::kApiKey;
     EXPECT_EQ(response.throttle_time_ms, has_throttle_time ? std::optional(kPauseMs) : std::nullopt);
     EXPECT_EQ(throttle_->response_bytes, response.size);
     EXPECT_GT(throttle_->request_bytes, sample.body.size());
