@@ -19,6 +19,7 @@
 #include "broker/preflight/preflight.h"
 #include "broker/transactions/producer_ids.h"
 #include "broker/transactions/producer_ids_in_use.h"
+#include "broker/transactions/verification_channel.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/storage_errors.h"
 #include "protocol/header.h"
@@ -164,19 +165,34 @@ Result<void> Broker::open_controller() {
       done(ProducerIdAllocator::Block{block->first, block->size});
     });
   });
-  groups_ = std::make_unique<groups::Coordinator>(*this);
+  create_coordinators();
   controller_->add_listener([this](const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
     apply_dynamic_settings(before, *after);
     if (partitions_follow_) {
       partitions_->apply_image(before, after);
       logs_->cleaner().reconfigure(configs::make_cleaner_options(config_, *after));
     }
-    if (groups_follow_) groups_->on_image(before, after);
+    if (coordinators_follow_) groups_->on_image(before, after);
   });
   return controller_->register_broker();
 }
 
+void Broker::create_coordinators() {
+  groups_ = std::make_unique<groups::Coordinator>(*this);
+}
+
+transactions::VerificationChannel& Broker::verification_channel() {
+  struct WithoutCoordinator final : transactions::VerificationChannel {
+    void verify(transactions::VerificationRequest request, Done done) override {
+      done(std::vector(request.partitions.size(), protocol::ErrorCode::COORDINATOR_NOT_AVAILABLE));
+    }
+  };
+  static WithoutCoordinator channel;
+  return channel;
+}
+
 void Broker::apply_dynamic_settings(const metadata::Image& before, const metadata::Image& after) {
+  verifies_transactions_ = is_partition_verification_enabled(config_, after);
   for (const std::string& warning : dynamic_setting_warnings(config_, before, after)) logger().warn("{}", warning);
   const DurationMs expiration = producer_id_expiration(config_, after);
   if (expiration != producer_id_expiration(config_, before)) logs_->set_producer_expiration(expiration);
@@ -218,7 +234,7 @@ Result<void> Broker::load_logs(StartOptions options) {
 void Broker::log_loaded(const TopicPartition& partition) {
   controller_->submit([this, partition](const metadata::Image& image) {
     partitions_->log_loaded(partition, image);
-    if (groups_follow_ && partition.topic == groups::kOffsetsTopic) groups_->partition_loaded(image);
+    if (coordinators_follow_ && partition.topic == groups::kOffsetsTopic) groups_->partition_loaded(image);
     notice_failed_directories();
     return metadata::Controller::Decision();
   });
@@ -228,7 +244,7 @@ Result<void> Broker::lead() {
   partitions_follow_ = true;
   TRY(controller_->unfence());
   TRY(groups_->start());
-  groups_follow_ = true;
+  coordinators_follow_ = true;
   // Catches up with a log of __consumer_offsets that finished loading between the two lines above.
   controller_->submit([this](const metadata::Image& image) {
     groups_->partition_loaded(image);

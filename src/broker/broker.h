@@ -35,8 +35,14 @@ namespace cordwood::broker {
 namespace groups {
 class Coordinator;
 }
+namespace transactions {
+class Coordinator;
+class VerificationChannel;
+}
 class DelayedOperations;
 class FetchSessionCache;
+class LocalMarkerChannel;
+class MarkerChannel;
 class ProducerIdAllocator;
 class Throttle;
 struct HandlerScratch;
@@ -92,6 +98,12 @@ class Broker {
   std::shared_ptr<const metadata::Image> image() const { return controller_->image(); }
   PartitionTable& partitions() { return *partitions_; }
   groups::Coordinator& groups() { return *groups_; }
+  transactions::Coordinator& transactions() { return *transactions_; }
+  // From the leader of a partition to a transaction coordinator, and back.
+  transactions::VerificationChannel& verification_channel();
+  MarkerChannel& marker_channel();
+  // The current value of transaction.partition.verification.enable. It takes no lock.
+  bool verifies_transactions() const { return verifies_transactions_; }
   FetchSessionCache& fetch_sessions() { return *fetch_sessions_; }
   ProducerIdAllocator& producer_ids() { return *producer_ids_; }
   storage::LogMover& log_mover() { return *log_mover_; }
@@ -130,6 +142,7 @@ class Broker {
   Result<void> open_directories(const StartOptions& options);
   void start_executors(const StartOptions& options);
   Result<void> open_controller();
+  void create_coordinators();
   Result<void> load_logs(StartOptions options);
   void log_loaded(const TopicPartition& partition);
   Result<void> lead();
@@ -159,14 +172,17 @@ class Broker {
   std::unique_ptr<PartitionTable> partitions_;
   std::unique_ptr<FetchSessionCache> fetch_sessions_;
   std::unique_ptr<ProducerIdAllocator> producer_ids_;
-  std::unique_ptr<DelayedOperations> delayed_operations_;
   std::unique_ptr<HandlerScratch> scratch_;
+  std::unique_ptr<DelayedOperations> delayed_operations_;  // destroyed before scratch_, whose leases they may hold
   std::unique_ptr<groups::Coordinator> groups_;
+  std::shared_ptr<LocalMarkerChannel> marker_channel_;
+  std::shared_ptr<transactions::Coordinator> transactions_;
   std::unique_ptr<storage::GroupCommit> group_commit_;
   std::unique_ptr<storage::LogMover> log_mover_;
-  // Set once each during the start: from then on the partitions, and the groups, follow every change of the image.
+  // Set once each during the start: from then on the partitions, and the coordinators, follow every change of the image.
   std::atomic<bool> partitions_follow_ = false;
-  std::atomic<bool> groups_follow_ = false;
+  std::atomic<bool> coordinators_follow_ = false;
+  std::atomic<bool> verifies_transactions_ = true;
   Mutex failed_mu_;
   std::set<Uuid> failed_directories_ GUARDED_BY(failed_mu_);  // those that were noticed
   std::function<void(const std::string&)> stop_ GUARDED_BY(failed_mu_);
