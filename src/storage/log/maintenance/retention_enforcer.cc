@@ -113,6 +113,10 @@ Result<RetentionEnforcer::Deletion> RetentionEnforcer::delete_segments(Timestamp
   if (deletion.rolled_to) TRY(context_.fs().sync_directory(context_.directory()));
   TRY(steps_.deleter.retire(deletion.segments, deletion.snapshots));
   TRY(context_.fs().sync_directory(context_.directory()));
+  // Recovery trims the epochs only to the checkpointed start, which may be older. After a shortage the next flush
+  // saves them.
+  const Result<void> saved = ledger_.epochs().save(context_.fs(), context_.directory());
+  if (!saved && !is_shortage(saved.error())) return saved.error();
   deleting_from_.store(kNotDeleting);
   return deletion;
 }

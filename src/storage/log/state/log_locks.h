@@ -1,8 +1,7 @@
 // The two locks that order the changes to one partition log.
 //
-//   files lock    Held by flushes, truncation, retention, the cleaner's swap, moves, renames and index repairs. While
-//   it
-//                 is held the log itself does not rename, delete or shorten a segment. Appends and rolls go on.
+//   files lock    Held by flushes, truncation, retention, the cleaner's swap, moves, renames and index repairs.
+//                 While it is held, the log does not rename, delete or shorten a segment. Appends and rolls go on.
 //   append lock   Held by everything that changes the segment list, the offsets or the producer state.
 //
 // Lock order: the files lock, the append lock, then the private mutex of any one part. Readers take neither lock.
