@@ -85,6 +85,9 @@ class Load:
             "bootstrap.servers": address, "compression.type": codec, "enable.idempotence": True, "linger.ms": 10,
             "batch.size": 40000, "message.timeout.ms": 300000, "reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 200,
             "retry.backoff.ms": 20, "queue.buffering.max.messages": 300,
+            # After a kill, Kafka recognizes only a producer's last batch as a duplicate. A client that has not yet read the
+            # response to the batch before it retries that one too, and fails with OUT_OF_ORDER_SEQUENCE_NUMBER.
+            "max.in.flight.requests.per.connection": 1,
             # Apache Kafka, while it stops, may answer Metadata with no broker at all. librdkafka then drops its last one and asks
             # nobody any more, until this time is over (seen with 2.16.0; by itself that is five minutes).
             "metadata.recovery.rebootstrap.trigger.ms": 3000, "debug": "eos,topic,metadata,broker"},

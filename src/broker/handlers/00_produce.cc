@@ -208,6 +208,10 @@ class ProduceCall final : public StagedProduce {
     for (std::size_t i = written_; i < staged_.size(); ++i) into.push_back(&staged_[i]);
   }
 
+  bool is_idempotent() const override {
+    return std::ranges::any_of(staged_, [](const Staged& staged) { return staged.validated.header.producer_id >= 0; });
+  }
+
   void on_written() override {
     if (!has_entries_left()) return finish();
     release_written();
@@ -217,7 +221,7 @@ class ProduceCall final : public StagedProduce {
  private:
   bool has_entries_left() const { return next_entry_ < scratch_.entries.size(); }
   // Decompressed batches can be much larger than their frame, so they are written before more are validated.
-  bool holds_too_much() const { return rebuilt_bytes_ >= ProduceTurns::kMostStagedBytes; }
+  bool holds_too_much() const { return rebuilt_bytes_ >= ProduceTurns::kMaxStagedBytes; }
 
   // Validates the next entry. Returns false, and leaves the entry, if it costs too much for an event loop.
   bool stage_next() {
@@ -441,9 +445,8 @@ class ProduceCall final : public StagedProduce {
 
   void set_rules(const Partition& partition, const storage::LogConfig& config) {
     record::ValidationRules& rules = scratch_.rules;
-    rules.topic_partition.clear();
-    fmt::format_to(std::back_inserter(rules.topic_partition), "{}-{}", partition.name().topic,
-                   partition.name().partition);
+    const fmt::format_int index(partition.name().partition.value);
+    rules.topic_partition.assign(partition.name().topic).append(1, '-').append(index.data(), index.size());
     rules.compacted = config.cleanup_compact;
     rules.timestamp_type = config.message_timestamp_type;
     rules.timestamp_before_max = config.message_timestamp_before_max_ms;

@@ -14,10 +14,10 @@ class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
   Turn(Executor& loop, IoPool& io_pool) : loop_(loop), io_pool_(io_pool) {}
 
   void add(std::uint64_t connection_id, std::shared_ptr<StagedProduce> produce, std::size_t held_bytes) {
+    last_connection_ = produce->is_idempotent() ? std::nullopt : std::optional(connection_id);
     staged_.push_back(std::move(produce));
     staged_bytes_ += held_bytes;
-    last_connection_ = connection_id;
-    if (staged_bytes_ >= kMostStagedBytes) return run();
+    if (staged_bytes_ >= kMaxStagedBytes) return run();
     if (std::exchange(is_end_posted_, true)) return;
     loop_.post([end = std::make_shared<End>(shared_from_this())] { end->run(); });
   }

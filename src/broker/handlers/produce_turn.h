@@ -39,13 +39,16 @@ class StagedProduce : public std::enable_shared_from_this<StagedProduce> {
   virtual void list(std::vector<StagedAppend*>& into) = 0;
   // Called on the loop once every listed append has its result. The produce may add itself again.
   virtual void on_written() = 0;
+  // True if a batch has a producer id. The connection's next request then waits for this one's response, because after
+  // a crash only the last batch of a producer is recognized as a duplicate.
+  virtual bool is_idempotent() const = 0;
 };
 
 // Threads: safe for all; what is staged is touched on its loop alone.
 class ProduceTurns {
  public:
   // What waits for the end of a turn holds its frame, and batches that were compressed anew: beyond this it does not wait.
-  static constexpr std::size_t kMostStagedBytes = std::size_t{1} << 20;
+  static constexpr std::size_t kMaxStagedBytes = std::size_t{1} << 20;
 
   explicit ProduceTurns(IoPool& io_pool) : io_pool_(io_pool) {}
   ProduceTurns(const ProduceTurns&) = delete;
@@ -59,7 +62,7 @@ class ProduceTurns {
   // On `loop`: writes or queues what is staged there. No later append overtakes it.
   void run(Executor& loop);
 
-  // On the peer's loop: whether its last request is staged, so that its next produce can be staged behind.
+  // On the peer's loop: whether its last request is staged and not idempotent, so that its next produce can be staged too.
   bool is_last_staged(const protocol::Peer& peer);
 
  private:

@@ -219,7 +219,7 @@ TEST_F(ProduceTurnTest, WithoutAcknowledgementIsWrittenAtOnceWithWhatCameBefore)
 }
 
 TEST_F(ProduceTurnTest, MuchIsWrittenBeforeTheTurnEnds) {
-  const ByteVector large = batch(1, ProduceTurns::kMostStagedBytes * 6 / 10);
+  const ByteVector large = batch(1, ProduceTurns::kMaxStagedBytes * 6 / 10);
   auto first = send({large});
   EXPECT_EQ(log_end(), 1);
   auto second = send({large});
@@ -261,6 +261,15 @@ TEST_F(ProduceTurnTest, OnlyAProduceJoinsAStagedProduceOfItsConnection) {
   EXPECT_FALSE(broker_->joins(*other->peer, produce_frame));
   EXPECT_EQ(first_of(waiting).base_offset, 1);
   EXPECT_FALSE(broker_->joins(*connection->peer, produce_frame));
+}
+
+TEST_F(ProduceTurnTest, AnIdempotentProducerHasOneUnacknowledgedBatchInTheLogAtMost) {
+  ByteVector produce_frame(8);
+  store_be<std::int16_t>(MutableBytesView(produce_frame), 0, ProduceRequest::kApiKey);
+  auto connection = broker_.connect();
+  auto waiting = send({batch(), batch(1, 5, 0)}, -1, 0, connection);
+  EXPECT_FALSE(broker_->joins(*connection->peer, produce_frame));
+  EXPECT_EQ(first_of(waiting).base_offset, 1);
 }
 
 TEST_F(ProduceTurnTest, WhereAFlushIsDueAllOfTheTurnWaitForIt) {
