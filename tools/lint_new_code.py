@@ -21,6 +21,8 @@ EXEMPT_LIST = "tools/lint_exempt.txt"
 # SHA-256 of the first column of the list. Never update it: that would let the list grow.
 EXEMPT_CHECKSUM = "fcff2396174ca217a4055e8560336a10bde83e22963ba819c152ca5262cc0035"
 CLANG_FLAGS = ["-std=gnu++23", "-Wthread-safety", '-DCORDWOOD_VERSION=""', '-DCORDWOOD_BINARY=""']
+# Libraries that are not named here share one batch. Two libraries in one namespace must not share one.
+TIDY_BATCH_OF = {"storage": "storage", "broker": "broker", "cli": "tools", "offline": "tools"}
 MYPY_FLAGS = ["--disallow-untyped-defs", "--disallow-any-generics", "--follow-imports=silent"]
 
 
@@ -56,11 +58,13 @@ def run_on(root: Path, command: list[str], files: list[str]) -> list[str]:
 
 
 def tidy_batches(files: list[str]) -> dict[str, list[str]]:
-    """Groups the files of each library, as the unity build does. Most of clang-tidy's time goes into shared headers."""
+    """Groups the files under src/, because most of clang-tidy's time goes into the headers that they share."""
     batches = defaultdict(list)
     for path in files:
-        name = path.split("/")[1] + ("_test" if is_test(path) else "") if path.startswith("src/") else path
-        batches[name.replace("/", "_")].append(path)
+        name = path.replace("/", "_")
+        if path.startswith("src/"):
+            name = TIDY_BATCH_OF.get(path.split("/")[1], "other") + ("_test" if is_test(path) else "")
+        batches[name].append(path)
     return batches
 
 
