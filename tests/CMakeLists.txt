@@ -1,4 +1,5 @@
-# Every kind of test that does not sit beside its code. Labels: quick (everyday), full (Java, clients, sanitized broker).
+# Every kind of test that does not sit beside its code. Labels: quick (everyday), full (Java, clients, sanitized broker),
+# sampled (a large matrix, which runs in full only with CORDWOOD_LONG=1).
 
 foreach(kind golden property crash fuzz)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${kind}/CMakeLists.txt)

@@ -17,7 +17,7 @@ script_test(differential.assignors COMMAND ${Python3_EXECUTABLE} tests/different
 add_executable(metadata_driver metadata_driver.cc)
 target_link_libraries(metadata_driver PRIVATE cordwood_settings cordwood_broker)
 script_test(differential.metadata_takeover COMMAND ${Python3_EXECUTABLE} tests/differential/metadata_takeover.py
-                                                   $<TARGET_FILE:metadata_driver> TIMEOUT 900)
+                                                   $<TARGET_FILE:metadata_driver> TIMEOUT 900 LABELS full sampled)
 
 script_test(differential.failed_directories COMMAND ${Python3_EXECUTABLE} tests/differential/failed_directories.py TIMEOUT 900)
 script_test(differential.lost_directories COMMAND ${Python3_EXECUTABLE} tests/differential/lost_directories.py TIMEOUT 900)
@@ -25,9 +25,10 @@ script_test(differential.interrupted_move COMMAND ${Python3_EXECUTABLE} tests/di
 script_test(differential.loading_groups COMMAND ${Python3_EXECUTABLE} tests/differential/loading_groups.py TIMEOUT 600)
 script_test(differential.byte_identity COMMAND ${Python3_EXECUTABLE} tests/differential/byte_identity.py)
 script_test(differential.damage_takeover COMMAND tests/with_clients.sh tests/differential/damage_takeover.py TIMEOUT 1500)
-script_test(differential.damage_repair COMMAND ${Python3_EXECUTABLE} tests/differential/damage_repair.py TIMEOUT 1500)
+script_test(differential.damage_repair COMMAND ${Python3_EXECUTABLE} tests/differential/damage_repair.py TIMEOUT 1500
+            LABELS full sampled)
 script_test(differential.takeover COMMAND tests/with_clients.sh tests/differential/takeover.py TIMEOUT 1500)
-script_test(differential.swap COMMAND tests/with_clients.sh tests/differential/swap.py TIMEOUT 900)
+script_test(differential.swap COMMAND tests/with_clients.sh tests/differential/swap.py TIMEOUT 900 LABELS full sampled)
 # The beginning of every case file; ./dev test long has the whole.
 script_test(differential.cli_self_test COMMAND ${Python3_EXECUTABLE} tests/differential/cli/cli.py --self-test)
 script_test(differential.cli COMMAND ${Python3_EXECUTABLE} tests/differential/cli/cli.py --everyday TIMEOUT 1500)

@@ -272,9 +272,11 @@ class Case:
 
 def make_cases():
     cases = []
-    for kind in KINDS:
+    for number, kind in enumerate(KINDS):
         golden = read_directory(partition_of(kind))
         every = [*damages_of_logs(), *damages_of_small_files()]
+        if not harness.LONG:
+            every = every[number % 3::3]  # each kind of damage still meets two or three kinds of directory
         if kind in ("transactions", "kill-txn-after"):
             every.append(("txnindex-missing", txnindex_missing))
         for name, damage in every:

@@ -232,12 +232,12 @@ def kafka_first(driver, release, standalone):
 def main():
     check(LIBS and os.path.isdir(LIBS), "CORDWOOD_KAFKA_LIBS names no directory with Kafka's jars")
     driver = os.path.abspath(sys.argv[1])
-    for stop in ((), ("kill",)):
+    for stop in ((), ("kill",)) if harness.LONG else (("kill",),):
         cordwood_to_kafka_and_back(driver, stop)
         print(f"Cordwood -> Kafka -> Cordwood -> Kafka -> Cordwood, {stop or ('clean stop',)}: as expected", flush=True)
     trimmed_log(driver)
     print("a trimmed metadata log: as expected", flush=True)
-    for release in ((), ("--release-version", "4.0")):
+    for release in ((), ("--release-version", "4.0")) if harness.LONG else (("--release-version", "4.0"),):
         kafka_first(driver, release, ("--standalone",))
         print(f"formatted by Kafka {release}: as expected", flush=True)
 

@@ -1,4 +1,4 @@
-"""One data directory, ten turns: Cordwood and Apache Kafka 4.4.0 take it from each other, under load.
+"""One data directory, six turns (ten in a long run): Cordwood and Apache Kafka 4.4.0 take it from each other, under load.
 
 Idempotent producers of every codec, and a group that commits, live through all turns (both brokers listen at the same port), while
 retention and the cleaner work in every turn. Mostly a turn ends with a clean stop, in some with kill -9, always in the middle
@@ -26,7 +26,7 @@ from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, 
 import harness  # noqa: E402
 from harness import check, check_equal  # noqa: E402
 
-TURNS = int(os.environ.get("CORDWOOD_SWAP_TURNS", "10"))
+TURNS = int(os.environ.get("CORDWOOD_SWAP_TURNS", 10 if harness.LONG else 6))
 KILLED = {2, 5, 7, 8}  # of both kinds
 LOAD_SECONDS = 3.0
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]

@@ -24,10 +24,10 @@ script_test(e2e.inspector COMMAND ${Python3_EXECUTABLE} tests/e2e/inspector_e2e.
 set_tests_properties(e2e.inspector PROPERTIES ENVIRONMENT "CORDWOOD_BINARY=${CMAKE_SOURCE_DIR}/build/release/cordwood")
 # The page's own parts, and the whole of it in Chromium: what it takes is that of the product's page.
 script_test(page.units COMMAND tests/page_units.sh TIMEOUT 600)
-script_test(e2e.page COMMAND tests/with_clients.sh tests/e2e/page_e2e.py TIMEOUT 1200 SERIAL)
+script_test(e2e.page COMMAND tests/with_clients.sh tests/e2e/page_e2e.py TIMEOUT 1200 SERIAL LABELS full sampled)
 set_tests_properties(e2e.page PROPERTIES ENVIRONMENT "CORDWOOD_BINARY=${CMAKE_SOURCE_DIR}/build/release/cordwood")
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/flights_e2e.py)
-  # 1.7 million records through eight clients: on the release build, which ./dev test makes as well.
-  script_test(e2e.flights COMMAND tests/with_clients.sh tests/e2e/flights_e2e.py TIMEOUT 1500)
+  # Up to 1.7 million records through eight clients: on the release build, which ./dev test makes as well.
+  script_test(e2e.flights COMMAND tests/with_clients.sh tests/e2e/flights_e2e.py TIMEOUT 1500 LABELS full sampled)
   set_tests_properties(e2e.flights PROPERTIES ENVIRONMENT "CORDWOOD_BINARY=${CMAKE_SOURCE_DIR}/build/release/cordwood")
 endif()

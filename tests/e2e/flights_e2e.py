@@ -299,6 +299,8 @@ def start_broker(folder):
 def main():
     if len(sys.argv) > 1:
         os.environ["CORDWOOD_BINARY"] = os.path.abspath(sys.argv[1])
+    if not harness.LONG:
+        os.environ.setdefault("CORDWOOD_FLIGHTS_ROWS", "40000")
     seed = int(os.environ.get("CORDWOOD_SEED", random.randrange(1 << 30)))
     print(f"seed {seed}")
     with harness.workspace("flights") as folder, start_broker(folder) as broker:

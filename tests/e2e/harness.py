@@ -17,6 +17,8 @@ import time
 import traceback
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+# Set by `./dev test long`. Without it, a test with a large matrix runs a sample of its cases.
+LONG = bool(os.environ.get("CORDWOOD_LONG"))
 
 
 def binary():

@@ -29,7 +29,7 @@ GOLDEN = os.path.join(harness.ROOT, "tests/golden/kafka-4.4.0")
 # What each script looks at. The demos are the same everywhere.
 ON_BROKER = ["shell", "partition", "live", "actions", "hostile", "demos"]
 ON_GROWING = ["live"]
-ON_GOLDEN = ["partition", "shell"]
+ON_GOLDEN = ["partition", "shell"] if harness.LONG else ["partition"]
 ON_DAMAGED = ["partition", "shell"]
 ON_BIG = ["zoom"]
 BIG_BATCHES = 100_000

@@ -337,7 +337,7 @@ def shuffled_forever(generator):
 def seeds():
     if "CORDWOOD_SEED" in os.environ:
         return [int(os.environ["CORDWOOD_SEED"])]
-    return [1, 2, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(3, 31))]
+    return [1, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(2, 31))]
 
 
 @pytest.mark.parametrize("seed", seeds())
