@@ -15,6 +15,10 @@ bool added_records(const Partition::Appended& appended) {
   return appended.fault == storage::AppendFault::none && !appended.duplicate;
 }
 
+Partition::Verification verification_of(const storage::VerificationStart& start) {
+  return {start.is_fenced ? ErrorCode::INVALID_PRODUCER_EPOCH : ErrorCode::NONE, start.guard};
+}
+
 }  // namespace
 
 Partition::Partition(TopicPartition name, Uuid topic_id, NodeId this_node, std::shared_ptr<storage::PartitionLog> log)
@@ -94,9 +98,9 @@ std::optional<Partition::Appended> Partition::refusal(storage::AppendOrigin orig
 }
 
 Partition::Appended Partition::append_locked(MutableBytesView batch, storage::AppendOrigin origin,
-                                             storage::DueFlush due_flush) {
+                                             const storage::TransactionRules& rules, storage::DueFlush due_flush) {
   if (std::optional<Appended> refused = refusal(origin)) return std::move(*refused);
-  Appended appended{log_->append_as_leader(batch, LeaderEpoch{role_.leader_epoch}, origin, {}, due_flush)};
+  Appended appended{log_->append_as_leader(batch, LeaderEpoch{role_.leader_epoch}, origin, rules, due_flush)};
   appended.code = error_code_of(appended);
   if (added_records(appended)) {
     count_appended(appended, batch.size());
@@ -106,11 +110,15 @@ Partition::Appended Partition::append_locked(MutableBytesView batch, storage::Ap
 }
 
 std::vector<Partition::Appended> Partition::append_all_locked(std::span<const MutableBytesView> batches,
-                                                              storage::AppendOrigin origin) {
-  if (batches.size() == 1) return {append_locked(batches.front(), origin, storage::DueFlush::by_caller)};
+                                                              storage::AppendOrigin origin,
+                                                              std::span<const storage::TransactionRules> rules) {
+  if (batches.size() == 1) {
+    return {append_locked(batches.front(), origin, rules.empty() ? storage::TransactionRules() : rules.front(),
+                          storage::DueFlush::by_caller)};
+  }
   if (std::optional<Appended> refused = refusal(origin)) return std::vector<Appended>(batches.size(), *refused);
   std::vector<storage::AppendResult> results;
-  log_->append_all_as_leader(batches, LeaderEpoch{role_.leader_epoch}, origin, results);
+  log_->append_all_as_leader(batches, LeaderEpoch{role_.leader_epoch}, origin, rules, results);
   std::vector<Appended> all;
   all.reserve(batches.size());
   for (std::size_t i = 0; i < results.size(); ++i) {
@@ -123,18 +131,29 @@ std::vector<Partition::Appended> Partition::append_all_locked(std::span<const Mu
 }
 
 Partition::Appended Partition::append(MutableBytesView batch, storage::AppendOrigin origin, storage::DueFlush due_flush) {
+  return append(batch, origin, {}, due_flush);
+}
+
+Partition::Appended Partition::append(MutableBytesView batch, storage::AppendOrigin origin,
+                                      const storage::TransactionRules& rules, storage::DueFlush due_flush) {
   write_queued();
   std::shared_lock lock(append_mu_);
-  Appended appended = append_locked(batch, origin, due_flush);
+  Appended appended = append_locked(batch, origin, rules, due_flush);
   lock.unlock();
   if (added_records(appended)) wake_all();
   return appended;
 }
 
 std::vector<Partition::Appended> Partition::append_all(std::span<const MutableBytesView> batches, storage::AppendOrigin origin) {
+  return append_all(batches, origin, {});
+}
+
+std::vector<Partition::Appended> Partition::append_all(std::span<const MutableBytesView> batches,
+                                                       storage::AppendOrigin origin,
+                                                       std::span<const storage::TransactionRules> rules) {
   write_queued();
   std::shared_lock lock(append_mu_);
-  std::vector<Appended> all = append_all_locked(batches, origin);
+  std::vector<Appended> all = append_all_locked(batches, origin, rules);
   lock.unlock();
   if (std::ranges::any_of(all, added_records)) wake_all();
   return all;
@@ -144,12 +163,24 @@ bool Partition::append_may_wait(ByteCount size) const { return unwritten_ > 0 ||
 
 std::optional<std::vector<Partition::Appended>> Partition::try_append_all(std::span<const MutableBytesView> batches,
                                                                           storage::AppendOrigin origin) {
+  return try_append_all(batches, origin, {});
+}
+
+std::optional<std::vector<Partition::Appended>> Partition::try_append_all(
+    std::span<const MutableBytesView> batches, storage::AppendOrigin origin,
+    std::span<const storage::TransactionRules> rules) {
   std::shared_lock lock(append_mu_, std::try_to_lock);
   if (!lock) return std::nullopt;
+  const auto is_marker_that_may_wait = [this](BytesView batch) {
+    return record::BatchView(batch).header().is_control() && log_->marker_may_wait(batch);
+  };
+  if (origin != storage::AppendOrigin::client && std::ranges::any_of(batches, is_marker_that_may_wait)) {
+    return std::nullopt;
+  }
   std::int64_t size = 0;
   for (const MutableBytesView batch : batches) size += std::ssize(batch);
   std::optional<std::vector<Appended>> all;
-  if (!append_may_wait(ByteCount{bytes_in_flight_ += size})) all = append_all_locked(batches, origin);
+  if (!append_may_wait(ByteCount{bytes_in_flight_ += size})) all = append_all_locked(batches, origin, rules);
   bytes_in_flight_ -= size;
   lock.unlock();
   if (all && std::ranges::any_of(*all, added_records)) wake_all();
@@ -157,9 +188,36 @@ std::optional<std::vector<Partition::Appended>> Partition::try_append_all(std::s
 }
 
 void Partition::queue_appends(std::vector<MutableBytesView> batches, storage::AppendOrigin origin, AppendsDone done) {
+  queue_appends(std::move(batches), origin, {}, std::move(done));
+}
+
+void Partition::queue_appends(std::vector<MutableBytesView> batches, storage::AppendOrigin origin,
+                              std::vector<storage::TransactionRules> rules, AppendsDone done) {
   MutexLock lock(queue_mu_);
-  queue_.push_back({std::move(batches), origin, std::move(done), {}});
+  queue_.push_back({std::move(batches), origin, std::move(rules), std::move(done), {}});
   ++unwritten_;
+}
+
+Partition::Verification Partition::begin_verification(const storage::TransactionalWrite& write) {
+  write_queued();
+  std::shared_lock lock(append_mu_);
+  if (!leads()) return {why_not_leader()};
+  return verification_of(log_->begin_verification(write));
+}
+
+std::optional<Partition::Verification> Partition::try_begin_verification(const storage::TransactionalWrite& write) {
+  std::shared_lock lock(append_mu_, std::try_to_lock);
+  if (!lock || unwritten_ > 0) return std::nullopt;
+  if (!leads()) return Verification{why_not_leader()};
+  const std::optional<storage::VerificationStart> start = log_->try_begin_verification(write);
+  if (!start) return std::nullopt;
+  return verification_of(*start);
+}
+
+bool Partition::has_enough_replicas(std::int32_t min_insync_replicas) const {
+  std::shared_lock lock(role_mu_);
+  const auto wanted = static_cast<std::size_t>(std::max(min_insync_replicas, 0));
+  return role_.isr_size >= std::min(wanted, role_.replicas.size());
 }
 
 void Partition::write_queued() {
@@ -171,7 +229,7 @@ void Partition::write_queued() {
       MutexLock queue_lock(queue_mu_);
       queued.swap(queue_);
     }
-    for (QueuedAppends& entry : queued) entry.results = append_all_locked(entry.batches, entry.origin);
+    for (QueuedAppends& entry : queued) entry.results = append_all_locked(entry.batches, entry.origin, entry.rules);
     unwritten_ -= queued.size();
   }
   wake_all();

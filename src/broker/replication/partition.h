@@ -2,8 +2,8 @@
 //
 // Has a replica set and an ISR from the first day, of one. Threads: safe for all. Lock order: this, then its log.
 // Appends share a lock that a change of role takes alone, so no append runs while leadership is lost. Lookups of the
-// role use another lock, which is never held across I/O. apply(), append(), append_all(), write_queued(), on_flushed()
-// and retire() may wait for the disk; an event loop may call everything else.
+// role use another lock, which is never held across I/O. apply(), append(), append_all(), begin_verification(),
+// write_queued(), on_flushed() and retire() may wait for the disk; an event loop may call everything else.
 #pragma once
 
 #include <atomic>
@@ -77,6 +77,34 @@ class Partition {
   // on the thread that wrote the batches and without a lock.
   using AppendsDone = std::function<void(std::vector<Appended>)>;
   void queue_appends(std::vector<MutableBytesView> batches, storage::AppendOrigin origin, AppendsDone done);
+
+  // The same four ways to append, for transactional batches and markers. A list of rules has one entry for each batch;
+  // an empty list stands for the defaults. try_append_all() also returns nullopt for a marker that may wait for the disk.
+  Appended append(MutableBytesView batch, storage::AppendOrigin origin, const storage::TransactionRules& rules,
+                  storage::DueFlush due_flush);
+  std::vector<Appended> append_all(std::span<const MutableBytesView> batches, storage::AppendOrigin origin,
+                                   std::span<const storage::TransactionRules> rules);
+  std::optional<std::vector<Appended>> try_append_all(std::span<const MutableBytesView> batches,
+                                                      storage::AppendOrigin origin,
+                                                      std::span<const storage::TransactionRules> rules);
+  void queue_appends(std::vector<MutableBytesView> batches, storage::AppendOrigin origin,
+                     std::vector<storage::TransactionRules> rules, AppendsDone done);
+
+  // The first step of a transactional write (KIP-890). With an error, reject the write. With a guard, ask the
+  // transaction coordinator and then append with that guard in the rules. With neither, the transaction is open already.
+  struct Verification {
+    // NONE, INVALID_PRODUCER_EPOCH, NOT_LEADER_OR_FOLLOWER or KAFKA_STORAGE_ERROR.
+    protocol::ErrorCode error = protocol::ErrorCode::NONE;
+    storage::VerificationGuard guard;
+  };
+  // Writes the queued appends first.
+  Verification begin_verification(const storage::TransactionalWrite& write);
+  // For an event loop. Returns nullopt, and changes nothing, if begin_verification() may wait. Call that on write_lane().
+  std::optional<Verification> try_begin_verification(const storage::TransactionalWrite& write);
+
+  // Whether the ISR is large enough for a write with acks=all under this min.insync.replicas.
+  bool has_enough_replicas(std::int32_t min_insync_replicas) const;
+
   // Returns when everything that was queued before the call has been written, by this thread or by another.
   void write_queued();
 
@@ -126,8 +154,10 @@ class Partition {
   // An ISR of ourselves alone: what we wrote is replicated.
   void advance_high_watermark();  // with append_mu_ held
   // These need append_mu_ and wake nobody.
-  Appended append_locked(MutableBytesView batch, storage::AppendOrigin origin, storage::DueFlush due_flush);
-  std::vector<Appended> append_all_locked(std::span<const MutableBytesView> batches, storage::AppendOrigin origin);
+  Appended append_locked(MutableBytesView batch, storage::AppendOrigin origin, const storage::TransactionRules& rules,
+                         storage::DueFlush due_flush);
+  std::vector<Appended> append_all_locked(std::span<const MutableBytesView> batches, storage::AppendOrigin origin,
+                                          std::span<const storage::TransactionRules> rules);
 
   // Held across I/O. Appends share it. A change of role and write_queued() take it alone, which keeps event loops away
   // from the log's own lock. It is taken before role_mu_ and queue_mu_.
@@ -150,6 +180,7 @@ class Partition {
   struct QueuedAppends {
     std::vector<MutableBytesView> batches;
     storage::AppendOrigin origin;
+    std::vector<storage::TransactionRules> rules;
     AppendsDone done;
     std::vector<Appended> results;
   };

@@ -92,7 +92,13 @@ AppendResult PartitionLog::append_as_leader(MutableBytesView batch, LeaderEpoch 
 
 void PartitionLog::append_all_as_leader(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch,
                                         AppendOrigin origin, std::vector<AppendResult>& results) {
-  impl_->appender.append_all_as_leader(batches, leader_epoch, origin, results);
+  impl_->appender.append_all_as_leader(batches, leader_epoch, origin, {}, results);
+}
+
+void PartitionLog::append_all_as_leader(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch,
+                                        AppendOrigin origin, std::span<const TransactionRules> rules,
+                                        std::vector<AppendResult>& results) {
+  impl_->appender.append_all_as_leader(batches, leader_epoch, origin, rules, results);
 }
 
 AppendResult PartitionLog::append_as_follower(BytesView batches) {
@@ -100,6 +106,16 @@ AppendResult PartitionLog::append_as_follower(BytesView batches) {
 }
 bool PartitionLog::append_may_wait(ByteCount size) const {
   return impl_->appender.append_may_wait(size);
+}
+bool PartitionLog::marker_may_wait(BytesView marker) const {
+  return impl_->appender.marker_may_wait(marker);
+}
+VerificationStart PartitionLog::begin_verification(const TransactionalWrite& write) {
+  return impl_->ledger.begin_verification(write, impl_->context.clock().now());
+}
+std::optional<VerificationStart> PartitionLog::try_begin_verification(const TransactionalWrite& write) {
+  if (impl_->segments.locks().is_append_lock_held_across_io()) return std::nullopt;
+  return begin_verification(write);
 }
 Result<void> PartitionLog::begin_leader_epoch(LeaderEpoch epoch) {
   return impl_->appender.begin_leader_epoch(epoch);
@@ -191,8 +207,7 @@ void PartitionLog::set_producer_expiration(DurationMs expiration) {
 }
 
 std::size_t PartitionLog::expire_producers() {
-  AppendLock lock(impl_->segments.locks());
-  return impl_->ledger.producers().expire(impl_->context.clock().now());
+  return impl_->ledger.expire_producers(impl_->context.clock().now());
 }
 
 // --- durability ---

@@ -200,12 +200,23 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // and those behind are not tried: all get the failure's result. `results` becomes as long as `batches`.
   void append_all_as_leader(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch, AppendOrigin origin,
                             std::vector<AppendResult>& results);
+  // The same with rules. `rules` is empty, which stands for the defaults, or has one entry for each batch.
+  void append_all_as_leader(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch, AppendOrigin origin,
+                            std::span<const TransactionRules> rules, std::vector<AppendResult>& results);
   // Several batches that already have offsets and epochs: a follower's, or the metadata log's.
   AppendResult append_as_follower(BytesView batches);
   // Whether an append of `size` bytes may wait for the disk: it would roll, create or open files, or another thread holds
   // the append lock across disk I/O. This is a hint that can be out of date when it is returned. It assumes data with
   // current timestamps. A transaction marker may always wait, and so may the flush of DueFlush::by_append.
   bool append_may_wait(ByteCount size) const;
+  // Whether this control batch may wait for the disk although append_may_wait() is false: it is an ABORT marker, which
+  // writes to the transaction index, or that index has yet to be verified.
+  bool marker_may_wait(BytesView marker) const;
+  // Call this before asking a coordinator whether the write belongs to a transaction, and pass the guard to the append
+  // in TransactionRules. It waits for the append lock.
+  VerificationStart begin_verification(const TransactionalWrite& write);
+  // The same for a thread that must not wait. Returns nullopt, and changes nothing, if the lock is held across I/O.
+  std::optional<VerificationStart> try_begin_verification(const TransactionalWrite& write);
   // Becoming leader: notes (epoch, log end offset) at once.
   Result<void> begin_leader_epoch(LeaderEpoch epoch);
   // A new segment at the log end, unless the active one is empty. Errors: io, closed; no_space, after which the log

@@ -78,6 +78,28 @@ struct ProducerEntry {
   bool operator==(const ProducerEntry&) const = default;
 };
 
+// Proves at an append that no marker of the producer was written since its verification began. It is valid for one log.
+// See pending_verifications.h.
+struct VerificationGuard {
+  std::uint64_t value = 0;  // 0 is no guard
+  explicit operator bool() const { return value != 0; }
+  bool operator==(const VerificationGuard&) const = default;
+};
+
+// A transactional batch that a leader is about to verify with the producer's coordinator.
+struct TransactionalWrite {
+  ProducerId producer_id;
+  ProducerEpoch producer_epoch;
+  std::int32_t first_sequence = -1;   // -1 for a batch of offsets
+  bool producer_bumps_epoch = false;  // The request's version is one of transaction version 2.
+};
+
+// With neither field set, the producer has an open transaction at this epoch, and the coordinator need not be asked.
+struct VerificationStart {
+  bool is_fenced = false;  // The log has seen a newer epoch of the producer.
+  VerificationGuard guard;
+};
+
 // What check() must know beyond the log when transactions of version 2 are in use (KIP-890, KIP-1228). The defaults are
 // the rules of versions 0 and 1.
 struct TransactionRules {
@@ -85,6 +107,10 @@ struct TransactionRules {
   bool marker_bumps_epoch = false;
   // The producer was verified and bumps its epoch itself, so that the first batch we see of it has sequence 0.
   bool producer_bumps_epoch = false;
+  // A transactional batch must continue an open transaction of its epoch, or come with the valid `guard`. Otherwise it
+  // fails with invalid_txn_state. This is transaction.partition.verification.enable.
+  bool requires_verification = false;
+  VerificationGuard guard;
 };
 
 // A transaction whose marker was appended.
@@ -124,6 +150,7 @@ class ProducerState {
   // Removes entries without open transaction whose last timestamp is `expiration` or more before `now`.
   std::size_t expire(TimestampMs now);
   void set_expiration(DurationMs expiration) { expiration_ = expiration; }
+  DurationMs expiration() const { return expiration_; }
 
   // The next offset after the last batch that the state knows of; a snapshot is named after it.
   Offset map_end_offset() const { return end_offset_; }

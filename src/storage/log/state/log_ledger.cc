@@ -17,6 +17,11 @@ LogLedger::LogLedger(LogSegments& segments, ProducerState producers, DurationMs 
   publish_first_unstable();
 }
 
+VerificationStart LogLedger::begin_verification(const TransactionalWrite& write, TimestampMs now) {
+  AppendLock lock(segments_.locks());
+  return verifications_.begin(producers_, write, now);
+}
+
 Offset LogLedger::advance_high_watermark(Offset to) {
   AppendLock lock(segments_.locks());
   const Offset current = segments_.high_watermark();
@@ -37,6 +42,12 @@ std::vector<ProducerEntry> LogLedger::active_producers() const {
   for (const auto& [id, entry] : producers_.producers()) entries.push_back(entry);
   std::ranges::sort(entries, {}, &ProducerEntry::producer_id);
   return entries;
+}
+
+std::size_t LogLedger::expire_producers(TimestampMs now) {
+  AppendLock lock(segments_.locks());
+  verifications_.expire(now, producers_.expiration());
+  return producers_.expire(now);
 }
 
 void LogLedger::set_producer_expiration(DurationMs expiration) {

@@ -5,11 +5,13 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <vector>
 
 #include "storage/log/state/log_epochs.h"
 #include "storage/log/state/log_locks.h"
 #include "storage/log/state/log_segments.h"
+#include "storage/producer/pending_verifications.h"
 #include "storage/producer/producer_snapshots.h"
 #include "storage/producer/producer_state.h"
 
@@ -29,11 +31,16 @@ class LogLedger {
     segments_.set_first_unstable(producers_.first_unstable_offset());
   }
 
+  PendingVerifications& verifications() REQUIRES(kAppendLock) { return verifications_; }
+  VerificationStart begin_verification(const TransactionalWrite& write, TimestampMs now) EXCLUDES(kAppendLock);
+
   // Clamps `to` to [log start, log end] and never moves the high watermark back. Returns the new value.
   Offset advance_high_watermark(Offset to) EXCLUDES(kAppendLock);
 
   // Ascending by producer id.
   std::vector<ProducerEntry> active_producers() const EXCLUDES(kAppendLock);
+  // Forgets idle producers and old verifications, and returns the number of those producers.
+  std::size_t expire_producers(TimestampMs now) EXCLUDES(kAppendLock);
   void set_producer_expiration(DurationMs expiration) EXCLUDES(kAppendLock);
   // The shortest expiration since the log was opened. A producer that was idle for this long may have been forgotten.
   DurationMs shortest_expiration() const { return shortest_expiration_.load(); }
@@ -44,6 +51,7 @@ class LogLedger {
  private:
   LogSegments& segments_;
   ProducerState producers_ GUARDED_BY(kAppendLock);
+  PendingVerifications verifications_ GUARDED_BY(kAppendLock);
   ProducerSnapshots snapshots_ GUARDED_BY(kAppendLock);
   std::atomic<DurationMs> shortest_expiration_;
   LogEpochs epochs_;

@@ -95,6 +95,18 @@ std::optional<ProducerRejection> check_producers(const ProducerState& producers,
   return std::nullopt;
 }
 
+std::optional<ProducerRejection> check_verified_producer(const ProducerState& producers,
+                                                         const PendingVerifications& verifications,
+                                                         const BatchToAppend& batch, AppendOrigin origin,
+                                                         const TransactionRules& rules) {
+  const std::optional<ProducerRejection> rejection = check_producers(producers, std::span(&batch, 1), origin, rules);
+  // Kafka's order: a duplicate, the epoch, the guard, the sequence number.
+  if (rejection && (rejection->duplicate_of || rejection->fault == AppendFault::invalid_producer_epoch))
+    return rejection;
+  const ProducerFault fault = verifications.check(producers, batch.header, origin, rules);
+  return fault == ProducerFault::none ? rejection : ProducerRejection{.fault = to_append_fault(fault)};
+}
+
 std::int64_t count_aborts(const ProducerState& producers, std::span<const BatchToAppend> batches) {
   std::int64_t aborts = 0;
   for (std::size_t i = 0; i < batches.size(); ++i) {

@@ -9,6 +9,7 @@
 
 #include "record/batch.h"
 #include "storage/log/partition_log.h"
+#include "storage/producer/pending_verifications.h"
 #include "storage/producer/producer_state.h"
 #include "storage/segment/batch_scan.h"
 #include "storage/segment/roll_rules.h"
@@ -43,6 +44,11 @@ struct ProducerRejection {
 };
 std::optional<ProducerRejection> check_producers(const ProducerState& producers, std::span<const BatchToAppend> batches,
                                                  AppendOrigin origin, const TransactionRules& rules);
+// check_producers() for a leader's batch to which `verifications` applies.
+std::optional<ProducerRejection> check_verified_producer(const ProducerState& producers,
+                                                         const PendingVerifications& verifications,
+                                                         const BatchToAppend& batch, AppendOrigin origin,
+                                                         const TransactionRules& rules);
 
 // How many entries the batches may add to the transaction index: one for each marker that aborts an open transaction.
 std::int64_t count_aborts(const ProducerState& producers, std::span<const BatchToAppend> batches);

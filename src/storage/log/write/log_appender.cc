@@ -4,10 +4,18 @@
 #include <array>
 #include <utility>
 
+#include "record/control_record.h"
 #include "storage/full_disk.h"
 #include "storage/segment/open_files.h"
 
 namespace cordwood::storage {
+namespace {
+
+TransactionRules rules_of_batch(std::span<const TransactionRules> rules, std::size_t index) {
+  return rules.empty() ? TransactionRules() : rules[index];
+}
+
+}  // namespace
 
 // run() and append() are inlined because the processor mispredicts every return that follows a system call.
 template <class Attempt>
@@ -62,7 +70,7 @@ template <class Attempt>
   // would then begin above the log end.
   const bool is_over_gap = batches.front().info.base_offset > segments_.end().offset;
   if (!is_over_gap) result.rolled = TRY(steps_.roller.prepare_for(batches, size));
-  if (const std::optional<ProducerRejection> rejection = check_producers(ledger_.producers(), batches, origin, rules)) {
+  if (const std::optional<ProducerRejection> rejection = check(batches, origin, rules)) {
     reject(*rejection, result);
     return Progress::finished;
   }
@@ -73,6 +81,9 @@ template <class Attempt>
     return Progress::needs_verification;
   }
   TRY(write(std::span(&bytes, 1), batches, result));
+  for (const BatchToAppend& batch : batches) {
+    if (batch.has_producer_id()) ledger_.verifications().note_appended(batch.header, rules);
+  }
   return Progress::finished;
 }
 
@@ -118,6 +129,17 @@ Result<void> LogAppender::note_epochs(std::span<const BatchToAppend> batches) {
     }
   }
   return {};
+}
+
+std::optional<ProducerRejection> LogAppender::check(std::span<const BatchToAppend> batches, AppendOrigin origin,
+                                                    const TransactionRules& rules) {
+  const ProducerState& producers = ledger_.producers();
+  const BatchToAppend& first = batches.front();  // Only a follower appends several.
+  if (origin != AppendOrigin::replication && first.has_producer_id() &&
+      ledger_.verifications().applies_to(producers, first.header, rules)) {
+    return check_verified_producer(producers, ledger_.verifications(), first, origin, rules);
+  }
+  return check_producers(producers, batches, origin, rules);
 }
 
 void LogAppender::reject(const ProducerRejection& rejection, AppendResult& result) const {
@@ -223,7 +245,7 @@ void LogAppender::finish(AppendResult& result, Offset active_base, DueFlush due_
 // --- several batches in one write ---
 
 std::vector<BatchToAppend> LogAppender::gather(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch,
-                                               AppendOrigin origin) {
+                                               AppendOrigin origin, std::span<const TransactionRules> rules) {
   Segment& active = segments_.active();
   // The first append to a segment creates its index files and fixes the timestamp from which it ages.
   if (context_.lifecycle().is_closed() || segments_.has_torn_tail() || active.empty() ||
@@ -234,21 +256,27 @@ std::vector<BatchToAppend> LogAppender::gather(std::span<const MutableBytesView>
   if (!candidate) return {};
   GatheredRun gathered(*candidate, segments_.end().offset, context_.locked_config(), ledger_.producers(),
                        context_.clock().now());
-  for (const MutableBytesView batch : batches) {
-    if (!gathered.add(batch, leader_epoch, origin)) break;
+  for (std::size_t i = 0; i < batches.size(); ++i) {
+    // A batch that takes part in a verification is appended alone.
+    if (!rules.empty() || ledger_.verifications().size() > 0) {
+      const record::BatchHeader header = record::BatchView(batches[i]).header();
+      if (ledger_.verifications().applies_to(ledger_.producers(), header, rules_of_batch(rules, i))) break;
+    }
+    if (!gathered.add(batches[i], leader_epoch, origin)) break;
   }
   return std::move(gathered).take();
 }
 
 std::size_t LogAppender::append_gathered(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch,
-                                         AppendOrigin origin, std::span<AppendResult> results) {
+                                         AppendOrigin origin, std::span<const TransactionRules> rules,
+                                         std::span<AppendResult> results) {
   if (context_.lifecycle().has_failed()) return 0;
   AppendResult whole;
   std::vector<BatchToAppend> gathered;
   std::int64_t flush_messages = 0;
   {
     AppendLock lock(segments_.locks());
-    gathered = gather(batches, leader_epoch, origin);
+    gathered = gather(batches, leader_epoch, origin, rules);
     if (gathered.size() < 2 || !note_epochs(std::span(gathered).first(1))) return 0;
     std::vector<BytesView> pieces;
     pieces.reserve(gathered.size());
@@ -275,14 +303,19 @@ std::size_t LogAppender::append_gathered(std::span<const MutableBytesView> batch
 }
 
 void LogAppender::append_all_as_leader(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch,
-                                       AppendOrigin origin, std::vector<AppendResult>& results) {
+                                       AppendOrigin origin, std::span<const TransactionRules> rules,
+                                       std::vector<AppendResult>& results) {
+  CHECK(rules.empty() || rules.size() == batches.size(), "{} rules for {} batches", rules.size(), batches.size());
   results.assign(batches.size(), {});
   for (std::size_t done = 0; done < batches.size();) {
     const std::span<const MutableBytesView> rest = batches.subspan(done);
     std::size_t count = 0;
-    if (rest.size() > 1) count = append_gathered(rest, leader_epoch, origin, std::span(results).subspan(done));
+    const std::span<const TransactionRules> rest_rules = rules.empty() ? rules : rules.subspan(done);
+    if (rest.size() > 1)
+      count = append_gathered(rest, leader_epoch, origin, rest_rules, std::span(results).subspan(done));
     if (count == 0) {
-      results[done] = append_as_leader(rest.front(), leader_epoch, origin, {}, DueFlush::by_caller);
+      results[done] =
+          append_as_leader(rest.front(), leader_epoch, origin, rules_of_batch(rules, done), DueFlush::by_caller);
       count = 1;
     }
     done += count;
@@ -307,6 +340,13 @@ bool LogAppender::append_may_wait(ByteCount size) const {
   const auto list = segments_.published();
   if (list->empty()) return false;
   return list->back()->append_may_wait() || list->back()->size() > context_.config().segment_bytes - size;
+}
+
+bool LogAppender::marker_may_wait(BytesView marker) const {
+  const Result<std::optional<record::MarkerBatch>> read = record::read_marker(record::BatchView(marker));
+  if (read && *read && (*read)->type == record::ControlType::abort) return true;
+  const auto list = segments_.published();
+  return !list->empty() && !steps_.verifier.is_verified(*list->back());
 }
 
 Result<void> LogAppender::begin_leader_epoch(LeaderEpoch epoch) {

@@ -3,7 +3,7 @@
 // Under the append lock, an append
 //   1. notes the leader epochs,
 //   2. rolls if that is due,
-//   3. checks the producer's epoch and sequence,
+//   3. checks the producer's epoch, verification guard and sequence,
 //   4. writes the batches and publishes the new end,
 //   5. updates the producer state and the transaction index.
 // After releasing the lock it notifies the listeners, and flushes if flush.messages requires that.
@@ -43,9 +43,10 @@ class LogAppender {
   AppendResult append_as_leader(MutableBytesView batch, LeaderEpoch leader_epoch, AppendOrigin origin,
                                 const TransactionRules& rules, DueFlush due_flush);
   void append_all_as_leader(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch, AppendOrigin origin,
-                            std::vector<AppendResult>& results);
+                            std::span<const TransactionRules> rules, std::vector<AppendResult>& results);
   AppendResult append_as_follower(BytesView batches);
   bool append_may_wait(ByteCount size) const;
+  bool marker_may_wait(BytesView marker) const;
   Result<void> begin_leader_epoch(LeaderEpoch epoch);
   Result<void> roll();
   void draw_on(std::shared_ptr<Headroom> headroom);
@@ -63,6 +64,8 @@ class LogAppender {
   Result<Progress> append(BytesView bytes, std::span<const BatchToAppend> batches, AppendOrigin origin,
                           const TransactionRules& rules, AppendResult& result) REQUIRES(kAppendLock);
   Result<void> note_epochs(std::span<const BatchToAppend> batches) REQUIRES(kAppendLock);
+  std::optional<ProducerRejection> check(std::span<const BatchToAppend> batches, AppendOrigin origin,
+                                         const TransactionRules& rules) REQUIRES(kAppendLock);
   void reject(const ProducerRejection& rejection, AppendResult& result) const;
   // Writes all of the checked batches or none. `pieces` are their bytes in order, however they are split in memory.
   Result<void> write(std::span<const BytesView> pieces, std::span<const BatchToAppend> batches, AppendResult& result)
@@ -77,10 +80,11 @@ class LogAppender {
 
   // The leading batches that can share one write.
   std::vector<BatchToAppend> gather(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch,
-                                    AppendOrigin origin) REQUIRES(kAppendLock);
+                                    AppendOrigin origin, std::span<const TransactionRules> rules) REQUIRES(kAppendLock);
   // Appends those batches and returns their number. Appends nothing and returns 0 if they are fewer than two.
   std::size_t append_gathered(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch, AppendOrigin origin,
-                              std::span<AppendResult> results) EXCLUDES(kAppendLock);
+                              std::span<const TransactionRules> rules, std::span<AppendResult> results)
+      EXCLUDES(kAppendLock);
 
   LogContext& context_;
   LogSegments& segments_;

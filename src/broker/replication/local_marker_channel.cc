@@ -1,0 +1,115 @@
+#include "broker/replication/local_marker_channel.h"
+
+#include <atomic>
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+#include "base/io_pool.h"
+#include "broker/broker.h"
+#include "broker/metadata/topic_name.h"
+
+namespace cordwood::broker {
+
+using protocol::ErrorCode;
+
+namespace {
+
+// The default of request.timeout.ms, which limits this wait in Kafka.
+constexpr DurationMs kMarkerReplicationTimeout{30'000};
+
+// Collects the results of one call to write(). Each partition has its own element, so threads share only the counter.
+class MarkerResults {
+ public:
+  MarkerResults(std::size_t partitions, MarkerChannel::Done done)
+      : codes_(partitions), pending_(partitions + 1), done_(std::move(done)) {}
+
+  void set(std::size_t index, ErrorCode code) {
+    codes_[index] = code;
+    count_down();
+  }
+  // The caller of write() counts too, so that `done` is not called while its arguments are still being read.
+  void count_down() {
+    if (--pending_ == 0) done_(codes_);
+  }
+
+ private:
+  std::vector<ErrorCode> codes_;
+  std::atomic<std::size_t> pending_;
+  const MarkerChannel::Done done_;
+};
+
+}  // namespace
+
+LocalMarkerChannel::LocalMarkerChannel(Broker& broker, OffsetsMarkerWriter write_offsets_marker)
+    : broker_(broker), write_offsets_marker_(std::move(write_offsets_marker)), waits_(broker.timers()) {}
+
+void LocalMarkerChannel::write(const TxnMarker& marker, std::span<const TopicPartition> partitions, Done done) {
+  const auto results = std::make_shared<MarkerResults>(partitions.size(), std::move(done));
+  for (std::size_t i = 0; i < partitions.size(); ++i) {
+    write_one(marker, partitions[i], [results, i](ErrorCode code) { results->set(i, code); });
+  }
+  results->count_down();
+}
+
+void LocalMarkerChannel::write_one(const TxnMarker& marker, const TopicPartition& name, PartitionDone done) {
+  const std::shared_ptr<Partition> partition = broker_.partitions().find(name);
+  if (!partition) {
+    // A partition whose log is loading or offline still needs its marker.
+    const bool exists = broker_.image()->partition(name) != nullptr;
+    return done(exists ? ErrorCode::NOT_LEADER_OR_FOLLOWER : ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+  }
+  if (name.topic == metadata::kConsumerOffsets) {
+    return write_offsets_marker_(name.partition, marker, [done = std::move(done)](ErrorCode code) {
+      const bool is_unavailable = code == ErrorCode::NOT_COORDINATOR || code == ErrorCode::COORDINATOR_NOT_AVAILABLE ||
+                                  code == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
+      done(is_unavailable ? ErrorCode::NOT_LEADER_OR_FOLLOWER : code);
+    });
+  }
+  if (const ErrorCode error = partition->check_leader(-1); error != ErrorCode::NONE) return done(error);
+  if (!partition->has_enough_replicas(partition->log()->config().min_insync_replicas)) {
+    return done(ErrorCode::NOT_ENOUGH_REPLICAS);
+  }
+  append(marker, partition, std::move(done));
+}
+
+void LocalMarkerChannel::append(const TxnMarker& marker, const std::shared_ptr<Partition>& partition,
+                                PartitionDone done) {
+  constexpr auto kOrigin = storage::AppendOrigin::coordinator;
+  ByteVector bytes = encode_marker(marker, broker_.clock().now());
+  const MutableBytesView batch(bytes);
+  const storage::TransactionRules rules = append_rules_of(marker);
+  if (const auto appended = partition->try_append_all(std::span(&batch, 1), kOrigin, std::span(&rules, 1))) {
+    return acknowledge(partition, appended->front(), std::move(done));
+  }
+  const auto kept = std::make_shared<ByteVector>(std::move(bytes));
+  partition->queue_appends(
+      {MutableBytesView(*kept)}, kOrigin, {rules},
+      [this, partition, kept, done = std::move(done)](const std::vector<Partition::Appended>& appended) mutable {
+        acknowledge(partition, appended.front(), std::move(done));
+      });
+  // The pool stops only at shutdown, when no client depends on this thread any more.
+  if (!broker_.io_pool().post(partition->write_lane(), [partition] { partition->write_queued(); })) {
+    partition->write_queued();
+  }
+}
+
+void LocalMarkerChannel::acknowledge(const std::shared_ptr<Partition>& partition, const Partition::Appended& appended,
+                                     PartitionDone done) {
+  if (appended.code != ErrorCode::NONE) {
+    if (appended.code == ErrorCode::KAFKA_STORAGE_ERROR && appended.error) {
+      broker_.log_failed(*partition->log(), *appended.error);
+    }
+    return done(appended.code);
+  }
+  const Offset end = next(appended.last_offset);
+  const MonotonicNs deadline = broker_.clock().monotonic() + to_ns(kMarkerReplicationTimeout);
+  if (!appended.flush_to) return waits_.wait(partition, end, deadline, std::move(done));
+  broker_.when_flushed(partition,
+                       [this, partition, end, deadline, done = std::move(done)](const Result<void>& flushed) mutable {
+                         if (!flushed) return done(ErrorCode::KAFKA_STORAGE_ERROR);
+                         waits_.wait(partition, end, deadline, std::move(done));
+                       });
+}
+
+}  // namespace cordwood::broker
