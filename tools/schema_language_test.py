@@ -93,6 +93,8 @@ class Refuses(unittest.TestCase):
                 ("name string 2.. #0", "flexible"),
                 ("name string?4.. 3.. #0", "nullable in all"),
                 ("name string =x", "no default"),
+                ("name [int32]? =empty", "takes =empty"),
+                ("name [int32] 3.. #0 =empty", "takes =empty"),
                 ("name uuid =1", "no default"),
                 ("name [int32] =1", "no default")):
             self.refuse(HEAD + "  " + field + "\n", what, 2)

@@ -124,7 +124,6 @@ TEST(Config, FieldsWithoutAValueHoldWhatTheTableSays) {
               plain.transaction_abort_timed_out_transaction_cleanup_interval_ms);
     EXPECT_EQ(set.transaction_remove_expired_transaction_cleanup_interval_ms,
               plain.transaction_remove_expired_transaction_cleanup_interval_ms);
-    EXPECT_EQ(set.add_partitions_to_txn_retry_backoff_ms, plain.add_partitions_to_txn_retry_backoff_ms);
     EXPECT_EQ(set.add_partitions_to_txn_retry_backoff_max_ms, plain.add_partitions_to_txn_retry_backoff_max_ms);
   }
 }

@@ -23,6 +23,14 @@ Number given_number(const Config& config, const char* key, Number otherwise) {
   return fault == std::errc{} && end == text.data() + text.size() ? value : otherwise;
 }
 
+// Kafka's default replication factors for these topics are often copied into the settings of a single node.
+std::string_view replication_advice(const std::string& topic, ErrorCode error) {
+  if (error != ErrorCode::INVALID_REPLICATION_FACTOR) return "";
+  if (topic == metadata::kConsumerOffsets) return " Set offsets.topic.replication.factor=1 and restart.";
+  if (topic == metadata::kTransactionState) return " Set transaction.state.log.replication.factor=1 and restart.";
+  return "";
+}
+
 }  // namespace
 
 metadata::TopicRules topic_rules(Broker& broker) {
@@ -76,7 +84,8 @@ void create_topic(Broker& broker, const std::string& name, std::function<void(Er
       const metadata::Refusal& refusal = created.topics.front().refusal;
       refused = refusal.code;
       if (refused != ErrorCode::NONE) {
-        broker.logger().warn("Topic {} is not created: {}", name, refusal.message.value_or("refused"));
+        broker.logger().warn("Topic {} is not created: {}{}", name, refusal.message.value_or("refused"),
+                             replication_advice(name, refused));
       }
     }
     decision.done = [done, refused](const Result<std::shared_ptr<const metadata::Image>>& outcome) {

@@ -78,7 +78,8 @@ def error_codes(values):
         return set().union(*map(error_codes, values))
     if not isinstance(values, dict):
         return set()
-    return {values.get("error_code", 0)}.union(*map(error_codes, values.values())) - {0}
+    own = {values.get("error_code", 0), values.get("partition_error_code", 0)}
+    return own.union(*map(error_codes, values.values())) - {0}
 
 
 class BulkConnection:

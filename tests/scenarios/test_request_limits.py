@@ -44,6 +44,7 @@ class LimitedBroker:
         self.topic_id = self.create_topic("t", 10)
         self.call("FindCoordinator", 0, {"key": "g"})
         self.commit("")
+        self.call("FindCoordinator", 1, {"key": "t", "key_type": 1})
 
     def create_topic(self, name, partitions, configs=None):
         topic = {"name": name, "num_partitions": partitions, "replication_factor": 1}
@@ -100,6 +101,7 @@ def start_limited(release_binary, start_broker, tmp_path, monkeypatch):
 
     def start(**settings):
         defaults = {"num.network.threads": 1, "offsets.topic.num.partitions": 1, "auto.create.topics.enable": "false"}
+        defaults["transaction.state.log.num.partitions"] = 1
         started.append(LimitedBroker(start_broker(settings={**defaults, **settings})))
         return started[-1]
 
@@ -151,7 +153,8 @@ class Filler:
             return (self.name or ("g" if "group" in field.name else "t")) + (MARK if distinct else "")
         if field.base == "uuid":
             return MARK_ID if distinct and "topic_id" in self.usual else None
-        if field.base == "int32" and (field.array or field.name in ("index", "partition", "partition_index")):
+        is_partition = field.name in ("index", "partition", "partition_index")
+        if field.base in ("int32", "int64") and (field.array or is_partition):
             return MARK_INT if distinct else 0
         return None
 
@@ -323,7 +326,7 @@ def test_one_metadata_request_creates_a_limited_number_of_topics(start_limited):
     limited = start_limited(**{"auto.create.topics.enable": "true"})
     limited.exchange(frame("Metadata", 12, {"topics": Many({"name": MARK}, 100_000, distinct=True)}))
     limited.create_topic("last", 1)  # The controller takes its work in order.
-    assert len(limited.call("Metadata", 1, {"topics": None})["topics"]) == 1_000 + 3
+    assert len(limited.call("Metadata", 1, {"topics": None})["topics"]) == 1_000 + 4
 
 
 # --- Produce ---

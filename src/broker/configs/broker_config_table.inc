@@ -384,7 +384,7 @@ BROKER_CONFIG("delegation.token.max.lifetime.ms", int64, "604800000", at_least(1
 BROKER_CONFIG("delegation.token.expiry.time.ms", int64, "86400000", at_least(1), read_only, shown, ignored)
 BROKER_CONFIG("delegation.token.expiry.check.interval.ms", int64, "3600000", at_least(1), read_only, shown, ignored)
 BROKER_CONFIG("add.partitions.to.txn.retry.backoff.max.ms", int32, "100", at_least(0), read_only, shown, acted)
-BROKER_CONFIG("add.partitions.to.txn.retry.backoff.ms", int32, "20", at_least(1), read_only, shown, acted)
+BROKER_CONFIG("add.partitions.to.txn.retry.backoff.ms", int32, "20", at_least(1), read_only, shown, ignored)
 BROKER_CONFIG("cordwood.min.free.bytes", int64, "67108864", at_least(0), read_only, hidden, acted)
 BROKER_CONFIG("cordwood.inspector.listener", string, "127.0.0.1:9192", anything(), read_only, hidden, acted)
 BROKER_CONFIG("cordwood.inspector.token", password, kNoDefault, anything(), read_only, hidden, acted)

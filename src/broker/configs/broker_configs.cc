@@ -117,6 +117,20 @@ ConfigEntry describe_one(const Config& config, const Image& image, const std::st
 
 std::string in_brackets(const std::vector<std::string>& names) { return fmt::format("[{}]", fmt::join(names, ", ")); }
 
+std::optional<std::string> check_assignment_interval(const Config& config, const ConfigValues& values) {
+  const std::string name = "group.consumer.assignment.interval.ms";
+  const auto text = lookup(values, name);
+  if (!text) return {};
+  const auto value = read_config_value(*find_broker_key(name), *text);
+  if (value && DurationMs{value->integer} < config.group_consumer_min_assignment_interval_ms) {
+    return name + " must be greater than or equal to group.consumer.min.assignment.interval.ms";
+  }
+  if (value && DurationMs{value->integer} > config.group_consumer_max_assignment_interval_ms) {
+    return name + " must be less than or equal to group.consumer.max.assignment.interval.ms";
+  }
+  return {};
+}
+
 // Thread pools may be resized by no more than a factor of two at a time.
 std::optional<std::string> check_thread_counts(const Config& config, const Image& image, const ConfigValues& values) {
   for (std::string_view name : {"num.io.threads", "num.network.threads", "num.replica.fetchers",
@@ -296,6 +310,7 @@ std::optional<std::string> validate_dynamic_broker_configs(const Config& config,
   if (auto threads = lookup(values, "log.cleaner.threads"); threads && trim(*threads) == "0") {
     return "Invalid value 0 for configuration log.cleaner.threads: Value must be at least 1";
   }
+  if (auto fault = check_assignment_interval(config, values)) return fault;
   return check_thread_counts(config, image, values);
 }
 

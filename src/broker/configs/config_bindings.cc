@@ -110,7 +110,6 @@ constexpr Binding kBindings[] = {
      assign<&Config::transaction_abort_timed_out_transaction_cleanup_interval_ms>},
     {"transaction.remove.expired.transaction.cleanup.interval.ms",
      assign<&Config::transaction_remove_expired_transaction_cleanup_interval_ms>},
-    {"add.partitions.to.txn.retry.backoff.ms", assign<&Config::add_partitions_to_txn_retry_backoff_ms>},
     {"add.partitions.to.txn.retry.backoff.max.ms", assign<&Config::add_partitions_to_txn_retry_backoff_max_ms>},
 };
 

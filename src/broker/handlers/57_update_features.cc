@@ -1,19 +1,71 @@
-// UpdateFeatures (key 57), versions 0-2. PLACEHOLDER: responds only with an error.
+// UpdateFeatures (key 57), versions 0-2: v1 upgrade types and validate_only, v2 no result for each feature.
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
 #include "broker/authorizer.h"
+#include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/dispatch.h"
+#include "broker/metadata/controller/feature_updates.h"
+#include "broker/metadata/features.h"
 #include "protocol/messages/update_features.h"
 
 namespace cordwood::broker {
+namespace {
 
-void handle_update_features(Broker&, Exchange exchange) {
-  protocol::UpdateFeaturesRequest request;
-  if (!exchange.decode(request)) return;
-  const auto code = authorise(exchange, Operation::alter, Resource::cluster, kClusterResource) == Verdict::denied
-                        ? protocol::ErrorCode::CLUSTER_AUTHORIZATION_FAILED
-                        : protocol::ErrorCode::UNSUPPORTED_VERSION;
+protocol::UpdateFeaturesResponse update_features_response(const protocol::UpdateFeaturesRequest& request,
+                                                          const metadata::Refusal& refusal) {
   protocol::UpdateFeaturesResponse response;
-  response.error_code = code;
-  exchange.answer(response);
+  response.error_code = refusal.code;
+  response.error_message = refusal.message;
+  if (refusal.code != protocol::ErrorCode::NONE) return response;
+  for (const auto& update : request.feature_updates) {
+    response.results.push_back({update.feature, protocol::ErrorCode::NONE, "NONE"});
+  }
+  return response;
+}
+
+void log_feature_levels(Logger& logger, const protocol::UpdateFeaturesRequest& request, const metadata::Image& image) {
+  for (const auto& update : request.feature_updates) {
+    const std::string& name = update.feature;
+    const std::int16_t level = name == metadata::kKRaftVersion ? image.kraft_version : image.feature(name);
+    if (level > 0 && (name == metadata::kShareVersion || name == metadata::kStreamsVersion)) {
+      logger.warn("Feature {} is at level {} for Apache Kafka. Cordwood does not serve this type of group", name,
+                  level);
+    } else {
+      logger.info("Feature {} is at level {}", name, level);
+    }
+  }
+}
+
+}  // namespace
+
+void handle_update_features(Broker& broker, Exchange exchange) {
+  using protocol::ErrorCode;
+  auto request = std::make_shared<protocol::UpdateFeaturesRequest>();
+  if (!exchange.decode(*request)) return;
+  if (authorise(exchange, Operation::alter, Resource::cluster, kClusterResource) == Verdict::denied) {
+    return exchange.answer(update_features_response(*request, {ErrorCode::CLUSTER_AUTHORIZATION_FAILED, {}}));
+  }
+  auto waiting = std::make_shared<Exchange>(std::move(exchange));
+  submit_to_controller(broker, [&broker, request, waiting](const metadata::Image& image) {
+    metadata::FeatureUpdateDecision decided = metadata::decide_feature_updates(broker.config(), image, *request);
+    const bool has_records = !decided.records.empty();
+    metadata::Controller::Decision decision;
+    decision.records = std::move(decided.records);
+    decision.done = [&broker, request, waiting, has_records, refusal = std::move(decided.refusal)](
+                        const Result<std::shared_ptr<const metadata::Image>>& outcome) {
+      if (!outcome) {
+        return waiting->answer(
+            update_features_response(*request, {ErrorCode::KAFKA_STORAGE_ERROR, outcome.error().message()}));
+      }
+      if (has_records) log_feature_levels(broker.logger(), *request, **outcome);
+      waiting->answer(update_features_response(*request, refusal));
+    };
+    return decision;
+  });
 }
 
 }  // namespace cordwood::broker

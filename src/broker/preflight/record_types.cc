@@ -64,7 +64,7 @@ constexpr RecordType kTypes[] = {
     {kOffsets, 21, "StreamsGroupTargetAssignmentMember", preserved, "streams groups"},
     {kOffsets, 22, "StreamsGroupCurrentMemberAssignment", preserved, "streams groups"},
     {kOffsets, 23, "StreamsGroupTopology", preserved, "streams groups"},
-    {kTransactions, 0, "TransactionLog", preserved, "transactions"},
+    {kTransactions, 0, "TransactionLog", served},
     {kShareState, 0, "ShareSnapshot", preserved, "share groups"},
     {kShareState, 1, "ShareUpdate", preserved, "share groups"},
     {kRemoteLog, 0, "RemoteLogSegmentMetadata", preserved, "tiered storage"},

@@ -77,8 +77,16 @@ TEST(Classification, AgreesBetweenTopicAndGroupKeysAndTheirBrokerDefaults) {
   };
   std::ranges::for_each(configs::topic_keys(), expect_same_effect);
   std::ranges::for_each(configs::group_keys(), expect_same_effect);
-  // report_unserved_state() reports all group settings as not applied.
-  for (const configs::GroupKey& key : configs::group_keys()) EXPECT_EQ(key.effect, Effect::ignored) << key.name;
+}
+
+TEST(Classification, OnlyTheGroupSettingsOfConsumerGroupsGoUnreported) {
+  for (const configs::GroupKey& key : configs::group_keys()) {
+    metadata::Image image;
+    image.configs[{metadata::ResourceType::group, "g"}][std::string(key.name)] = "1";
+    Findings findings;
+    report_unserved_state(image, "log", findings);
+    EXPECT_EQ(findings.empty(), key.name.starts_with("consumer.")) << key.name;
+  }
 }
 
 template <class Record>

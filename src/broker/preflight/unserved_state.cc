@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "broker/configs/group_configs.h"
 #include "broker/preflight/record_types.h"
 
 namespace cordwood::broker::preflight {
@@ -28,6 +29,16 @@ std::size_t count_configured(const metadata::Image& image, metadata::ResourceTyp
       std::ranges::count_if(image.configs, [&](const auto& entry) { return entry.first.type == type; }));
 }
 
+std::size_t count_groups_with_ignored_settings(const metadata::Image& image) {
+  const auto is_ignored = [](const auto& setting) {
+    const auto key = std::ranges::find(configs::group_keys(), setting.first, &configs::GroupKey::name);
+    return key == configs::group_keys().end() || key->effect != configs::Effect::acted;
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(image.configs, [&](const auto& entry) {
+    return entry.first.type == metadata::ResourceType::group && std::ranges::any_of(entry.second, is_ignored);
+  }));
+}
+
 bool is_only_preserved(std::string_view topic) {
   return std::ranges::all_of(record_types(), [&](const RecordType& type) {
     return type.topic != topic || type.treatment == Treatment::preserved;
@@ -47,8 +58,8 @@ void report_unserved_state(const metadata::Image& image, const io::Path& metadat
   report("quotas", count_quotas(image), "client quota", "not enforced: no client is throttled");
   report("scram_users", count_scram_users(image), "SCRAM user", "not used: clients are not authenticated");
   report("delegation_tokens", image.tokens.size(), "delegation token", "not used: clients are not authenticated");
-  report("group_settings", count_configured(image, metadata::ResourceType::group), "group configuration",
-         "not applied: classic groups have no settings of their own");
+  report("group_settings", count_groups_with_ignored_settings(image), "group configuration",
+         "not fully applied: only the consumer.* settings of a group take effect");
   report("client_metrics", count_configured(image, metadata::ResourceType::client_metrics),
          "client metrics subscription", "not applied: Cordwood collects no client metrics");
 

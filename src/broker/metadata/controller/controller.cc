@@ -256,6 +256,28 @@ struct Controller::Impl {
     return {};
   }
 
+  // kraft.version is stored in control records, together with the voters (KIP-853). Writes those for a FeatureLevelRecord
+  // of kraft.version, and turns that record into a NoOpRecord, which Kafka writes too.
+  Result<void> write_kraft_upgrade(std::vector<MetadataRecord>& records) {
+    for (MetadataRecord& record : records) {
+      const auto* feature = std::get_if<FeatureLevelRecord>(&record.body);
+      if (feature == nullptr || feature->name != kKRaftVersion) continue;
+      TRY(abort_open_transaction());
+      Voter us{options.node_id, identity.metadata_directory_id, {options.controller_listener}};
+      us.endpoints.front().security_protocol = 0;
+      const std::vector<ControlRecord> control{KRaftVersionRecord{0, feature->feature_level}, to_record(std::vector{us})};
+      const Result<void> written = log->append(std::span<const ControlRecord>(control), epoch);
+      if (!written) return append_failed(written.error());
+      ImageBuilder builder(*logged);
+      for (const ControlRecord& each : control) builder.apply(each);
+      builder.set_position(log->end(), epoch);
+      logged = std::make_shared<Image>(builder.take());
+      voters_in_log = true;
+      record = {NoOpRecord{}, 0};
+    }
+    return {};
+  }
+
   bool has_space_beyond_reserve(ByteCount size) {
     return claim_metadata_space(*env.fs, identity.metadata_dir, size + kKeptForDeletions);
   }
@@ -277,6 +299,7 @@ struct Controller::Impl {
       }
     } else {
       if (!has_space_beyond_reserve(size)) return full;
+      TRY(write_kraft_upgrade(records));
       TRY(write(std::move(records), Atomic::yes));
       reported_full_disk = false;
     }
