@@ -3,6 +3,9 @@ cordwood_library(base DEPS fmt::fmt Threads::Threads isal)
 set(OPENSSL_USE_STATIC_LIBS TRUE)
 find_package(OpenSSL 3.0 REQUIRED COMPONENTS Crypto)
 target_link_libraries(cordwood_base PRIVATE OpenSSL::Crypto $<BUILD_INTERFACE:Boost::headers>)
+# The archive: the shared library would load a second C++ runtime and slow down every start.
+find_library(CORDWOOD_RE2_LIBRARY NAMES libre2.a REQUIRED)
+target_link_libraries(cordwood_base PRIVATE ${CORDWOOD_RE2_LIBRARY})
 
 if(CORDWOOD_TESTS)
   add_library(cordwood_source_path STATIC source_path_testing.cc)

@@ -13,6 +13,9 @@ script_test(differential.messages COMMAND ${Python3_EXECUTABLE} tests/differenti
 add_executable(assignors_driver assignors/assignors_driver.cc)
 target_link_libraries(assignors_driver PRIVATE cordwood_settings cordwood_client)
 script_test(differential.assignors COMMAND ${Python3_EXECUTABLE} tests/differential/assignors/assignors.py $<TARGET_FILE:assignors_driver>)
+add_executable(server_side_driver assignors/server_side_driver.cc)
+target_link_libraries(server_side_driver PRIVATE cordwood_settings cordwood_broker)
+script_test(differential.server_side COMMAND ${Python3_EXECUTABLE} tests/differential/assignors/server_side.py $<TARGET_FILE:server_side_driver>)
 
 add_executable(metadata_driver metadata_driver.cc)
 target_link_libraries(metadata_driver PRIVATE cordwood_settings cordwood_broker)

@@ -2,6 +2,7 @@
 //
 // As Kafka 4.4.0: what goes wrong while it works is told on stdout ("Error: …") with a trace on stderr, and the exit
 // code is 0.
+#include "base/regex/re2j_syntax.h"
 #include "base/text/strings.h"
 #include "cli/groups/consumer_groups.h"
 
@@ -16,7 +17,6 @@
 #include "cli/input/text_file.h"
 #include "cli/support/json_rows.h"
 #include "cli/support/kafka_tool.h"
-#include "cli/support/regex_check.h"
 #include "base/text/java_order.h"
 
 namespace cordwood::cli {
@@ -361,9 +361,9 @@ int run_consumer_groups(const Command& self, const Words& words, Session& sessio
   }
   if (options->has("validate-regex")) {
     std::string regex = options->values("validate-regex").front();
-    auto mistake = regex_mistake(regex);
+    auto mistake = find_re2j_syntax_error(regex);
     session.out.print("The regular expression `{}` is {}.\n", regex,
-                      mistake ? fmt::format("invalid: {}", *mistake) : "valid");
+                      mistake ? fmt::format("invalid: {}", mistake->description) : "valid");
     return 0;
   }
   MaybeStop stop = run_with_cluster(*options, session);
