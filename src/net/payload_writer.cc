@@ -10,6 +10,14 @@
 #include "base/check.h"
 
 namespace cordwood::net {
+namespace {
+
+// The largest piece that this thread has sent, up to kReadPiece. Reading a range into it saves clearing a new buffer.
+thread_local ByteVector spare_piece;
+// Clearing less than this costs next to nothing.
+constexpr std::int64_t kReuseFrom = 4 * KiB;
+
+}  // namespace
 
 void PayloadWriter::start(protocol::Payload payload) {
   CHECK(!busy_, "an answer started inside of another");
@@ -64,7 +72,8 @@ bool PayloadWriter::gather(const Transport& transport) {
 bool PayloadWriter::read_into_memory(std::size_t index) {
   FileRange range = std::get<FileRange>(payload_.pieces[index]);
   std::int64_t size = std::min(range.size.value, kReadPiece);
-  ByteVector bytes(static_cast<std::size_t>(size));
+  ByteVector bytes = size >= kReuseFrom ? std::exchange(spare_piece, {}) : ByteVector();
+  bytes.resize(static_cast<std::size_t>(size));
   auto count = range.source->read_at(range.position, bytes);
   if (!count) {
     fail(count.error().message());
@@ -97,6 +106,7 @@ void PayloadWriter::advance(std::size_t count) {
       piece_at_ += step;
       count -= step;
       if (piece_at_ < bytes.size()) return;
+      if (bytes.size() > spare_piece.size() && std::cmp_less_equal(bytes.capacity(), kReadPiece)) spare_piece.swap(bytes);
       bytes = ByteVector();
     }
     ++piece_;
