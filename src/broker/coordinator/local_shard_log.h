@@ -1,0 +1,46 @@
+// A ShardLog on a partition of this broker.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "broker/coordinator/shard_log.h"
+
+namespace cordwood::broker {
+class Broker;
+class Partition;
+}  // namespace cordwood::broker
+
+namespace cordwood::broker::coordinator {
+
+class LocalShardLog final : public ShardLog {
+ public:
+  // `contents` names the state in the error that replay() logs when it fails: "groups", "transactions".
+  LocalShardLog(Broker& broker, std::shared_ptr<Partition> partition, LeaderEpoch epoch, std::string contents)
+      : broker_(broker), partition_(std::move(partition)), epoch_(epoch), contents_(std::move(contents)) {}
+
+  std::string name() const override;
+  bool is_empty() const override;
+  ByteCount max_batch_size() const override;
+  Result<Offset> replay(Replayable& target) override;
+  AppendOutcome append(MutableBytesView batch, const AppendKind& kind) override;
+  std::optional<AppendOutcome> try_append(MutableBytesView batch, const AppendKind& kind) override;
+  void when_flushed(std::function<void(protocol::ErrorCode)> done) override;
+  std::optional<Offset> high_watermark() const override;
+  void watch(std::function<void()> wake) override;
+
+ private:
+  bool is_leader() const;
+  protocol::ErrorCode check_append(ByteCount size) const;
+  Result<Offset> read_into(Replayable& target);
+
+  Broker& broker_;
+  const std::shared_ptr<Partition> partition_;
+  const LeaderEpoch epoch_;
+  const std::string contents_;
+};
+
+}  // namespace cordwood::broker::coordinator

@@ -1,0 +1,94 @@
+// The shards of the partitions of one internal topic that this broker leads. It routes a key to its shard.
+//
+// Thread safety: safe for all threads.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <shared_mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/types.h"
+#include "broker/coordinator/shard.h"
+#include "broker/metadata/image.h"
+#include "protocol/error_code.h"
+
+namespace cordwood::broker {
+class Broker;
+class Partition;
+}  // namespace cordwood::broker
+
+namespace cordwood::broker::coordinator {
+
+// Returns abs(Java's String.hashCode) mod `partitions`. The smallest int counts as 0. `partitions` must be positive.
+PartitionId partition_of_key(std::string_view key, std::int32_t partitions);
+
+struct RuntimeOptions {
+  std::string topic;
+  std::string contents;  // for log messages: "groups", "transactions"
+  ShardOptions shard;
+};
+
+class ShardTable {
+ public:
+  using MakeMachine = std::function<std::unique_ptr<StateMachine>(PartitionId, LeaderEpoch)>;
+  ShardTable(Broker& broker, RuntimeOptions options, MakeMachine make_machine);
+  ~ShardTable();  // calls stop()
+  ShardTable(const ShardTable&) = delete;
+  ShardTable& operator=(const ShardTable&) = delete;
+
+  // Starts to load a shard for each partition that this broker has come to lead, retries those that failed to load, and
+  // unloads those that it does not lead in the same epoch any more. Call it after the partition table has followed
+  // `image`, and when a log of the topic has finished recovering. It waits for the disk only if a shard that it unloads
+  // is in the middle of an append.
+  void follow(const metadata::Image& image);
+  // Finishes the replays that follow() has started, and helps with them. It waits for the disk; a start calls it.
+  void finish_loading();
+  // Stops all shards (Shard::stop) and loads no further ones. It waits for the disk.
+  void stop();
+  bool is_stopped() const;
+
+  // Either an active shard, or COORDINATOR_LOAD_IN_PROGRESS or NOT_COORDINATOR.
+  struct Route {
+    std::shared_ptr<Shard> shard;
+    protocol::ErrorCode error = protocol::ErrorCode::NONE;
+  };
+  Route find(std::string_view key) const;
+  Route find(PartitionId partition) const;
+  std::vector<std::shared_ptr<Shard>> active_shards() const;
+  std::vector<std::shared_ptr<Shard>> all_shards() const;  // including those that are loading
+  // Returns whether the log of any partition is still being recovered or replayed.
+  bool is_loading(const metadata::Image& image) const;
+  // The number of partitions that keys are spread over, or 0 if the topic does not exist.
+  std::int32_t partition_count() const;
+
+ private:
+  struct Entry {
+    std::shared_ptr<Partition> partition;
+    LeaderEpoch epoch;
+    std::shared_ptr<Shard> shard;
+  };
+  using Entries = std::map<PartitionId, Entry>;
+
+  Entry make_entry(std::shared_ptr<Partition> partition, LeaderEpoch epoch) const;
+  Shard::Status status_of(PartitionId partition) const;
+
+  Broker& broker_;
+  const RuntimeOptions options_;
+  const MakeMachine make_machine_;
+
+  Mutex follow_mu_;               // held by follow(); taken before mu_ and the shards' locks
+  mutable std::shared_mutex mu_;  // guards the fields below
+  Entries entries_;
+  // The size of the topic when it was first seen, or 0 if it does not exist. As in Kafka, partitions that are added
+  // later count only after a restart, so that keys do not move.
+  std::int32_t partition_count_ = 0;
+  bool is_stopped_ = false;
+};
+
+}  // namespace cordwood::broker::coordinator
