@@ -72,6 +72,8 @@ class Operation {
   void write_in_transaction(const TransactionalAppend& transaction) { transaction_ = transaction; }
   // Has the batch fsynced before it counts as done, even if the topic's flush.messages does not ask for that.
   void require_flush() { needs_flush_ = true; }
+  // Adds an undo step for soft state to the batch (Journal::on_undo). Call it after write().
+  void on_undo(std::function<void()> step) { writes_.back().journal.on_undo(std::move(step)); }
   bool has_written() const { return !writes_.empty(); }
 
   // Calls `response(error)` once, with no lock held, when this operation's write has ended or timed out. An operation

@@ -9,13 +9,13 @@
 #include <variant>
 
 #include "broker/broker.h"
+#include "broker/coordinator/runtime.h"
 #include "broker/groups/classic/responses.h"
 #include "broker/groups/descriptions.h"
+#include "broker/groups/group_shard.h"
 #include "broker/groups/offsets/deletion.h"
 #include "broker/groups/offsets/offset_commit.h"
 #include "broker/groups/offsets/offset_fetch.h"
-#include "broker/groups/shard/local_shard_log.h"
-#include "broker/groups/shard/shard_table.h"
 
 namespace cordwood::broker::groups {
 
@@ -23,17 +23,22 @@ using protocol::ErrorCode;
 
 namespace {
 
-std::shared_ptr<Shard> make_local_shard(Broker& broker, std::shared_ptr<Partition> partition) {
-  const ShardEnvironment environment{broker.clock(), broker.random(), broker.logger(), broker.timers(),
-                                     broker.io_pool()};
-  const ClassicSettings settings{broker.config().group_initial_rebalance_delay_ms,
-                                 static_cast<std::size_t>(broker.config().group_max_size)};
-  return std::make_shared<Shard>(std::make_unique<LocalShardLog>(broker, std::move(partition)), environment, settings);
+using ShardOperation = coordinator::Operation;
+
+std::shared_ptr<GroupRuntime> make_group_runtime(Broker& broker, std::shared_ptr<const GroupEnvironment> environment) {
+  coordinator::RuntimeOptions options{
+      .topic = kOffsetsTopic,
+      .contents = "groups",
+      .shard = {.write_timeout = broker.config().offsets_commit_timeout_ms, .base_sequence = 0}};
+  return std::make_shared<GroupRuntime>(broker, std::move(options),
+                                        [environment = std::move(environment)](PartitionId, LeaderEpoch) {
+                                          return std::make_unique<GroupShard>(environment);
+                                        });
 }
 
 // Calls `start(done)` and blocks until `done(response)` is called. The request may write to the shards of `groups`.
 template <class Response, class Start>
-Response wait_for_response(const ShardTable& shards, std::span<const std::string> groups, Start start) {
+Response wait_for_response(const GroupRuntime& shards, std::span<const std::string> groups, Start start) {
   Response result;
   const auto responded = std::make_shared<std::promise<void>>();
   const std::future<void> response_arrived = responded->get_future();
@@ -42,100 +47,117 @@ Response wait_for_response(const ShardTable& shards, std::span<const std::string
     responded->set_value();
   });
   for (const std::string& group : groups) {
-    if (const ShardTable::Route route = shards.find(group); route.shard) route.shard->append_queued();
+    if (const GroupRuntime::Route route = shards.find(group); route.shard) route.shard->append_queued();
   }
   response_arrived.wait();
   return result;
 }
 
-// A deletion that the broker makes by itself, across all groups of a shard.
-struct Cleanup {
-  std::function<std::vector<GroupRecord>(const GroupStore&)> decide;
-  // Runs under the shard's lock when the write is done, unless there was nothing to delete.
-  std::function<void(const std::string& shard, const std::vector<GroupRecord>&, ErrorCode)> report;
-};
+// A deletion that the broker makes by itself, across all groups of a shard. The string is the name of the shard.
+using GroupCleanup = std::function<void(GroupShard&, ShardOperation&, const std::string&)>;
 
-void start_cleanup(Shard& shard, const Cleanup& cleanup, TimestampMs now, PendingResponse done) {
-  shard.run_on_all_groups([&](ShardState& state, Effects& effects) {
-    if (done) effects.responses.push_back(std::move(done));
-    std::vector<GroupRecord> records = cleanup.decide(state.store);
-    if (records.empty()) return;
-    Write write = state.store.apply(std::move(records), now);
-    write.done = [report = cleanup.report, name = shard.name()](const std::vector<GroupRecord>& written,
-                                                                ErrorCode error,
-                                                                Effects&) { report(name, written, error); };
-    effects.writes.push_back(std::move(write));
+// Cleans the active shards, and blocks until their writes have ended or timed out.
+void run_cleanup(const std::vector<std::shared_ptr<coordinator::Shard>>& shards, const GroupCleanup& cleanup) {
+  std::vector<std::future<void>> writes;
+  for (const std::shared_ptr<coordinator::Shard>& shard : shards) {
+    shard->run<GroupShard>(std::nullopt, [&](GroupShard& groups, ShardOperation& operation) {
+      cleanup(groups, operation, shard->name());
+      const auto written = std::make_shared<std::promise<void>>();
+      writes.push_back(written->get_future());
+      operation.respond([written](ErrorCode) { written->set_value(); });
+    });
+    shard->append_queued();
+  }
+  for (const std::future<void>& write : writes) write.wait();
+}
+
+// `expired` counts the offsets that were removed.
+GroupCleanup expiry_cleanup(const Broker& broker, std::shared_ptr<std::atomic<std::size_t>> expired) {
+  const DurationMs retention{broker.config().offsets_retention_minutes * 60'000};
+  return [&broker, retention, expired = std::move(expired)](GroupShard& groups, ShardOperation& operation,
+                                                            const std::string& shard) {
+    std::vector<StoreRecord> records = decide_expiry(groups.store, broker.clock().now(), retention);
+    operation.allow_several_batches();
+    groups.write_tombstones(records, operation);
+    operation.when_done([&broker, expired, shard, records = std::move(records)](ErrorCode error, ShardOperation&) {
+      Logger& logger = broker.logger();
+      if (error != ErrorCode::NONE) return logger.warn("expired offsets of {} stay: {}", shard, protocol::name_of(error));
+      for (const StoreRecord& record : records) {
+        const auto* offset = std::get_if<OffsetRecord>(&record);
+        if (offset == nullptr) continue;
+        logger.info("offset of group {} for {} expired and was removed", offset->group, offset->partition.to_string());
+        ++*expired;
+      }
+    });
+  };
+}
+
+GroupCleanup topic_deletion_cleanup(Logger& logger, std::set<std::string> topics,
+                                    std::shared_ptr<const metadata::Image> image) {
+  return [&logger, topics = std::move(topics), image = std::move(image)](GroupShard& groups, ShardOperation& operation,
+                                                                         const std::string& shard) {
+    operation.allow_several_batches();
+    groups.write_tombstones(decide_topic_deletion(groups.store, topics, *image), operation);
+    operation.when_done([&logger, shard](ErrorCode error, ShardOperation&) {
+      if (error == ErrorCode::NONE) return;
+      logger.warn("offsets of deleted topics stay in {}: {}", shard, protocol::name_of(error));
+    });
+  };
+}
+
+// Starts the cleanup, now or when the shard has loaded, and does not wait for its write.
+void start_cleanup(coordinator::Shard& shard, const GroupCleanup& cleanup) {
+  shard.run_when_loaded([cleanup, name = shard.name()](coordinator::StateMachine& groups, ShardOperation& operation) {
+    cleanup(static_cast<GroupShard&>(groups), operation, name);
   });
 }
 
-// Cleans all shards and blocks until their writes are done.
-void run_cleanup(const ShardTable& shards, const Cleanup& cleanup, TimestampMs now) {
-  for (const std::shared_ptr<Shard>& shard : shards.active_shards()) {
-    const auto written = std::make_shared<std::promise<void>>();
-    const std::future<void> write_done = written->get_future();
-    start_cleanup(*shard, cleanup, now, [written](ErrorCode) { written->set_value(); });
-    shard->append_queued();
-    write_done.wait();
-  }
-}
-
-// `expired`, if given, counts the offsets that were removed.
-Cleanup expiry_cleanup(const Broker& broker, std::size_t* expired) {
-  const DurationMs retention{broker.config().offsets_retention_minutes * 60'000};
-  Cleanup cleanup;
-  cleanup.decide = [now = broker.clock().now(), retention](const GroupStore& store) {
-    return decide_expiry(store, now, retention);
-  };
-  cleanup.report = [&logger = broker.logger(), expired](const std::string& shard,
-                                                        const std::vector<GroupRecord>& records, ErrorCode error) {
-    if (error != ErrorCode::NONE) return logger.warn("expired offsets of {} stay: {}", shard, protocol::name_of(error));
-    for (const GroupRecord& record : records) {
-      const auto* offset = std::get_if<OffsetRecord>(&record);
-      if (offset == nullptr) continue;
-      logger.info("offset of group {} for {} expired and was removed", offset->group, offset->partition.to_string());
-      if (expired != nullptr) ++*expired;
-    }
-  };
-  return cleanup;
-}
-
 // The timer only starts the writes, so a slow disk does not delay other timers.
-void schedule_offset_expiry(Broker& broker, const std::shared_ptr<ShardTable>& table) {
+void schedule_offset_expiry(Broker& broker, const std::shared_ptr<GroupRuntime>& runtime) {
   const MonotonicNs deadline = broker.clock().monotonic() + to_ns(broker.config().offsets_retention_check_interval_ms);
-  broker.timers().schedule(deadline, [&broker, weak = std::weak_ptr(table)] {
-    const std::shared_ptr<ShardTable> shards = weak.lock();
+  broker.timers().schedule(deadline, [&broker, weak = std::weak_ptr(runtime)] {
+    const std::shared_ptr<GroupRuntime> shards = weak.lock();
     if (!shards || shards->is_stopped()) return;
-    const Cleanup expiry = expiry_cleanup(broker, nullptr);
-    for (const auto& shard : shards->active_shards()) start_cleanup(*shard, expiry, broker.clock().now(), nullptr);
+    const GroupCleanup expiry = expiry_cleanup(broker, std::make_shared<std::atomic<std::size_t>>());
+    for (const auto& shard : shards->active_shards()) start_cleanup(*shard, expiry);
     schedule_offset_expiry(broker, shards);
   });
 }
 
-// Calls `visit` for every group. A shard's lock is released after every few groups, so that requests barely wait.
-void visit_all_groups(const ShardTable& shards, const std::function<void(const GroupStore&, const Group&)>& visit) {
+// Returns the id that follows `last` among the classic and consumer groups, or the first one.
+std::optional<std::string> next_group_id(const GroupStore& store, const std::optional<std::string>& last) {
+  std::optional<std::string> next;
+  const auto consider = [&](const auto& groups) {
+    const auto found = last ? groups.upper_bound(*last) : groups.begin();
+    if (found != groups.end() && (!next || found->first < *next)) next = found->first;
+  };
+  consider(store.groups());
+  consider(store.consumer_groups().groups());
+  return next;
+}
+
+// Calls `visit` for every group id. A shard's lock is released after every few groups, so that requests barely wait.
+void visit_all_groups(const GroupRuntime& shards,
+                      const std::function<void(const GroupStore&, const std::string&)>& visit) {
   constexpr std::size_t kGroupsPerLock = 16;
-  for (const std::shared_ptr<Shard>& shard : shards.active_shards()) {
-    std::optional<std::string> last_id;
-    const auto visit_some = [&](const GroupStore& store) {
-      auto next = last_id ? store.groups().upper_bound(*last_id) : store.groups().begin();
-      for (std::size_t i = 0; i < kGroupsPerLock && next != store.groups().end(); ++i, ++next) {
-        visit(store, next->second);
-        last_id = next->first;
+  for (const std::shared_ptr<coordinator::Shard>& shard : shards.active_shards()) {
+    std::optional<std::string> id;
+    const auto visit_some = [&](const GroupShard& groups) {
+      for (std::size_t i = 0; i < kGroupsPerLock; ++i) {
+        id = next_group_id(groups.store, id);
+        if (!id) return false;
+        visit(groups.store, *id);
       }
-      return next != store.groups().end();
+      return true;
     };
-    for (bool has_more = true; has_more;) has_more = shard->read(visit_some);
+    for (bool has_more = true; has_more;) has_more = shard->read<GroupShard>(visit_some);
   }
 }
 
 }  // namespace
 
 Coordinator::Coordinator(Broker& broker)
-    : broker_(broker),
-      shards_(std::make_shared<ShardTable>(
-          broker.partitions(),
-          [&broker](std::shared_ptr<Partition> partition) { return make_local_shard(broker, std::move(partition)); },
-          broker.logger())) {}
+    : broker_(broker), environment_(make_group_environment(broker)), shards_(make_group_runtime(broker, environment_)) {}
 
 Coordinator::~Coordinator() {
   stop();
@@ -143,6 +165,11 @@ Coordinator::~Coordinator() {
 
 Result<void> Coordinator::start() {
   shards_->follow(*broker_.image());
+  shards_->finish_loading();
+  environment_->has_started = true;
+  UnservedGroups unserved;
+  shards_->read_all([&](const GroupShard& groups) { unserved.merge(groups.store.preserved().all()); });
+  if (!unserved.empty()) broker_.logger().warn("{}", unserved_groups_warning(unserved));
   schedule_offset_expiry(broker_, shards_);
   return {};
 }
@@ -159,23 +186,27 @@ void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<
   shards_->follow(*after);
   std::set<std::string> deleted_topics;
   for (const auto& [name, topic] : before.topics) {
-    if (!after->topics.contains(name)) deleted_topics.insert(name);
+    const auto now = after->topics.find(name);
+    if (now == after->topics.end() || now->second->id != topic->id) deleted_topics.insert(name);
   }
   if (deleted_topics.empty()) return;
-  Cleanup cleanup;
-  cleanup.decide = [&](const GroupStore& store) { return decide_topic_deletion(store, deleted_topics); };
-  cleanup.report = [this](const std::string& shard, const std::vector<GroupRecord>&, ErrorCode error) {
-    if (error == ErrorCode::NONE) return;
-    broker_.logger().warn("offsets of deleted topics stay in {}: {}", shard, protocol::name_of(error));
-  };
+  const GroupCleanup cleanup = topic_deletion_cleanup(broker_.logger(), std::move(deleted_topics), after);
+  std::vector<std::shared_ptr<coordinator::Shard>> active;
+  for (const std::shared_ptr<coordinator::Shard>& shard : shards_->all_shards()) {
+    if (shard->status() == coordinator::Shard::Status::active) {
+      active.push_back(shard);
+    } else {
+      start_cleanup(*shard, cleanup);
+    }
+  }
   // The controller waits for this, so that a new topic of the same name cannot inherit the offsets after a crash.
-  run_cleanup(*shards_, cleanup, broker_.clock().now());
+  run_cleanup(active, cleanup);
 }
 
 std::size_t Coordinator::expire() {
-  std::size_t expired = 0;
-  run_cleanup(*shards_, expiry_cleanup(broker_, &expired), broker_.clock().now());
-  return expired;
+  const auto expired = std::make_shared<std::atomic<std::size_t>>();
+  run_cleanup(shards_->active_shards(), expiry_cleanup(broker_, expired));
+  return *expired;
 }
 
 void Coordinator::join(const protocol::JoinGroupRequest& request, const Caller& caller, JoinDone done) {
@@ -184,11 +215,10 @@ void Coordinator::join(const protocol::JoinGroupRequest& request, const Caller& 
       request.session_timeout_ms > broker_.config().group_max_session_timeout_ms.value) {
     return done(join_error(ErrorCode::INVALID_SESSION_TIMEOUT));
   }
-  const ShardTable::Route route = shards_->find(request.group_id);
-  if (!route.shard) return done(join_error(route.error));
-  route.shard->run(request.group_id, [&](ShardState& state, Effects& effects) {
-    state.classic.join(request, caller, std::move(done), effects);
+  const ErrorCode error = shards_->run(request.group_id, [&](GroupShard& groups, ShardOperation& operation) {
+    groups.join(request, caller, std::exchange(done, nullptr), operation);
   });
+  if (error != ErrorCode::NONE) done(join_error(error));
 }
 
 void Coordinator::sync(const protocol::SyncGroupRequest& request, const Caller& caller, SyncDone done) {
@@ -196,79 +226,68 @@ void Coordinator::sync(const protocol::SyncGroupRequest& request, const Caller& 
     return done(sync_error(ErrorCode::INCONSISTENT_GROUP_PROTOCOL));
   }
   if (request.group_id.empty()) return done(sync_error(ErrorCode::INVALID_GROUP_ID));
-  const ShardTable::Route route = shards_->find(request.group_id);
-  if (!route.shard) return done(sync_error(route.error));
-  route.shard->run(request.group_id,
-                   [&](ShardState& state, Effects& effects) { state.classic.sync(request, std::move(done), effects); });
+  const ErrorCode error = shards_->run(request.group_id, [&](GroupShard& groups, ShardOperation& operation) {
+    groups.sync(request, std::exchange(done, nullptr), operation);
+  });
+  if (error != ErrorCode::NONE) done(sync_error(error));
 }
 
 protocol::HeartbeatResponse Coordinator::heartbeat(const protocol::HeartbeatRequest& request) {
   if (request.group_id.empty()) return {.error_code = ErrorCode::INVALID_GROUP_ID};
-  const ShardTable::Route route = shards_->find(request.group_id);
-  // A member must not leave its group just because the group is still loading.
-  if (route.error == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS) return {};
-  if (!route.shard) return {.error_code = route.error};
   protocol::HeartbeatResponse response;
-  route.shard->run(request.group_id, [&](ShardState& state, Effects& effects) {
-    response.error_code = state.classic.heartbeat(request, effects);
+  const ErrorCode error = shards_->run(request.group_id, [&](GroupShard& groups, ShardOperation& operation) {
+    response.error_code = groups.heartbeat(request, operation);
   });
+  // A member must not leave its group just because the group is still loading.
+  if (error == ErrorCode::NOT_COORDINATOR) response.error_code = error;
   return response;
 }
 
 void Coordinator::async_leave(const protocol::LeaveGroupRequest& request, const Caller& caller,
                               std::function<void(protocol::LeaveGroupResponse)> done) {
   if (request.group_id.empty()) return done({.error_code = ErrorCode::INVALID_GROUP_ID});
-  const ShardTable::Route route = shards_->find(request.group_id);
-  if (!route.shard) return done({.error_code = route.error});
-  route.shard->run(request.group_id, [&](ShardState& state, Effects& effects) {
-    protocol::LeaveGroupResponse response = state.classic.leave(request, caller, effects);
-    // The members have left even if the write fails.
-    effects.responses.emplace_back(
-        [done = std::move(done), response = std::move(response)](ErrorCode) mutable { done(std::move(response)); });
+  const ErrorCode error = shards_->run(request.group_id, [&](GroupShard& groups, ShardOperation& operation) {
+    groups.leave(request, caller, std::exchange(done, nullptr), operation);
   });
+  if (error != ErrorCode::NONE) done({.error_code = error});
 }
 
 void Coordinator::async_commit(const protocol::OffsetCommitRequest& request, const Caller& caller,
                                std::function<void(protocol::OffsetCommitResponse)> done) {
-  const TimestampMs now = broker_.clock().now();
-  CommitDecision decision = decide_committed_partitions(request, caller.version, *broker_.image(),
-                                                        broker_.config().offset_metadata_max_bytes, now);
-  const ShardTable::Route route = shards_->find(request.group_id);
-  if (!route.shard) {
-    fail_all_partitions(decision.response, route.error);
-    return done(std::move(decision.response));
-  }
-  route.shard->run(request.group_id, [&](ShardState& state, Effects& effects) {
-    if (const ErrorCode error = check_committer(state.store, request, caller.version); error != ErrorCode::NONE) {
-      fail_all_partitions(decision.response, error);
-    } else {
-      state.classic.keep_alive(request.group_id, request.member_id, effects);
-      if (!decision.records.empty()) effects.writes.push_back(state.store.apply(std::move(decision.records), now));
-    }
-    effects.responses.emplace_back(
-        [done = std::move(done), response = std::move(decision.response)](ErrorCode write_error) mutable {
-          if (write_error != ErrorCode::NONE) fail_accepted_partitions(response, write_error);
-          done(std::move(response));
-        });
-  });
+  auto decision = decide_committed_partitions(request, caller, *broker_.image(),
+                                              broker_.config().offset_metadata_max_bytes, broker_.clock().now());
+  if (!decision.commit) return done(std::move(decision.response));
+  shards_->execute(
+      request.group_id,
+      [&](GroupShard& groups, ShardOperation& operation) { return groups.commit_offsets(*decision.commit, operation); },
+      [done = std::move(done), response = std::move(decision.response)](ErrorCode rejection,
+                                                                        ErrorCode write_error) mutable {
+        fail_valid_partitions(response, write_error != ErrorCode::NONE ? write_error : rejection);
+        done(std::move(response));
+      });
+}
+
+void Coordinator::complete_transaction(PartitionId partition, const TxnMarker& marker,
+                                       std::function<void(ErrorCode)> done) {
+  const GroupRuntime::Route route = shards_->find(partition);
+  if (!route.shard) return done(route.error);
+  route.shard->end_transaction(marker, std::move(done));
 }
 
 void Coordinator::async_delete_offsets(const protocol::OffsetDeleteRequest& request,
-                                       std::function<void(protocol::OffsetDeleteResponse)> done) {
+                                       std::function<void(protocol::OffsetDeleteResponse)> done,
+                                       const TopicFilter& may_use_topic) {
   const auto image = broker_.image();
-  const ShardTable::Route route = shards_->find(request.group_id);
-  if (!route.shard) return done({.error_code = route.error});
-  route.shard->run(request.group_id, [&](ShardState& state, Effects& effects) {
-    OffsetDeletion deletion = decide_offset_deletion(state.store, request, *image);
-    if (!deletion.records.empty()) {
-      effects.writes.push_back(state.store.apply(std::move(deletion.records), broker_.clock().now()));
-    }
-    effects.responses.emplace_back(
-        [done = std::move(done), response = std::move(deletion.response)](ErrorCode write_error) mutable {
-          if (write_error != ErrorCode::NONE) response.error_code = write_error;
-          done(std::move(response));
-        });
-  });
+  shards_->execute(
+      request.group_id,
+      [&](GroupShard& groups, ShardOperation& operation) {
+        OffsetDeletion deletion = decide_offset_deletion(groups.store, request, may_use_topic, *image);
+        groups.write_tombstones(deletion.records, operation);
+        return std::move(deletion.response);
+      },
+      [done = std::move(done)](protocol::OffsetDeleteResponse response, ErrorCode error) {
+        done(error == ErrorCode::NONE ? std::move(response) : protocol::OffsetDeleteResponse{.error_code = error});
+      });
 }
 
 void Coordinator::async_delete_groups(const protocol::DeleteGroupsRequest& request,
@@ -290,24 +309,19 @@ void Coordinator::async_delete_groups(const protocol::DeleteGroupsRequest& reque
     if (seen.insert(id).second) gathered->response.results.emplace_back().group_id = id;
   }
   for (auto& result : gathered->response.results) {
-    const ShardTable::Route route = shards_->find(result.group_id);
-    result.error_code = route.error;
-    if (!route.shard) continue;
     ++gathered->unfinished;
-    route.shard->run(result.group_id, [&](ShardState& state, Effects& effects) {
-      if (const std::optional<UnservedType> type = state.store.preserved().unserved_type(result.group_id)) {
+    const auto decide = [&](GroupShard& groups, ShardOperation& operation) {
+      if (const std::optional<UnservedType> type = groups.store.preserved().unserved_type(result.group_id)) {
         broker_.logger().warn("group {} was not deleted: Cordwood does not serve {} groups; delete it under Kafka",
                               result.group_id, to_string(*type));
       }
-      GroupDeletion deletion = decide_group_deletion(state.store, result.group_id);
-      result.error_code = deletion.error;
-      if (!deletion.records.empty()) {
-        effects.writes.push_back(state.store.apply(std::move(deletion.records), broker_.clock().now()));
-      }
-      effects.responses.emplace_back([gathered, &result](ErrorCode write_error) {
-        if (write_error != ErrorCode::NONE) result.error_code = write_error;
-        gathered->finish_one();
-      });
+      const GroupDeletion deletion = decide_group_deletion(groups.store, result.group_id);
+      groups.write_tombstones(deletion.records, operation);
+      return deletion.error;
+    };
+    shards_->execute(result.group_id, decide, [gathered, &result](ErrorCode rejection, ErrorCode write_error) {
+      result.error_code = write_error != ErrorCode::NONE ? write_error : rejection;
+      gathered->finish_one();
     });
   }
   gathered->finish_one();
@@ -335,32 +349,28 @@ protocol::DeleteGroupsResponse Coordinator::delete_groups(const protocol::Delete
 }
 
 protocol::OffsetFetchResponse Coordinator::fetch(const protocol::OffsetFetchRequest& request, const Caller& caller) {
-  if (caller.version < 8) {
-    const ShardTable::Route route = shards_->find(request.group_id);
-    if (!route.shard) return single_group_error(request, caller.version, route.error);
-    return route.shard->read([&](const GroupStore& store) { return fetch_single_group(store.offsets(), request); });
-  }
   const auto image = broker_.image();
   protocol::OffsetFetchResponse response;
+  if (caller.version < 8) {
+    const ErrorCode error = shards_->read(request.group_id, [&](const GroupShard& groups) {
+      response = fetch_single_group(groups.store, request, caller, *image);
+    });
+    if (error != ErrorCode::NONE) return single_group_error(request, caller.version, error);
+    return response;
+  }
   for (const auto& group : request.groups) {
-    const ShardTable::Route route = shards_->find(group.group_id);
-    if (!route.shard) {
-      response.groups.push_back({.group_id = group.group_id, .error_code = route.error});
-      continue;
-    }
-    response.groups.push_back(route.shard->read(
-        [&](const GroupStore& store) { return fetch_listed_group(store.offsets(), group, caller.version, *image); }));
+    const ErrorCode error = shards_->read(group.group_id, [&](const GroupShard& groups) {
+      response.groups.push_back(fetch_listed_group(groups.store, request, group, caller, *image));
+    });
+    if (error != ErrorCode::NONE) response.groups.push_back({.group_id = group.group_id, .error_code = error});
   }
   return response;
 }
 
 protocol::ListGroupsResponse Coordinator::list(const protocol::ListGroupsRequest& request) {
-  if (!matches_list_filter(request.types_filter, "classic")) return {};
   if (shards_->is_loading(*broker_.image())) return {.error_code = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS};
   protocol::ListGroupsResponse response;
-  for (const std::shared_ptr<Shard>& shard : shards_->active_shards()) {
-    shard->read([&](const GroupStore& store) { list_groups(store, request.states_filter, response); });
-  }
+  shards_->read_all([&](const GroupShard& groups) { list_groups(groups.store, request, response); });
   return response;
 }
 
@@ -371,47 +381,49 @@ protocol::DescribeGroupsResponse Coordinator::describe(const protocol::DescribeG
   for (const std::string& id : request.groups) {
     auto& entry = response.groups.emplace_back();
     entry.group_id = id;
+    const ErrorCode error =
+        shards_->read(id, [&](const GroupShard& groups) { describe_group(groups.store, caller.version, entry); });
+    if (error != ErrorCode::NONE) entry.error_code = error;
     if (request.include_authorized_operations) entry.authorized_operations = kAllGroupOperations;
-    const ShardTable::Route route = shards_->find(id);
-    entry.error_code = route.error;
-    if (route.shard) route.shard->read([&](const GroupStore& store) { describe_group(store, caller.version, entry); });
   }
   return response;
 }
 
 std::vector<GroupView> Coordinator::view_all() const {
   std::vector<GroupView> views;
-  visit_all_groups(*shards_, [&](const GroupStore& store, const Group& group) {
-    views.push_back(view_group(store, group, WithMembers::no));
+  visit_all_groups(*shards_, [&](const GroupStore& store, const std::string& id) {
+    views.push_back(*view_group(store, id, WithMembers::no));
   });
   return views;
 }
 
 std::optional<GroupView> Coordinator::view(const std::string& id) const {
-  const ShardTable::Route route = shards_->find(id);
+  const GroupRuntime::Route route = shards_->find(id);
   if (!route.shard) return std::nullopt;
-  return route.shard->read([&](const GroupStore& store) -> std::optional<GroupView> {
-    const Group* group = store.find(id);
-    if (group == nullptr) return std::nullopt;
-    return view_group(store, *group, WithMembers::yes);
-  });
+  return route.shard->read<GroupShard>(
+      [&](const GroupShard& groups) { return view_group(groups.store, id, WithMembers::yes); });
 }
 
 std::vector<CommittedView> Coordinator::view_committed(const TopicPartition& partition) const {
   std::vector<CommittedView> committed;
-  visit_all_groups(*shards_, [&](const GroupStore& store, const Group& group) {
-    if (const CommittedOffset* offset = store.offsets().find(group.id(), partition)) {
-      committed.push_back({group.id(), offset->offset, offset->committed_at});
+  visit_all_groups(*shards_, [&](const GroupStore& store, const std::string& id) {
+    if (const CommittedOffset* offset = store.offsets().find(id, partition)) {
+      committed.push_back({id, offset->offset, offset->committed_at});
     }
   });
   return committed;
 }
 
+PartitionId Coordinator::partition_for(std::string_view group_id) const {
+  const std::int32_t partitions = shards_->partition_count();
+  return partition_of(group_id, partitions > 0 ? partitions : broker_.config().offsets_topic_num_partitions);
+}
+
 std::size_t Coordinator::count() const {
   std::size_t count = 0;
-  for (const std::shared_ptr<Shard>& shard : shards_->active_shards()) {
-    count += shard->read([](const GroupStore& store) { return store.groups().size(); });
-  }
+  shards_->read_all([&](const GroupShard& groups) {
+    count += groups.store.groups().size() + groups.store.consumer_groups().groups().size();
+  });
   return count;
 }
 

@@ -1,7 +1,8 @@
-// The group coordinator: every classic group, its members and its committed offsets.
+// The group coordinator: classic and consumer groups, their members and their committed offsets.
 //
-// It routes each request to the shard of the group's __consumer_offsets partition (shard/shard.h). A response is sent
-// once the group's records are as durable as flush.messages requires, and a restart replays them.
+// It routes each request to the shard of the group's __consumer_offsets partition (group_shard.h). A response is sent
+// once the group's records are as durable as flush.messages requires and below the high watermark
+// (coordinator/runtime.h). offsets/transactional_commit.h serves TxnOffsetCommit.
 // Thread safety: safe for all threads. Only the methods that say so wait for the disk; an event loop may call all
 // others. A `done` callback runs once, with no lock held, either before the method returns or later on any thread.
 #pragma once
@@ -35,26 +36,32 @@ class Broker;
 class Partition;
 struct CommittedView;
 struct GroupView;
+struct TxnMarker;
+namespace coordinator {
+template <class Machine>
+class CoordinatorRuntime;
+}
 }
 
 namespace cordwood::broker::groups {
 
-class ShardTable;
+class GroupShard;
+struct GroupEnvironment;
+using GroupRuntime = coordinator::CoordinatorRuntime<GroupShard>;
 
 class Coordinator {
  public:
   explicit Coordinator(Broker& broker);
   ~Coordinator();
 
-  // These four methods wait for the disk.
+  // These four methods may wait for the disk.
   // Loads every group from the partitions of __consumer_offsets that are here. Errors: io.
   Result<void> start();
   // Disables the timers and appends the records that are still queued.
   void stop();
-  // A partition of __consumer_offsets whose log was still loading is in the table now: its groups are loaded. On the
-  // controller's thread, as on_image().
+  // Starts to load the groups of a partition whose log has finished recovering. On the controller's thread, as on_image().
   void partition_loaded(const metadata::Image& image);
-  // New partitions of __consumer_offsets become shards; offsets of deleted topics go.
+  // Loads and unloads shards as leadership changes, and deletes the offsets of deleted topics.
   void on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after);
 
   // `done` runs once: now, or when the rebalance comes to it, on whatever thread that is.
@@ -70,7 +77,11 @@ class Coordinator {
                     std::function<void(protocol::OffsetCommitResponse)> done);
   protocol::OffsetFetchResponse fetch(const protocol::OffsetFetchRequest& request, const Caller& caller);
   void async_delete_offsets(const protocol::OffsetDeleteRequest& request,
-                            std::function<void(protocol::OffsetDeleteResponse)> done);
+                            std::function<void(protocol::OffsetDeleteResponse)> done,
+                            const TopicFilter& may_use_topic = nullptr);
+  // Appends a transaction marker to a partition of __consumer_offsets, and applies or drops the producer's pending offsets.
+  // The error codes are those of coordinator/operation.h, and COORDINATOR_LOAD_IN_PROGRESS.
+  void complete_transaction(PartitionId partition, const TxnMarker& marker, std::function<void(protocol::ErrorCode)> done);
 
   protocol::ListGroupsResponse list(const protocol::ListGroupsRequest& request);
   protocol::DescribeGroupsResponse describe(const protocol::DescribeGroupsRequest& request, const Caller& caller);
@@ -95,9 +106,17 @@ class Coordinator {
   std::vector<CommittedView> view_committed(const TopicPartition& partition) const;
   std::size_t count() const;
 
+  // The partition of __consumer_offsets that stores a group, or that will store it once the topic exists.
+  PartitionId partition_for(std::string_view group_id) const;
+
+  // For operations and reads that have no method here.
+  GroupRuntime& runtime() { return *shards_; }
+  const GroupRuntime& runtime() const { return *shards_; }
+
  private:
   Broker& broker_;
-  std::shared_ptr<ShardTable> shards_;  // the expiry timer holds it weakly
+  std::shared_ptr<GroupEnvironment> environment_;
+  std::shared_ptr<GroupRuntime> shards_;  // the expiry timer holds it weakly
 };
 
 }  // namespace cordwood::broker::groups

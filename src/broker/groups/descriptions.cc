@@ -7,21 +7,56 @@
 #include "base/text/strings.h"
 
 namespace cordwood::broker::groups {
+namespace {
 
+// An empty filter matches everything, and case is ignored.
 bool matches_list_filter(const std::vector<std::string>& filter, std::string_view value) {
   const auto matches = [&](const std::string& wanted) { return equals_ignoring_case(wanted, value); };
   return filter.empty() || std::ranges::any_of(filter, matches);
 }
 
-void list_groups(const GroupStore& store, const std::vector<std::string>& states_filter,
+GroupView view_classic_group(const Group& group, WithMembers with_members) {
+  GroupView view;
+  view.state = to_string(group.state());
+  view.protocol_type = group.protocol_type();
+  view.protocol = group.protocol();
+  view.generation = group.generation();
+  view.leader = group.leader();
+  view.member_count = group.members().size();
+  if (with_members == WithMembers::no) return view;
+  for (const auto& [id, member] : group.members()) {
+    view.members.push_back({id, member.instance_id, member.client_id, member.client_host, member.assignment});
+  }
+  return view;
+}
+
+GroupView view_consumer_group(const consumer::Group& group, WithMembers with_members) {
+  GroupView view;
+  view.state = group.state_name();
+  view.protocol_type = "consumer";
+  view.generation = group.epoch();
+  view.member_count = group.members().size();
+  if (with_members == WithMembers::no) return view;
+  for (const auto& [id, member] : group.members()) {
+    const consumer::Subscription& subscription = member.subscription;
+    view.members.push_back({id, subscription.instance_id, subscription.client_id, subscription.client_host, {}});
+  }
+  return view;
+}
+
+}  // namespace
+
+void list_groups(const GroupStore& store, const protocol::ListGroupsRequest& request,
                  protocol::ListGroupsResponse& response) {
-  for (const auto& [id, group] : store.groups()) {
-    if (!matches_list_filter(states_filter, to_string(group.state()))) continue;
-    auto& entry = response.groups.emplace_back();
-    entry.group_id = id;
-    entry.protocol_type = group.protocol_type();
-    entry.group_state = to_string(group.state());
-    entry.group_type = "classic";
+  const auto add = [&](const std::string& id, const std::string& protocol_type, const char* state, const char* type) {
+    if (!matches_list_filter(request.states_filter, state)) return;
+    response.groups.push_back({.group_id = id, .protocol_type = protocol_type, .group_state = state, .group_type = type});
+  };
+  if (matches_list_filter(request.types_filter, "classic")) {
+    for (const auto& [id, group] : store.groups()) add(id, group.protocol_type(), to_string(group.state()), "classic");
+  }
+  if (matches_list_filter(request.types_filter, "consumer")) {
+    for (const auto& [id, group] : store.consumer_groups().groups()) add(id, "consumer", group.state_name(), "consumer");
   }
 }
 
@@ -31,7 +66,7 @@ void describe_group(const GroupStore& store, std::int16_t version, protocol::Des
     entry.group_state = to_string(GroupState::dead);
     if (version >= 6) {
       entry.error_code = protocol::ErrorCode::GROUP_ID_NOT_FOUND;
-      entry.error_message = fmt::format("Group {} not found.", entry.group_id);
+      entry.error_message = store.has_group(entry.group_id) ? fmt::format("Group {} is not a classic group.", entry.group_id) : fmt::format("Group {} not found.", entry.group_id);
     }
     return;
   }
@@ -51,21 +86,13 @@ void describe_group(const GroupStore& store, std::int16_t version, protocol::Des
   }
 }
 
-GroupView view_group(const GroupStore& store, const Group& group, WithMembers with_members) {
-  GroupView view;
-  view.id = group.id();
-  view.state = to_string(group.state());
-  view.protocol_type = group.protocol_type();
-  view.protocol = group.protocol();
-  view.generation = group.generation();
-  view.leader = group.leader();
-  view.member_count = group.members().size();
-  if (with_members == WithMembers::yes) {
-    for (const auto& [id, member] : group.members()) {
-      view.members.push_back({id, member.instance_id, member.client_id, member.client_host, member.assignment});
-    }
-  }
-  const OffsetStore::GroupOffsets& offsets = store.offsets().of_group(group.id());
+std::optional<GroupView> view_group(const GroupStore& store, const std::string& id, WithMembers with_members) {
+  if (!store.has_group(id)) return std::nullopt;
+  const Group* classic = store.find(id);
+  GroupView view = classic != nullptr ? view_classic_group(*classic, with_members)
+                                      : view_consumer_group(*store.consumer_groups().find(id), with_members);
+  view.id = id;
+  const OffsetStore::GroupOffsets& offsets = store.offsets().of_group(id);
   view.offsets.reserve(offsets.size());
   for (const auto& [partition, offset] : offsets) {
     view.offsets.push_back({partition, offset.offset, offset.metadata, offset.committed_at});

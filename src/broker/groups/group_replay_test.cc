@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/broker_testing.h"
+#include "broker/groups/consumer/records.h"
 #include "broker/groups/coordinator.h"
 #include "broker/groups/record_codec.h"
 #include "broker/replication/partition.h"
@@ -20,10 +21,9 @@ using testing::AllOf;
 using testing::ElementsAre;
 using testing::HasSubstr;
 
-constexpr std::int16_t kConsumerGroupKey = 3;
-constexpr std::int16_t kConsumerMemberKey = 5;
 constexpr std::int16_t kShareGroupKey = 11;
 constexpr std::int16_t kStreamsGroupKey = 17;
+constexpr std::int16_t kStreamsMemberKey = 19;
 
 class GroupReplayTest : public testing::Test {
  protected:
@@ -86,6 +86,30 @@ class GroupReplayTest : public testing::Test {
   }
   void add_foreign(std::int16_t type, std::string_view group) { append({foreign_key(type, group), ByteVector(8)}); }
   void delete_foreign(std::int16_t type, std::string_view group) { append({foreign_key(type, group), std::nullopt}); }
+
+  void add_consumer(const std::string& group, consumer::Change change) {
+    const consumer::Record record{group, std::move(change)};
+    append({consumer::encode_key(record), consumer::encode_value(record)});
+  }
+  void add_consumer_epoch(const std::string& group) {
+    add_consumer(group, consumer::GroupEpochChange{consumer::GroupEpoch{.epoch = 5}});
+  }
+  // Member "m" has epoch 5.
+  void add_consumer_member(const std::string& group, const std::string& topic) {
+    consumer::Subscription subscription = consumer::blank_subscription();
+    subscription.subscribed_topic_names = {topic};
+    add_consumer(group, consumer::SubscriptionChange{"m", subscription});
+    add_consumer(group, consumer::CurrentChange{"m", consumer::CurrentAssignment{.epoch = 5}});
+  }
+
+  // Returns "<id> <type>" for each group.
+  std::vector<std::string> listed(std::vector<std::string> types = {}) {
+    std::vector<std::string> groups;
+    const auto response =
+        broker_.call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{.types_filter = std::move(types)}, 5);
+    for (const auto& group : response->groups) groups.push_back(group.group_id + " " + group.group_type);
+    return groups;
+  }
 
   std::int64_t committed(const std::string& group) {
     protocol::OffsetFetchRequest request;
@@ -178,7 +202,6 @@ TEST_F(GroupReplayTest, GroupsWithUndecidedOffsetsDoNotExpire) {
   commit_in_transaction(1, "mixed", 90);
   commit_in_transaction(1, "eos", 90);
   broker().restart();
-  EXPECT_THAT(log_lines_with("have offsets in a transaction"), ElementsAre(HasSubstr(": eos, mixed.")));
   const Offset end = log_end();
   expire_after_retention();
   EXPECT_EQ(log_end(), end);
@@ -211,16 +234,15 @@ TEST_F(GroupReplayTest, DeletedUndecidedOffsetsDoNotComeBackWithTheCommit) {
 }
 
 TEST_F(GroupReplayTest, UnservedGroupsAreReportedOnceAndNeverTombstoned) {
-  add_foreign(kConsumerGroupKey, "consumer");
   add_foreign(kShareGroupKey, "share");
   add_foreign(kStreamsGroupKey, "streams");
   add_foreign(99, "new-type");
   append({encode(GroupRecordOf{"new-version", std::nullopt}, 3).key, to_vector(as_bytes("\x7f\x7f"))});
-  const std::vector<std::string> with_offsets = {"consumer", "streams", "new-type", "new-version"};
+  const std::vector<std::string> with_offsets = {"streams", "new-type", "new-version"};
   for (const std::string& group : with_offsets) commit(group, 7);
   broker().restart();
   EXPECT_THAT(log_lines_with("groups of a type that"),
-              ElementsAre(AllOf(testing::StartsWith("WARN"), HasSubstr("consumer (consumer), new-type (unknown)"),
+              ElementsAre(AllOf(testing::StartsWith("WARN"), HasSubstr(": new-type (unknown)"),
                                 HasSubstr("new-version (unknown), share (share), streams (streams)"))));
   const Offset end = log_end();
   expire_after_retention();
@@ -235,20 +257,20 @@ TEST_F(GroupReplayTest, UnservedGroupsAreReportedOnceAndNeverTombstoned) {
 
 TEST_F(GroupReplayTest, OnlyDeletingTheGroupEndsItsProtection) {
   for (const char* group : {"deleted", "member-left"}) {
-    add_foreign(kConsumerGroupKey, group);
-    add_foreign(kConsumerMemberKey, group);
+    add_foreign(kStreamsGroupKey, group);
+    add_foreign(kStreamsMemberKey, group);
     commit(group, 7);
   }
-  delete_foreign(kConsumerGroupKey, "deleted");
-  delete_foreign(kConsumerMemberKey, "member-left");
+  delete_foreign(kStreamsGroupKey, "deleted");
+  delete_foreign(kStreamsMemberKey, "member-left");
   broker().restart();
   expire_after_retention();
   EXPECT_EQ(committed("deleted"), -1);
   EXPECT_EQ(committed("member-left"), 7);
 }
 
-TEST_F(GroupReplayTest, ClassicConsumersMayUseAConsumerGroupButNotAShareGroup) {
-  add_foreign(kConsumerGroupKey, "consumer");
+TEST_F(GroupReplayTest, ClassicConsumersMayUseAStreamsGroupButNotAShareGroup) {
+  add_foreign(kStreamsGroupKey, "streams");
   add_foreign(kShareGroupKey, "share");
   broker().restart();
   const auto join = [&](const char* group) {
@@ -262,7 +284,82 @@ TEST_F(GroupReplayTest, ClassicConsumersMayUseAConsumerGroupButNotAShareGroup) {
   const Offset end = log_end();
   EXPECT_EQ(join("share"), ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
   EXPECT_EQ(log_end(), end);
-  EXPECT_EQ(join("consumer"), ErrorCode::MEMBER_ID_REQUIRED);
+  EXPECT_EQ(join("streams"), ErrorCode::MEMBER_ID_REQUIRED);
+}
+
+TEST_F(GroupReplayTest, TheLastTypeWinsWhenCompactionHasRemovedTheTombstones) {
+  const auto add_classic = [&](const std::string& id) {
+    append(encode(GroupRecordOf{id, GroupMetadataValue{.protocol_type = "consumer", .generation = 3}}, 3));
+  };
+  commit("offsets-first", 7);
+  add_consumer_epoch("offsets-first");
+  add_classic("upgraded");
+  add_consumer_member("upgraded", "t");
+  add_consumer_epoch("downgraded");
+  add_consumer_member("downgraded", "t");
+  add_classic("downgraded");
+  add_consumer("only-tombstones", consumer::SubscriptionChange{"m", std::nullopt});
+  add_consumer("only-tombstones", consumer::GroupEpochChange{});
+  add_consumer_epoch("orphaned");
+  commit("orphaned", 8);
+  add_consumer("orphaned", consumer::GroupEpochChange{});
+  broker().restart();
+  EXPECT_THAT(listed(), ElementsAre("downgraded classic", "orphaned classic", "offsets-first consumer", "upgraded consumer"));
+  EXPECT_THAT(listed({"Consumer"}), ElementsAre("offsets-first consumer", "upgraded consumer"));
+  EXPECT_EQ(committed("offsets-first"), 7);
+  EXPECT_EQ(committed("orphaned"), 8);
+  const auto described = broker().call<protocol::DescribeGroupsResponse>(protocol::DescribeGroupsRequest{.groups = {"upgraded"}}, 6);
+  EXPECT_EQ(described->groups.at(0).error_message, "Group upgraded is not a classic group.");
+}
+
+TEST_F(GroupReplayTest, ConsumerGroupsKeepOnlyTheOffsetsThatTheySubscribeTo) {
+  for (const char* group : {"empty", "deleted", "subscribed", "elsewhere"}) {
+    add_consumer_epoch(group);
+    commit(group, 7);
+  }
+  add_consumer_member("subscribed", "t");
+  add_consumer_member("elsewhere", "other");
+  broker().restart();
+  EXPECT_EQ(delete_group("subscribed"), ErrorCode::NON_EMPTY_GROUP);
+  EXPECT_EQ(delete_group("deleted"), ErrorCode::NONE);
+  EXPECT_EQ(delete_offset("subscribed"), ErrorCode::NONE) << "the partition has the error";
+  EXPECT_EQ(committed("subscribed"), 7);
+  // Old commits let the offsets expire while the sessions of the members last.
+  for (const char* group : {"empty", "subscribed", "elsewhere"}) {
+    append(encode(OffsetRecord{group, {"t", PartitionId{0}}, OffsetCommitValue{.offset = 7, .commit_timestamp = 1}}, 3));
+  }
+  broker().restart();
+  broker()->groups().expire();
+  for (int run = 0; run < 2; ++run) {
+    EXPECT_THAT(listed(), ElementsAre("elsewhere consumer", "subscribed consumer"));
+    EXPECT_EQ(committed("subscribed"), 7);
+    for (const char* group : {"empty", "deleted", "elsewhere"}) EXPECT_EQ(committed(group), -1) << group;
+    broker().restart();
+  }
+}
+
+TEST_F(GroupReplayTest, AConsumerGroupChecksWhoCommitsAndFetches) {
+  add_consumer_epoch("g");
+  add_consumer_member("g", "t");
+  broker().restart();
+  const auto commit_as = [&](const char* member, std::int32_t epoch) {
+    protocol::OffsetCommitRequest request{.group_id = "g", .generation_id_or_member_epoch = epoch, .member_id = member};
+    request.topics.emplace_back().name = "t";
+    request.topics.back().partitions.emplace_back().committed_offset = epoch;
+    return broker().call<protocol::OffsetCommitResponse>(request, 9)->topics.at(0).partitions.at(0).error_code;
+  };
+  const auto fetch_as = [&](const char* member, std::int32_t epoch) {
+    protocol::OffsetFetchRequest request;
+    request.groups.push_back({.group_id = "g", .member_id = member, .member_epoch = epoch});
+    return broker().call<protocol::OffsetFetchResponse>(request, 9)->groups.at(0).error_code;
+  };
+  EXPECT_EQ(commit_as("m", 5), ErrorCode::NONE);
+  EXPECT_EQ(commit_as("m", 4), ErrorCode::STALE_MEMBER_EPOCH) << "the partition is not assigned to it";
+  EXPECT_EQ(commit_as("other", 5), ErrorCode::UNKNOWN_MEMBER_ID);
+  EXPECT_EQ(fetch_as("m", 5), ErrorCode::NONE);
+  EXPECT_EQ(fetch_as("m", 4), ErrorCode::STALE_MEMBER_EPOCH);
+  EXPECT_EQ(committed("g"), 5);
+  EXPECT_THAT(listed(), ElementsAre("g consumer"));
 }
 
 }  // namespace

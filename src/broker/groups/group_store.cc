@@ -1,82 +1,135 @@
 #include "broker/groups/group_store.h"
 
-#include <utility>
-#include <variant>
-
-#include "base/check.h"
-#include "broker/groups/classic/responses.h"
+#include <memory>
 
 namespace cordwood::broker::groups {
 
-void GroupStore::load(ReplayedGroups replayed, TimestampMs now) {
-  preserved_.add(replayed);
-  for (auto& [id, stored] : replayed.groups) {
-    Group group = stored.metadata ? Group::from_record(id, *stored.metadata, now) : Group(id);
-    if (!stored.metadata) group.set_state(GroupState::empty, now);
-    groups_.insert_or_assign(id, std::move(group));
-    offsets_.assign(id, std::move(stored.offsets));
-  }
+using coordinator::Journal;
+
+namespace {
+
+CommittedOffset to_committed_offset(const OffsetCommitValue& value) {
+  CommittedOffset committed;
+  committed.offset = Offset{value.offset};
+  committed.leader_epoch = value.leader_epoch;
+  committed.metadata = value.metadata;
+  committed.committed_at = TimestampMs{value.commit_timestamp};
+  if (value.expire_timestamp >= 0) committed.expires_at = TimestampMs{value.expire_timestamp};
+  committed.topic_id = value.topic_id;
+  return committed;
 }
 
-Write GroupStore::apply(std::vector<GroupRecord> records, TimestampMs now) {
-  CHECK(!records.empty(), "a write needs at least one record");
-  std::vector<Replaced> replaced;
-  replaced.reserve(records.size());
-  for (const GroupRecord& record : records) {
-    const auto* offset = std::get_if<OffsetRecord>(&record);
-    replaced.push_back(offset != nullptr ? apply_offset(*offset, now)
-                                         : apply_metadata(std::get<GroupRecordOf>(record), now));
+}  // namespace
+
+void GroupStore::apply(const OffsetRecord& record, Journal& journal) {
+  if (!record.value) return offsets_.erase(record.group, record.partition, journal);
+  if (!has_group(record.group)) {
+    Group group(record.group);
+    group.set_state(GroupState::empty, TimestampMs{record.value->commit_timestamp});
+    add_classic_group(std::move(group), journal);
   }
-  Write write;
-  write.records = std::move(records);
-  write.undo = [this, replaced = std::move(replaced)](const std::vector<GroupRecord>& applied,
-                                                      protocol::ErrorCode error, Effects& effects) mutable {
-    for (std::size_t i = applied.size(); i-- > 0;) undo(applied[i], std::move(replaced[i]), error, effects);
-  };
-  return write;
+  offsets_.put(record.group, record.partition, to_committed_offset(*record.value), journal);
 }
 
-GroupStore::Replaced GroupStore::apply_offset(const OffsetRecord& record, TimestampMs now) {
-  Replaced replaced;
-  if (!record.value) {
-    replaced.was_undecided = preserved_.is_undecided(record.group, record.partition);
-    preserved_.forget_undecided(record.group, record.partition);
-    replaced.offset = offsets_.exchange(record.group, record.partition, std::nullopt);
-    return replaced;
+void GroupStore::apply(const GroupRecordOf& record, Journal& journal) {
+  if (!record.value) return remove_classic_group(record.group, journal);
+  if (const consumer::Group* replaced = consumer_groups_.find(record.group)) {
+    for (const consumer::Record& tombstone : consumer::tombstones(record.group, *replaced)) apply(tombstone, journal);
   }
-  const auto [group, is_new] = groups_.try_emplace(record.group, record.group);
-  if (is_new) group->second.set_state(GroupState::empty, now);
-  replaced.created_group = is_new;
-  replaced.offset = offsets_.exchange(record.group, record.partition, to_committed_offset(*record.value));
-  return replaced;
+  if (journal.is_replay()) groups_.erase(record.group);
+  if (!groups_.contains(record.group)) {
+    add_classic_group(Group::from_record(record.group, *record.value, kNoTimestamp), journal);
+  }
+  groups_.at(record.group).has_record = true;
 }
 
-GroupStore::Replaced GroupStore::apply_metadata(const GroupRecordOf& record, TimestampMs now) {
-  Replaced replaced;
-  if (record.value) {
-    replaced.created_group =
-        groups_.try_emplace(record.group, Group::from_record(record.group, *record.value, now)).second;
-  } else if (auto node = groups_.extract(record.group); !node.empty()) {
-    replaced.deleted_group = std::make_shared<Group>(std::move(node.mapped()));
-  }
-  return replaced;
+void GroupStore::apply(const consumer::Record& record, Journal& journal) {
+  if (!record.is_tombstone()) remove_classic_group(record.group, journal);
+  journal.on_undo([this, inverse = consumer_groups_.apply(record)] { consumer_groups_.apply(inverse); });
 }
 
-void GroupStore::undo(const GroupRecord& record, Replaced replaced, protocol::ErrorCode error, Effects& effects) {
-  const std::string& id = group_of(record);
+void GroupStore::apply(const StoreRecord& record, Journal& journal) {
+  std::visit([&](const auto& alternative) { apply(alternative, journal); }, record);
+}
+
+void GroupStore::end_transaction(std::int64_t producer_id, TxnResult result, Journal& journal) {
+  offsets_.end_transaction(producer_id, result, journal);
+}
+
+void GroupStore::add_classic_group(Group group, Journal& journal) {
+  std::string id = group.id();
+  groups_.emplace(id, std::move(group));
+  journal.on_undo([this, id = std::move(id)] { undone_groups_.push_back(std::move(groups_.extract(id).mapped())); });
+}
+
+void GroupStore::remove_classic_group(const std::string& id, Journal& journal) {
+  auto node = groups_.extract(id);
+  if (node.empty() || journal.is_replay()) return;
+  journal.on_undo([this, removed = std::make_shared<Group>(std::move(node.mapped()))] {
+    // The timers that forget these ids went with the group.
+    removed->pending_members().clear();
+    const std::string restored = removed->id();
+    groups_.insert_or_assign(restored, std::move(*removed));
+  });
+}
+
+EncodedRecord GroupStore::encode(const OffsetRecord& record) const {
+  return encode_offset(record, offset_value_version_);
+}
+
+EncodedRecord GroupStore::encode(const GroupRecordOf& record) const {
+  return encode_group(record);
+}
+
+EncodedRecord GroupStore::encode(const consumer::Record& record) const {
+  return {consumer::encode_key(record), consumer::encode_value(record)};
+}
+
+EncodedRecord GroupStore::encode(const StoreRecord& record) const {
+  return std::visit([this](const auto& alternative) { return encode(alternative); }, record);
+}
+
+std::string_view GroupStore::key_of(const StoreRecord& record) {
+  return std::visit([](const auto& alternative) { return std::string_view(alternative.group); }, record);
+}
+
+void GroupStore::set_metadata_version(std::int16_t metadata_version) {
+  constexpr std::int16_t kMetadataVersionOfKafka41 = 26;
+  offset_value_version_ = metadata_version >= kMetadataVersionOfKafka41 ? 4 : 3;
+}
+
+Result<void> GroupStore::replay(BytesView key, std::optional<BytesView> value, Journal& journal) {
+  Result<void> applied = decode_and_apply(key, value, journal);
+  if (!applied && applied.error().code == Errc::unsupported) preserved_.add_unreadable_record(key);
+  return applied;
+}
+
+Result<void> GroupStore::decode_and_apply(BytesView key, std::optional<BytesView> value, Journal& journal) {
+  const GroupRecord record = TRY(decode(key, value));
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
-    offsets_.exchange(id, offset->partition, std::move(replaced.offset));
-    if (replaced.was_undecided) preserved_.restore_undecided(id, offset->partition);
+    apply(*offset, journal);
+  } else if (const auto* group = std::get_if<GroupRecordOf>(&record)) {
+    apply(*group, journal);
+  } else if (const std::int16_t type = std::get<ForeignRecord>(record).type; consumer::is_consumer_key_type(type)) {
+    const consumer::Record change = TRY(consumer::decode_record(key, value));
+    apply(change, journal);
+  } else {
+    preserved_.add_foreign_record(type, key, value);
+    return {};
   }
-  if (replaced.created_group) {
-    // Members may have joined while the write was waiting.
-    if (Group* group = find(id)) fail_waiting_members(*group, error, effects);
-    groups_.erase(id);
-  }
-  if (replaced.deleted_group) {
-    // The timers that forget these ids may have run while the group was missing.
-    replaced.deleted_group->pending_members().clear();
-    groups_.insert_or_assign(id, std::move(*replaced.deleted_group));
+  preserved_.add_served_record(key);
+  return {};
+}
+
+void GroupStore::finish_replay(TimestampMs now) {
+  // Compaction or corruption can leave offsets whose group has only a tombstone.
+  const auto give_group = [this](const std::string& id) {
+    if (!has_group(id)) groups_.try_emplace(id, id);
+  };
+  for (const auto& [id, offsets] : offsets_.all()) give_group(id);
+  for (const auto& [id, offsets] : offsets_.all_pending()) give_group(id);
+  for (auto& [id, group] : groups_) {
+    if (group.state_since().value < 0) group.set_state(group.state(), now);
   }
 }
 
@@ -91,8 +144,9 @@ const Group* GroupStore::find(const std::string& id) const {
 }
 
 std::set<TopicPartition> GroupStore::partitions_with_offsets(const std::string& id) const {
-  std::set<TopicPartition> partitions = preserved_.undecided_partitions(id);
-  for (const auto& entry : offsets_.of_group(id)) partitions.insert(entry.first);
+  std::set<TopicPartition> partitions;
+  for (const auto& [partition, offset] : offsets_.of_group(id)) partitions.insert(partition);
+  for (const auto& [key, offset] : offsets_.pending_of_group(id)) partitions.insert(key.first);
   return partitions;
 }
 

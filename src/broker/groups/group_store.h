@@ -1,68 +1,97 @@
-// The groups of one __consumer_offsets partition and their committed offsets.
+// The durable state of one __consumer_offsets partition: classic groups, consumer groups and their offsets.
 //
-// apply() is the only place where a running broker changes an offset or creates or deletes a group. Members are the
-// exception, as in Kafka: ClassicMembership changes a group first and then writes a snapshot of it.
-// Thread safety: none; the shard's lock guards it.
+// apply() is the only place where an offset or a consumer group changes, or where a group is created or deleted, live
+// and in a replay. The members of a classic group are soft state, as in Kafka: ClassicMembership changes them and then
+// writes a snapshot, which only a replay reads. An id names at most one group.
+// Thread safety: none; the shard's lock guards it. The store must outlive the journals that it is given.
 #pragma once
 
+#include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/types.h"
+#include "broker/coordinator/journal.h"
+#include "broker/coordinator/state_machine.h"
 #include "broker/groups/classic/group.h"
-#include "broker/groups/effects.h"
-#include "broker/groups/group_replay.h"
+#include "broker/groups/consumer/group_table.h"
 #include "broker/groups/offsets/offset_store.h"
 #include "broker/groups/preserved_groups.h"
+#include "broker/groups/record_codec.h"
 
 namespace cordwood::broker::groups {
 
-class GroupStore {
+// Any record that the group coordinator writes.
+using StoreRecord = std::variant<OffsetRecord, GroupRecordOf, consumer::Record>;
+
+class GroupStore final : public coordinator::Replayable {
  public:
   GroupStore() = default;
   GroupStore(const GroupStore&) = delete;
   GroupStore& operator=(const GroupStore&) = delete;
 
-  // Fills an empty store with the result of a replay.
-  void load(ReplayedGroups replayed, TimestampMs now);
+  //  - An offset commit creates a classic group without a protocol type if no group has its id.
+  //  - A record with a value replaces a group of the other type. A replay meets this where compaction has removed the
+  //    tombstones in between. A live operation writes the tombstones first.
+  //  - The tombstone of a group that is being deleted must follow those of all its offsets.
+  void apply(const OffsetRecord& record, coordinator::Journal& journal);
+  void apply(const GroupRecordOf& record, coordinator::Journal& journal);
+  void apply(const consumer::Record& record, coordinator::Journal& journal);
+  void apply(const StoreRecord& record, coordinator::Journal& journal);
+  void end_transaction(std::int64_t producer_id, TxnResult result, coordinator::Journal& journal) override;
 
-  // Applies `records`, which must not be empty, and returns the write that makes them durable, with its undo step.
-  //  - An offset commit creates its group if that is missing, and so does a group's metadata.
-  //  - The tombstone of a group must follow those of all its offsets.
-  // The store must outlive the write.
-  [[nodiscard]] Write apply(std::vector<GroupRecord> records, TimestampMs now);
+  // For coordinator::Operation::write().
+  EncodedRecord encode(const OffsetRecord& record) const;
+  EncodedRecord encode(const GroupRecordOf& record) const;
+  EncodedRecord encode(const consumer::Record& record) const;
+  EncodedRecord encode(const StoreRecord& record) const;
+  template <class Record>
+  static std::string_view key_of(const Record& record) {
+    return record.group;
+  }
+  static std::string_view key_of(const StoreRecord& record);
+  // Offset commits are written in the newest version that every Kafka with this metadata.version can read.
+  void set_metadata_version(std::int16_t metadata_version);
 
-  // Return null for an unknown group. A group that only commits offsets is a classic group without a protocol type.
+  // Fails with Errc::corrupt or Errc::unsupported if the record cannot be decoded; the replay can continue.
+  Result<void> replay(BytesView key, std::optional<BytesView> value, coordinator::Journal& journal) override;
+  // Call this after the last record. Groups whose records have no time of their last change of state get `now`.
+  void finish_replay(TimestampMs now);
+
+  // Classic groups. These return null for an unknown id.
   Group* find(const std::string& id);
   const Group* find(const std::string& id) const;
   std::map<std::string, Group>& groups() { return groups_; }
   const std::map<std::string, Group>& groups() const { return groups_; }
+  // Returns the classic groups whose creation was undone, so that their waiting members can get a response.
+  std::vector<Group> take_undone_groups() { return std::exchange(undone_groups_, {}); }
 
+  consumer::GroupTable& consumer_groups() { return consumer_groups_; }
+  const consumer::GroupTable& consumer_groups() const { return consumer_groups_; }
   const OffsetStore& offsets() const { return offsets_; }
   const PreservedGroups& preserved() const { return preserved_; }
-  // The partitions for which the group has a committed or an undecided offset.
+
+  bool has_group(const std::string& id) const { return groups_.contains(id) || consumer_groups_.find(id) != nullptr; }
+  // The partitions for which the group has a committed or a pending offset.
   std::set<TopicPartition> partitions_with_offsets(const std::string& id) const;
 
  private:
-  // The state that one record replaced.
-  struct Replaced {
-    std::optional<CommittedOffset> offset;
-    bool was_undecided = false;
-    bool created_group = false;
-    std::shared_ptr<Group> deleted_group;
-  };
-
-  Replaced apply_offset(const OffsetRecord& record, TimestampMs now);
-  Replaced apply_metadata(const GroupRecordOf& record, TimestampMs now);
-  void undo(const GroupRecord& record, Replaced replaced, protocol::ErrorCode error, Effects& effects);
+  Result<void> decode_and_apply(BytesView key, std::optional<BytesView> value, coordinator::Journal& journal);
+  void add_classic_group(Group group, coordinator::Journal& journal);
+  void remove_classic_group(const std::string& id, coordinator::Journal& journal);
 
   std::map<std::string, Group> groups_;
+  consumer::GroupTable consumer_groups_;
   OffsetStore offsets_;
   PreservedGroups preserved_;
+  std::vector<Group> undone_groups_;
+  std::int16_t offset_value_version_ = 3;
 };
 
 }  // namespace cordwood::broker::groups

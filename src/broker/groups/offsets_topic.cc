@@ -1,14 +1,11 @@
 #include "broker/groups/offsets_topic.h"
 
-#include <cstdlib>
-
-#include "base/text/java_order.h"
+#include "broker/coordinator/shard_table.h"
 
 namespace cordwood::broker::groups {
 
 PartitionId partition_of(std::string_view group, std::int32_t partitions) {
-  const std::int32_t hash = java_hash_code(group);
-  return {hash == INT32_MIN ? 0 : std::abs(hash) % partitions};
+  return coordinator::partition_of_key(group, partitions);
 }
 
 }  // namespace cordwood::broker::groups

@@ -2,78 +2,109 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "broker/metadata/topic_name.h"
+#include "broker/preflight/record_types.h"
+
 namespace cordwood::broker::groups {
 namespace {
 
-// Returns "a, b, c and 7 more" for a map that is keyed by group id.
-template <class Groups, class Describe>
-std::string list_first_groups(const Groups& groups, Describe describe) {
-  constexpr std::size_t kMaxNamed = 10;
-  std::string list;
-  std::size_t named = 0;
-  for (const auto& [id, value] : groups) {
-    if (named == kMaxNamed) return fmt::format("{} and {} more", list, groups.size() - named);
-    if (named++ > 0) list += ", ";
-    list += describe(id, value);
+UnservedType unserved_type_of(std::int16_t key_type) {
+  for (const preflight::RecordType& type : preflight::record_types()) {
+    if (type.id != key_type || type.topic != metadata::kConsumerOffsets) continue;
+    if (type.name.starts_with("ShareGroup")) return UnservedType::share;
+    if (type.name.starts_with("StreamsGroup")) return UnservedType::streams;
   }
-  return list;
+  return UnservedType::unknown;
+}
+
+// A tombstone for ShareGroupMetadata or StreamsGroupMetadata deletes the whole group.
+bool is_group_metadata_key(std::int16_t key_type) {
+  return key_type == 11 || key_type == 17;
+}
+
+// Every key in __consumer_offsets starts with its type and the group id.
+std::optional<std::string> group_id_of_key(BytesView key) {
+  ByteReader reader(key);
+  reader.i16();
+  const std::int16_t length = reader.i16();
+  const BytesView id = reader.bytes(length);
+  if (!reader.ok()) return std::nullopt;
+  return std::string(as_text(id));
 }
 
 }  // namespace
 
-void PreservedGroups::add(const ReplayedGroups& replayed) {
-  unserved_.insert(replayed.unserved.begin(), replayed.unserved.end());
-  undecided_.insert(replayed.undecided.begin(), replayed.undecided.end());
+const char* to_string(UnservedType type) {
+  switch (type) {
+    case UnservedType::share:
+      return "share";
+    case UnservedType::streams:
+      return "streams";
+    case UnservedType::unknown:
+      break;
+  }
+  return "unknown";
+}
+
+std::string unserved_groups_warning(const UnservedGroups& groups) {
+  constexpr std::size_t kMaxNamed = 10;
+  std::string list;
+  std::size_t named = 0;
+  for (const auto& [id, type] : groups) {
+    if (named == kMaxNamed) break;
+    list += fmt::format("{}{} ({})", named++ > 0 ? ", " : "", id, to_string(type));
+  }
+  if (named < groups.size()) list += fmt::format(" and {} more", groups.size() - named);
+  return fmt::format(
+      "__consumer_offsets holds groups of a type that Cordwood does not serve: {}. Their records and offsets are "
+      "preserved for Kafka and do not expire. Streams applications can resume from these offsets with "
+      "group.protocol=classic; share consumers need Kafka",
+      list);
+}
+
+void PreservedGroups::add_foreign_record(std::int16_t key_type, BytesView key, std::optional<BytesView> value) {
+  const std::optional<std::string> group = group_id_of_key(key);
+  if (!group) return;
+  const UnservedType type = unserved_type_of(key_type);
+  if (value) {
+    keys_[*group][std::string(as_text(key))] = type;
+    return;
+  }
+  if (const auto keys = keys_.find(*group); keys != keys_.end() && is_group_metadata_key(key_type)) {
+    std::erase_if(keys->second, [&](const auto& entry) { return entry.second == type; });
+  }
+  forget(*group, key);
+}
+
+void PreservedGroups::add_unreadable_record(BytesView key) {
+  if (const auto group = group_id_of_key(key)) keys_[*group][std::string(as_text(key))] = UnservedType::unknown;
+}
+
+void PreservedGroups::add_served_record(BytesView key) {
+  if (keys_.empty()) return;
+  if (const auto group = group_id_of_key(key)) forget(*group, key);
+}
+
+void PreservedGroups::forget(const std::string& group, BytesView key) {
+  const auto keys = keys_.find(group);
+  if (keys == keys_.end()) return;
+  keys->second.erase(std::string(as_text(key)));
+  if (keys->second.empty()) keys_.erase(keys);
 }
 
 std::optional<UnservedType> PreservedGroups::unserved_type(const std::string& group) const {
-  const auto found = unserved_.find(group);
-  if (found == unserved_.end()) return std::nullopt;
-  return found->second;
+  const auto keys = keys_.find(group);
+  if (keys == keys_.end()) return std::nullopt;
+  // `unknown` sorts last, so a group is named by its known type if it has one.
+  return std::ranges::min_element(keys->second, {}, [](const auto& entry) { return entry.second; })->second;
 }
 
-std::set<TopicPartition> PreservedGroups::undecided_partitions(const std::string& group) const {
-  const auto found = undecided_.find(group);
-  return found == undecided_.end() ? std::set<TopicPartition>() : found->second;
-}
-
-bool PreservedGroups::is_undecided(const std::string& group, const TopicPartition& partition) const {
-  const auto found = undecided_.find(group);
-  return found != undecided_.end() && found->second.contains(partition);
-}
-
-void PreservedGroups::forget_undecided(const std::string& group, const TopicPartition& partition) {
-  const auto found = undecided_.find(group);
-  if (found == undecided_.end()) return;
-  found->second.erase(partition);
-  if (found->second.empty()) undecided_.erase(found);
-}
-
-void PreservedGroups::restore_undecided(const std::string& group, const TopicPartition& partition) {
-  undecided_[group].insert(partition);
-}
-
-std::vector<std::string> PreservedGroups::warnings() const {
-  std::vector<std::string> warnings;
-  if (!unserved_.empty()) {
-    const auto with_type = [](const std::string& id, UnservedType type) {
-      return fmt::format("{} ({})", id, to_string(type));
-    };
-    warnings.push_back(fmt::format(
-        "__consumer_offsets holds groups of a type that Cordwood does not serve: {}. Their records and offsets are "
-        "preserved for Kafka and do not expire. Consumers can resume from these offsets with group.protocol=classic; "
-        "share consumers need Kafka",
-        list_first_groups(unserved_, with_type)));
-  }
-  if (!undecided_.empty()) {
-    const auto plain = [](const std::string& id, const std::set<TopicPartition>&) { return id; };
-    warnings.push_back(fmt::format(
-        "these groups have offsets in a transaction that is still open: {}. They resume from the offsets committed "
-        "before it and do not expire. To end the transaction, run Kafka on this directory until the transaction's "
-        "timeout has passed",
-        list_first_groups(undecided_, plain)));
-  }
-  return warnings;
+UnservedGroups PreservedGroups::all() const {
+  UnservedGroups groups;
+  for (const auto& [id, keys] : keys_) groups.emplace(id, *unserved_type(id));
+  return groups;
 }
 
 }  // namespace cordwood::broker::groups

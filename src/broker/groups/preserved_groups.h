@@ -1,43 +1,45 @@
-// The groups of one __consumer_offsets partition that hold state which only Kafka can finish or delete.
+// The groups of one __consumer_offsets partition that have records which only Kafka can serve or delete.
 //
-// There are two kinds: groups of a type that Cordwood does not serve, and groups with offsets in a transaction that has
-// no marker. Neither expires, so Kafka finds them intact when it takes the directory back.
-// Thread safety: none; the coordinator guards it with the lock of its shard.
+// They do not expire, so Kafka finds them intact when it takes the directory back. Only a replay changes this class.
+// Thread safety: none; the shard's lock guards it.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
-#include <vector>
 
-#include "base/types.h"
-#include "broker/groups/group_replay.h"
+#include "base/bytes.h"
 
 namespace cordwood::broker::groups {
 
+// The kinds of group whose records Cordwood preserves but does not act on. `unknown` stands for a record type or a
+// value version that Kafka 4.4.0 does not have.
+enum class UnservedType : std::uint8_t { share, streams, unknown };
+const char* to_string(UnservedType type);  // "share", "streams" or "unknown"
+
+using UnservedGroups = std::map<std::string, UnservedType>;  // by group id
+
+// Names the first few groups and says what to do. `groups` must not be empty.
+std::string unserved_groups_warning(const UnservedGroups& groups);
+
 class PreservedGroups {
  public:
-  // Adds the unserved groups and the undecided offsets of `replayed`.
-  void add(const ReplayedGroups& replayed);
+  // Replays a record whose key type Cordwood does not serve.
+  void add_foreign_record(std::int16_t key_type, BytesView key, std::optional<BytesView> value);
+  // Replays a record of a served type whose value has an unknown version. Without it the group looks emptier than it is.
+  void add_unreadable_record(BytesView key);
+  // Replays any other record, which replaces an unreadable one of the same key.
+  void add_served_record(BytesView key);
 
-  bool may_expire(const std::string& group) const { return !unserved_.contains(group) && !undecided_.contains(group); }
   std::optional<UnservedType> unserved_type(const std::string& group) const;
-
-  // The partitions for which an open transaction holds an offset of `group`. Deleting such an offset takes a
-  // tombstone even if none is committed, or else a later COMMIT marker would bring it back.
-  std::set<TopicPartition> undecided_partitions(const std::string& group) const;
-  bool is_undecided(const std::string& group, const TopicPartition& partition) const;
-  // Call these when a tombstone for the offset is applied, and when that is undone.
-  void forget_undecided(const std::string& group, const TopicPartition& partition);
-  void restore_undecided(const std::string& group, const TopicPartition& partition);
-
-  // At most one warning for each of the two kinds. Each names the first few groups and says what to do.
-  std::vector<std::string> warnings() const;
+  UnservedGroups all() const;
 
  private:
-  std::map<std::string, UnservedType> unserved_;
-  std::map<std::string, std::set<TopicPartition>> undecided_;
+  void forget(const std::string& group, BytesView key);
+
+  // By group id, then by record key: the records that no tombstone has deleted.
+  std::map<std::string, std::map<std::string, UnservedType>> keys_;
 };
 
 }  // namespace cordwood::broker::groups

@@ -36,30 +36,26 @@ Result<Message> decode_value(BytesView bytes, const char* what) {
 
 }  // namespace
 
-const std::string& group_of(const GroupRecord& record) {
-  const auto* offset = std::get_if<OffsetRecord>(&record);
-  return offset != nullptr ? offset->group : std::get<GroupRecordOf>(record).group;
+EncodedRecord encode_offset(const OffsetRecord& record, std::int16_t offset_value_version) {
+  const OffsetCommitKey key{record.group, record.partition.topic, record.partition.partition.value};
+  EncodedRecord out{encode_with_prefix(key, kOffsetKey, 0), std::nullopt};
+  if (record.value) {
+    const std::int16_t version = record.value->expire_timestamp >= 0 ? std::int16_t{1} : offset_value_version;
+    out.value = encode_with_prefix(*record.value, version, version);
+  }
+  return out;
+}
+
+EncodedRecord encode_group(const GroupRecordOf& record) {
+  EncodedRecord out{encode_with_prefix(GroupMetadataKey{record.group}, kGroupKey, 0), std::nullopt};
+  if (record.value) out.value = encode_with_prefix(*record.value, kGroupValueVersion, kGroupValueVersion);
+  return out;
 }
 
 EncodedRecord encode(const GroupRecord& record, std::int16_t offset_value_version) {
-  EncodedRecord out;
-  if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
-    OffsetCommitKey key;
-    key.group = offset->group;
-    key.topic = offset->partition.topic;
-    key.partition = offset->partition.partition.value;
-    out.key = encode_with_prefix(key, kOffsetKey, 0);
-    if (offset->value) {
-      std::int16_t version = offset->value->expire_timestamp >= 0 ? std::int16_t{1} : offset_value_version;
-      out.value = encode_with_prefix(*offset->value, version, version);
-    }
-  } else if (const auto* group = std::get_if<GroupRecordOf>(&record)) {
-    GroupMetadataKey key;
-    key.group = group->group;
-    out.key = encode_with_prefix(key, kGroupKey, 0);
-    if (group->value) out.value = encode_with_prefix(*group->value, kGroupValueVersion, kGroupValueVersion);
-  }
-  return out;
+  if (const auto* offset = std::get_if<OffsetRecord>(&record)) return encode_offset(*offset, offset_value_version);
+  if (const auto* group = std::get_if<GroupRecordOf>(&record)) return encode_group(*group);
+  return {};
 }
 
 Result<GroupRecord> decode(BytesView key, std::optional<BytesView> value) {

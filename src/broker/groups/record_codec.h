@@ -1,7 +1,7 @@
 // broker/groups/record_codec.h — the records of __consumer_offsets that the classic protocol writes and reads.
 //
-// Key: i16 type, then fields; value: i16 version, then fields; a null value deletes. Types that other coordinators own
-// (KIP-848, share, streams groups) are kept in the log and passed over. Format: docs/formats/consumer_offsets.md
+// Key: i16 type, then fields; value: i16 version, then fields; a null value deletes. All other types are a ForeignRecord
+// here; consumer/records.h decodes those of consumer groups. Format: docs/formats/consumer_offsets.md
 #pragma once
 
 #include <optional>
@@ -33,9 +33,6 @@ struct ForeignRecord {
 };
 using GroupRecord = std::variant<OffsetRecord, GroupRecordOf, ForeignRecord>;
 
-// Returns the id of the record's group. The record must not be a ForeignRecord.
-const std::string& group_of(const GroupRecord& record);
-
 // `offset_value_version`: 4 from metadata.version 26 (4.1-IV0) on, 3 below, so that every Kafka that the directory may be
 // handed to can read it; 1 is taken by itself when the value has an expire timestamp.
 struct EncodedRecord {
@@ -43,6 +40,8 @@ struct EncodedRecord {
   std::optional<ByteVector> value;
 };
 EncodedRecord encode(const GroupRecord& record, std::int16_t offset_value_version);
+EncodedRecord encode_offset(const OffsetRecord& record, std::int16_t offset_value_version);
+EncodedRecord encode_group(const GroupRecordOf& record);
 
 // Errors: corrupt (key or value too short), unsupported (value version).
 Result<GroupRecord> decode(BytesView key, std::optional<BytesView> value);

@@ -1,4 +1,5 @@
-// OffsetFetch (key 9), versions 1-10: v2 null topics ask for all, v8 several groups, v10 topic ids.
+// OffsetFetch (key 9), versions 1-10: v2 null topics ask for all, v7 require_stable, v8 several groups, v9 member epoch,
+// v10 topic ids.
 #include <algorithm>
 #include <span>
 
@@ -8,6 +9,7 @@
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/bounded_response.h"
 #include "broker/handlers/dispatch.h"
+#include "broker/handlers/topic_filter.h"
 #include "protocol/messages/offset_fetch.h"
 
 namespace cordwood::broker {
@@ -100,7 +102,8 @@ void handle_offset_fetch(Broker& broker, Exchange exchange) {
   if (!RequestWorker::is_current_thread() && asks_for_all_offsets(request, exchange.version())) {
     return run_on_worker(broker, std::move(exchange), handle_offset_fetch);
   }
-  const groups::Caller caller{exchange.version(), exchange.client_id(), exchange.peer().remote_host};
+  const groups::Caller caller{.version = exchange.version(),
+                              .may_use_topic = authorized_topics(exchange, Operation::describe)};
   if (exchange.version() < kSeveralGroupsFrom) return fetch_offsets_of_one_group(broker, exchange, request, caller);
   fetch_offsets_of_groups(broker, exchange, std::move(request), caller);
 }

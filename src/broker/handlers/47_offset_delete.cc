@@ -3,6 +3,7 @@
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/topic_filter.h"
 #include "protocol/messages/offset_delete.h"
 
 namespace cordwood::broker {
@@ -17,7 +18,8 @@ void handle_offset_delete(Broker& broker, Exchange exchange) {
   }
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
   broker.groups().async_delete_offsets(
-      request, [waiting](const protocol::OffsetDeleteResponse& response) { waiting->answer(response); });
+      request, [waiting](const protocol::OffsetDeleteResponse& response) { waiting->answer(response); },
+      authorized_topics(*waiting, Operation::read));
 }
 
 }  // namespace cordwood::broker

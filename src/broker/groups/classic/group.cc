@@ -196,6 +196,12 @@ GroupMetadataValue Group::to_record(const std::map<std::string, ByteVector>& ass
   return value;
 }
 
+GroupMetadataValue Group::to_record() const {
+  std::map<std::string, ByteVector> assignments;
+  for (const auto& [id, member] : members_) assignments[id] = member.assignment;
+  return to_record(assignments);
+}
+
 Group Group::from_record(const std::string& id, const GroupMetadataValue& value, TimestampMs now) {
   Group group(id);
   group.protocol_type_ = value.protocol_type;

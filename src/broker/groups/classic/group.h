@@ -49,6 +49,7 @@ struct Member {
   JoinDone awaiting_join;
   SyncDone awaiting_sync;
   bool pending_sync = false;  // got a generation, has not asked for its assignment yet
+  // For programs that use Group by itself. The coordinator keeps sessions in the timers of its shard.
   MonotonicNs session_deadline;
   bool session_timer_runs = false;
   MonotonicNs session_timer_at;  // when it runs; an older timer that comes then is none any more
@@ -114,6 +115,7 @@ class Group {
 
   // --- persistence ---
   GroupMetadataValue to_record(const std::map<std::string, ByteVector>& assignments) const;
+  GroupMetadataValue to_record() const;  // with the assignments that the members hold
   static Group from_record(const std::string& id, const GroupMetadataValue& value, TimestampMs now);
 
   // For programs that use Group by itself. The coordinator keeps offsets in its OffsetStore and leaves these empty.
@@ -124,6 +126,7 @@ class Group {
   std::uint64_t phase = 0;
   bool new_member_added = false;       // extends the first join phase
   bool initial_delay_runs = false;     // the first join phase of an empty group must not end early
+  bool has_record = false;             // false while the group only has offsets in the log
 
  private:
   std::string id_;

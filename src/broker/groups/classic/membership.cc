@@ -73,32 +73,42 @@ ClassicMembership::ClassicMembership(GroupStore& store, ClassicSettings settings
       random_(random),
       logger_(logger) {}
 
-void ClassicMembership::join(const JoinGroupRequest& request, const Caller& caller, JoinDone done, Effects& effects) {
+void ClassicMembership::join(const JoinGroupRequest& request, const Caller& caller, JoinDone done, Operation& operation) {
   const auto reject = [&](ErrorCode error, const std::string& member_id = {}) {
-    respond_to_join(std::move(done), join_error(error, member_id), effects);
+    respond_to_join(std::move(done), join_error(error, member_id), operation);
   };
   const std::string& id = request.group_id;
   if (store_.preserved().unserved_type(id) == UnservedType::share) {
     // Kafka responds the same way. It would replace the share group if it replayed a classic group of this id.
     return reject(ErrorCode::INCONSISTENT_GROUP_PROTOCOL, request.member_id);
   }
+  const consumer::Group* consumer_group = store_.consumer_groups().find(id);
+  if (consumer_group != nullptr && !consumer_group->is_empty()) return reject(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
   if (store_.find(id) == nullptr) {
     if (!request.member_id.empty()) return reject(ErrorCode::UNKNOWN_MEMBER_ID, request.member_id);
     if (request.protocol_type.empty() || request.protocols.empty()) {
       return reject(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
     }
-    // A new group is written at once, as an empty one.
-    Group empty(id);
-    empty.set_state(GroupState::empty, clock_.now());
-    effects.writes.push_back(store_.apply({GroupRecordOf{id, empty.to_record({})}}, clock_.now()));
+    create_group(id, operation);
   }
   Group& group = *store_.find(id);
   if (!group.supports(request.protocol_type, offered_protocols(request))) {
     return reject(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
   }
   if (is_full(group, request.member_id)) return reject(ErrorCode::GROUP_MAX_SIZE_REACHED);
-  if (request.member_id.empty()) return join_new_member(group, request, caller, std::move(done), effects);
-  join_known_member(group, request, caller, std::move(done), effects);
+  if (request.member_id.empty()) return join_new_member(group, request, caller, std::move(done), operation);
+  join_known_member(group, request, caller, std::move(done), operation);
+}
+
+// A new group is written at once, as an empty one. It replaces an empty consumer group and inherits its offsets.
+void ClassicMembership::create_group(const std::string& id, Operation& operation) {
+  if (const consumer::Group* replaced = store_.consumer_groups().find(id)) {
+    operation.write_all(store_, consumer::tombstones(id, *replaced));
+    operation.cancel_timers(id);
+  }
+  Group empty(id);
+  empty.set_state(GroupState::empty, clock_.now());
+  operation.write(store_, GroupRecordOf{id, empty.to_record()});
 }
 
 bool ClassicMembership::is_full(Group& group, const std::string& member_id) const {
@@ -118,29 +128,29 @@ std::string ClassicMembership::new_member_id(const std::string& prefix) {
 }
 
 void ClassicMembership::join_new_member(Group& group, const JoinGroupRequest& request, const Caller& caller,
-                                        JoinDone done, Effects& effects) {
+                                        JoinDone done, Operation& operation) {
   if (request.group_instance_id && group.static_member(*request.group_instance_id) != nullptr) {
-    return replace_static_member(group, request, caller, std::move(done), effects);
+    return replace_static_member(group, request, caller, std::move(done), operation);
   }
   std::string member_id = new_member_id(request.group_instance_id.value_or(caller.client_id));
   if (request.group_instance_id || caller.version < 4) {
-    return add_member(group, std::move(member_id), request, caller, std::move(done), effects);
+    return add_member(group, std::move(member_id), request, caller, std::move(done), operation);
   }
   // From version 4 on, a dynamic member first learns its id and then joins with it (KIP-394).
-  rebalancer_.add_pending_member(group, member_id, {request.session_timeout_ms}, effects);
-  respond_to_join(std::move(done), join_error(ErrorCode::MEMBER_ID_REQUIRED, std::move(member_id)), effects);
+  rebalancer_.add_pending_member(group, member_id, {request.session_timeout_ms}, operation);
+  respond_to_join(std::move(done), join_error(ErrorCode::MEMBER_ID_REQUIRED, std::move(member_id)), operation);
 }
 
 void ClassicMembership::join_known_member(Group& group, const JoinGroupRequest& request, const Caller& caller,
-                                          JoinDone done, Effects& effects) {
+                                          JoinDone done, Operation& operation) {
   const std::string& member_id = request.member_id;
   const bool is_pending = group.pending_members().contains(member_id);
   if (is_pending && !request.group_instance_id) {
-    return add_member(group, member_id, request, caller, std::move(done), effects);
+    return add_member(group, member_id, request, caller, std::move(done), operation);
   }
   const ErrorCode error =
       is_pending ? ErrorCode::UNKNOWN_MEMBER_ID : group.validate_member(member_id, request.group_instance_id);
-  if (error != ErrorCode::NONE) return respond_to_join(std::move(done), join_error(error, member_id), effects);
+  if (error != ErrorCode::NONE) return respond_to_join(std::move(done), join_error(error, member_id), operation);
 
   // An unchanged member has probably lost its response and gets it again. Only the leader of a stable group can ask
   // for a rebalance in this way.
@@ -151,57 +161,55 @@ void ClassicMembership::join_known_member(Group& group, const JoinGroupRequest& 
   if (may_repeat && member.protocols == offered_protocols(request)) {
     JoinGroupResponse response = current_generation(group, member_id);
     if (is_leader) response.members = group.members_for_leader();
-    return respond_to_join(std::move(done), std::move(response), effects);
+    return respond_to_join(std::move(done), std::move(response), operation);
   }
   update_from_join(member, request);
   // If the member is already waiting, only its latest request gets the generation.
   respond_to_join(std::exchange(member.awaiting_join, std::move(done)), join_error(ErrorCode::REBALANCE_IN_PROGRESS),
-                  effects);
-  rebalancer_.member_rejoined(group, effects);
+                  operation);
+  rebalancer_.member_rejoined(group, operation);
 }
 
 void ClassicMembership::add_member(Group& group, std::string member_id, const JoinGroupRequest& request,
-                                   const Caller& caller, JoinDone done, Effects& effects) {
+                                   const Caller& caller, JoinDone done, Operation& operation) {
   Member member;
   member.id = std::move(member_id);
   member.instance_id = request.group_instance_id;
   update_client(member, caller);
   update_from_join(member, request);
   member.awaiting_join = std::move(done);
-  rebalancer_.add_member(group, std::move(member), request.protocol_type, effects);
+  rebalancer_.add_member(group, std::move(member), request.protocol_type, operation);
 }
 
 void ClassicMembership::replace_static_member(Group& group, const JoinGroupRequest& request, const Caller& caller,
-                                              JoinDone done, Effects& effects) {
+                                              JoinDone done, Operation& operation) {
   const std::string& instance_id = *request.group_instance_id;
   const std::string old_id = *group.static_member(instance_id);
   const std::string new_id = new_member_id(instance_id);
 
   Member& replaced = *group.find(old_id);
   respond_to_join(std::exchange(replaced.awaiting_join, nullptr), join_error(ErrorCode::FENCED_INSTANCE_ID, old_id),
-                  effects);
-  respond_to_sync(std::exchange(replaced.awaiting_sync, nullptr), sync_error(ErrorCode::FENCED_INSTANCE_ID), effects);
+                  operation);
+  respond_to_sync(std::exchange(replaced.awaiting_sync, nullptr), sync_error(ErrorCode::FENCED_INSTANCE_ID), operation);
   std::vector<MemberProtocol> old_protocols = replaced.protocols;
   update_client(replaced, caller);
   update_from_join(replaced, request);
-  Member& member = rename_static_member(group, instance_id, new_id, effects);
+  Member& member = group.replace_static(instance_id, new_id);
+  Rebalancer::end_session(group, old_id, operation);
+  rebalancer_.restart_session(group, member, operation);
 
   if (group.state() != GroupState::stable || !keeps_assignment(group, member, old_protocols)) {
     member.awaiting_join = std::move(done);
-    return rebalancer_.member_rejoined(group, effects);
+    return rebalancer_.member_rejoined(group, operation);
   }
 
   // No rebalance is needed; only the new id is written.
-  std::map<std::string, ByteVector> assignments;
-  for (const auto& [id, other] : group.members()) assignments[id] = other.assignment;
-  Write& write = effects.writes.emplace_back();
-  write.records.emplace_back(GroupRecordOf{group.id(), group.to_record(assignments)});
-  write.undo = [this, instance_id, old_id, new_id, old_protocols = std::move(old_protocols)](
-                   const std::vector<GroupRecord>& records, ErrorCode, Effects& later) {
-    Group* found = store_.find(group_of(records.front()));
+  operation.write(store_, GroupRecordOf{group.id(), group.to_record()});
+  operation.on_undo([this, group_id = group.id(), instance_id, old_id, new_id, old_protocols = std::move(old_protocols)] {
+    Group* found = store_.find(group_id);
     if (found == nullptr || found->find(new_id) == nullptr) return;  // It was removed or replaced again meanwhile.
-    rename_static_member(*found, instance_id, old_id, later).protocols = old_protocols;
-  };
+    found->replace_static(instance_id, old_id).protocols = old_protocols;
+  });
 
   JoinGroupResponse response = current_generation(group, new_id);
   if (group.is_leader(new_id) && caller.version >= 9) {
@@ -211,52 +219,44 @@ void ClassicMembership::replace_static_member(Group& group, const JoinGroupReque
     // An older client must not run its assignor again, so its previous id is named as the leader.
     response.leader = old_id;
   }
-  respond_to_join(std::move(done), std::move(response), effects);
+  respond_to_join(std::move(done), std::move(response), operation);
 }
 
-Member& ClassicMembership::rename_static_member(Group& group, const std::string& instance_id,
-                                                const std::string& member_id, Effects& effects) {
-  Member& member = group.replace_static(instance_id, member_id);
-  member.session_timer_runs = false;  // The running timer looks for the previous id.
-  rebalancer_.restart_session(group, member, effects);
-  return member;
-}
-
-void ClassicMembership::sync(const protocol::SyncGroupRequest& request, SyncDone done, Effects& effects) {
+void ClassicMembership::sync(const protocol::SyncGroupRequest& request, SyncDone done, Operation& operation) {
   Group* group = store_.find(request.group_id);
   if (const ErrorCode error = check_sync(group, request); error != ErrorCode::NONE) {
-    return respond_to_sync(std::move(done), sync_error(error), effects);
+    return respond_to_sync(std::move(done), sync_error(error), operation);
   }
   Member& member = *group->find(request.member_id);
   member.pending_sync = false;
   if (group->state() == GroupState::stable) {
-    rebalancer_.restart_session(*group, member, effects);
-    return respond_to_sync(std::move(done), current_assignment(*group, member), effects);
+    rebalancer_.restart_session(*group, member, operation);
+    return respond_to_sync(std::move(done), current_assignment(*group, member), operation);
   }
   // If the member is already waiting, only its latest request gets the assignment.
   respond_to_sync(std::exchange(member.awaiting_sync, std::move(done)), sync_error(ErrorCode::REBALANCE_IN_PROGRESS),
-                  effects);
+                  operation);
   if (!group->is_leader(request.member_id)) return;
   std::map<std::string, ByteVector> assignments;
   for (const auto& entry : request.assignments) {
     if (group->find(entry.member_id) != nullptr) assignments[entry.member_id] = entry.assignment;
   }
-  rebalancer_.store_assignment(*group, assignments, effects);
+  rebalancer_.store_assignment(*group, assignments, operation);
 }
 
-ErrorCode ClassicMembership::heartbeat(const protocol::HeartbeatRequest& request, Effects& effects) {
+ErrorCode ClassicMembership::heartbeat(const protocol::HeartbeatRequest& request, Operation& operation) {
   Group* group = store_.find(request.group_id);
   const ErrorCode error = check_generation(group, request.member_id, request.group_instance_id, request.generation_id);
   if (error != ErrorCode::NONE) return error;
-  rebalancer_.restart_session(*group, *group->find(request.member_id), effects);
+  rebalancer_.restart_session(*group, *group->find(request.member_id), operation);
   return group->state() == GroupState::preparing_rebalance ? ErrorCode::REBALANCE_IN_PROGRESS : ErrorCode::NONE;
 }
 
 protocol::LeaveGroupResponse ClassicMembership::leave(const protocol::LeaveGroupRequest& request, const Caller& caller,
-                                                      Effects& effects) {
+                                                      Operation& operation) {
   Group* group = store_.find(request.group_id);
   const auto remove = [&](const protocol::LeaveGroupRequest::Member& leaving) {
-    return group == nullptr ? ErrorCode::UNKNOWN_MEMBER_ID : leave_member(*group, leaving, effects);
+    return group == nullptr ? ErrorCode::UNKNOWN_MEMBER_ID : leave_member(*group, leaving, operation);
   };
   protocol::LeaveGroupResponse response;
   if (caller.version < 3) {
@@ -273,33 +273,54 @@ protocol::LeaveGroupResponse ClassicMembership::leave(const protocol::LeaveGroup
 }
 
 ErrorCode ClassicMembership::leave_member(Group& group, const protocol::LeaveGroupRequest::Member& leaving,
-                                          Effects& effects) {
+                                          Operation& operation) {
   std::string id = leaving.member_id;
   if (id.empty() && leaving.group_instance_id) {
     // An administrator removes a static member by its instance id alone.
     const std::string* known = group.static_member(*leaving.group_instance_id);
     if (known == nullptr) return ErrorCode::UNKNOWN_MEMBER_ID;
     id = *known;
-  } else if (rebalancer_.remove_pending_member(group, id, effects)) {
+  } else if (rebalancer_.remove_pending_member(group, id, operation)) {
     return ErrorCode::NONE;
   } else if (const ErrorCode error = group.validate_member(id, leaving.group_instance_id); error != ErrorCode::NONE) {
     return error;
   }
   logger_.info("group {}: member {} leaves{}", group.id(), id, leaving.reason ? ": " + *leaving.reason : "");
-  rebalancer_.remove_member(group, id, effects);
+  rebalancer_.remove_member(group, id, operation);
   return ErrorCode::NONE;
 }
 
-void ClassicMembership::keep_alive(const std::string& group_id, const std::string& member_id, Effects& effects) {
+void ClassicMembership::keep_alive(const std::string& group_id, const std::string& member_id, Operation& operation) {
   Group* group = store_.find(group_id);
   Member* member = group == nullptr ? nullptr : group->find(member_id);
-  if (member != nullptr) rebalancer_.restart_session(*group, *member, effects);
+  if (member != nullptr) rebalancer_.restart_session(*group, *member, operation);
 }
 
-void ClassicMembership::start_sessions(Effects& effects) {
-  for (auto& [id, group] : store_.groups()) {
-    for (auto& [member_id, member] : group.members()) rebalancer_.restart_session(group, member, effects);
-  }
+void ClassicMembership::start_sessions(Operation& operation) {
+  for (auto& [id, group] : store_.groups()) rebalancer_.start_missing_timers(group, operation);
+}
+
+void ClassicMembership::after_rollback(const std::string& group_id, Operation& operation) {
+  if (Group* group = store_.find(group_id)) rebalancer_.start_missing_timers(*group, operation);
+}
+
+void ClassicMembership::remove_group(const std::string& group_id, Operation& operation) {
+  Group* group = store_.find(group_id);
+  if (group == nullptr) return;
+  fail_waiting_members(*group, ErrorCode::REBALANCE_IN_PROGRESS, operation);
+  operation.write(store_, GroupRecordOf{group_id, std::nullopt});
+  operation.cancel_timers(group_id);
+}
+
+void ClassicMembership::install_group(Group group, Rebalance rebalance, Operation& operation) {
+  operation.write(store_, GroupRecordOf{group.id(), group.to_record()});
+  operation.cancel_timers(group.id());
+  // The record holds only the chosen protocol of each member.
+  Group& installed = *store_.find(group.id());
+  installed = std::move(group);
+  installed.has_record = true;
+  rebalancer_.start_missing_timers(installed, operation);
+  if (rebalance == Rebalance::yes) rebalancer_.prepare_rebalance(installed, operation);
 }
 
 }  // namespace cordwood::broker::groups

@@ -41,31 +41,31 @@ SyncGroupResponse current_assignment(const Group& group, const Member& member) {
   return response;
 }
 
-void respond_to_join(JoinDone done, JoinGroupResponse response, Effects& effects) {
+void respond_to_join(JoinDone done, JoinGroupResponse response, coordinator::Operation& operation) {
   if (!done) return;
-  effects.responses.emplace_back([done = std::move(done),
+  operation.respond([done = std::move(done),
                                   response = std::move(response)](ErrorCode write_error) mutable {
     const bool admits = response.error_code == ErrorCode::NONE || response.error_code == ErrorCode::MEMBER_ID_REQUIRED;
     done(admits && write_error != ErrorCode::NONE ? join_error(write_error) : std::move(response));
   });
 }
 
-void respond_to_sync(SyncDone done, SyncGroupResponse response, Effects& effects) {
+void respond_to_sync(SyncDone done, SyncGroupResponse response, coordinator::Operation& operation) {
   if (!done) return;
-  effects.responses.emplace_back(
+  operation.respond(
       [done = std::move(done), response = std::move(response)](ErrorCode write_error) mutable {
         const bool assigns = response.error_code == ErrorCode::NONE;
         done(assigns && write_error != ErrorCode::NONE ? sync_error(write_error) : std::move(response));
       });
 }
 
-void fail_waiting_member(Member& member, ErrorCode error, Effects& effects) {
-  respond_to_join(std::exchange(member.awaiting_join, nullptr), join_error(error), effects);
-  respond_to_sync(std::exchange(member.awaiting_sync, nullptr), sync_error(error), effects);
+void fail_waiting_member(Member& member, ErrorCode error, coordinator::Operation& operation) {
+  respond_to_join(std::exchange(member.awaiting_join, nullptr), join_error(error), operation);
+  respond_to_sync(std::exchange(member.awaiting_sync, nullptr), sync_error(error), operation);
 }
 
-void fail_waiting_members(Group& group, ErrorCode error, Effects& effects) {
-  for (auto& [id, member] : group.members()) fail_waiting_member(member, error, effects);
+void fail_waiting_members(Group& group, ErrorCode error, coordinator::Operation& operation) {
+  for (auto& [id, member] : group.members()) fail_waiting_member(member, error, operation);
 }
 
 }  // namespace cordwood::broker::groups

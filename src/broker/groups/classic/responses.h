@@ -3,8 +3,8 @@
 
 #include <string>
 
+#include "broker/coordinator/operation.h"
 #include "broker/groups/classic/group.h"
-#include "broker/groups/effects.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/join_group.h"
 #include "protocol/messages/sync_group.h"
@@ -18,13 +18,13 @@ protocol::JoinGroupResponse current_generation(const Group& group, const std::st
 protocol::SyncGroupResponse sync_error(protocol::ErrorCode error);
 protocol::SyncGroupResponse current_assignment(const Group& group, const Member& member);
 
-// These add a response to `effects`, unless `done` is empty. If the response has to wait for a write and that write
+// These add a response to `operation`, unless `done` is empty. If the response has to wait for a write and that write
 // fails, the member gets the write's error instead of a success or a new member id.
-void respond_to_join(JoinDone done, protocol::JoinGroupResponse response, Effects& effects);
-void respond_to_sync(SyncDone done, protocol::SyncGroupResponse response, Effects& effects);
+void respond_to_join(JoinDone done, protocol::JoinGroupResponse response, coordinator::Operation& operation);
+void respond_to_sync(SyncDone done, protocol::SyncGroupResponse response, coordinator::Operation& operation);
 
 // These return `error` to the JoinGroup and SyncGroup requests that are waiting.
-void fail_waiting_member(Member& member, protocol::ErrorCode error, Effects& effects);
-void fail_waiting_members(Group& group, protocol::ErrorCode error, Effects& effects);
+void fail_waiting_member(Member& member, protocol::ErrorCode error, coordinator::Operation& operation);
+void fail_waiting_members(Group& group, protocol::ErrorCode error, coordinator::Operation& operation);
 
 }  // namespace cordwood::broker::groups

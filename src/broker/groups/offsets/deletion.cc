@@ -2,8 +2,7 @@
 
 #include <algorithm>
 #include <optional>
-
-#include "broker/groups/group_store.h"
+#include <utility>
 
 namespace cordwood::broker::groups {
 
@@ -12,11 +11,14 @@ using protocol::ErrorCode;
 namespace {
 
 ErrorCode check_offset_deletion(const GroupStore& store, const std::string& id) {
-  const Group* group = store.find(id);
-  if (group == nullptr) return ErrorCode::GROUP_ID_NOT_FOUND;
+  if (id.empty()) return ErrorCode::INVALID_GROUP_ID;
+  if (!store.has_group(id)) return ErrorCode::GROUP_ID_NOT_FOUND;
   // The members of an unserved group and their subscriptions are unknown, so any of its offsets may be in use.
   if (store.preserved().unserved_type(id)) return ErrorCode::NON_EMPTY_GROUP;
-  if (group->state() != GroupState::empty && group->protocol_type() != "consumer") return ErrorCode::NON_EMPTY_GROUP;
+  const Group* classic = store.find(id);
+  if (classic != nullptr && classic->state() != GroupState::empty && classic->protocol_type() != "consumer") {
+    return ErrorCode::NON_EMPTY_GROUP;
+  }
   return ErrorCode::NONE;
 }
 
@@ -26,28 +28,63 @@ std::optional<std::set<std::string>> topics_in_use(const Group& group) {
   return group.subscribed_topics();
 }
 
+bool has_members(const GroupStore& store, const std::string& id) {
+  const Group* classic = store.find(id);
+  return classic != nullptr ? classic->state() != GroupState::empty : !store.consumer_groups().find(id)->is_empty();
+}
+
+void add_group_tombstones(const GroupStore& store, const std::string& id, std::vector<StoreRecord>& records) {
+  if (const consumer::Group* group = store.consumer_groups().find(id)) {
+    for (consumer::Record& tombstone : consumer::tombstones(id, *group)) records.emplace_back(std::move(tombstone));
+  } else {
+    records.emplace_back(GroupRecordOf{id, std::nullopt});
+  }
+}
+
+// Adds the tombstones for the offsets for which `is_expired(topic, offset)` holds. Returns whether none is left.
+template <class IsExpired>
+bool expire_group_offsets(const GroupStore& store, const std::string& id, IsExpired is_expired,
+                          std::vector<StoreRecord>& records) {
+  if (store.preserved().unserved_type(id)) return false;
+  bool keeps_offsets = !store.offsets().pending_of_group(id).empty();
+  for (const auto& [partition, offset] : store.offsets().of_group(id)) {
+    if (is_expired(partition.topic, offset) && !store.offsets().is_pending(id, partition)) {
+      records.emplace_back(OffsetRecord{id, partition, std::nullopt});
+    } else {
+      keeps_offsets = true;
+    }
+  }
+  return !keeps_offsets;
+}
+
 }  // namespace
 
 OffsetDeletion decide_offset_deletion(const GroupStore& store, const protocol::OffsetDeleteRequest& request,
-                                      const metadata::Image& image) {
+                                      const TopicFilter& may_use_topic, const metadata::Image& image) {
   const std::string& id = request.group_id;
   OffsetDeletion deletion;
   deletion.response.error_code = check_offset_deletion(store, id);
   if (deletion.response.error_code != ErrorCode::NONE) return deletion;
-  const auto subscribed = topics_in_use(*store.find(id));
+  const consumer::Group* consumer_group = store.consumer_groups().find(id);
+  const auto classic_topics = consumer_group == nullptr ? topics_in_use(*store.find(id)) : std::nullopt;
   for (const auto& topic : request.topics) {
     auto& topic_result = deletion.response.topics.emplace_back();
     topic_result.name = topic.name;
     const auto known = image.topic(topic.name);
+    const bool is_authorized = is_allowed(may_use_topic, topic.name);
+    const bool is_subscribed = consumer_group != nullptr ? consumer_group->is_subscribed_to(topic.name)
+                                                         : classic_topics && classic_topics->contains(topic.name);
     for (const auto& partition : topic.partitions) {
       auto& result = topic_result.partitions.emplace_back();
       result.partition_index = partition.partition_index;
       const TopicPartition name{topic.name, PartitionId{partition.partition_index}};
-      if (!known || !known->partitions.contains(name.partition)) {
+      if (!is_authorized) {
+        result.error_code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+      } else if (!known || !known->partitions.contains(name.partition)) {
         result.error_code = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
-      } else if (subscribed && subscribed->contains(topic.name)) {
+      } else if (is_subscribed) {
         result.error_code = ErrorCode::GROUP_SUBSCRIBED_TO_TOPIC;
-      } else if (store.offsets().find(id, name) != nullptr || store.preserved().is_undecided(id, name)) {
+      } else if (store.offsets().find(id, name) != nullptr || store.offsets().is_pending(id, name)) {
         deletion.records.emplace_back(OffsetRecord{id, name, std::nullopt});
       }
     }
@@ -58,51 +95,60 @@ OffsetDeletion decide_offset_deletion(const GroupStore& store, const protocol::O
 GroupDeletion decide_group_deletion(const GroupStore& store, const std::string& id) {
   // Deleting only the offsets of an unserved group would leave Kafka with a group that has lost its position.
   if (store.preserved().unserved_type(id)) return {ErrorCode::NON_EMPTY_GROUP, {}};
-  const Group* group = store.find(id);
-  if (id.empty() || group == nullptr) return {ErrorCode::GROUP_ID_NOT_FOUND, {}};
-  if (group->state() != GroupState::empty) return {ErrorCode::NON_EMPTY_GROUP, {}};
+  if (!store.has_group(id)) return {ErrorCode::GROUP_ID_NOT_FOUND, {}};
+  if (has_members(store, id)) return {ErrorCode::NON_EMPTY_GROUP, {}};
   GroupDeletion deletion;
   for (const TopicPartition& partition : store.partitions_with_offsets(id)) {
     deletion.records.emplace_back(OffsetRecord{id, partition, std::nullopt});
   }
-  deletion.records.emplace_back(GroupRecordOf{id, std::nullopt});
+  add_group_tombstones(store, id, deletion.records);
   return deletion;
 }
 
-std::vector<GroupRecord> decide_topic_deletion(const GroupStore& store, const std::set<std::string>& topics) {
-  std::vector<GroupRecord> records;
-  for (const auto& [id, group] : store.groups()) {
-    for (const TopicPartition& partition : store.partitions_with_offsets(id)) {
-      if (topics.contains(partition.topic)) records.emplace_back(OffsetRecord{id, partition, std::nullopt});
-    }
+std::vector<StoreRecord> decide_topic_deletion(const GroupStore& store, const std::set<std::string>& topics,
+                                               const metadata::Image& image) {
+  std::set<std::pair<std::string, TopicPartition>> deleted;
+  const auto consider = [&](const std::string& id, const TopicPartition& partition, const CommittedOffset& offset) {
+    if (!topics.contains(partition.topic)) return;
+    const auto successor = image.topic(partition.topic);
+    if (!successor || successor->id != offset.topic_id) deleted.emplace(id, partition);
+  };
+  for (const auto& [id, offsets] : store.offsets().all()) {
+    for (const auto& [partition, offset] : offsets) consider(id, partition, offset);
   }
+  for (const auto& [id, offsets] : store.offsets().all_pending()) {
+    for (const auto& [key, pending] : offsets) consider(id, key.first, pending.offset);
+  }
+  std::vector<StoreRecord> records;
+  for (const auto& [id, partition] : deleted) records.emplace_back(OffsetRecord{id, partition, std::nullopt});
   return records;
 }
 
-std::vector<GroupRecord> decide_expiry(const GroupStore& store, TimestampMs now, DurationMs retention) {
-  std::vector<GroupRecord> records;
-  for (const auto& [id, group] : store.groups()) {
-    if (!store.preserved().may_expire(id)) continue;
+std::vector<StoreRecord> decide_expiry(const GroupStore& store, TimestampMs now, DurationMs retention) {
+  std::vector<StoreRecord> records;
+  for (const auto& entry : store.groups()) {
+    const Group& group = entry.second;
     const bool is_empty = group.state() == GroupState::empty;
     const auto subscribed = topics_in_use(group);
-    bool keeps_offsets = false;
-    for (const auto& [partition, offset] : store.offsets().of_group(id)) {
-      bool expired = false;
-      if (offset.expires_at) {
-        expired = *offset.expires_at <= now;
-      } else if (is_empty && !group.protocol_type().empty()) {
-        expired = now - std::max(group.state_since(), offset.committed_at) >= retention;
-      } else if (is_empty || (subscribed && !subscribed->contains(partition.topic))) {
-        expired = now - offset.committed_at >= retention;
+    const auto is_expired = [&](const std::string& topic, const CommittedOffset& offset) {
+      if (offset.expires_at) return *offset.expires_at <= now;
+      if (is_empty && !group.protocol_type().empty()) {
+        return now - std::max(group.state_since(), offset.committed_at) >= retention;
       }
-      if (expired) {
-        records.emplace_back(OffsetRecord{id, partition, std::nullopt});
-      } else {
-        keeps_offsets = true;
-      }
+      return (is_empty || (subscribed && !subscribed->contains(topic))) && now - offset.committed_at >= retention;
+    };
+    if (expire_group_offsets(store, group.id(), is_expired, records) && is_empty && group.pending_members().empty()) {
+      add_group_tombstones(store, group.id(), records);
     }
-    if (is_empty && !keeps_offsets && group.pending_members().empty()) {
-      records.emplace_back(GroupRecordOf{id, std::nullopt});
+  }
+  for (const auto& entry : store.consumer_groups().groups()) {
+    const consumer::Group& group = entry.second;
+    const auto is_expired = [&](const std::string& topic, const CommittedOffset& offset) {
+      if (group.is_subscribed_to(topic)) return false;
+      return offset.expires_at ? *offset.expires_at <= now : now - offset.committed_at >= retention;
+    };
+    if (expire_group_offsets(store, entry.first, is_expired, records) && group.is_empty()) {
+      add_group_tombstones(store, entry.first, records);
     }
   }
   return records;

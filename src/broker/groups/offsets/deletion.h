@@ -1,5 +1,7 @@
 // Decides which offsets and groups are deleted: by OffsetDelete, by DeleteGroups, with their topic, or by age.
-// These functions return tombstones and change no state.
+//
+// These functions return tombstones and change no state. Deleting a pending offset takes a tombstone even if none is
+// committed, or else the COMMIT marker would bring it back.
 #pragma once
 
 #include <set>
@@ -7,36 +9,39 @@
 #include <vector>
 
 #include "base/types.h"
-#include "broker/groups/record_codec.h"
+#include "broker/groups/caller.h"
+#include "broker/groups/group_store.h"
 #include "broker/metadata/image.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/offset_delete.h"
 
 namespace cordwood::broker::groups {
 
-class GroupStore;
-
 struct OffsetDeletion {
   protocol::OffsetDeleteResponse response;
-  std::vector<GroupRecord> records;
+  std::vector<StoreRecord> records;
 };
 OffsetDeletion decide_offset_deletion(const GroupStore& store, const protocol::OffsetDeleteRequest& request,
-                                      const metadata::Image& image);
+                                      const TopicFilter& may_use_topic, const metadata::Image& image);
 
 struct GroupDeletion {
   protocol::ErrorCode error = protocol::ErrorCode::NONE;
-  std::vector<GroupRecord> records;  // empty if there is an error
+  std::vector<StoreRecord> records;  // empty if there is an error
 };
 GroupDeletion decide_group_deletion(const GroupStore& store, const std::string& id);
 
-// Returns the tombstones for all offsets in `topics`, including undecided ones.
-std::vector<GroupRecord> decide_topic_deletion(const GroupStore& store, const std::set<std::string>& topics);
+// Returns the tombstones for the offsets of the deleted `topics`. If `image` has a new topic of the same name, the
+// offsets that were committed for that one stay.
+std::vector<StoreRecord> decide_topic_deletion(const GroupStore& store, const std::set<std::string>& topics,
+                                               const metadata::Image& image);
 
 // Returns the tombstones for expired offsets, and for the groups that are left without members and offsets.
 // An offset that was committed with a retention time expires then. For the others, `retention` counts:
-//  - in a group that has lost all its members, from that moment or from the commit, whichever is later;
-//  - in a group that never had members, from the commit;
-//  - in a group with members, from the commit, but only for topics that no member subscribes to.
-std::vector<GroupRecord> decide_expiry(const GroupStore& store, TimestampMs now, DurationMs retention);
+//  - in a classic group that has lost all its members, from that moment or from the commit, whichever is later;
+//  - in a classic group that never had members, from the commit;
+//  - in a consumer group, or a classic group with members, from the commit, but only for topics that no member
+//    subscribes to.
+// An offset stays while a transaction holds one for the same partition, and so does its group.
+std::vector<StoreRecord> decide_expiry(const GroupStore& store, TimestampMs now, DurationMs retention);
 
 }  // namespace cordwood::broker::groups

@@ -1,6 +1,12 @@
 #include "broker/groups/offsets/offset_fetch.h"
 
+#include <iterator>
+#include <optional>
 #include <string>
+#include <vector>
+
+#include "broker/groups/consumer/offset_rules.h"
+#include "broker/groups/group_store.h"
 
 namespace cordwood::broker::groups {
 
@@ -21,33 +27,104 @@ void add_fetched_partition(Topic& topic, std::int32_t index, const CommittedOffs
   partition.error_code = error;
 }
 
-const CommittedOffset* find_committed(const OffsetStore::GroupOffsets& offsets, const std::string& topic,
-                                      std::int32_t index) {
-  const auto found = offsets.find({topic, PartitionId{index}});
-  return found == offsets.end() ? nullptr : &found->second;
+// Fills in the topics of one group. The topics of versions 8 and later have another type than those of earlier ones.
+class GroupOffsetReader {
+ public:
+  GroupOffsetReader(const OffsetStore& store, const std::string& group_id, const OffsetFetchRequest& request,
+                    const Caller& caller, const metadata::Image& image)
+      : view_(store, group_id),
+        require_stable_(request.require_stable),
+        by_id_(caller.version >= 10),
+        caller_(caller),
+        image_(image) {}
+
+  template <class Asked, class Topic>
+  void read(const std::optional<std::vector<Asked>>& asked, std::vector<Topic>& topics) const {
+    if (!asked) return read_all(topics);
+    std::vector<Topic> rejected;  // As in Kafka, these come last.
+    for (const Asked& topic : *asked) {
+      Uuid id;
+      if constexpr (requires { topic.topic_id; }) id = topic.topic_id;
+      const auto known = by_id_ ? image_.topic(id) : nullptr;
+      const std::string& name = known ? known->name : topic.name;
+      const ErrorCode error = by_id_ && !known                          ? ErrorCode::UNKNOWN_TOPIC_ID
+                              : is_allowed(caller_.may_use_topic, name) ? ErrorCode::NONE
+                                                                        : ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+      Topic& result = add_topic(error == ErrorCode::NONE ? topics : rejected, topic.name, id);
+      TopicPartition partition{name, {}};
+      for (const std::int32_t index : topic.partition_indexes) {
+        partition.partition = PartitionId{index};
+        if (error == ErrorCode::NONE) {
+          add_partition(result, partition, find(partition, id));
+        } else {
+          add_fetched_partition(result, index, nullptr, error);
+        }
+      }
+    }
+    topics.insert(topics.end(), std::make_move_iterator(rejected.begin()), std::make_move_iterator(rejected.end()));
+  }
+
+ private:
+  // A partition that has only a pending offset is left out, as in Kafka.
+  template <class Topic>
+  void read_all(std::vector<Topic>& topics) const {
+    const std::string* current = nullptr;
+    bool is_shown = false;
+    for (const auto& [partition, offset] : view_.offsets()) {
+      if (current == nullptr || *current != partition.topic) {
+        current = &partition.topic;
+        const auto known = image_.topic(partition.topic);
+        is_shown = (known || !by_id_) && is_allowed(caller_.may_use_topic, partition.topic);
+        if (is_shown) add_topic(topics, partition.topic, known ? known->id : Uuid());
+      }
+      if (is_shown) add_partition(topics.back(), partition, &offset);
+    }
+  }
+
+  // An offset of an earlier topic with the same name does not count for a client that names the topic by its id.
+  const CommittedOffset* find(const TopicPartition& partition, Uuid topic_id) const {
+    const auto found = view_.offsets().find(partition);
+    if (found == view_.offsets().end()) return nullptr;
+    const Uuid stored_id = found->second.topic_id;
+    return by_id_ && stored_id != Uuid() && stored_id != topic_id ? nullptr : &found->second;
+  }
+
+  template <class Topic>
+  static Topic& add_topic(std::vector<Topic>& topics, const std::string& name, [[maybe_unused]] Uuid id) {
+    Topic& topic = topics.emplace_back();
+    topic.name = name;
+    if constexpr (requires { topic.topic_id; }) topic.topic_id = id;
+    return topic;
+  }
+
+  template <class Topic>
+  void add_partition(Topic& topic, const TopicPartition& partition, const CommittedOffset* offset) const {
+    if (require_stable_ && view_.is_unstable(partition)) {
+      add_fetched_partition(topic, partition.partition.value, nullptr, ErrorCode::UNSTABLE_OFFSET_COMMIT);
+    } else {
+      add_fetched_partition(topic, partition.partition.value, offset);
+    }
+  }
+
+  const OffsetStore::DurableView view_;
+  const bool require_stable_;
+  const bool by_id_;
+  const Caller& caller_;
+  const metadata::Image& image_;
+};
+
+ErrorCode check_fetcher(const GroupStore& store, const std::string& group_id,
+                        const std::optional<std::string>& member_id, std::int32_t member_epoch) {
+  const consumer::Group* group = store.consumer_groups().find(group_id);
+  return group == nullptr ? ErrorCode::NONE : consumer::check_offset_fetch(*group, member_id, member_epoch);
 }
 
 }  // namespace
 
-OffsetFetchResponse fetch_single_group(const OffsetStore& store, const OffsetFetchRequest& request) {
+OffsetFetchResponse fetch_single_group(const GroupStore& store, const OffsetFetchRequest& request, const Caller& caller,
+                                       const metadata::Image& image) {
   OffsetFetchResponse response;
-  const OffsetStore::GroupOffsets& offsets = store.of_group(request.group_id);
-  if (!request.topics) {
-    for (const auto& [partition, offset] : offsets) {
-      if (response.topics.empty() || response.topics.back().name != partition.topic) {
-        response.topics.emplace_back().name = partition.topic;
-      }
-      add_fetched_partition(response.topics.back(), partition.partition.value, &offset);
-    }
-    return response;
-  }
-  for (const auto& topic : *request.topics) {
-    auto& result = response.topics.emplace_back();
-    result.name = topic.name;
-    for (const std::int32_t index : topic.partition_indexes) {
-      add_fetched_partition(result, index, find_committed(offsets, topic.name, index));
-    }
-  }
+  GroupOffsetReader(store.offsets(), request.group_id, request, caller, image).read(request.topics, response.topics);
   return response;
 }
 
@@ -66,40 +143,16 @@ OffsetFetchResponse single_group_error(const OffsetFetchRequest& request, std::i
   return response;
 }
 
-// Kafka checks the member id and epoch of the request only for KIP-848 groups, which Cordwood does not serve.
-OffsetFetchResponse::Group fetch_listed_group(const OffsetStore& store, const OffsetFetchRequest::Group& request,
-                                              std::int16_t version, const metadata::Image& image) {
-  const bool by_id = version >= 10;
-  OffsetFetchResponse::Group group;
-  group.group_id = request.group_id;
-  const OffsetStore::GroupOffsets& offsets = store.of_group(request.group_id);
-  if (!request.topics) {
-    for (const auto& [partition, offset] : offsets) {
-      if (group.topics.empty() || group.topics.back().name != partition.topic) {
-        const auto known = image.topic(partition.topic);
-        if (by_id && !known) continue;
-        auto& result = group.topics.emplace_back();
-        result.name = partition.topic;
-        if (known) result.topic_id = known->id;
-      }
-      add_fetched_partition(group.topics.back(), partition.partition.value, &offset);
-    }
-    return group;
+OffsetFetchResponse::Group fetch_listed_group(const GroupStore& store, const OffsetFetchRequest& request,
+                                              const OffsetFetchRequest::Group& group, const Caller& caller,
+                                              const metadata::Image& image) {
+  OffsetFetchResponse::Group result;
+  result.group_id = group.group_id;
+  result.error_code = check_fetcher(store, group.group_id, group.member_id, group.member_epoch);
+  if (result.error_code == ErrorCode::NONE) {
+    GroupOffsetReader(store.offsets(), group.group_id, request, caller, image).read(group.topics, result.topics);
   }
-  for (const auto& topic : *request.topics) {
-    auto& result = group.topics.emplace_back();
-    result.name = topic.name;
-    result.topic_id = topic.topic_id;
-    const auto known = by_id ? image.topic(topic.topic_id) : nullptr;
-    for (const std::int32_t index : topic.partition_indexes) {
-      if (by_id && !known) {
-        add_fetched_partition(result, index, nullptr, ErrorCode::UNKNOWN_TOPIC_ID);
-      } else {
-        add_fetched_partition(result, index, find_committed(offsets, by_id ? known->name : topic.name, index));
-      }
-    }
-  }
-  return group;
+  return result;
 }
 
 }  // namespace cordwood::broker::groups

@@ -1,41 +1,161 @@
 #include "broker/groups/offsets/offset_store.h"
 
-#include <utility>
+#include <limits>
+#include <vector>
 
 namespace cordwood::broker::groups {
 
-const OffsetStore::GroupOffsets& OffsetStore::of_group(const std::string& group) const {
-  const auto found = by_group_.find(group);
-  return found == by_group_.end() ? none_ : found->second;
+using coordinator::Journal;
+
+namespace {
+
+// Sets or deletes `key` in the inner map of `group`, and returns its previous value. No inner map is left empty.
+template <class Outer, class Key, class Value>
+std::optional<Value> exchange_in_group(Outer& by_group, const std::string& group, const Key& key,
+                                       std::optional<Value> value) {
+  const auto inner = by_group.try_emplace(group).first;
+  const auto [entry, is_new] = inner->second.try_emplace(key);
+  std::optional<Value> previous;
+  if (!is_new) previous = std::move(entry->second);
+  if (value) {
+    entry->second = std::move(*value);
+  } else {
+    inner->second.erase(entry);
+    if (inner->second.empty()) by_group.erase(inner);
+  }
+  return previous;
 }
 
-const CommittedOffset* OffsetStore::find(const std::string& group, const TopicPartition& partition) const {
+// Returns the first pending offset of `partition`, or that of a later partition.
+auto first_pending_of(const OffsetStore::PendingOffsets& pending, const TopicPartition& partition) {
+  return pending.lower_bound({partition, std::numeric_limits<std::int64_t>::min()});
+}
+
+bool has_pending_offset(const OffsetStore::PendingOffsets& pending, const TopicPartition& partition) {
+  if (pending.empty()) return false;
+  const auto first = first_pending_of(pending, partition);
+  return first != pending.end() && first->first.first == partition;
+}
+
+}  // namespace
+
+void OffsetStore::put(const std::string& group, const TopicPartition& partition, CommittedOffset offset,
+                      Journal& journal) {
+  StoredOffset stored{std::move(offset), ++last_sequence_};
+  if (!journal.producer()) return set_committed(group, partition, std::move(stored), WasPending::no, journal);
+
+  const coordinator::BatchProducer producer = *journal.producer();
+  // A transaction has one epoch. If the epoch changes, the marker of the earlier transaction was lost to corruption.
+  // That may have been an ABORT, so the next COMMIT must not apply its offsets.
+  const auto open = pending_keys_.find(producer.id);
+  if (open != pending_keys_.end() && pending_at(producer.id, *open->second.begin()).producer_epoch != producer.epoch) {
+    end_transaction(producer.id, TxnResult::abort, journal);
+  }
+  set_pending(producer.id, {group, partition}, PendingOffset{std::move(stored), producer.epoch}, journal);
+}
+
+void OffsetStore::erase(const std::string& group, const TopicPartition& partition, Journal& journal) {
+  const WasPending was_pending = is_pending(group, partition) ? WasPending::yes : WasPending::no;
+  while (is_pending(group, partition)) {
+    const std::int64_t producer_id = first_pending_of(pending_of_group(group), partition)->first.second;
+    set_pending(producer_id, {group, partition}, std::nullopt, journal);
+  }
+  set_committed(group, partition, std::nullopt, was_pending, journal);
+}
+
+void OffsetStore::end_transaction(std::int64_t producer_id, TxnResult result, Journal& journal) {
+  const auto open = pending_keys_.find(producer_id);
+  if (open == pending_keys_.end()) return;
+  for (const OffsetKey& key : std::vector(open->second.begin(), open->second.end())) {
+    journal.touch(key.first);
+    const StoredOffset& pending = pending_at(producer_id, key).offset;
+    const GroupOffsets& offsets = of_group(key.first);
+    const auto current = offsets.find(key.second);
+    if (result == TxnResult::commit && (current == offsets.end() || current->second.sequence < pending.sequence)) {
+      set_committed(key.first, key.second, pending, WasPending::yes, journal);
+    }
+    set_pending(producer_id, key, std::nullopt, journal);
+  }
+}
+
+void OffsetStore::set_committed(const std::string& group, const TopicPartition& partition,
+                                std::optional<StoredOffset> offset, WasPending was_pending, Journal& journal) {
+  std::optional<StoredOffset> previous = exchange_committed(group, partition, std::move(offset));
+  if (journal.is_replay()) return;
+  const auto change =
+      uncommitted_.insert(uncommitted_.end(), {group, partition, std::move(previous), was_pending == WasPending::yes});
+  journal.on_commit([this, change] { uncommitted_.erase(change); });
+  journal.on_undo([this, change] {
+    exchange_committed(change->group, change->partition, std::move(change->previous));
+    uncommitted_.erase(change);
+  });
+}
+
+void OffsetStore::set_pending(std::int64_t producer_id, const OffsetKey& key, std::optional<PendingOffset> offset,
+                              Journal& journal) {
+  std::optional<PendingOffset> previous = exchange_pending(producer_id, key, std::move(offset));
+  if (journal.is_replay()) return;
+  journal.touch(key.first);
+  journal.on_undo([this, producer_id, key, previous = std::move(previous)] { exchange_pending(producer_id, key, previous); });
+}
+
+const OffsetStore::PendingOffset& OffsetStore::pending_at(std::int64_t producer_id, const OffsetKey& key) const {
+  return pending_of_group(key.first).at({key.second, producer_id});
+}
+
+std::optional<StoredOffset> OffsetStore::exchange_committed(const std::string& group, const TopicPartition& partition,
+                                                            std::optional<StoredOffset> offset) {
+  return exchange_in_group(by_group_, group, partition, std::move(offset));
+}
+
+std::optional<OffsetStore::PendingOffset> OffsetStore::exchange_pending(std::int64_t producer_id, const OffsetKey& key,
+                                                                        std::optional<PendingOffset> offset) {
+  const auto keys = pending_keys_.try_emplace(producer_id).first;
+  if (offset) {
+    keys->second.insert(key);
+  } else {
+    keys->second.erase(key);
+    if (keys->second.empty()) pending_keys_.erase(keys);
+  }
+  return exchange_in_group(pending_, key.first, std::pair(key.second, producer_id), std::move(offset));
+}
+
+const OffsetStore::GroupOffsets& OffsetStore::of_group(std::string_view group) const {
+  const auto found = by_group_.find(group);
+  return found == by_group_.end() ? no_offsets_ : found->second;
+}
+
+const CommittedOffset* OffsetStore::find(std::string_view group, const TopicPartition& partition) const {
   const GroupOffsets& offsets = of_group(group);
   const auto found = offsets.find(partition);
   return found == offsets.end() ? nullptr : &found->second;
 }
 
-std::optional<CommittedOffset> OffsetStore::exchange(const std::string& group, const TopicPartition& partition,
-                                                     std::optional<CommittedOffset> offset) {
-  const auto offsets = by_group_.try_emplace(group).first;
-  const auto [entry, is_new] = offsets->second.try_emplace(partition);
-  std::optional<CommittedOffset> previous;
-  if (!is_new) previous = std::move(entry->second);
-  if (offset) {
-    entry->second = std::move(*offset);
-  } else {
-    offsets->second.erase(entry);
-    if (offsets->second.empty()) by_group_.erase(offsets);
-  }
-  return previous;
+const OffsetStore::PendingOffsets& OffsetStore::pending_of_group(std::string_view group) const {
+  const auto found = pending_.find(group);
+  return found == pending_.end() ? no_pending_offsets_ : found->second;
 }
 
-void OffsetStore::assign(const std::string& group, GroupOffsets offsets) {
-  if (offsets.empty()) {
-    by_group_.erase(group);
-  } else {
-    by_group_.insert_or_assign(group, std::move(offsets));
+bool OffsetStore::is_pending(std::string_view group, const TopicPartition& partition) const {
+  return has_pending_offset(pending_of_group(group), partition);
+}
+
+OffsetStore::DurableView::DurableView(const OffsetStore& store, std::string_view group)
+    : latest_(store.of_group(group)), pending_(store.pending_of_group(group)) {
+  for (auto change = store.uncommitted_.rbegin(); change != store.uncommitted_.rend(); ++change) {
+    if (change->group != group) continue;
+    if (!rewound_) rewound_ = latest_;
+    if (change->previous) {
+      rewound_->insert_or_assign(change->partition, *change->previous);
+    } else {
+      rewound_->erase(change->partition);
+    }
+    if (change->was_pending) being_decided_.insert(change->partition);
   }
+}
+
+bool OffsetStore::DurableView::is_unstable(const TopicPartition& partition) const {
+  return has_pending_offset(pending_, partition) || being_decided_.contains(partition);
 }
 
 }  // namespace cordwood::broker::groups

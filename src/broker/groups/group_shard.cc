@@ -1,0 +1,86 @@
+#include "broker/groups/group_shard.h"
+
+#include <utility>
+#include <variant>
+
+#include "broker/broker.h"
+#include "broker/groups/classic/responses.h"
+#include "broker/groups/offsets/offset_commit.h"
+
+namespace cordwood::broker::groups {
+
+using protocol::ErrorCode;
+
+std::shared_ptr<GroupEnvironment> make_group_environment(Broker& broker) {
+  const ClassicSettings classic{broker.config().group_initial_rebalance_delay_ms,
+                                static_cast<std::size_t>(broker.config().group_max_size)};
+  return std::shared_ptr<GroupEnvironment>(new GroupEnvironment{broker.clock(), broker.random(), broker.logger(), classic});
+}
+
+GroupShard::GroupShard(std::shared_ptr<const GroupEnvironment> environment)
+    : environment_(std::move(environment)),
+      classic(store, environment_->classic, environment_->clock, environment_->random, environment_->logger) {}
+
+Result<void> GroupShard::replay(BytesView key, std::optional<BytesView> value, coordinator::Journal& journal) {
+  return store.replay(key, value, journal);
+}
+
+void GroupShard::end_transaction(std::int64_t producer_id, TxnResult result, coordinator::Journal& journal) {
+  store.end_transaction(producer_id, result, journal);
+}
+
+void GroupShard::on_loaded(Operation& operation) {
+  store.finish_replay(environment_->clock.now());
+  classic.start_sessions(operation);
+  if (const UnservedGroups unserved = store.preserved().all(); !unserved.empty() && environment_->has_started) {
+    environment_->logger.warn("{}", unserved_groups_warning(unserved));
+  }
+}
+
+void GroupShard::on_unloaded(Operation& operation) {
+  for (auto& [id, group] : store.groups()) fail_waiting_members(group, ErrorCode::NOT_COORDINATOR, operation);
+}
+
+void GroupShard::on_rolled_back(const std::string& group_id, ErrorCode error, Operation& operation) {
+  // Members may have joined these groups while their first write was waiting.
+  for (Group& undone : store.take_undone_groups()) fail_waiting_members(undone, error, operation);
+  if (!store.has_group(group_id)) return operation.cancel_timers(group_id);
+  classic.after_rollback(group_id, operation);
+}
+
+void GroupShard::join(const protocol::JoinGroupRequest& request, const Caller& caller, JoinDone done,
+                      Operation& operation) {
+  classic.join(request, caller, std::move(done), operation);
+}
+
+void GroupShard::sync(const protocol::SyncGroupRequest& request, SyncDone done, Operation& operation) {
+  classic.sync(request, std::move(done), operation);
+}
+
+void GroupShard::leave(const protocol::LeaveGroupRequest& request, const Caller& caller, LeaveDone done,
+                       Operation& operation) {
+  protocol::LeaveGroupResponse response = classic.leave(request, caller, operation);
+  // The members of a classic group have left even if the write fails.
+  operation.respond([done = std::move(done), response = std::move(response)](ErrorCode) mutable { done(std::move(response)); });
+}
+
+ErrorCode GroupShard::heartbeat(const protocol::HeartbeatRequest& request, Operation& operation) {
+  return classic.heartbeat(request, operation);
+}
+
+ErrorCode GroupShard::commit_offsets(const OffsetCommit& commit, Operation& operation) {
+  if (const ErrorCode error = check_committer(store, commit); error != ErrorCode::NONE) return error;
+  if (!commit.is_transactional) classic.keep_alive(commit.group_id, commit.member_id, operation);
+  store.set_metadata_version(commit.metadata_version);
+  operation.write_all(store, commit.records);
+  return ErrorCode::NONE;
+}
+
+void GroupShard::write_tombstones(const std::vector<StoreRecord>& tombstones, Operation& operation) {
+  for (const StoreRecord& tombstone : tombstones) {
+    operation.write(store, tombstone);
+    if (!std::holds_alternative<OffsetRecord>(tombstone)) operation.cancel_timers(GroupStore::key_of(tombstone));
+  }
+}
+
+}  // namespace cordwood::broker::groups

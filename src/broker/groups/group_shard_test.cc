@@ -1,0 +1,423 @@
+// A group shard on one thread, with a log whose appends, fsyncs and high watermark the test delays and fails.
+#include "broker/groups/group_shard.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "broker/coordinator/scripted_log_testing.h"
+#include "broker/coordinator/shard.h"
+#include "broker/groups/offsets/deletion.h"
+
+namespace cordwood::broker::groups::group_shard_test {
+namespace {
+
+using coordinator::Operation;
+using coordinator::Shard;
+using protocol::ErrorCode;
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+constexpr DurationMs kSessionTimeout{10'000};
+constexpr DurationMs kWriteTimeout{5'000};
+
+class ShardTest : public testing::Test {
+ public:
+  ShardTest() { reload(); }
+  ~ShardTest() override {
+    pool.stop();
+    while (!log->flushes.empty()) log->finish_flush();
+  }
+
+  // Replaces the shard with one that has the same records and has not begun to load.
+  void reopen() {
+    auto reopened = std::make_unique<coordinator::ScriptedLog>();
+    if (log != nullptr) reopened->batches = log->batches;
+    log = reopened.get();
+    shard = std::make_shared<Shard>(std::move(reopened), coordinator::ShardEnvironment{clock, logger, timers, pool},
+                                    coordinator::ShardOptions{.write_timeout = kWriteTimeout},
+                                    [this] { return std::make_unique<GroupShard>(environment); });
+  }
+  bool load() {
+    shard->start_loading();
+    disk.run_ready();
+    return shard->status() == Shard::Status::active;
+  }
+  void reload() {
+    reopen();
+    EXPECT_TRUE(load());
+  }
+
+  void run(const std::string& group, const std::function<void(GroupShard&, Operation&)>& action) {
+    EXPECT_EQ(shard->run<GroupShard>(group, action), ErrorCode::NONE);
+  }
+  template <class Reader>
+  auto read(Reader reader) const {
+    return shard->read<GroupShard>([&](const GroupShard& groups) { return reader(groups.store); });
+  }
+
+  void replicate(std::optional<Offset> end) {
+    log->replicated_end = end;
+    log->wake_watchers();
+    timers.run_ready();
+  }
+
+  void advance(DurationMs by) {
+    clock.advance(by);
+    timers.run_ready();
+  }
+
+  // Adds "<label> <error>" to `responses`.
+  coordinator::Response note(const std::string& label) {
+    return [this, label](ErrorCode error) { responses.push_back(label + " " + std::string(protocol::name_of(error))); };
+  }
+
+  void commit(const std::string& group, std::int64_t offset, std::optional<std::int64_t> producer = std::nullopt) {
+    run(group, [&](GroupShard& groups, Operation& operation) {
+      if (producer) operation.write_in_transaction({.producer = {*producer, 0}});
+      operation.write(groups.store, OffsetRecord{group, partition, OffsetCommitValue{.offset = offset}});
+      operation.respond(note(group + "=" + std::to_string(offset)));
+    });
+  }
+
+  void end_transaction(std::int64_t producer, TxnResult result) {
+    shard->end_transaction({ProducerId{producer}, ProducerEpoch{0}, result, 0}, note("marker"));
+  }
+
+  void delete_group(const std::string& group) {
+    run(group, [&](GroupShard& groups, Operation& operation) {
+      groups.write_tombstones(decide_group_deletion(groups.store, group).records, operation);
+      operation.respond(note("delete"));
+    });
+  }
+
+  // What OffsetFetch sees: the offset or "none", followed by " unstable" if require_stable would fail.
+  std::string fetched(const std::string& group) const {
+    return read([&](const GroupStore& store) {
+      const OffsetStore::DurableView view(store.offsets(), group);
+      const auto found = view.offsets().find(partition);
+      const std::string offset = found == view.offsets().end() ? "none" : std::to_string(found->second.offset.value);
+      return view.is_unstable(partition) ? offset + " unstable" : offset;
+    });
+  }
+
+  std::int64_t committed(const std::string& group) const {
+    return read([&](const GroupStore& store) {
+      const CommittedOffset* offset = store.offsets().find(group, partition);
+      return offset != nullptr ? offset->offset.value : -1;
+    });
+  }
+
+  std::string state_of(const std::string& id) const {
+    return read([&](const GroupStore& store) {
+      const Group* group = store.find(id);
+      return to_string(group != nullptr ? group->state() : GroupState::dead);
+    });
+  }
+
+  // A static member joins "g" without an id. A successful response is kept in `joined`.
+  void join(const std::string& instance_id) {
+    protocol::JoinGroupRequest request;
+    request.group_id = "g";
+    request.group_instance_id = instance_id;
+    request.session_timeout_ms = static_cast<std::int32_t>(kSessionTimeout.value);
+    request.rebalance_timeout_ms = 60'000;
+    request.protocol_type = "consumer";
+    request.protocols.emplace_back().name = "range";
+    const auto done = [this](const protocol::JoinGroupResponse& response) {
+      if (response.error_code == ErrorCode::NONE) joined = response;
+      note("join")(response.error_code);
+    };
+    run("g", [&](GroupShard& groups, Operation& operation) { groups.join(request, {.version = 9}, done, operation); });
+  }
+
+  void sync(std::string_view assignment) {
+    protocol::SyncGroupRequest request;
+    request.group_id = "g";
+    request.member_id = joined.member_id;
+    request.generation_id = joined.generation_id;
+    request.assignments.push_back({joined.member_id, to_vector(as_bytes(assignment))});
+    const auto done = [this](const protocol::SyncGroupResponse& response) {
+      note("sync:" + std::string(as_text(response.assignment)))(response.error_code);
+    };
+    run("g", [&](GroupShard& groups, Operation& operation) { groups.sync(request, done, operation); });
+  }
+
+  void join_first_member() {
+    join("a");
+    advance({0});
+    ASSERT_THAT(std::exchange(responses, {}), ElementsAre("join NONE"));
+  }
+
+  const TopicPartition partition{"t", PartitionId{0}};
+  std::vector<std::string> responses;
+  protocol::JoinGroupResponse joined;
+  ManualClock clock;
+  SeededRandom random{1};
+  MemoryLogger logger;
+  ManualExecutor timers{clock};
+  ManualExecutor disk{clock};
+  IoPool pool{timers, disk};
+  const std::shared_ptr<GroupEnvironment> environment{
+      new GroupEnvironment{clock, random, logger, {.group_initial_rebalance_delay_ms = {0}, .group_max_size = 10}}};
+  coordinator::ScriptedLog* log = nullptr;
+  std::shared_ptr<Shard> shard;
+};
+
+TEST_F(ShardTest, AnAppendThatNeedNotWaitRespondsAtOnce) {
+  commit("g", 1);
+  EXPECT_THAT(responses, ElementsAre("g=1 NONE"));
+  EXPECT_EQ(disk.run_ready(), 0U);
+}
+
+TEST_F(ShardTest, LaterWritesQueueBehindOneThatWaitsForTheDisk) {
+  log->appends_wait = true;
+  commit("g", 1);
+  log->appends_wait = false;
+  commit("g", 2);
+  EXPECT_EQ(log->batches.size(), 0U);
+  EXPECT_THAT(responses, IsEmpty());
+  disk.run_ready();
+  commit("g", 3);
+  EXPECT_THAT(responses, ElementsAre("g=1 NONE", "g=2 NONE", "g=3 NONE"));
+}
+
+TEST_F(ShardTest, AFailedAppendUndoesItsDependentsButNotOtherGroups) {
+  commit("g", 1);
+  log->appends_wait = true;
+  commit("g", 2);
+  commit("other", 7);
+  delete_group("g");
+  commit("g", 3);
+  log->next_error = ErrorCode::UNKNOWN_SERVER_ERROR;
+  disk.run_ready();
+  EXPECT_THAT(responses, ElementsAre("g=1 NONE", "g=2 UNKNOWN_SERVER_ERROR", "other=7 NONE", "delete NOT_COORDINATOR",
+                                     "g=3 NOT_COORDINATOR"));
+  EXPECT_EQ(committed("g"), 1);
+  EXPECT_EQ(state_of("g"), "Empty");
+  EXPECT_EQ(committed("other"), 7);
+  EXPECT_EQ(log->batches.size(), 2U);
+}
+
+TEST_F(ShardTest, AFailedDeletionRestoresUndecidedOffsets) {
+  commit("g", 1, 7);
+  reload();
+  responses.clear();
+  log->next_error = ErrorCode::NOT_COORDINATOR;
+  delete_group("g");
+  EXPECT_THAT(responses, ElementsAre("delete NOT_COORDINATOR"));
+  EXPECT_TRUE(read([&](const GroupStore& store) { return store.offsets().is_pending("g", partition); }));
+}
+
+TEST_F(ShardTest, ARepeatedDeletionWaitsForTheFsyncOfTheFirst) {
+  commit("g", 1);
+  responses.clear();
+  log->flushes_are_due = true;
+  delete_group("g");
+  delete_group("g");
+  EXPECT_THAT(responses, IsEmpty());
+  delete_group("unrelated");
+  EXPECT_THAT(std::exchange(responses, {}), ElementsAre("delete NONE"));
+  log->finish_flush(ErrorCode::NOT_COORDINATOR);
+  EXPECT_THAT(std::exchange(responses, {}), ElementsAre("delete NOT_COORDINATOR", "delete NOT_COORDINATOR"));
+  EXPECT_EQ(state_of("g"), "Dead") << "the tombstones are in the log";
+  delete_group("g");
+  EXPECT_THAT(responses, ElementsAre("delete NONE"));
+}
+
+TEST_F(ShardTest, MembersOfAGroupThatCouldNotBeCreatedGetAnError) {
+  log->appends_wait = true;
+  join("a");
+  advance({0});
+  join("b");
+  EXPECT_THAT(responses, IsEmpty());
+  log->next_error = ErrorCode::NOT_COORDINATOR;
+  disk.run_ready();
+  EXPECT_THAT(responses, ElementsAre("join NOT_COORDINATOR", "join NOT_COORDINATOR"));
+  EXPECT_EQ(state_of("g"), "Dead");
+}
+
+TEST_F(ShardTest, AGroupBecomesStableOnlyWhenItsAssignmentIsDurable) {
+  join_first_member();
+  log->flushes_are_due = true;
+  sync("first");
+  sync("second");
+  advance(kSessionTimeout + kSessionTimeout);
+  EXPECT_EQ(state_of("g"), "CompletingRebalance");
+  EXPECT_THAT(responses, IsEmpty());
+  log->finish_flush();
+  EXPECT_EQ(state_of("g"), "Stable");
+  EXPECT_THAT(responses, ElementsAre("sync: REBALANCE_IN_PROGRESS", "sync:first NONE"));
+  EXPECT_EQ(log->batches.size(), 2U) << "the new group and one assignment";
+}
+
+TEST_F(ShardTest, ARebalanceOvertakesAnAssignmentThatIsBeingWritten) {
+  join_first_member();
+  log->flushes_are_due = true;
+  sync("stale");
+  join("b");
+  log->finish_flush();
+  EXPECT_EQ(state_of("g"), "PreparingRebalance");
+  EXPECT_THAT(responses, ElementsAre("sync: REBALANCE_IN_PROGRESS"));
+}
+
+TEST_F(ShardTest, AnAssignmentThatCannotBeWrittenStartsARebalance) {
+  join_first_member();
+  log->next_error = ErrorCode::UNKNOWN_SERVER_ERROR;
+  sync("too large");
+  EXPECT_THAT(responses, ElementsAre("sync: UNKNOWN_SERVER_ERROR"));
+  EXPECT_EQ(state_of("g"), "PreparingRebalance");
+}
+
+TEST_F(ShardTest, AStaticMemberKeepsItsIdAndSessionIfTheNewIdCannotBeWritten) {
+  join_first_member();
+  sync("A");
+  advance({1'000});
+  log->next_error = ErrorCode::NOT_COORDINATOR;
+  join("a");
+  sync("ignored");
+  EXPECT_THAT(responses, ElementsAre("sync:A NONE", "join NOT_COORDINATOR", "sync:A NONE"));
+  advance(kSessionTimeout);
+  EXPECT_EQ(state_of("g"), "Empty");
+}
+
+TEST_F(ShardTest, StopAppendsQueuedWritesAndDisablesTimers) {
+  join_first_member();
+  log->appends_wait = true;
+  commit("other", 1);
+  shard->stop();
+  commit("other", 2);
+  EXPECT_THAT(responses, ElementsAre("other=1 NONE", "other=2 NONE"));
+  advance(kSessionTimeout);
+  EXPECT_EQ(state_of("g"), "CompletingRebalance");
+}
+
+TEST_F(ShardTest, UnloadingReleasesWaitingMembers) {
+  join("a");
+  shard->unload();
+  EXPECT_EQ(shard->status(), Shard::Status::unloaded);
+  EXPECT_THAT(responses, ElementsAre("join NOT_COORDINATOR"));
+}
+
+TEST_F(ShardTest, AFailedLoadCanBeRepeated) {
+  reopen();
+  log->is_readable = false;
+  EXPECT_FALSE(load());
+  EXPECT_EQ(shard->status(), Shard::Status::load_failed);
+  log->is_readable = true;
+  EXPECT_TRUE(load());
+  EXPECT_EQ(shard->status(), Shard::Status::active);
+}
+
+TEST_F(ShardTest, AFetchSeesOnlyOffsetsBelowTheHighWatermark) {
+  replicate(Offset{0});
+  commit("g", 1);
+  commit("g", 2);
+  delete_group("g");
+  EXPECT_EQ(fetched("g"), "none");
+  replicate(Offset{1});
+  EXPECT_EQ(fetched("g"), "1");
+  replicate(Offset{2});
+  EXPECT_EQ(fetched("g"), "2");
+  replicate(Offset{3});
+  EXPECT_EQ(fetched("g"), "none");
+}
+
+TEST_F(ShardTest, AFetchDoesNotSeeAnOffsetWhoseFsyncFailed) {
+  commit("g", 1);
+  log->flushes_are_due = true;
+  commit("g", 2);
+  EXPECT_EQ(fetched("g"), "1");
+  log->finish_flush(ErrorCode::NOT_COORDINATOR);
+  EXPECT_EQ(fetched("g"), "1");
+  commit("g", 3);
+  log->finish_flush();
+  EXPECT_EQ(fetched("g"), "3");
+}
+
+TEST_F(ShardTest, APendingOffsetIsUnstableUntilItsMarkerHasCommitted) {
+  commit("g", 1);
+  commit("g", 2, 7);
+  EXPECT_EQ(fetched("g"), "1 unstable");
+  log->next_error = ErrorCode::TRANSACTION_COORDINATOR_FENCED;
+  end_transaction(7, TxnResult::commit);
+  EXPECT_EQ(responses.back(), "marker TRANSACTION_COORDINATOR_FENCED");
+  EXPECT_EQ(fetched("g"), "1 unstable");
+  replicate(log->end());
+  end_transaction(7, TxnResult::commit);
+  EXPECT_EQ(fetched("g"), "1 unstable");
+  replicate(std::nullopt);
+  EXPECT_EQ(responses.back(), "marker NONE");
+  EXPECT_EQ(fetched("g"), "2");
+}
+
+// Whatever fails on the way, the state in memory is the one that a replay of the log gives.
+TEST_F(ShardTest, RandomWritesAndFailuresLeaveTheStateOfTheLog) {
+  const std::vector<std::string> ids = {"a", "b", "c"};
+  const auto describe = [&] {
+    std::string text;
+    for (const std::string& id : ids) text += id + " " + state_of(id) + " " + fetched(id) + "; ";
+    return text;
+  };
+  for (std::int64_t step = 0; step < 1'500; ++step) {
+    const std::string& id = ids[random.next_u64() % ids.size()];
+    const auto producer = static_cast<std::int64_t>(random.next_u64() % 3);
+    const std::uint64_t choice = random.next_u64() % 12;
+    if (choice < 2) commit(id, step);
+    if (choice >= 2 && choice < 5) commit(id, step, producer);
+    if (choice == 5 || choice == 6) end_transaction(producer, TxnResult::commit);
+    if (choice == 7) end_transaction(producer, TxnResult::abort);
+    if (choice == 8) delete_group(id);
+    if (choice == 9) log->next_error = ErrorCode::NOT_COORDINATOR;
+    if (choice == 10) log->appends_wait = true;
+    if (choice == 11) disk.run_ready();
+    if (step % 30 != 29) continue;
+    disk.run_ready();
+    const std::string live = describe();
+    reload();
+    ASSERT_EQ(describe(), live) << "step " << step;
+    if (step % 150 != 149) continue;
+    log->batches.clear();
+    reload();
+  }
+}
+
+TEST_F(ShardTest, AnAssignmentThatIsNotReplicatedInTimeStartsARebalance) {
+  join_first_member();
+  replicate(log->end());
+  sync("late");
+  advance(kWriteTimeout);
+  EXPECT_THAT(responses, ElementsAre("sync: COORDINATOR_NOT_AVAILABLE"));
+  replicate(std::nullopt);
+  EXPECT_EQ(state_of("g"), "PreparingRebalance");
+}
+
+TEST_F(ShardTest, MembersThatComeAndGoLeaveNoTimers) {
+  for (int i = 0; i < 50; ++i) {
+    join("a");
+    advance({0});
+    join("a");
+    EXPECT_LE(shard->timer_count(), 2U);
+    protocol::LeaveGroupRequest leave{.group_id = "g"};
+    leave.members.emplace_back().group_instance_id = "a";
+    run("g", [&](GroupShard& groups, Operation& operation) { groups.classic.leave(leave, {.version = 4}, operation); });
+    ASSERT_EQ(state_of("g"), "Empty");
+    EXPECT_EQ(shard->timer_count(), 0U);
+  }
+}
+
+TEST_F(ShardTest, AGroupWhoseConversionIsUndoneGetsItsSessionsBack) {
+  join_first_member();
+  sync("A");
+  log->next_error = ErrorCode::NOT_COORDINATOR;
+  run("g", [](GroupShard& groups, Operation& operation) {
+    groups.classic.remove_group("g", operation);
+    operation.write(groups.store, consumer::Record{"g", consumer::GroupEpochChange{consumer::GroupEpoch{.epoch = 2}}});
+  });
+  EXPECT_EQ(state_of("g"), "Stable");
+  EXPECT_TRUE(read([](const GroupStore& store) { return store.consumer_groups().groups().empty(); }));
+  advance(kSessionTimeout);
+  EXPECT_EQ(state_of("g"), "Empty");
+}
+
+}  // namespace
+}  // namespace cordwood::broker::groups::group_shard_test
