@@ -182,6 +182,7 @@ TEST_F(LoadingTest, AStopMeanwhileLosesNothing) {
 }
 
 TEST_F(LoadingTest, GroupsWaitForTheirPartition) {
+  broker_.use_io_threads();  // The replay is held up below, and it runs on the I/O pool.
   // Enough commits that the log of __consumer_offsets is worth waiting for.
   const auto commit = [&](std::int64_t offset) {
     OffsetCommitRequest request;

@@ -38,8 +38,8 @@ class Journal {
   void on_undo(Step&& step) {
     if (!is_replay()) undo_steps_.emplace_back(std::forward<Step>(step));
   }
-  // `step()` runs once the high watermark has passed the batch. Steps run in log order. Only a state machine that serves
-  // reads from committed state needs this.
+  // `step()` runs once the high watermark has passed the batch. Steps run in log order. Only a state machine that
+  // serves reads from committed state needs this.
   template <class Step>
   void on_commit(Step&& step) {
     if (!is_replay()) commit_steps_.emplace_back(std::forward<Step>(step));

@@ -50,8 +50,8 @@ ByteCount LocalShardLog::max_batch_size() const {
 Result<Offset> LocalShardLog::replay(Replayable& target) {
   Result<Offset> end = read_into(target);
   if (!end && is_leader()) {
-    broker_.logger().error("{} of {} cannot be loaded and are not served: {}; see cordwood verify {}", contents_, name(),
-                           end.error().message(), partition_->log()->directory());
+    broker_.logger().error("{} of {} cannot be loaded and are not served: {}; see cordwood verify {}", contents_,
+                           name(), end.error().message(), partition_->log()->directory());
   }
   return end;
 }
@@ -101,8 +101,8 @@ ErrorCode LocalShardLog::check_append(ByteCount size) const {
 
 AppendOutcome LocalShardLog::append(MutableBytesView batch, const AppendKind& kind) {
   if (const ErrorCode error = check_append({std::ssize(batch)}); error != ErrorCode::NONE) return {error};
-  return to_append_outcome(
-      partition_->append(batch, storage::AppendOrigin::coordinator, rules_of_append(kind), storage::DueFlush::by_caller));
+  return to_append_outcome(partition_->append(batch, storage::AppendOrigin::coordinator, rules_of_append(kind),
+                                              storage::DueFlush::by_caller));
 }
 
 std::optional<AppendOutcome> LocalShardLog::try_append(MutableBytesView batch, const AppendKind& kind) {

@@ -40,8 +40,8 @@ class ShardHandle {
   ShardHandle() = default;
   explicit ShardHandle(std::weak_ptr<Shard> shard) : shard_(std::move(shard)) {}
 
-  // Runs `action` as an operation on `key`. Returns false without calling it if the shard has been unloaded, so `action`
-  // may refer to the state machine. The caller must not be inside an operation.
+  // Runs `action` as an operation on `key`. Returns false without calling it if the shard has been unloaded, so
+  // `action` may refer to the state machine. The caller must not be inside an operation.
   bool run(std::string_view key, const Action& action) const;
 
  private:
@@ -85,8 +85,8 @@ class Operation {
   // Calls `task` as soon as the lock is released, without waiting for any write.
   void after_unlock(std::function<void()> task) { unlocked_tasks_.push_back(std::move(task)); }
 
-  // Runs `callback(error, operation)` as a new operation once this operation's write has ended, however long that takes.
-  // It does not run if the shard is unloaded first. Responses of the new operation wait only for its own write.
+  // Runs `callback(error, operation)` as a new operation once this operation's write has ended, however long that
+  // takes. It does not run if the shard is unloaded first. Responses of the new operation wait only for its own write.
   // An operation that writes nothing drops the callback.
   void when_done(WriteCallback callback) { when_done_.push_back(std::move(callback)); }
   // Like when_done(), but it runs if the write times out. The when_done() callbacks still follow.

@@ -146,7 +146,8 @@ void Shard::operate(std::optional<std::string_view> key, const MachineAction& ac
   action(*machine_, operation);
   std::vector<Write>& writes = operation.writes_;
   if (writes.empty()) {
-    // A response without a write of its own may still reveal an earlier one: a repeated deletion finds nothing to delete.
+    // A response without a write of its own may still reveal an earlier one: a repeated deletion finds nothing to
+    // delete.
     for (Response& response : operation.responses_) {
       if (operation.must_wait()) {
         writes_.hold(*key, std::move(response), after.events);
@@ -299,7 +300,8 @@ void Shard::note_log_changed() {
 
 void Shard::schedule_wake_up() {
   std::optional<MonotonicNs> next = timers_.earliest_deadline();
-  if (const std::optional<MonotonicNs> timeout = writes_.next_timeout()) next = std::min(next.value_or(*timeout), *timeout);
+  if (const std::optional<MonotonicNs> timeout = writes_.next_timeout())
+    next = std::min(next.value_or(*timeout), *timeout);
   if (!next || is_stopped_ || (wake_up_id_ != 0 && wake_up_at_ <= *next)) return;
   cancel_wake_up();
   wake_up_at_ = *next;

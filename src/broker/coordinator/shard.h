@@ -73,7 +73,8 @@ class Shard : public std::enable_shared_from_this<Shard> {
   void stop();
 
   // Calls `action(Machine&, Operation&)` under the lock, and then carries out the operation. Without a key, its
-  // responses wait only for its own write. Returns NONE, or an error without calling `action` if the shard is not active.
+  // responses wait only for its own write. Returns NONE, or an error without calling `action` if the shard is not
+  // active.
   template <class Machine, class Function>
   protocol::ErrorCode run(std::optional<std::string_view> key, Function&& action) {
     // The reference wrapper keeps std::function from allocating.

@@ -45,8 +45,8 @@ class StateMachine : public Replayable {
   // This broker has stopped leading the partition. This is the place to respond to requests that wait in soft state.
   // Nothing can be written, all timers are gone, and no further operation runs.
   virtual void on_unloaded(Operation& /*operation*/) {}
-  // The undo steps of one or more batches of `key` have run. Timers and other soft state are not rolled back, so this is
-  // the place to repair them.
+  // The undo steps of one or more batches of `key` have run. Timers and other soft state are not rolled back, so this
+  // is the place to repair them.
   virtual void on_rolled_back(const std::string& /*key*/, protocol::ErrorCode /*error*/, Operation& /*operation*/) {}
 };
 

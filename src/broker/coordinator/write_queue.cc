@@ -3,10 +3,21 @@
 #include <algorithm>
 #include <set>
 #include <utility>
+#include <variant>
 
 namespace cordwood::broker::coordinator {
 
 using protocol::ErrorCode;
+
+namespace {
+
+std::optional<std::int64_t> producer_of_append(const AppendKind& kind) {
+  if (const auto* marker = std::get_if<TxnMarker>(&kind)) return marker->producer_id.value;
+  if (const auto* transactional = std::get_if<TransactionalAppend>(&kind)) return transactional->producer.id;
+  return std::nullopt;
+}
+
+}  // namespace
 
 void WriteQueue::push(Write write) {
   entries_.push_back({.write = std::move(write)});
@@ -59,16 +70,21 @@ bool WriteQueue::appended(Id id, const AppendOutcome& outcome, WriteEvents& even
 void WriteQueue::fail_with_dependents(Id id, ErrorCode error, WriteEvents& events) {
   std::set<std::string_view> failed_keys;
   const auto has_failed = [&](const std::string& key) { return failed_keys.contains(key); };
+  std::set<std::int64_t> failed_producers;
   std::vector<Entry*> failed;
   for (Id later = id; later < end_id(); ++later) {
     Entry& candidate = entry(later);
     if (candidate.stage != Stage::queued) continue;
     const std::vector<std::string>& keys = candidate.write.journal.keys_;
+    const std::optional<std::int64_t> producer = producer_of_append(candidate.write.kind);
+    // The keys that a marker changes depend on the state that it finds, so it may build on any earlier write.
+    const bool is_dependent = std::ranges::any_of(keys, has_failed) || (producer && failed_producers.contains(*producer)) ||
+                              std::holds_alternative<TxnMarker>(candidate.write.kind);
     if (later == id) {
       candidate.error = error;
     } else if (candidate.write.continues_previous && failed.back() == &entry(later - 1)) {
       candidate.error = failed.back()->error;
-    } else if (std::ranges::any_of(keys, has_failed)) {
+    } else if (is_dependent) {
       // Nothing is wrong with a dependent write itself, so its client gets an error that makes it retry.
       candidate.error = ErrorCode::NOT_COORDINATOR;
     } else {
@@ -76,6 +92,7 @@ void WriteQueue::fail_with_dependents(Id id, ErrorCode error, WriteEvents& event
     }
     candidate.stage = Stage::finished;
     failed_keys.insert(keys.begin(), keys.end());
+    if (producer) failed_producers.insert(*producer);
     failed.push_back(&candidate);
   }
   std::ranges::reverse(failed);
@@ -154,13 +171,15 @@ void WriteQueue::time_out(MonotonicNs now, WriteEvents& events) {
   for (Id id = std::max(timed_out_end_id_, first_id_); id < deadline_end_id_ && entry(id).deadline <= now; ++id) {
     Entry& late = entry(id);
     release(late, late.error == ErrorCode::NONE ? kTimedOut : late.error, kTimedOut, events);
-    for (WriteCallback& callback : late.write.when_timed_out) events.callbacks.push_back({std::move(callback), kTimedOut});
+    for (WriteCallback& callback : late.write.when_timed_out)
+      events.callbacks.push_back({std::move(callback), kTimedOut});
     timed_out_end_id_ = id + 1;
   }
 }
 
 void WriteQueue::abandon(WriteEvents& events) {
-  for (; !empty(); pop_front()) release(entries_.front(), ErrorCode::NOT_COORDINATOR, ErrorCode::NOT_COORDINATOR, events);
+  for (; !empty(); pop_front())
+    release(entries_.front(), ErrorCode::NOT_COORDINATOR, ErrorCode::NOT_COORDINATOR, events);
 }
 
 }  // namespace cordwood::broker::coordinator

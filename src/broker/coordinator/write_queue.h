@@ -3,7 +3,7 @@
 // The life of a write:
 //  1. push(): its change is already in memory.
 //  2. appended(): the batch is in the log. If it is not, the change is undone, and so are those of later writes that
-//     build on it. Writes of other keys continue.
+//     may build on it: those with a common key or producer, and markers. Other writes continue.
 //  3. flushed(), if an fsync is due.
 //  4. complete(), once the high watermark has passed it and all earlier writes are complete.
 // The queue does no I/O. Thread safety: none; the shard's lock guards it.

@@ -15,7 +15,7 @@ using TopicFilter = std::function<bool(std::string_view topic)>;
 struct Caller {
   std::int16_t version = 0;
   std::string client_id;
-  std::string client_host;  // "127.0.0.1"; a group stores it with the leading slash that Java prints
+  std::string client_host;              // "127.0.0.1"; a group stores it with the leading slash that Java prints
   TopicFilter may_use_topic = nullptr;  // for the requests about offsets
 };
 

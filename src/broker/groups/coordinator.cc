@@ -81,7 +81,8 @@ GroupCleanup expiry_cleanup(const Broker& broker, std::shared_ptr<std::atomic<st
     groups.write_tombstones(records, operation);
     operation.when_done([&broker, expired, shard, records = std::move(records)](ErrorCode error, ShardOperation&) {
       Logger& logger = broker.logger();
-      if (error != ErrorCode::NONE) return logger.warn("expired offsets of {} stay: {}", shard, protocol::name_of(error));
+      if (error != ErrorCode::NONE)
+        return logger.warn("expired offsets of {} stay: {}", shard, protocol::name_of(error));
       for (const StoreRecord& record : records) {
         const auto* offset = std::get_if<OffsetRecord>(&record);
         if (offset == nullptr) continue;
@@ -157,7 +158,9 @@ void visit_all_groups(const GroupRuntime& shards,
 }  // namespace
 
 Coordinator::Coordinator(Broker& broker)
-    : broker_(broker), environment_(make_group_environment(broker)), shards_(make_group_runtime(broker, environment_)) {}
+    : broker_(broker),
+      environment_(make_group_environment(broker)),
+      shards_(make_group_runtime(broker, environment_)) {}
 
 Coordinator::~Coordinator() {
   stop();

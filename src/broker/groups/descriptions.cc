@@ -50,13 +50,15 @@ void list_groups(const GroupStore& store, const protocol::ListGroupsRequest& req
                  protocol::ListGroupsResponse& response) {
   const auto add = [&](const std::string& id, const std::string& protocol_type, const char* state, const char* type) {
     if (!matches_list_filter(request.states_filter, state)) return;
-    response.groups.push_back({.group_id = id, .protocol_type = protocol_type, .group_state = state, .group_type = type});
+    response.groups.push_back(
+        {.group_id = id, .protocol_type = protocol_type, .group_state = state, .group_type = type});
   };
   if (matches_list_filter(request.types_filter, "classic")) {
     for (const auto& [id, group] : store.groups()) add(id, group.protocol_type(), to_string(group.state()), "classic");
   }
   if (matches_list_filter(request.types_filter, "consumer")) {
-    for (const auto& [id, group] : store.consumer_groups().groups()) add(id, "consumer", group.state_name(), "consumer");
+    for (const auto& [id, group] : store.consumer_groups().groups())
+      add(id, "consumer", group.state_name(), "consumer");
   }
 }
 
@@ -66,7 +68,9 @@ void describe_group(const GroupStore& store, std::int16_t version, protocol::Des
     entry.group_state = to_string(GroupState::dead);
     if (version >= 6) {
       entry.error_code = protocol::ErrorCode::GROUP_ID_NOT_FOUND;
-      entry.error_message = store.has_group(entry.group_id) ? fmt::format("Group {} is not a classic group.", entry.group_id) : fmt::format("Group {} not found.", entry.group_id);
+      entry.error_message = store.has_group(entry.group_id)
+                                ? fmt::format("Group {} is not a classic group.", entry.group_id)
+                                : fmt::format("Group {} not found.", entry.group_id);
     }
     return;
   }

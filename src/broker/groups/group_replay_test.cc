@@ -304,11 +304,13 @@ TEST_F(GroupReplayTest, TheLastTypeWinsWhenCompactionHasRemovedTheTombstones) {
   commit("orphaned", 8);
   add_consumer("orphaned", consumer::GroupEpochChange{});
   broker().restart();
-  EXPECT_THAT(listed(), ElementsAre("downgraded classic", "orphaned classic", "offsets-first consumer", "upgraded consumer"));
+  EXPECT_THAT(listed(),
+              ElementsAre("downgraded classic", "orphaned classic", "offsets-first consumer", "upgraded consumer"));
   EXPECT_THAT(listed({"Consumer"}), ElementsAre("offsets-first consumer", "upgraded consumer"));
   EXPECT_EQ(committed("offsets-first"), 7);
   EXPECT_EQ(committed("orphaned"), 8);
-  const auto described = broker().call<protocol::DescribeGroupsResponse>(protocol::DescribeGroupsRequest{.groups = {"upgraded"}}, 6);
+  const auto described =
+      broker().call<protocol::DescribeGroupsResponse>(protocol::DescribeGroupsRequest{.groups = {"upgraded"}}, 6);
   EXPECT_EQ(described->groups.at(0).error_message, "Group upgraded is not a classic group.");
 }
 
@@ -326,7 +328,8 @@ TEST_F(GroupReplayTest, ConsumerGroupsKeepOnlyTheOffsetsThatTheySubscribeTo) {
   EXPECT_EQ(committed("subscribed"), 7);
   // Old commits let the offsets expire while the sessions of the members last.
   for (const char* group : {"empty", "subscribed", "elsewhere"}) {
-    append(encode(OffsetRecord{group, {"t", PartitionId{0}}, OffsetCommitValue{.offset = 7, .commit_timestamp = 1}}, 3));
+    append(
+        encode(OffsetRecord{group, {"t", PartitionId{0}}, OffsetCommitValue{.offset = 7, .commit_timestamp = 1}}, 3));
   }
   broker().restart();
   broker()->groups().expire();

@@ -14,7 +14,8 @@ using protocol::ErrorCode;
 std::shared_ptr<GroupEnvironment> make_group_environment(Broker& broker) {
   const ClassicSettings classic{broker.config().group_initial_rebalance_delay_ms,
                                 static_cast<std::size_t>(broker.config().group_max_size)};
-  return std::shared_ptr<GroupEnvironment>(new GroupEnvironment{broker.clock(), broker.random(), broker.logger(), classic});
+  return std::shared_ptr<GroupEnvironment>(
+      new GroupEnvironment{broker.clock(), broker.random(), broker.logger(), classic});
 }
 
 GroupShard::GroupShard(std::shared_ptr<const GroupEnvironment> environment)
@@ -61,7 +62,8 @@ void GroupShard::leave(const protocol::LeaveGroupRequest& request, const Caller&
                        Operation& operation) {
   protocol::LeaveGroupResponse response = classic.leave(request, caller, operation);
   // The members of a classic group have left even if the write fails.
-  operation.respond([done = std::move(done), response = std::move(response)](ErrorCode) mutable { done(std::move(response)); });
+  operation.respond(
+      [done = std::move(done), response = std::move(response)](ErrorCode) mutable { done(std::move(response)); });
 }
 
 ErrorCode GroupShard::heartbeat(const protocol::HeartbeatRequest& request, Operation& operation) {

@@ -359,9 +359,9 @@ TEST_F(ShardTest, RandomWritesAndFailuresLeaveTheStateOfTheLog) {
     return text;
   };
   for (std::int64_t step = 0; step < 1'500; ++step) {
-    const std::string& id = ids[random.next_u64() % ids.size()];
-    const auto producer = static_cast<std::int64_t>(random.next_u64() % 3);
-    const std::uint64_t choice = random.next_u64() % 12;
+    const std::string& id = ids[random.next() % ids.size()];
+    const auto producer = static_cast<std::int64_t>(random.next() % 3);
+    const std::uint64_t choice = random.next() % 12;
     if (choice < 2) commit(id, step);
     if (choice >= 2 && choice < 5) commit(id, step, producer);
     if (choice == 5 || choice == 6) end_transaction(producer, TxnResult::commit);

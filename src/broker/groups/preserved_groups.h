@@ -27,7 +27,8 @@ class PreservedGroups {
  public:
   // Replays a record whose key type Cordwood does not serve.
   void add_foreign_record(std::int16_t key_type, BytesView key, std::optional<BytesView> value);
-  // Replays a record of a served type whose value has an unknown version. Without it the group looks emptier than it is.
+  // Replays a record of a served type whose value has an unknown version. Without it the group looks emptier than it
+  // is.
   void add_unreadable_record(BytesView key);
   // Replays any other record, which replaces an unreadable one of the same key.
   void add_served_record(BytesView key);

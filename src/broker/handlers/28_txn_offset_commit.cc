@@ -24,8 +24,10 @@ void handle_txn_offset_commit(Broker& broker, Exchange exchange) {
     return exchange.answer(groups::reject_commit<Response>(request, ErrorCode::GROUP_AUTHORIZATION_FAILED));
   }
   const auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  const groups::Caller caller{.version = waiting->version(), .may_use_topic = authorized_topics(*waiting, Operation::read)};
-  groups::commit_in_transaction(broker, request, caller, [waiting](const Response& response) { waiting->answer(response); });
+  const groups::Caller caller{.version = waiting->version(),
+                              .may_use_topic = authorized_topics(*waiting, Operation::read)};
+  groups::commit_in_transaction(broker, request, caller,
+                                [waiting](const Response& response) { waiting->answer(response); });
 }
 
 }  // namespace cordwood::broker

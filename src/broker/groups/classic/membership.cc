@@ -73,7 +73,8 @@ ClassicMembership::ClassicMembership(GroupStore& store, ClassicSettings settings
       random_(random),
       logger_(logger) {}
 
-void ClassicMembership::join(const JoinGroupRequest& request, const Caller& caller, JoinDone done, Operation& operation) {
+void ClassicMembership::join(const JoinGroupRequest& request, const Caller& caller, JoinDone done,
+                             Operation& operation) {
   const auto reject = [&](ErrorCode error, const std::string& member_id = {}) {
     respond_to_join(std::move(done), join_error(error, member_id), operation);
   };
@@ -205,11 +206,12 @@ void ClassicMembership::replace_static_member(Group& group, const JoinGroupReque
 
   // No rebalance is needed; only the new id is written.
   operation.write(store_, GroupRecordOf{group.id(), group.to_record()});
-  operation.on_undo([this, group_id = group.id(), instance_id, old_id, new_id, old_protocols = std::move(old_protocols)] {
-    Group* found = store_.find(group_id);
-    if (found == nullptr || found->find(new_id) == nullptr) return;  // It was removed or replaced again meanwhile.
-    found->replace_static(instance_id, old_id).protocols = old_protocols;
-  });
+  operation.on_undo(
+      [this, group_id = group.id(), instance_id, old_id, new_id, old_protocols = std::move(old_protocols)] {
+        Group* found = store_.find(group_id);
+        if (found == nullptr || found->find(new_id) == nullptr) return;  // It was removed or replaced again meanwhile.
+        found->replace_static(instance_id, old_id).protocols = old_protocols;
+      });
 
   JoinGroupResponse response = current_generation(group, new_id);
   if (group.is_leader(new_id) && caller.version >= 9) {

@@ -69,7 +69,8 @@ class ClassicMembership {
                   JoinDone done, Operation& operation);
   void replace_static_member(Group& group, const protocol::JoinGroupRequest& request, const Caller& caller,
                              JoinDone done, Operation& operation);
-  protocol::ErrorCode leave_member(Group& group, const protocol::LeaveGroupRequest::Member& leaving, Operation& operation);
+  protocol::ErrorCode leave_member(Group& group, const protocol::LeaveGroupRequest::Member& leaving,
+                                   Operation& operation);
 
   GroupStore& store_;
   Rebalancer rebalancer_;

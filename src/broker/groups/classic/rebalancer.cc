@@ -179,16 +179,18 @@ void Rebalancer::store_assignment(Group& group, const std::map<std::string, Byte
     prepare_rebalance(*syncing, later);
   };
   operation.when_timed_out(fail);
-  operation.when_done([this, id = group.id(), phase = group.phase, assignments, fail](ErrorCode error, Operation& later) {
-    phases_storing_assignment_.erase(phase);
-    if (error != ErrorCode::NONE) return fail(error, later);
-    // Otherwise the next rebalance has begun and has responded to the waiting members.
-    if (Group* syncing = find_in_phase(id, phase)) complete_sync(*syncing, assignments, later);
-  });
+  operation.when_done(
+      [this, id = group.id(), phase = group.phase, assignments, fail](ErrorCode error, Operation& later) {
+        phases_storing_assignment_.erase(phase);
+        if (error != ErrorCode::NONE) return fail(error, later);
+        // Otherwise the next rebalance has begun and has responded to the waiting members.
+        if (Group* syncing = find_in_phase(id, phase)) complete_sync(*syncing, assignments, later);
+      });
 }
 
 // Every change of membership starts a new phase, so the group still has the members that were written.
-void Rebalancer::complete_sync(Group& group, const std::map<std::string, ByteVector>& assignments, Operation& operation) {
+void Rebalancer::complete_sync(Group& group, const std::map<std::string, ByteVector>& assignments,
+                               Operation& operation) {
   group.set_state(GroupState::stable, clock_.now());
   for (auto& [id, member] : group.members()) {
     const auto assigned = assignments.find(id);

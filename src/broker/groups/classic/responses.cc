@@ -43,8 +43,7 @@ SyncGroupResponse current_assignment(const Group& group, const Member& member) {
 
 void respond_to_join(JoinDone done, JoinGroupResponse response, coordinator::Operation& operation) {
   if (!done) return;
-  operation.respond([done = std::move(done),
-                                  response = std::move(response)](ErrorCode write_error) mutable {
+  operation.respond([done = std::move(done), response = std::move(response)](ErrorCode write_error) mutable {
     const bool admits = response.error_code == ErrorCode::NONE || response.error_code == ErrorCode::MEMBER_ID_REQUIRED;
     done(admits && write_error != ErrorCode::NONE ? join_error(write_error) : std::move(response));
   });
@@ -52,11 +51,10 @@ void respond_to_join(JoinDone done, JoinGroupResponse response, coordinator::Ope
 
 void respond_to_sync(SyncDone done, SyncGroupResponse response, coordinator::Operation& operation) {
   if (!done) return;
-  operation.respond(
-      [done = std::move(done), response = std::move(response)](ErrorCode write_error) mutable {
-        const bool assigns = response.error_code == ErrorCode::NONE;
-        done(assigns && write_error != ErrorCode::NONE ? sync_error(write_error) : std::move(response));
-      });
+  operation.respond([done = std::move(done), response = std::move(response)](ErrorCode write_error) mutable {
+    const bool assigns = response.error_code == ErrorCode::NONE;
+    done(assigns && write_error != ErrorCode::NONE ? sync_error(write_error) : std::move(response));
+  });
 }
 
 void fail_waiting_member(Member& member, ErrorCode error, coordinator::Operation& operation) {

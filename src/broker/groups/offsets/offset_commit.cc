@@ -34,7 +34,8 @@ bool is_invalid_partition(ErrorCode error) {
 template <class Response>
 void move_invalid_partitions_first(Response& response) {
   const auto is_invalid = [](const auto& partition) { return is_invalid_partition(partition.error_code); };
-  for (auto& topic : response.topics) std::stable_partition(topic.partitions.begin(), topic.partitions.end(), is_invalid);
+  for (auto& topic : response.topics)
+    std::stable_partition(topic.partitions.begin(), topic.partitions.end(), is_invalid);
   std::stable_partition(response.topics.begin(), response.topics.end(),
                         [&](const auto& topic) { return std::ranges::any_of(topic.partitions, is_invalid); });
 }
@@ -118,7 +119,8 @@ ErrorCode check_consumer_committer(const consumer::Group& group, const OffsetCom
   ErrorCode error = consumer::check_offset_commit(group, committer);
   for (const OffsetRecord& record : commit.records) {
     if (error != ErrorCode::NONE) break;
-    error = consumer::check_committed_partition(group, committer, record.value->topic_id, record.partition.partition.value);
+    error =
+        consumer::check_committed_partition(group, committer, record.value->topic_id, record.partition.partition.value);
   }
   return error;
 }

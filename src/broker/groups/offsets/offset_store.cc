@@ -96,7 +96,8 @@ void OffsetStore::set_pending(std::int64_t producer_id, const OffsetKey& key, st
   std::optional<PendingOffset> previous = exchange_pending(producer_id, key, std::move(offset));
   if (journal.is_replay()) return;
   journal.touch(key.first);
-  journal.on_undo([this, producer_id, key, previous = std::move(previous)] { exchange_pending(producer_id, key, previous); });
+  journal.on_undo(
+      [this, producer_id, key, previous = std::move(previous)] { exchange_pending(producer_id, key, previous); });
 }
 
 const OffsetStore::PendingOffset& OffsetStore::pending_at(std::int64_t producer_id, const OffsetKey& key) const {

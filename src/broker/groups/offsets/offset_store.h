@@ -36,7 +36,8 @@ class OffsetStore {
     StoredOffset offset;
     std::int16_t producer_epoch = -1;
   };
-  using PendingOffsets = std::map<std::pair<TopicPartition, std::int64_t>, PendingOffset>;  // the key has the producer id
+  using PendingOffsets =
+      std::map<std::pair<TopicPartition, std::int64_t>, PendingOffset>;  // the key has the producer id
   template <class Value>
   using ByGroup = std::map<std::string, Value, std::less<>>;  // holds no empty values
 

@@ -64,7 +64,8 @@ void TransactionalCommit::start() {
   if (partitions == 0) return respond(ErrorCode::COORDINATOR_NOT_AVAILABLE);
   const auto partition = broker.partitions().find(kOffsetsTopic, partition_of(commit.group_id, partitions));
   if (!partition) return respond(ErrorCode::NOT_COORDINATOR);
-  if (const auto verification = partition->try_begin_verification(write)) return verify(partition->name(), *verification);
+  if (const auto verification = partition->try_begin_verification(write))
+    return verify(partition->name(), *verification);
   const bool is_posted = broker.io_pool().post(partition->write_lane(), [self = shared_from_this(), partition] {
     self->verify(partition->name(), partition->begin_verification(self->write));
   });
@@ -75,13 +76,16 @@ void TransactionalCommit::verify(const TopicPartition& partition, const Partitio
   if (verification.error != ErrorCode::NONE) return respond(to_group_coordinator_error(verification.error));
   if (!verification.guard) return append();
   guard = verification.guard;
-  broker.verification_channel().verify(
-      {std::move(transactional_id), write.producer_id, write.producer_epoch, {partition},
-       transactions::verification_mode_of_txn_offset_commit(commit.version)},
-      [self = shared_from_this()](std::span<const ErrorCode> errors) {
-        if (errors.front() != ErrorCode::NONE) return self->respond(to_group_coordinator_error(errors.front()));
-        self->append();
-      });
+  broker.verification_channel().verify({std::move(transactional_id),
+                                        write.producer_id,
+                                        write.producer_epoch,
+                                        {partition},
+                                        transactions::verification_mode_of_txn_offset_commit(commit.version)},
+                                       [self = shared_from_this()](std::span<const ErrorCode> errors) {
+                                         if (errors.front() != ErrorCode::NONE)
+                                           return self->respond(to_group_coordinator_error(errors.front()));
+                                         self->append();
+                                       });
 }
 
 void TransactionalCommit::append() {
@@ -100,7 +104,8 @@ void TransactionalCommit::append() {
 
 void TransactionalCommit::respond(ErrorCode error) {
   // Clients of versions 0 and 1 treat this error as fatal.
-  if (error == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS && commit.version < 2) error = ErrorCode::COORDINATOR_NOT_AVAILABLE;
+  if (error == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS && commit.version < 2)
+    error = ErrorCode::COORDINATOR_NOT_AVAILABLE;
   fail_valid_partitions(response, error);
   done(std::move(response));
 }
