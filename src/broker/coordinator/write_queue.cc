@@ -78,7 +78,8 @@ void WriteQueue::fail_with_dependents(Id id, ErrorCode error, WriteEvents& event
     const std::vector<std::string>& keys = candidate.write.journal.keys_;
     const std::optional<std::int64_t> producer = producer_of_append(candidate.write.kind);
     // The keys that a marker changes depend on the state that it finds, so it may build on any earlier write.
-    const bool is_dependent = std::ranges::any_of(keys, has_failed) || (producer && failed_producers.contains(*producer)) ||
+    const bool is_dependent = std::ranges::any_of(keys, has_failed) ||
+                              (producer && failed_producers.contains(*producer)) ||
                               std::holds_alternative<TxnMarker>(candidate.write.kind);
     if (later == id) {
       candidate.error = error;

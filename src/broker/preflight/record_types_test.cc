@@ -12,6 +12,7 @@
 #include "broker/configs/golden_testing.h"
 #include "broker/configs/group_configs.h"
 #include "broker/configs/topic_config_keys.h"
+#include "broker/groups/consumer/records.h"
 #include "broker/groups/record_codec.h"
 #include "broker/metadata/apply.h"
 #include "broker/metadata/log/snapshot.h"
@@ -136,8 +137,9 @@ TEST(Classification, TheGroupCoordinatorInterpretsExactlyTheServedTypes) {
     ByteVector key(32);
     key[1] = static_cast<std::byte>(type.id);
     const groups::GroupRecord tombstone = groups::decode(key, std::nullopt).value();
-    EXPECT_EQ(std::holds_alternative<groups::ForeignRecord>(tombstone), type.treatment == Treatment::preserved)
-        << type.name;
+    const bool is_foreign =
+        std::holds_alternative<groups::ForeignRecord>(tombstone) && !groups::consumer::is_consumer_key_type(type.id);
+    EXPECT_EQ(is_foreign, type.treatment == Treatment::preserved) << type.name;
   }
 }
 
