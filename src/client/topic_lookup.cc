@@ -18,6 +18,7 @@ constexpr std::int32_t kMostPartitions = 1'000'000;
 std::optional<TopicPartitions> partitions_of(const protocol::MetadataResponse::Topic& topic) {
   TopicPartitions known;
   known.is_internal = topic.is_internal;
+  known.id = topic.topic_id;
   for (const auto& partition : topic.partitions) {
     if (partition.partition_index < 0 || partition.partition_index >= kMostPartitions) return {};
     auto index = static_cast<std::size_t>(partition.partition_index);

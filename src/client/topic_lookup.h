@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/uuid.h"
 #include "client/cluster.h"
 #include "client/failure.h"
 #include "protocol/error_code.h"
@@ -28,6 +29,7 @@ struct TopicPartitions {
   std::vector<Partition> partitions;    // by number
   std::vector<std::int32_t> available;  // those that have a leader
   bool is_internal = false;
+  Uuid id;
 };
 
 struct TopicMistake {

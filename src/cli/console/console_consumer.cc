@@ -380,8 +380,9 @@ int run_console_consumer(const Command&, const Words& words, Session& session) {
   auto timeout = words_of.long_value("timeout-ms");
   if (!timeout)
     return fail_consumer(session, mistake_in_java(timeout.error(), words_of.values("timeout-ms").front()));
+  const bool is_classic = options->group.protocol == client::GroupProtocol::classic;
   ConsumerLog log(session, cluster->client_id, options->group.group_id);
-  client::Consumer consumer(*std::move(cluster), *std::move(options), session.clock, log);
+  client::Consumer consumer(*std::move(cluster), *std::move(options), session.clock, session.random, log);
   if (settings.partition) {
     TopicPartition partition{*settings.topic, {*settings.partition}};
     consumer.assign({partition});
@@ -395,10 +396,12 @@ int run_console_consumer(const Command&, const Words& words, Session& session) {
       consumer.seek(partition, {offset});
     }
   } else {
-    session.err.write(
-        "The consumer rebalance protocol (KIP-848) is production-ready! Set group.protocol=consumer to try it out. See "
-        "https://kafka.apache.org/documentation/#consumer_rebalance_protocol\n");
-    session.err.flush();
+    if (is_classic) {
+      session.err.write(
+          "The consumer rebalance protocol (KIP-848) is production-ready! Set group.protocol=consumer to try it out. See "
+          "https://kafka.apache.org/documentation/#consumer_rebalance_protocol\n");
+      session.err.flush();
+    }
     if (pattern) {
       consumer.subscribe([&pattern](std::string_view name) { return pattern->matches(name); });
     } else {

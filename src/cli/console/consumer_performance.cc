@@ -264,7 +264,7 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
   if (!cluster) return fail(cluster.error().what, "org.apache.kafka.common.config.ConfigException");
 
   ConsumerLog log(session, cluster->client_id, settings->group.group_id);
-  client::Consumer consumer(*std::move(cluster), *std::move(settings), session.clock, log);
+  client::Consumer consumer(*std::move(cluster), *std::move(settings), session.clock, session.random, log);
   if (options.has("include")) {
     auto pattern = JavaRegex::compile(options.values("include").back());
     if (!pattern) return fail(options.values("include").back(), "java.util.regex.PatternSyntaxException");

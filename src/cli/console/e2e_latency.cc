@@ -306,7 +306,8 @@ Tried<std::monostate> measure(const LatencyWords& words, const Options& options,
   auto admin = TRY(make_admin_client(session, servers, config));
   auto partitions = TRY(partitions_to_read(words.topic, admin->cluster, words.json ? session.err : session.out));
   ConsumerLog consumer_log(session, consumer_cluster->client_id, consumer_settings->group.group_id);
-  client::Consumer consumer(*std::move(consumer_cluster), *std::move(consumer_settings), session.clock, consumer_log);
+  client::Consumer consumer(*std::move(consumer_cluster), *std::move(consumer_settings), session.clock, session.random,
+                            consumer_log);
   ProducerLog producer_log(session, producer_cluster->client_id);
   client::Producer producer(*std::move(producer_cluster), *std::move(producer_settings), session.clock, session.random,
                             producer_log);

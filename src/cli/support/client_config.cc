@@ -93,6 +93,28 @@ Result<void> read_socket_buffers(const PropertyReader& reader, client::SocketBuf
   return reader.number("receive.buffer.bytes", buffers.receive_bytes, -1);
 }
 
+// Reads group.protocol, and rejects the settings that belong to the other protocol.
+Result<void> read_group_protocol(const PropertyReader& reader, client::GroupOptions& group) {
+  const std::string name = reader.has("group.protocol") ? reader.text("group.protocol") : "classic";
+  const bool is_classic = equals_ignoring_case(name, "classic");
+  if (!is_classic && !equals_ignoring_case(name, "consumer")) {
+    return Error{Errc::invalid, fmt::format("Invalid value {} for configuration group.protocol: String must be one of "
+                                            "(case insensitive): CONSUMER, CLASSIC",
+                                            name)};
+  }
+  std::vector<std::string_view> misplaced{"partition.assignment.strategy", "heartbeat.interval.ms", "session.timeout.ms"};
+  if (is_classic) misplaced = {"group.remote.assignor"};
+  misplaced.insert(misplaced.end(), {"share.acknowledgement.mode", "share.acquire.mode"});
+  std::erase_if(misplaced, [&](std::string_view key) { return reader.text(key).empty(); });
+  if (!misplaced.empty()) {
+    return Error{Errc::invalid,
+                 fmt::format("{} cannot be set when group.protocol={}", fmt::join(misplaced, ", "), to_ascii_upper(name))};
+  }
+  group.protocol = is_classic ? client::GroupProtocol::classic : client::GroupProtocol::consumer;
+  if (reader.has("group.remote.assignor")) group.remote_assignor = reader.text("group.remote.assignor");
+  return {};
+}
+
 Result<void> read_transaction_options(const PropertyReader& reader, client::ProducerOptions& options) {
   TRY(reader.duration<std::int32_t>("transaction.timeout.ms", options.transaction_timeout, INT32_MIN));
   if (!reader.has("transactional.id")) return {};
@@ -210,11 +232,7 @@ Result<client::ProducerOptions> producer_options(const Properties& properties) {
 Result<client::ConsumerOptions> consumer_options(const Properties& properties) {
   PropertyReader reader(properties);
   client::ConsumerOptions options;
-  std::string protocol =
-      TRY(reader.one_of("group.protocol", "classic", {"consumer", "classic", "CONSUMER", "CLASSIC"}));
-  if (protocol == "consumer" || protocol == "CONSUMER") {
-    return Error{Errc::unsupported, "group.protocol=consumer: only the classic protocol is spoken by this consumer"};
-  }
+  TRY(read_group_protocol(reader, options.group));
   options.group.group_id = reader.text("group.id");
   options.group.rack = reader.text("client.rack");
   if (std::string instance = reader.text("group.instance.id"); !instance.empty()) options.group.instance_id = instance;

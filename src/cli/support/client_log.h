@@ -31,6 +31,7 @@ class ConsumerLog : public client::ConsumerListener {
   void cannot_connect(const client::Node& node, const std::string& address) override { connections_.cannot_connect(node, address); }
   void unresolvable(const client::HostPort& server) override { connections_.unresolvable(server); }
   void metadata_mistakes(std::int32_t correlation_id, const std::vector<client::TopicMistake>& mistakes) override;
+  void member_failed(const client::MemberIdentity& member, const client::Failure& failure) override;
   void position_reset(const TopicPartition&, Offset) override {}
   void partitions_assigned(const std::vector<TopicPartition>&) override {}
   void partitions_revoked(const std::vector<TopicPartition>&) override {}

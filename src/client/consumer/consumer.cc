@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/text/java_order.h"
+#include "client/consumer/consumer_group_member.h"
 #include "protocol/messages/list_offsets.h"
 #include "record/batch.h"
 #include "record/control_record.h"
@@ -39,13 +40,20 @@ Failure damaged(const TopicPartition& partition, Offset at, std::string_view cau
 
 }  // namespace
 
-Consumer::Consumer(ClusterOptions cluster, ConsumerOptions options, const Clock& clock, ConsumerListener& listener)
+Consumer::Consumer(ClusterOptions cluster, ConsumerOptions options, const Clock& clock, Random& random,
+                   ConsumerListener& listener)
     : cluster_(cluster, clock, listener),
       links_(cluster, options.socket_buffers, clock, listener),
       options_(std::move(options)),
       clock_(clock),
       listener_(listener) {
-  if (!options_.group.group_id.empty()) member_.emplace(std::move(cluster), options_.group, clock, listener);
+  if (options_.group.group_id.empty()) return;
+  if (options_.group.protocol == GroupProtocol::consumer) {
+    member_ = std::make_unique<ConsumerGroupMember>(std::move(cluster), options_.group, Uuid::random(random).to_string(),
+                                                    clock, listener);
+  } else {
+    member_ = std::make_unique<GroupMember>(std::move(cluster), options_.group, clock, listener);
+  }
 }
 
 void Consumer::assign(const std::vector<TopicPartition>& partitions) {
@@ -57,7 +65,7 @@ void Consumer::assign(const std::vector<TopicPartition>& partitions) {
                 [&](const auto& entry) { return std::ranges::find(partitions, entry.first) == partitions.end(); });
   for (const TopicPartition& partition : partitions) {
     auto [state, fresh] = states_.try_emplace(partition);
-    if (fresh) state->second.committed_unknown = member_.has_value();
+    if (fresh) state->second.committed_unknown = member_ != nullptr;
     if (fresh && !member_) state->second.reset = options_.reset;
   }
   order_ = in_consumers_order(partitions);
@@ -71,7 +79,7 @@ void Consumer::place(State& state, Offset at, std::int32_t leader_epoch) {
   state.reset.reset();
   state.committed_unknown = false;
   state.fetched.clear();
-  ++state.seek_count;
+  state.seek_count = ++seek_count_;
 }
 
 void Consumer::seek(const TopicPartition& partition, Offset to) {
@@ -87,7 +95,7 @@ void Consumer::seek_by_reset(const TopicPartition& partition, OffsetReset to) {
 }
 
 void Consumer::subscribe(std::vector<std::string> topics) {
-  CHECK(member_.has_value(), "a subscription needs a group");
+  CHECK(member_ != nullptr, "a subscription needs a group");
   subscribed_ = true;
   wanted_ = nullptr;
   topics_ = std::move(topics);
@@ -95,7 +103,7 @@ void Consumer::subscribe(std::vector<std::string> topics) {
 }
 
 void Consumer::subscribe(std::function<bool(std::string_view)> wanted) {
-  CHECK(member_.has_value(), "a subscription needs a group");
+  CHECK(member_ != nullptr, "a subscription needs a group");
   subscribed_ = true;
   wanted_ = std::move(wanted);
   topics_.clear();
@@ -131,7 +139,8 @@ void Consumer::look_at_topics() {
     }
   }
   member_->want(topics_);
-  if (!member_->leads() || !member_->is_stable()) return;
+  member_->learn_topics(known_);
+  if (!member_->leads()) return;
   const TopicLayout layout = layout_of(topics_to_watch());
   const bool racks_changed = !options_.group.rack.empty() && layout.racks != shared_out_.racks;
   if (layout.counts != shared_out_.counts || racks_changed) member_->rejoin();
@@ -206,9 +215,10 @@ Outcome<Nothing> Consumer::update_group(MonotonicNs deadline) {
   auto lay_out = [&](const std::vector<std::string>& topics) { return layout_to_share(topics); };
   for (;;) {
     switch (TRY(member_->step(deadline, lay_out))) {
-      case GroupMember::Step::nothing:
+      case Membership::Step::nothing:
+        if (member_->needs_metadata()) metadata_wanted_ = true;
         return Nothing{};
-      case GroupMember::Step::must_revoke:
+      case Membership::Step::must_revoke:
         if (options_.auto_commit) commit(left_ms(deadline - clock_.monotonic()));
         if (!member_->cooperative()) {
           listener_.partitions_revoked(order_);
@@ -216,24 +226,35 @@ Outcome<Nothing> Consumer::update_group(MonotonicNs deadline) {
           order_.clear();
         }
         break;
-      case GroupMember::Step::assigned:
+      case Membership::Step::assigned:
         TRY(take_assignment(member_->partitions()));
+        break;
+      case Membership::Step::lost:
+        drop_partitions(partitions_not_in(member_->partitions()));
         break;
     }
   }
 }
 
+std::vector<TopicPartition> Consumer::partitions_not_in(const std::vector<TopicPartition>& kept) const {
+  const std::set<TopicPartition> is_kept(kept.begin(), kept.end());
+  std::vector<TopicPartition> others = order_;
+  std::erase_if(others, [&](const TopicPartition& partition) { return is_kept.contains(partition); });
+  return others;
+}
+
+void Consumer::drop_partitions(const std::vector<TopicPartition>& partitions) {
+  if (partitions.empty()) return;
+  listener_.partitions_revoked(partitions);
+  for (const TopicPartition& partition : partitions) states_.erase(partition);
+  std::erase_if(order_, [&](const TopicPartition& partition) { return !states_.contains(partition); });
+}
+
 Outcome<Nothing> Consumer::take_assignment(const std::vector<TopicPartition>& partitions) {
-  std::vector<TopicPartition> gone;
+  const std::vector<TopicPartition> gone = partitions_not_in(partitions);
+  if (!gone.empty() && options_.auto_commit) commit({1'000});
+  drop_partitions(gone);
   std::vector<TopicPartition> fresh;
-  for (const TopicPartition& partition : order_) {
-    if (std::ranges::find(partitions, partition) == partitions.end()) gone.push_back(partition);
-  }
-  if (!gone.empty()) {
-    if (options_.auto_commit) commit({1'000});
-    listener_.partitions_revoked(gone);
-    for (const TopicPartition& partition : gone) states_.erase(partition);
-  }
   for (const TopicPartition& partition : partitions) {
     auto [state, is_new] = states_.try_emplace(partition);
     if (!is_new) continue;

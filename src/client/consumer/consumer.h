@@ -1,6 +1,6 @@
 // client/consumer/consumer.h — reads records of partitions: given by hand, or by a group that shares them out.
 //
-// Behaves as Kafka's consumer with the classic group protocol (seen on Kafka 4.4.0) but has no thread of its own:
+// Behaves as Kafka's consumer with either group protocol (seen on Kafka 4.4.0) but has no thread of its own:
 // poll() takes part in the group, fetches, and hands out records. While the caller keeps away from poll(), nobody sends
 // heartbeats: a member that is slower than its session loses its partitions, unless it calls stay_in_group(). Records
 // are handed out in the order of offsets within a partition; control records and, with read_committed, records of
@@ -20,8 +20,10 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/random.h"
 #include "client/cluster.h"
 #include "client/consumer/group_member.h"
+#include "client/consumer/membership.h"
 #include "client/metrics.h"
 #include "client/node_links.h"
 #include "client/topic_lookup.h"
@@ -53,7 +55,7 @@ struct ConsumerOptions {
   DurationMs retry_backoff_max{1'000};
 };
 
-class ConsumerListener : public ClusterListener {
+class ConsumerListener : public MembershipListener {
  public:
   virtual void metadata_mistakes(std::int32_t correlation_id, const std::vector<TopicMistake>& mistakes) = 0;
   // The position of a partition lay outside of its log, or was never set, and was reset.
@@ -75,8 +77,8 @@ class Consumer {
  public:
   using Visitor = std::function<record::Walk(const ConsumedRecord&)>;
 
-  // `clock` and `listener` must outlive it. Does no I/O.
-  Consumer(ClusterOptions cluster, ConsumerOptions options, const Clock& clock, ConsumerListener& listener);
+  // `clock` and `listener` must outlive it. `random` supplies the member id. Does no I/O.
+  Consumer(ClusterOptions cluster, ConsumerOptions options, const Clock& clock, Random& random, ConsumerListener& listener);
 
   // Which partitions to read, and from where. Without a position: the group's committed one, else as `reset` says.
   void assign(const std::vector<TopicPartition>& partitions);
@@ -133,6 +135,8 @@ class Consumer {
 
   Outcome<Nothing> update_metadata(MonotonicNs deadline);
   Outcome<Nothing> update_group(MonotonicNs deadline);
+  std::vector<TopicPartition> partitions_not_in(const std::vector<TopicPartition>& kept) const;
+  void drop_partitions(const std::vector<TopicPartition>& partitions);
   Outcome<Nothing> take_assignment(const std::vector<TopicPartition>& partitions);
   Outcome<Nothing> update_positions(MonotonicNs deadline);
   std::vector<std::string> without_position() const;
@@ -159,7 +163,7 @@ class Consumer {
   ConsumerOptions options_;
   const Clock& clock_;
   ConsumerListener& listener_;
-  std::optional<GroupMember> member_;
+  std::unique_ptr<Membership> member_;  // null without a group
   std::vector<std::string> topics_;
   std::function<bool(std::string_view)> wanted_;
   bool subscribed_ = false;
@@ -175,6 +179,8 @@ class Consumer {
   std::vector<TopicPartition> order_;      // of states_, as Java's consumer walks them
   std::map<TopicPartition, State> states_;
   std::map<std::int32_t, Request> requests_;
+  // Counts over all partitions, so that a partition that is assigned again does not accept an earlier fetch.
+  std::uint64_t seek_count_ = 0;
 };
 
 }  // namespace cordwood::client

@@ -7,8 +7,6 @@
 #include "protocol/messages/heartbeat.h"
 #include "protocol/messages/join_group.h"
 #include "protocol/messages/leave_group.h"
-#include "protocol/messages/offset_commit.h"
-#include "protocol/messages/offset_fetch.h"
 #include "protocol/messages/sync_group.h"
 
 namespace cordwood::client {
@@ -17,9 +15,6 @@ namespace {
 using protocol::ErrorCode;
 
 constexpr std::string_view kProtocolType = "consumer";
-// The last versions of these that name topics by name.
-constexpr std::int16_t kNewestCommit = 9;
-constexpr std::int16_t kNewestOffsetFetch = 7;
 // Longer than a rebalance may take by itself; Java allows the same on top.
 constexpr DurationMs kRebalanceGrace{5'000};
 
@@ -90,13 +85,9 @@ void GroupMember::rejoin() {
   if (state_ == State::stable) state_ = State::outside;
 }
 
-Outcome<Link*> GroupMember::coordinator(MonotonicNs deadline) {
-  return cluster_.coordinator(CoordinatorType::group, options_.group_id, "findCoordinator", deadline);
-}
-
 void GroupMember::lost_coordinator() {
   if (link_ != nullptr) link_->give_up();
-  cluster_.forget_coordinator(CoordinatorType::group, options_.group_id);
+  coordinator_.forget();
   link_ = nullptr;
 }
 
@@ -138,7 +129,7 @@ Outcome<GroupMember::Step> GroupMember::step(MonotonicNs deadline, const LayOutT
 
 Outcome<GroupMember::Step> GroupMember::join(MonotonicNs deadline) {
   if (!joining_since_) joining_since_ = clock_.monotonic();
-  auto found = coordinator(deadline);
+  auto found = coordinator_.link(deadline);
   if (!found) {
     if (is_fatal(found.error().code)) return found.error();
     not_before_ = clock_.monotonic() + to_ns(options_.retry_backoff);
@@ -297,7 +288,7 @@ Outcome<GroupMember::Step> GroupMember::take_sync() {
 Outcome<GroupMember::Step> GroupMember::heartbeat(MonotonicNs deadline) {
   const MonotonicNs now = clock_.monotonic();
   next_heartbeat_ = now + to_ns(options_.heartbeat_interval);
-  auto found = coordinator(deadline);
+  auto found = coordinator_.link(deadline);
   if (!found) return is_fatal(found.error().code) ? Outcome<Step>(found.error()) : Outcome<Step>(Step::nothing);
   protocol::HeartbeatRequest request;
   request.group_id = options_.group_id;
@@ -328,72 +319,16 @@ void GroupMember::keep_alive(MonotonicNs deadline) {
   (void)heartbeat(deadline);
 }
 
-Outcome<std::map<TopicPartition, Position>> GroupMember::committed(const std::vector<TopicPartition>& partitions,
-                                                                   MonotonicNs deadline) {
-  protocol::OffsetFetchRequest request;
-  request.group_id = options_.group_id;
-  request.topics.emplace();
-  std::map<std::string, std::vector<std::int32_t>> by_topic;
-  for (const TopicPartition& partition : partitions) by_topic[partition.topic].push_back(partition.partition.value);
-  for (auto& [topic, indexes] : by_topic) request.topics->push_back({topic, indexes});
-  for (int attempt = 0;; ++attempt) {
-    if (link_ != nullptr) return failure_of(ErrorCode::REBALANCE_IN_PROGRESS);
-    Link* link = TRY(coordinator(deadline));
-    auto answer = link->ask<protocol::OffsetFetchResponse>(request, kNewestOffsetFetch);
-    ErrorCode code = answer ? (*answer)->error_code : answer.error().code;
-    std::map<TopicPartition, Position> positions;
-    if (answer) {
-      for (const auto& topic : (*answer)->topics) {
-        for (const auto& partition : topic.partitions) {
-          if (partition.error_code != ErrorCode::NONE) code = partition.error_code;
-          if (partition.committed_offset < 0) continue;
-          positions[{topic.name, {partition.partition_index}}] = {{partition.committed_offset},
-                                                                  partition.committed_leader_epoch};
-        }
-      }
-    }
-    if (code == ErrorCode::NONE) return positions;
-    if (!protocol::is_retriable(code)) return failure_of(code);
-    if (code == ErrorCode::NOT_COORDINATOR || code == ErrorCode::COORDINATOR_NOT_AVAILABLE) lost_coordinator();
-    TRY(cluster_.back_off(attempt, "offsetFetch", deadline));
-  }
+Outcome<Positions> GroupMember::committed(const std::vector<TopicPartition>& partitions, MonotonicNs deadline) {
+  if (link_ != nullptr) return failure_of(ErrorCode::REBALANCE_IN_PROGRESS);
+  return coordinator_.fetch_offsets({}, partitions, deadline);
 }
 
-Outcome<Nothing> GroupMember::commit(const std::map<TopicPartition, Position>& positions, MonotonicNs deadline) {
-  if (positions.empty()) return Nothing{};
-  protocol::OffsetCommitRequest request;
-  request.group_id = options_.group_id;
-  request.generation_id_or_member_epoch = generation_;
-  request.member_id = member_id_;
-  request.group_instance_id = options_.instance_id;
-  if (generation_ < 0) request.member_id.clear();
-  for (const auto& [partition, position] : positions) {
-    if (request.topics.empty() || request.topics.back().name != partition.topic)
-      request.topics.emplace_back().name = partition.topic;
-    auto& entry = request.topics.back().partitions.emplace_back();
-    entry.partition_index = partition.partition.value;
-    entry.committed_offset = position.offset.value;
-    entry.committed_leader_epoch = position.leader_epoch;
-    entry.committed_metadata = "";
-  }
-  for (int attempt = 0;; ++attempt) {
-    // While a join is under way the coordinator would answer behind it.
-    if (link_ != nullptr) return failure_of(ErrorCode::REBALANCE_IN_PROGRESS);
-    Link* link = TRY(coordinator(deadline));
-    auto answer = link->ask<protocol::OffsetCommitResponse>(request, kNewestCommit);
-    ErrorCode code = answer ? ErrorCode::NONE : answer.error().code;
-    if (answer) {
-      for (const auto& topic : (*answer)->topics) {
-        for (const auto& partition : topic.partitions) {
-          if (partition.error_code != ErrorCode::NONE) code = partition.error_code;
-        }
-      }
-    }
-    if (code == ErrorCode::NONE) return Nothing{};
-    if (!protocol::is_retriable(code)) return failure_of(code);
-    if (code == ErrorCode::NOT_COORDINATOR || code == ErrorCode::COORDINATOR_NOT_AVAILABLE) lost_coordinator();
-    TRY(cluster_.back_off(attempt, "offsetCommit", deadline));
-  }
+Outcome<Nothing> GroupMember::commit(const Positions& positions, MonotonicNs deadline) {
+  // The coordinator would respond only after the join that is under way.
+  if (link_ != nullptr && !positions.empty()) return failure_of(ErrorCode::REBALANCE_IN_PROGRESS);
+  return coordinator_.commit_offsets({generation_ < 0 ? "" : member_id_, generation_, options_.instance_id}, positions,
+                                     deadline);
 }
 
 void GroupMember::leave(MonotonicNs deadline) {
@@ -409,7 +344,7 @@ void GroupMember::leave(MonotonicNs deadline) {
     }
     return;
   }
-  auto found = coordinator(deadline);
+  auto found = coordinator_.link(deadline);
   if (!found) return;
   protocol::LeaveGroupRequest request;
   request.group_id = options_.group_id;
