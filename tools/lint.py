@@ -39,6 +39,7 @@ LAYERS = {
 # Single headers beyond a row.
 EXTRA = {
     ("cli", "broker/groups/group_records.h"),
+    ("cli", "broker/transactions/transaction_records.h"),
     # The inspector is a service behind the node's HTTP port. It does not see the Node or its Kafka listeners.
     ("inspector", "net/http/http_server.h"),
     ("inspector", "node/http_endpoint.h"),

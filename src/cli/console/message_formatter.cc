@@ -9,6 +9,7 @@
 #include "base/text/base64.h"
 #include "base/text/strings.h"
 #include "broker/groups/group_records.h"
+#include "broker/transactions/transaction_records.h"
 #include "command/java_text.h"
 #include "protocol/wire.h"
 
@@ -357,59 +358,46 @@ class GroupMetadataFormatter final : public CoordinatorFormatter {
   }
 };
 
-// __transaction_state: key 0, values of version 0 and 1 (flexible).
+// The records of __transaction_state.
 class TransactionLogFormatter final : public CoordinatorFormatter {
-  static std::string text(protocol::Decoder& decoder) {
-    std::string read;
-    decoder.string(read);
-    return read;
+  using Value = broker::transactions::TransactionLogValue;
+
+  static std::string status_name(std::int8_t status) {
+    constexpr const char* kNames[] = {"Empty",          "Ongoing",       "PrepareCommit", "PrepareAbort",
+                                      "CompleteCommit", "CompleteAbort", "Dead",          "PrepareEpochFence"};
+    return status >= 0 && status < std::ssize(kNames) ? kNames[status] : std::to_string(status);
   }
+  static std::string partitions_json(const Value& value) {
+    if (!value.transaction_partitions) return "null";
+    std::vector<std::string> topics;
+    for (const auto& topic : *value.transaction_partitions) {
+      topics.push_back(fmt::format("{{\"topic\":{},\"partitionIds\":[{}]}}", quoted(topic.topic), fmt::join(topic.partition_ids, ",")));
+    }
+    return fmt::format("[{}]", fmt::join(topics, ","));
+  }
+
   std::optional<std::string> key_of(std::int16_t type, protocol::Decoder& decoder) const override {
-    if (type != 0) return {};
-    return fmt::format("{{\"transactionalId\":{}}}", quoted(text(decoder)));
+    if (type != broker::transactions::TransactionLogKey::kRecordId) return {};
+    broker::transactions::TransactionLogKey key;
+    decode(key, decoder, 0);
+    return fmt::format("{{\"transactionalId\":{}}}", quoted(key.transactional_id));
   }
   std::optional<std::string> value_of(std::int16_t, std::int16_t version, BytesView bytes) const override {
-    if (version < 0 || version > 1) return std::string(kUnknown);
-    protocol::Decoder decoder(bytes, version >= 1 ? protocol::Form::flexible : protocol::Form::classic);
-    const std::int64_t producer_id = decoder.i64();
-    const std::int16_t epoch = decoder.i16();
-    const std::int32_t timeout = decoder.i32();
-    const std::int8_t status = decoder.i8();
-    const std::int64_t topics = decoder.array_count();
-    std::string partitions = topics < 0 ? "null" : "[";
-    for (std::int64_t i = 0; i < topics && decoder.ok(); ++i) {
-      std::string topic = text(decoder);
-      std::vector<std::int32_t> indexes;
-      std::int64_t count = decoder.array_count();
-      for (std::int64_t k = 0; k < count && decoder.ok(); ++k) indexes.push_back(decoder.i32());
-      if (version >= 1) decoder.skip_tagged_fields();
-      partitions += fmt::format("{}{{\"topic\":{},\"partitionIds\":[{}]}}", i == 0 ? "" : ",", quoted(topic), fmt::join(indexes, ","));
-    }
-    if (topics >= 0) partitions += "]";
-    const std::int64_t updated = decoder.i64();
-    const std::int64_t started = decoder.i64();
-    // Since KIP-890; left out where they say nothing.
-    std::int64_t previous_id = -1;
-    std::int64_t next_id = -1;
-    std::int16_t client_version = 0;
-    if (version >= 1) {
-      decoder.tagged_fields([&](std::uint32_t tag) {
-        if (tag == 0) previous_id = decoder.i64();
-        if (tag == 1) next_id = decoder.i64();
-        if (tag == 2) client_version = decoder.i16();
-        return tag <= 2;
-      });
-    }
-    if (!decoder.ok()) return {};
-    std::string json = fmt::format("{{\"producerId\":{}", producer_id);
-    if (previous_id != -1) json += fmt::format(",\"previousProducerId\":{}", previous_id);
-    if (next_id != -1) json += fmt::format(",\"nextProducerId\":{}", next_id);
-    json += fmt::format(
-        ",\"producerEpoch\":{},\"transactionTimeoutMs\":{},\"transactionStatus\":{},\"transactionPartitions\":{},"
-        "\"transactionLastUpdateTimestampMs\":{},\"transactionStartTimestampMs\":{}",
-        epoch, timeout, status, partitions, updated, started);
-    if (client_version != 0) json += fmt::format(",\"clientTransactionVersion\":{}", client_version);
-    return json + "}";
+    if (version < Value::kMinVersion || version > Value::kMaxVersion) return std::string(kUnknown);
+    auto value = read<Value>(version, bytes);
+    if (!value) return {};
+    // Kafka leaves out a tagged field that has its default value.
+    const auto tagged = [](std::string_view name, std::int64_t number, std::int64_t absent) {
+      return number == absent ? std::string() : fmt::format(",\"{}\":{}", name, number);
+    };
+    return fmt::format(
+        "{{\"producerId\":{}{}{},\"producerEpoch\":{}{},\"transactionTimeoutMs\":{},\"transactionStatus\":\"{}\","
+        "\"transactionPartitions\":{},\"transactionLastUpdateTimestampMs\":{},\"transactionStartTimestampMs\":{}{}}}",
+        value->producer_id, tagged("previousProducerId", value->previous_producer_id, -1),
+        tagged("nextProducerId", value->next_producer_id, -1), value->producer_epoch,
+        tagged("nextProducerEpoch", value->next_producer_epoch, -1), value->transaction_timeout_ms,
+        status_name(value->transaction_status), partitions_json(*value), value->transaction_last_update_timestamp_ms,
+        value->transaction_start_timestamp_ms, tagged("clientTransactionVersion", value->client_transaction_version, 0));
   }
 };
 

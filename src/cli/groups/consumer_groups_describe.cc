@@ -1,5 +1,6 @@
 // kafka-consumer-groups --describe: offsets, members or state of groups, a table for each.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>
@@ -78,20 +79,21 @@ bool tell_state(GroupsCommand& command, const GroupDescription& group) {
   return true;
 }
 
-// "cg1:0,1,2;cg2:0"? Kafka's order: topics sorted, partitions sorted.
+// For example "cg10:0;cg1:0,1,2". Kafka sorts the entries as text, with their colons. `partitions` must be sorted.
 std::string assignment_text(const std::vector<GroupPartition>& partitions) {
   if (partitions.empty()) return std::string(kMissing);
-  std::string text;
+  std::vector<std::string> entries;
   std::string_view topic;
   for (const GroupPartition& key : partitions) {
-    if (key.topic != topic) {
-      text += fmt::format("{}{}:{}", text.empty() ? "" : ";", key.topic, key.partition);
+    if (entries.empty() || key.topic != topic) {
+      entries.push_back(fmt::format("{}:{}", key.topic, key.partition));
       topic = key.topic;
     } else {
-      text += fmt::format(",{}", key.partition);
+      entries.back() += fmt::format(",{}", key.partition);
     }
   }
-  return text;
+  std::ranges::sort(entries);
+  return fmt::format("{}", fmt::join(entries, ";"));
 }
 
 struct OffsetRow {
@@ -179,35 +181,33 @@ void describe_members(GroupsCommand& command, const std::vector<GroupDescription
     if (group.state != "Empty" && group.members.empty()) continue;
     bool any_static =
         std::ranges::any_of(group.members, [](const DescribedMember& member) { return member.instance_id.has_value(); });
-    bool any_type = verbose && !group.classic &&
-                    std::ranges::any_of(group.members, [](const DescribedMember& m) { return m.upgraded == false; });
+    const auto has_member = [&](bool upgraded) {
+      return std::ranges::any_of(group.members, [&](const DescribedMember& m) { return m.upgraded == upgraded; });
+    };
+    const bool is_migrating = has_member(false) && has_member(true);
     std::vector<Table::Column> columns{{"GROUP", 15, true}, {"CONSUMER-ID", 15, true}};
     if (any_static) columns.push_back({"GROUP-INSTANCE-ID", 17, true});
     columns.push_back({"HOST", 15, true});
     columns.push_back({"CLIENT-ID", 15, true});
     columns.push_back({"#PARTITIONS", verbose ? 15U : 16U});
     if (verbose) {
-      if (any_type) columns.push_back({"UPGRADED"});
       columns.push_back({"CURRENT-EPOCH"});
       columns.push_back({"CURRENT-ASSIGNMENT", 20, true});
       columns.push_back({"TARGET-EPOCH"});
       columns.push_back({"TARGET-ASSIGNMENT", 20, true});
+      if (is_migrating) columns.push_back({"UPGRADED", 0, false, false});
     }
     Table table(std::move(columns));
-    std::vector<const DescribedMember*> members;
-    for (const DescribedMember& member : group.members) members.push_back(&member);
-    std::ranges::stable_sort(members, std::greater<>(),
-                             [](const DescribedMember* member) { return member->assignment.size(); });
-    for (const DescribedMember* member : members) {
-      std::vector<std::string> cells{group.group_id, member->member_id};
-      if (any_static) cells.push_back(member->instance_id.value_or(""));
-      cells.insert(cells.end(), {member->host, member->client_id, fmt::format("{}", member->assignment.size())});
+    for (const DescribedMember& member : group.members) {
+      std::vector<std::string> cells{group.group_id, member.member_id};
+      if (any_static) cells.push_back(member.instance_id.value_or(""));
+      cells.insert(cells.end(), {member.host, member.client_id, fmt::format("{}", member.assignment.size())});
       if (verbose) {
-        if (any_type) cells.push_back(or_missing(member->upgraded));
-        cells.push_back(or_missing(member->epoch));
-        cells.push_back(assignment_text(member->assignment));
+        cells.push_back(or_missing(member.epoch));
+        cells.push_back(assignment_text(member.assignment));
         cells.push_back(or_missing(group.target_assignment_epoch));
-        cells.push_back(assignment_text(member->target_assignment.value_or(std::vector<GroupPartition>())));
+        cells.push_back(assignment_text(member.target_assignment.value_or(std::vector<GroupPartition>())));
+        if (is_migrating) cells.push_back(or_missing(member.upgraded));
       }
       table.add(std::move(cells));
     }
