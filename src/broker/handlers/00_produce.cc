@@ -5,8 +5,8 @@
 // in its frame from the socket to the write, which comes at the end of the loop's turn for all that came in it
 // (produce_turn.h). acks=0 has no answer: a failure closes the connection, so that the client looks for a new leader; it is
 // written at once, because nothing that comes behind a failure may be. Where flush.messages makes a flush due the answer
-// waits for the disk, and the loop does not. Every code was seen on Apache Kafka 4.4.0. A transactional batch is never
-// appended: there is no transaction coordinator that could vouch for it, which is what the client is told.
+// waits for the disk, and the loop does not. Every code was seen on Apache Kafka 4.4.0. Transactional batches are
+// verified with their coordinator first (produce_verification.h).
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -20,13 +20,14 @@
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/handlers/partition_lookup.h"
+#include "broker/handlers/produce_verification.h"
+#include "broker/handlers/produced_batch.h"
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/replication/partition.h"
 #include "broker/storage_errors.h"
 #include "record/batch.h"
-#include "record/walk.h"
 
 namespace cordwood::broker {
 namespace {
@@ -35,7 +36,6 @@ using protocol::ErrorCode;
 using protocol::ProduceRequest;
 using protocol::ProduceResponse;
 
-constexpr std::int16_t kZstdFrom = 7;
 constexpr std::int16_t kLeaderHintsFrom = 10;
 constexpr std::int16_t kTopicIdsFrom = 13;
 // The client id with which Kafka's own tools may write to internal topics.
@@ -45,31 +45,9 @@ constexpr std::int64_t kCorruptBatchCost = 4 * MiB;
 
 bool acks_are_valid(std::int16_t acks) { return acks == 0 || acks == 1 || acks == -1; }
 
-// The first batch's header when the bytes hold one of magic 2, whatever else is wrong with them.
-std::optional<record::BatchHeader> peek_header(BytesView records) {
-  if (records.size() < record::kHeaderSize) return {};
-  record::BatchHeader header = *record::read_header(records);
-  if (header.magic != 2) return {};
-  return header;
-}
-
 bool is_compressed(BytesView records) {
-  const std::optional<record::BatchHeader> header = peek_header(records);
+  const std::optional<record::BatchHeader> header = peek_batch_header(records);
   return header && header->codec_bits() != 0;
-}
-
-// Kafka looks at a request's records twice: for their outer form, before it turns to the partition, and for their
-// content, in the log. Only the second kind of refusal tells the log start offset.
-bool has_one_whole_batch(BytesView records) {
-  auto whole_batch_at = [&](std::size_t at) -> std::int64_t {
-    if (records.size() - at < record::kMagicPrefix) return 0;
-    auto prefix = record::read_prefix(records.subspan(at));
-    if (!prefix || prefix->magic != 2) return 0;
-    std::int64_t size = prefix->total_size().value;
-    return size <= static_cast<std::int64_t>(records.size() - at) ? size : 0;
-  };
-  std::int64_t first = whole_batch_at(0);
-  return first > 0 && whole_batch_at(static_cast<std::size_t>(first)) == 0;
 }
 
 // With acks=0 there is no response, and a failure closes the connection.
@@ -148,8 +126,7 @@ class ProduceCall final : public StagedProduce {
   // Gives each entry of the request its place in the response.
   void begin() {
     bool as_sent = choose_entries();
-    now_ = broker_.clock().now();
-    whole_request_error_ = check_transactions();
+    verification_ = ProduceVerification::inspect(broker_, exchange_, scratch_);
     response_.throttle_time_ms = 0;
     response_.node_endpoints.clear();
 
@@ -173,6 +150,24 @@ class ProduceCall final : public StagedProduce {
     }
     if (topics > 0) response_.responses[topics - 1].partition_responses.resize(partitions);
     response_.responses.resize(topics);
+  }
+
+  // Verifies transactional batches, and then goes on where the request arrived. `self` owns this call.
+  void start(std::shared_ptr<StagedProduce> self) {
+    is_on_worker_ = RequestWorker::is_current_thread();
+    if (!verification_ || verification_->start()) return validate_entries(std::move(self));
+    // Writing what is staged keeps the connection's order: its next request then waits for this one's response.
+    if (!is_on_worker_) broker_.scratch().produce_turns.run(exchange_.loop());
+    verification_->wait(exchange_.peer(), [this, self = std::move(self)](DelayedOperation::Completion completion) {
+      if (completion != DelayedOperation::Completion::ready) return exchange_.close("its transaction was not verified");
+      validate_entries(self);
+    });
+  }
+
+  void validate_entries(std::shared_ptr<StagedProduce> self) {
+    now_ = broker_.clock().now();
+    if (!is_on_worker_) return continue_on_loop(std::move(self));
+    run_on_worker(broker_, exchange_.loop(), [this, self = std::move(self)] { complete_on_worker(); });
   }
 
   // Validates the entries that are left and hands their batches to the loop's turn, or the call to the request worker.
@@ -305,27 +300,6 @@ class ProduceCall final : public StagedProduce {
     return true;
   }
 
-  // An error of every partition, because of what the transactional batches among them are.
-  ErrorCode check_transactions() {
-    std::optional<std::int64_t> producer_id;
-    std::optional<std::int16_t> producer_epoch;
-    bool several = false;
-    for (const ProduceScratch::Entry& entry : scratch_.entries) {
-      const auto& records = request_.topic_data[entry.topic].partition_data[entry.partition].records;
-      std::optional<record::BatchHeader> header = records ? peek_header(records->bytes) : std::nullopt;
-      if (!header || !header->is_transactional()) continue;
-      if (producer_id && (*producer_id != header->producer_id || *producer_epoch != header->producer_epoch)) several = true;
-      producer_id = header->producer_id;
-      producer_epoch = header->producer_epoch;
-    }
-    if (!producer_id) return ErrorCode::NONE;
-    if (!request_.transactional_id ||
-        authorise(exchange_, Operation::write, Resource::transactional_id, *request_.transactional_id) == Verdict::denied) {
-      return ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-    }
-    return several ? ErrorCode::INVALID_PRODUCER_ID_MAPPING : ErrorCode::NONE;
-  }
-
   void produce(const ProduceRequest::Topic& topic, const ProduceRequest::Partition& asked,
                ProduceResponse::Partition& into) {
     into.index = asked.index;
@@ -343,7 +317,9 @@ class ProduceCall final : public StagedProduce {
   // Everything in the order in which Kafka looks at it: which error is told when several hold is part of the answer.
   ErrorCode stage(const ProduceRequest::Topic& topic, const ProduceRequest::Partition& asked,
                    ProduceResponse::Partition& into) {
-    if (whole_request_error_ == ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED) return whole_request_error_;
+    if (verification_) {
+      if (ErrorCode error = verification_->request_error(into.error_message); error != ErrorCode::NONE) return error;
+    }
     PartitionId id{asked.index};
     Located located = by_id() ? locate(broker_, topic.topic_id, id) : locate(broker_, topic.name, id);
     std::string_view name = located.partition ? std::string_view(located.partition->name().topic) : topic.name;
@@ -358,26 +334,21 @@ class ProduceCall final : public StagedProduce {
     }
     Partition& partition = *located.partition;
     if (!asked.records) return ErrorCode::INVALID_RECORD;
-    if (whole_request_error_ == ErrorCode::INVALID_PRODUCER_ID_MAPPING) {
-      into.error_message = "Transactional records contained more than one producer ID";
-      return whole_request_error_;
+    storage::TransactionRules transaction_rules;
+    if (verification_) {
+      const ErrorCode error = verification_->check(next_entry_, partition, transaction_rules, into.error_message);
+      if (error == ErrorCode::NOT_LEADER_OR_FOLLOWER) hint(leader_hint(broker_, partition.name()), into);
+      if (error != ErrorCode::NONE) return error;
     }
     if (!acks_are_valid(request_.acks)) return ErrorCode::INVALID_REQUIRED_ACKS;
     if (metadata::is_internal_topic(name) && exchange_.client_id() != kAdminClientId) return ErrorCode::INVALID_TOPIC_EXCEPTION;
-    if (auto header = peek_header(asked.records->bytes); header && header->is_transactional()) {
-      into.error_message =
-          "Unable to verify the partition has been added to the transaction. Underlying error: COORDINATOR_NOT_AVAILABLE";
-      return ErrorCode::NOT_ENOUGH_REPLICAS;
-    }
     if (ErrorCode error = partition.check_leader(-1); error != ErrorCode::NONE) {
       if (error == ErrorCode::NOT_LEADER_OR_FOLLOWER) hint(leader_hint(broker_, partition.name()), into);
       return error;
     }
     storage::LogConfig config = partition.log()->config();
-    if (request_.acks == -1) {
-      Partition::Leadership leadership = partition.leadership();
-      auto wanted = static_cast<std::size_t>(std::max(config.min_insync_replicas, 0));
-      if (leadership.isr_size < std::min(wanted, leadership.replica_count)) return ErrorCode::NOT_ENOUGH_REPLICAS;
+    if (request_.acks == -1 && !partition.has_enough_replicas(config.min_insync_replicas)) {
+      return ErrorCode::NOT_ENOUGH_REPLICAS;
     }
 
     BytesView records = asked.records->bytes;
@@ -405,6 +376,7 @@ class ProduceCall final : public StagedProduce {
     staged.partition = std::move(located.partition);
     staged.validated = std::move(validated);
     staged.batch = staged.validated.batch;
+    staged.rules = transaction_rules;
     staged.topic = topic_here_;
     staged.index = index_here_;
     staged.gets_append_time = config.message_timestamp_type == record::TimestampType::log_append_time;
@@ -414,7 +386,8 @@ class ProduceCall final : public StagedProduce {
 
   void write_on_worker() {
     for (Staged& staged : std::span(staged_).subspan(written_)) {
-      staged.appended = staged.partition->append(staged.batch, storage::AppendOrigin::client, storage::DueFlush::by_caller);
+      staged.appended = staged.partition->append(staged.batch, storage::AppendOrigin::client, staged.rules,
+                                                 storage::DueFlush::by_caller);
     }
     release_written();
   }
@@ -459,7 +432,7 @@ class ProduceCall final : public StagedProduce {
                     .largest_record = config.max_decompressed_message_bytes};
     rules.max_rebuilt_bytes = std::max(ByteCount{kMaxRecompressedBytes}, config.max_message_bytes);
     rules.max_record_faults = record_errors_left_;
-    rules.zstd_allowed = exchange_.version() >= kZstdFrom;
+    rules.zstd_allowed = exchange_.version() >= kZstdProduceVersion;
     rules.now = now_;
   }
 
@@ -537,7 +510,7 @@ class ProduceCall final : public StagedProduce {
   ProduceResponse& response_;
   ProduceScratch& scratch_;
   TimestampMs now_;
-  ErrorCode whole_request_error_ = ErrorCode::NONE;
+  std::shared_ptr<ProduceVerification> verification_;  // null without transactional batches
   std::optional<ErrorCode> failed_;
   std::size_t topic_here_ = 0;  // of the entry that is worked on, in the answer
   std::size_t index_here_ = 0;
@@ -560,9 +533,8 @@ void handle_produce(Broker& broker, Exchange exchange) {
   auto call = std::make_shared<ProduceCall>(broker, std::move(exchange), broker.scratch().produce.take(&loop));
   if (!call->decode()) return;
   call->begin();
-  if (RequestWorker::is_current_thread()) return call->complete_on_worker();
   ProduceCall& started = *call;
-  started.continue_on_loop(std::move(call));
+  started.start(std::move(call));
 }
 
 }  // namespace cordwood::broker

@@ -494,7 +494,7 @@ TEST_F(ProduceTest, MinInsyncReplicasNeverExceedTheReplicas) {
   EXPECT_EQ(produce(batch(), kNames, -1, "safe").error_code, ErrorCode::NONE);
 }
 
-TEST_F(ProduceTest, TransactionalBatchesAreNeverAppended) {
+TEST_F(ProduceTest, TransactionalBatchesNeedAnIdOneProducerAndACoordinator) {
   record::BatchOptions options = idempotent(9, 0, 0);
   options.transactional = true;
   Answered without_id = produce(batch(options));

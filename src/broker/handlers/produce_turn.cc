@@ -43,10 +43,11 @@ class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
         batches.push_back(appends[i]->batch);
       }
       const std::span<StagedAppend* const> group(&appends[first], batches.size());
-      if (auto results = partition.try_append_all(batches, storage::AppendOrigin::client)) {
+      std::vector<storage::TransactionRules> rules = rules_of(group);
+      if (auto results = partition.try_append_all(batches, storage::AppendOrigin::client, rules)) {
         for (std::size_t i = 0; i < group.size(); ++i) group[i]->appended = std::move((*results)[i]);
       } else {
-        write_on_pool(group, batches);
+        write_on_pool(group, batches, std::move(rules));
       }
     }
     for (const auto& produce : produces) {
@@ -90,6 +91,17 @@ class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
     bool has_run_ = false;
   };
 
+  // Empty if no batch needs more than the defaults.
+  static std::vector<storage::TransactionRules> rules_of(std::span<StagedAppend* const> group) {
+    std::vector<storage::TransactionRules> rules;
+    for (std::size_t i = 0; i < group.size(); ++i) {
+      if (!group[i]->rules.requires_verification) continue;
+      rules.resize(group.size());
+      rules[i] = group[i]->rules;
+    }
+    return rules;
+  }
+
   std::vector<std::shared_ptr<StagedProduce>> take_staged() {
     staged_bytes_ = 0;
     last_connection_.reset();
@@ -98,14 +110,15 @@ class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
 
   // A disconnect does not cancel this: the batches lie in the frames of the requests, and an append that makes a flush
   // due must be followed by that flush, or the high watermark would stop.
-  void write_on_pool(std::span<StagedAppend* const> group, const std::vector<MutableBytesView>& batches) {
+  void write_on_pool(std::span<StagedAppend* const> group, const std::vector<MutableBytesView>& batches,
+                     std::vector<storage::TransactionRules> rules) {
     for (const StagedAppend* append : group) {
       OnPool& entry = on_pool_[append->produce];
       entry.produce = append->produce->shared_from_this();
       ++entry.unwritten_batches;
     }
     const std::shared_ptr<Partition>& partition = group.front()->partition;
-    partition->queue_appends(batches, storage::AppendOrigin::client,
+    partition->queue_appends(batches, storage::AppendOrigin::client, std::move(rules),
                              [self = shared_from_this(), appends = std::vector(group.begin(), group.end())](
                                  std::vector<Partition::Appended> results) {
                                self->loop_.post([self, appends, results = std::move(results)]() mutable {

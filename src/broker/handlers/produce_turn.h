@@ -29,6 +29,7 @@ struct StagedAppend {
   StagedProduce* produce = nullptr;  // the owner
   std::shared_ptr<Partition> partition;
   MutableBytesView batch;
+  storage::TransactionRules rules;
   Partition::Appended appended;
 };
 
