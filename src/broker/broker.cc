@@ -17,10 +17,11 @@
 #include "broker/metadata/topic_name.h"
 #include "broker/pipeline/request_pipeline.h"
 #include "broker/preflight/preflight.h"
+#include "broker/transactions/coordinator.h"
 #include "broker/transactions/producer_ids.h"
 #include "broker/transactions/producer_ids_in_use.h"
-#include "broker/transactions/verification_channel.h"
 #include "broker/replication/delayed_operation.h"
+#include "broker/replication/local_marker_channel.h"
 #include "broker/storage_errors.h"
 #include "protocol/header.h"
 
@@ -100,6 +101,8 @@ Broker::~Broker() {
   if (logs_) logs_->stop_loading();
   if (logs_) logs_->cleaner().stop();
   if (background_) background_->stop();
+  if (marker_channel_) marker_channel_->stop();
+  if (transactions_) transactions_->stop();
   if (groups_) groups_->stop();
   controller_.reset();
 }
@@ -172,24 +175,26 @@ Result<void> Broker::open_controller() {
       partitions_->apply_image(before, after);
       logs_->cleaner().reconfigure(configs::make_cleaner_options(config_, *after));
     }
-    if (coordinators_follow_) groups_->on_image(before, after);
+    if (coordinators_follow_) {
+      groups_->on_image(before, after);
+      transactions_->follow(*after);
+    }
   });
   return controller_->register_broker();
 }
 
 void Broker::create_coordinators() {
   groups_ = std::make_unique<groups::Coordinator>(*this);
+  marker_channel_ = std::make_shared<LocalMarkerChannel>(
+      *this, [this](PartitionId partition, const TxnMarker& marker, LocalMarkerChannel::PartitionDone done) {
+        groups_->complete_transaction(partition, marker, std::move(done));
+      });
+  transactions_ = std::make_shared<transactions::Coordinator>(*this);
 }
 
-transactions::VerificationChannel& Broker::verification_channel() {
-  struct WithoutCoordinator final : transactions::VerificationChannel {
-    void verify(transactions::VerificationRequest request, Done done) override {
-      done(std::vector(request.partitions.size(), protocol::ErrorCode::COORDINATOR_NOT_AVAILABLE));
-    }
-  };
-  static WithoutCoordinator channel;
-  return channel;
-}
+transactions::VerificationChannel& Broker::verification_channel() { return *transactions_; }
+
+MarkerChannel& Broker::marker_channel() { return *marker_channel_; }
 
 void Broker::apply_dynamic_settings(const metadata::Image& before, const metadata::Image& after) {
   verifies_transactions_ = is_partition_verification_enabled(config_, after);
@@ -235,6 +240,7 @@ void Broker::log_loaded(const TopicPartition& partition) {
   controller_->submit([this, partition](const metadata::Image& image) {
     partitions_->log_loaded(partition, image);
     if (coordinators_follow_ && partition.topic == groups::kOffsetsTopic) groups_->partition_loaded(image);
+    if (coordinators_follow_ && partition.topic == metadata::kTransactionState) transactions_->follow(image);
     notice_failed_directories();
     return metadata::Controller::Decision();
   });
@@ -244,10 +250,13 @@ Result<void> Broker::lead() {
   partitions_follow_ = true;
   TRY(controller_->unfence());
   TRY(groups_->start());
+  // After the groups, because the transactions that it resumes may have markers for __consumer_offsets.
+  transactions_->start();
   coordinators_follow_ = true;
-  // Catches up with a log of __consumer_offsets that finished loading between the two lines above.
+  // Catches up with a log of a coordinator that finished loading while the coordinators started.
   controller_->submit([this](const metadata::Image& image) {
     groups_->partition_loaded(image);
+    transactions_->follow(image);
     return metadata::Controller::Decision();
   });
   logs_->start_background(*background_, group_commit_.get());
@@ -294,6 +303,8 @@ Result<void> Broker::shut_down() {
   group_commit_->stop();
   logs_->stop_loading();
   delayed_operations_->shut_down();
+  marker_channel_->stop();
+  transactions_->stop();
   groups_->stop();
   auto broker_epoch = controller_->shut_down();
   Result<void> released = share_start_reserve();

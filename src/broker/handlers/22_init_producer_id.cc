@@ -1,12 +1,15 @@
 // InitProducerId (key 22), versions 0-5: v2 flexible, v3 producer id and epoch, v4 PRODUCER_FENCED.
 //
 // Without a transactional id: a new producer id with epoch 0 for an idempotent producer; an id and epoch of before are
-// taken only together, and do not matter. With one: there are no transactions yet, and the answer is FindCoordinator's.
+// taken only together, and do not matter. With one, the transaction coordinator decides. Version 6 has the fields for a
+// two-phase commit (KIP-939); Kafka 4.4.0 marks it unstable and does not serve it.
 #include <memory>
+#include <utility>
 
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/transactions/coordinator.h"
 #include "broker/transactions/producer_ids.h"
 #include "protocol/messages/init_producer_id.h"
 
@@ -31,8 +34,22 @@ ErrorCode check(const Exchange& exchange, const InitProducerIdRequest& request) 
   if ((request.producer_id == kNoProducerId) != (request.producer_epoch == kNoProducerEpoch)) {
     return ErrorCode::INVALID_REQUEST;
   }
-  if (!request.transactional_id) return ErrorCode::NONE;
-  return request.transactional_id->empty() ? ErrorCode::INVALID_REQUEST : ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
+  return ErrorCode::NONE;
+}
+
+void init_transactional_producer(Broker& broker, Exchange exchange, InitProducerIdRequest request) {
+  transactions::InitProducer command{DurationMs{request.transaction_timeout_ms}, std::nullopt};
+  if (request.producer_id != kNoProducerId) {
+    command.expected = {ProducerId{request.producer_id}, ProducerEpoch{request.producer_epoch}};
+  }
+  auto respond = [exchange = std::move(exchange)](const transactions::Reply& reply) mutable {
+    InitProducerIdResponse response;
+    response.error_code = exchange.version() < 4 ? transactions::without_producer_fenced(reply.error) : reply.error;
+    response.producer_id = reply.producer ? reply.producer->id.value : kNoProducerId;
+    response.producer_epoch = reply.producer ? reply.producer->epoch.value : kNoProducerEpoch;
+    exchange.answer(response);
+  };
+  broker.transactions().submit(*std::move(request.transactional_id), command, std::move(respond));
 }
 
 }  // namespace
@@ -46,6 +63,7 @@ void handle_init_producer_id(Broker& broker, Exchange exchange) {
     response.producer_epoch = kNoProducerEpoch;
     return exchange.answer(response);
   }
+  if (request.transactional_id) return init_transactional_producer(broker, std::move(exchange), std::move(request));
   // std::function wants to be copied, an exchange must not be.
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
   broker.producer_ids().allocate([waiting](Result<std::int64_t> id) {

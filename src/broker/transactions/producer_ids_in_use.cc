@@ -8,14 +8,17 @@
 #include "broker/broker.h"
 #include "broker/metadata/controller/adoption.h"
 #include "broker/metadata/controller/adoption_survey.h"
+#include "broker/transactions/coordinator.h"
 #include "broker/transactions/producer_ids.h"
 
 namespace cordwood::broker {
 namespace {
 
-std::int64_t next_producer_id_of_log(const storage::PartitionLog& log) {
+// Records the epochs of the log's producers, and returns an id above all of them.
+std::int64_t survey_producers_of_log(Broker& broker, const storage::PartitionLog& log) {
   std::int64_t next = 0;
   for (const storage::ProducerEntry& producer : log.active_producers()) {
+    broker.transactions().loaded_epochs().add(ProducerId{producer.producer_id}, ProducerEpoch{producer.epoch});
     next = metadata::producer_id_after(producer.producer_id, next);
   }
   return next;
@@ -65,14 +68,23 @@ std::future<void> raise_next_producer_id(Broker& broker, std::int64_t first_unus
 void skip_producer_ids_in_use(Broker& broker) {
   // Loading logs come first, so that a log that finishes in between is seen twice instead of not at all.
   std::int64_t first_unused = next_producer_id_of_loading_logs(broker);
-  for (const auto& log : broker.logs().all()) first_unused = std::max(first_unused, next_producer_id_of_log(*log));
+  for (const auto& log : broker.logs().all()) {
+    first_unused = std::max(first_unused, survey_producers_of_log(broker, *log));
+  }
   if (first_unused > broker.image()->next_producer_id) raise_next_producer_id(broker, first_unused).wait();
 }
 
 void skip_producer_ids_of(Broker& broker, const TopicPartition& partition) {
   const std::shared_ptr<storage::PartitionLog> log = broker.logs().find(partition);
-  const std::int64_t first_unused = log ? next_producer_id_of_log(*log) : 0;
-  if (first_unused > 0) raise_next_producer_id(broker, first_unused);
+  if (log) skip_producer_ids_below(broker, survey_producers_of_log(broker, *log));
+}
+
+void skip_producer_ids_below(Broker& broker, std::int64_t first_unused) {
+  if (first_unused > broker.image()->next_producer_id) {
+    raise_next_producer_id(broker, first_unused);
+  } else {
+    broker.producer_ids().skip_to(first_unused);
+  }
 }
 
 }  // namespace cordwood::broker

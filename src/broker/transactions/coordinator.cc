@@ -1,0 +1,164 @@
+#include "broker/transactions/coordinator.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "broker/broker.h"
+#include "broker/coordinator/runtime.h"
+#include "broker/metadata/features.h"
+#include "broker/metadata/topic_name.h"
+#include "broker/transactions/transaction_shard.h"
+
+namespace cordwood::broker::transactions {
+namespace {
+
+using protocol::ErrorCode;
+
+coordinator::RuntimeOptions transaction_runtime_options() {
+  coordinator::RuntimeOptions options;
+  options.topic = metadata::kTransactionState;
+  options.contents = "transactions";
+  // Clients give up on a request after request.timeout.ms, which has this default.
+  options.shard.write_timeout = DurationMs{30'000};
+  return options;
+}
+
+Command command_for(VerificationRequest& request) {
+  const ProducerIdAndEpoch producer{request.producer_id, request.producer_epoch};
+  if (request.mode != VerificationMode::add) return VerifyPartitions{producer, std::move(request.partitions)};
+  return AddPartitions{producer, std::move(request.partitions), TransactionVersion::v2};
+}
+
+ErrorCode error_for_partition_leader(ErrorCode error, VerificationMode mode) {
+  if (error == ErrorCode::TRANSACTION_ABORTABLE && mode == VerificationMode::verify)
+    return ErrorCode::INVALID_TXN_STATE;
+  return without_producer_fenced(error);
+}
+
+}  // namespace
+
+Coordinator::Coordinator(Broker& broker)
+    : context_(broker),
+      runtime_(std::make_unique<coordinator::CoordinatorRuntime<TransactionShard>>(
+          broker, transaction_runtime_options(), [this](PartitionId /*partition*/, LeaderEpoch epoch) {
+            return std::make_unique<TransactionShard>(context_, epoch);
+          })) {}
+
+Coordinator::~Coordinator() = default;
+
+void Coordinator::start() {
+  follow(*context_.broker.image());
+  runtime_->finish_loading();
+}
+
+void Coordinator::follow(const metadata::Image& image) {
+  context_.feature_level = static_cast<TransactionVersion>(metadata::transaction_version(image));
+  runtime_->follow(image);
+}
+
+void Coordinator::stop() {
+  runtime_->stop();
+  runtime_->run_on_all(
+      [](TransactionShard& shard, coordinator::Operation& operation) { shard.stop_waiting(operation); });
+}
+
+ErrorCode Coordinator::validate(std::string_view transactional_id, const Command& command) const {
+  if (transactional_id.empty()) return ErrorCode::INVALID_REQUEST;
+  const auto* init = std::get_if<InitProducer>(&command);
+  const DurationMs max_timeout = context_.broker.config().transaction_max_timeout_ms;
+  if (init != nullptr && (init->timeout <= DurationMs{0} || init->timeout > max_timeout)) {
+    return ErrorCode::INVALID_TRANSACTION_TIMEOUT;
+  }
+  return ErrorCode::NONE;
+}
+
+void Coordinator::submit(std::string transactional_id, Command command, ReplyCallback done) {
+  if (const ErrorCode invalid = validate(transactional_id, command); invalid != ErrorCode::NONE) {
+    return done(Reply::failure(invalid));
+  }
+  const auto pending = std::make_shared<PendingCommand>();
+  pending->transactional_id = std::move(transactional_id);
+  pending->command = std::move(command);
+  pending->done = std::move(done);
+  const ErrorCode error = runtime_->run(
+      pending->transactional_id,
+      [&](TransactionShard& shard, coordinator::Operation& operation) { shard.handle(pending, operation); });
+  if (error != ErrorCode::NONE) pending->done(Reply::failure(error));
+}
+
+void Coordinator::verify(VerificationRequest request, Done done) {
+  const std::size_t count = request.partitions.size();
+  if (runtime_->partition_count() == 0) return done(std::vector(count, ErrorCode::COORDINATOR_NOT_AVAILABLE));
+  Command command = command_for(request);
+  submit(std::move(request.transactional_id), std::move(command),
+         [count, mode = request.mode, done = std::move(done)](const Reply& reply) {
+           std::vector<ErrorCode> errors(count);
+           for (std::size_t i = 0; i < count; ++i)
+             errors[i] = error_for_partition_leader(reply.error_of_partition(i), mode);
+           done(errors);
+         });
+}
+
+std::expected<TransactionView, ErrorCode> Coordinator::view(std::string_view transactional_id) const {
+  if (transactional_id.empty()) return std::unexpected(ErrorCode::INVALID_REQUEST);
+  std::optional<TransactionView> found;
+  const ErrorCode error = runtime_->read(transactional_id, [&](const TransactionShard& shard) {
+    const Transaction* transaction = shard.store().find(transactional_id);
+    if (transaction != nullptr) found = shard.view_of(std::string(transactional_id), *transaction);
+  });
+  if (error != ErrorCode::NONE) return std::unexpected(error);
+  if (!found) return std::unexpected(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND);
+  return *std::move(found);
+}
+
+std::vector<TransactionView> Coordinator::view_if(const std::function<bool(const Transaction&)>& is_wanted) const {
+  std::vector<TransactionView> views;
+  runtime_->read_all([&](const TransactionShard& shard) {
+    for (const auto& [id, transaction] : shard.store().all()) {
+      if (is_wanted(transaction)) views.push_back(shard.view_of(id, transaction));
+    }
+  });
+  std::ranges::sort(views, {}, &TransactionView::transactional_id);
+  return views;
+}
+
+std::vector<TransactionView> Coordinator::view_all() const {
+  return view_if([](const Transaction& /*unused*/) { return true; });
+}
+
+std::vector<TransactionView> Coordinator::view_open() const {
+  return view_if(&Transaction::is_open);
+}
+
+TransactionCounts Coordinator::counts() const {
+  TransactionCounts counts;
+  runtime_->read_all([&](const TransactionShard& shard) {
+    for (std::size_t state = 0; state < kTransactionStateCount; ++state) {
+      counts.ids_by_state[state] += shard.store().count(static_cast<TransactionState>(state));
+    }
+    for (const auto& [id, transaction] : shard.store().all()) {
+      if (!transaction.is_open() || !transaction.started_at) continue;
+      const TimestampMs started_at = *transaction.started_at;
+      counts.oldest_open_started_at = std::min(started_at, counts.oldest_open_started_at.value_or(started_at));
+    }
+  });
+  counts.committed = context_.committed;
+  counts.aborted = context_.aborted;
+  counts.timed_out = context_.timed_out;
+  counts.expired_ids = context_.expired_ids;
+  counts.marker_retries = context_.marker_retries;
+  return counts;
+}
+
+const coordinator::ShardTable& Coordinator::shards() const {
+  return *runtime_;
+}
+
+bool Coordinator::is_loading() const {
+  return runtime_->is_loading(*context_.broker.image());
+}
+
+}  // namespace cordwood::broker::transactions

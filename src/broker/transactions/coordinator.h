@@ -1,0 +1,77 @@
+// The transaction coordinator: it serves the transactional ids whose partition of __transaction_state this broker
+// leads. It has no thread of its own, and no timer or shard until that topic exists.
+//
+// Thread safety: safe for all threads. Only start() and stop() wait for the disk. Callbacks run with no lock held:
+// usually before the call returns, otherwise on any thread.
+#pragma once
+
+#include <expected>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/transactions/commands.h"
+#include "broker/transactions/coordinator_context.h"
+#include "broker/transactions/transaction_view.h"
+#include "broker/transactions/verification_channel.h"
+#include "protocol/error_code.h"
+
+namespace cordwood::broker::metadata {
+struct Image;
+}
+
+namespace cordwood::broker::coordinator {
+template <class Machine>
+class CoordinatorRuntime;
+class ShardTable;
+}  // namespace cordwood::broker::coordinator
+
+namespace cordwood::broker::transactions {
+
+class TransactionShard;
+
+class Coordinator final : public VerificationChannel {
+ public:
+  explicit Coordinator(Broker& broker);
+  ~Coordinator() override;
+
+  // Loads the partitions that this broker leads, and resumes the transactions that were completing.
+  void start();
+  // Call it after the partition table has followed `image`, and when a log of the topic has finished recovering.
+  void follow(const metadata::Image& image);
+  // Disables the timers and appends the queued records. A transaction that lacks a marker stays prepared.
+  void stop();
+
+  // Calls `done` exactly once, after the command's record is committed. Apart from the errors of the rules, it gets
+  //  - INVALID_REQUEST for an empty id, and INVALID_TRANSACTION_TIMEOUT beyond transaction.max.timeout.ms,
+  //  - NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS if the id's partition is not loaded here,
+  //  - the errors of a failed write (coordinator/operation.h).
+  void submit(std::string transactional_id, Command command, ReplyCallback done);
+
+  void verify(VerificationRequest request, Done done) override;
+
+  // The views include changes whose records are not committed yet.
+  //
+  // Fails with INVALID_REQUEST, TRANSACTIONAL_ID_NOT_FOUND, NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS.
+  std::expected<TransactionView, protocol::ErrorCode> view(std::string_view transactional_id) const;
+  // These are sorted by id, and leave out the partitions of __transaction_state that are loading. `is_wanted` runs
+  // under a shard's lock.
+  std::vector<TransactionView> view_if(const std::function<bool(const Transaction&)>& is_wanted) const;
+  std::vector<TransactionView> view_all() const;
+  std::vector<TransactionView> view_open() const;
+  TransactionCounts counts() const;
+  bool is_loading() const;
+  const coordinator::ShardTable& shards() const;
+
+  LoadedEpochs& loaded_epochs() { return context_.loaded_epochs; }
+
+ private:
+  protocol::ErrorCode validate(std::string_view transactional_id, const Command& command) const;
+
+  CoordinatorContext context_;
+  std::unique_ptr<coordinator::CoordinatorRuntime<TransactionShard>> runtime_;
+};
+
+}  // namespace cordwood::broker::transactions

@@ -1,0 +1,34 @@
+// What the shards of a transaction coordinator share. Thread safety: safe for all threads.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "broker/transactions/loaded_epochs.h"
+#include "broker/transactions/transaction.h"
+
+namespace cordwood::broker {
+class Broker;
+}
+
+namespace cordwood::broker::transactions {
+
+struct CoordinatorContext {
+  explicit CoordinatorContext(Broker& owner) : broker(owner) {}
+
+  Broker& broker;
+  std::atomic<TransactionVersion> feature_level = TransactionVersion::v0;  // of the current metadata image
+  LoadedEpochs loaded_epochs;
+
+  // The totals of TransactionCounts.
+  std::atomic<std::uint64_t> committed = 0;
+  std::atomic<std::uint64_t> aborted = 0;
+  std::atomic<std::uint64_t> timed_out = 0;
+  std::atomic<std::uint64_t> expired_ids = 0;
+  std::atomic<std::uint64_t> marker_retries = 0;
+};
+
+// The kinds of a shard's timers (coordinator::TimerName).
+enum ShardTimer : int { kTimeoutCheckTimer, kExpiryCheckTimer, kWaitTimer, kMarkerRetryTimer, kCompletionRetryTimer };
+
+}  // namespace cordwood::broker::transactions
