@@ -3,6 +3,7 @@
 #   bench/run.sh [append|lookup|open|recover|compact|retention|find|start|flush ...] (all by default).
 #   bench/run.sh offline|console [OPTIONS]   the commands: tools on files; the console producer and consumer
 #   bench/run.sh inspector [OPTIONS]         the inspector: how long it takes to show much, and what it costs the broker
+#   bench/run.sh coordinators [OPTIONS]      transactions and offset commits, over the network
 # CORDWOOD_KAFKA_LIBS names the folder of Apache Kafka's jars.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
@@ -11,6 +12,10 @@ case ${1:-} in
   offline | console)
     ninja -C build/bench cordwood >/dev/null
     CORDWOOD_BINARY=build/bench/cordwood exec python3 "bench/$1_tools.py" "${@:2}"
+    ;;
+  coordinators)
+    ninja -C build/bench cordwood bench/coordinator_load >/dev/null
+    CORDWOOD_BINARY=build/bench/cordwood exec python3 bench/coordinators.py "${@:2}"
     ;;
   inspector)
     ninja -C build/bench cordwood >/dev/null
