@@ -14,13 +14,14 @@ using protocol::ErrorCode;
 std::shared_ptr<GroupEnvironment> make_group_environment(Broker& broker) {
   const ClassicSettings classic{broker.config().group_initial_rebalance_delay_ms,
                                 static_cast<std::size_t>(broker.config().group_max_size)};
-  return std::shared_ptr<GroupEnvironment>(
-      new GroupEnvironment{broker.clock(), broker.random(), broker.logger(), classic});
+  return std::shared_ptr<GroupEnvironment>(new GroupEnvironment{broker.clock(), broker.random(), broker.logger(),
+                                                                classic, consumer::Environment::of(broker)});
 }
 
 GroupShard::GroupShard(std::shared_ptr<const GroupEnvironment> environment)
     : environment_(std::move(environment)),
-      classic(store, environment_->classic, environment_->clock, environment_->random, environment_->logger) {}
+      classic(store, environment_->classic, environment_->clock, environment_->random, environment_->logger),
+      consumer(store, classic, environment_->consumer) {}
 
 Result<void> GroupShard::replay(BytesView key, std::optional<BytesView> value, coordinator::Journal& journal) {
   return store.replay(key, value, journal);
@@ -33,6 +34,7 @@ void GroupShard::end_transaction(std::int64_t producer_id, TxnResult result, coo
 void GroupShard::on_loaded(Operation& operation) {
   store.finish_replay(environment_->clock.now());
   classic.start_sessions(operation);
+  consumer.start_sessions(operation);
   if (const UnservedGroups unserved = store.preserved().all(); !unserved.empty() && environment_->has_started) {
     environment_->logger.warn("{}", unserved_groups_warning(unserved));
   }
@@ -47,19 +49,33 @@ void GroupShard::on_rolled_back(const std::string& group_id, ErrorCode error, Op
   for (Group& undone : store.take_undone_groups()) fail_waiting_members(undone, error, operation);
   if (!store.has_group(group_id)) return operation.cancel_timers(group_id);
   classic.after_rollback(group_id, operation);
+  consumer.after_rollback(group_id, operation);
 }
 
 void GroupShard::join(const protocol::JoinGroupRequest& request, const Caller& caller, JoinDone done,
                       Operation& operation) {
+  // An empty consumer group becomes a classic group instead.
+  if (!store.consumer_groups().find_or_blank(request.group_id).is_empty()) {
+    return respond_to_join(std::move(done), consumer.classic_join(request, caller, operation), operation);
+  }
   classic.join(request, caller, std::move(done), operation);
 }
 
 void GroupShard::sync(const protocol::SyncGroupRequest& request, SyncDone done, Operation& operation) {
+  if (is_consumer_group(request.group_id)) {
+    return respond_to_sync(std::move(done), consumer.classic_sync(request, operation), operation);
+  }
   classic.sync(request, std::move(done), operation);
 }
 
 void GroupShard::leave(const protocol::LeaveGroupRequest& request, const Caller& caller, LeaveDone done,
                        Operation& operation) {
+  if (is_consumer_group(request.group_id)) {
+    return operation.respond(
+        [done = std::move(done), left = consumer.classic_leave(request, caller, operation)](ErrorCode error) mutable {
+          done(error == ErrorCode::NONE ? std::move(left) : protocol::LeaveGroupResponse{.error_code = error});
+        });
+  }
   protocol::LeaveGroupResponse response = classic.leave(request, caller, operation);
   // The members of a classic group have left even if the write fails.
   operation.respond(
@@ -67,6 +83,7 @@ void GroupShard::leave(const protocol::LeaveGroupRequest& request, const Caller&
 }
 
 ErrorCode GroupShard::heartbeat(const protocol::HeartbeatRequest& request, Operation& operation) {
+  if (is_consumer_group(request.group_id)) return consumer.classic_heartbeat(request, operation);
   return classic.heartbeat(request, operation);
 }
 

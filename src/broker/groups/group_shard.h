@@ -19,6 +19,8 @@
 #include "broker/coordinator/state_machine.h"
 #include "broker/groups/caller.h"
 #include "broker/groups/classic/membership.h"
+#include "broker/groups/consumer/environment.h"
+#include "broker/groups/consumer/membership.h"
 #include "broker/groups/group_store.h"
 
 namespace cordwood::broker {
@@ -35,6 +37,7 @@ struct GroupEnvironment {
   Random& random;
   Logger& logger;
   ClassicSettings classic;
+  consumer::Environment consumer;
   // Until the broker has started, its coordinator reports the unserved groups of all shards in one warning.
   std::atomic<bool> has_started = false;
 };
@@ -70,6 +73,10 @@ class GroupShard final : public coordinator::StateMachine {
 
   GroupStore store;
   ClassicMembership classic;
+  consumer::Membership consumer;
+
+ private:
+  bool is_consumer_group(const std::string& id) const { return store.consumer_groups().find(id) != nullptr; }
 };
 
 }  // namespace cordwood::broker::groups

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/metrics/registry.h"
 #include "broker/coordinator/scripted_log_testing.h"
 #include "broker/coordinator/shard.h"
 #include "broker/groups/offsets/deletion.h"
@@ -157,8 +158,12 @@ class ShardTest : public testing::Test {
   ManualExecutor timers{clock};
   ManualExecutor disk{clock};
   IoPool pool{timers, disk};
-  const std::shared_ptr<GroupEnvironment> environment{
-      new GroupEnvironment{clock, random, logger, {.group_initial_rebalance_delay_ms = {0}, .group_max_size = 10}}};
+  const Config config;
+  metrics::Counter rebalances{{"rebalances", "", {}}};
+  const consumer::Environment consumer_environment{
+      config, clock, random, logger, [] { return std::make_shared<metadata::Image>(); }, nullptr, rebalances};
+  const std::shared_ptr<GroupEnvironment> environment{new GroupEnvironment{
+      clock, random, logger, {.group_initial_rebalance_delay_ms = {0}, .group_max_size = 10}, consumer_environment}};
   coordinator::ScriptedLog* log = nullptr;
   std::shared_ptr<Shard> shard;
 };

@@ -150,6 +150,7 @@ Change Group::apply_change(const RegexChange& change) {
     inverse.value = std::move(previous.mapped());
   }
   if (change.value) {
+    hash_checked_at_.reset();
     resolutions_.emplace(change.regex, *change.value);
     for (const std::string& topic : change.value->topics) ++topics_[topic].by_regex;
   }

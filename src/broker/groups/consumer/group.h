@@ -80,7 +80,7 @@ class Group {
   bool is_held(Uuid topic_id, std::int32_t partition) const;
 
   // A cache that spares heartbeats from hashing the topics. `image_offset` is Image::next_offset. It is not durable,
-  // and a change of the group epoch clears it.
+  // and a new group epoch or resolution clears it.
   bool is_hash_current(Offset image_offset) const { return hash_checked_at_ == image_offset; }
   void set_hash_current(Offset image_offset) { hash_checked_at_ = image_offset; }
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/text/utf8.h"
-#include "broker/groups/consumer/xxh3.h"
+#include "base/xxh3.h"
 
 namespace cordwood::broker::groups::consumer {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "base/bytes.h"
 
-namespace cordwood::broker::groups::consumer {
+namespace cordwood {
 
 std::uint64_t xxh3_64(BytesView input);
 
-}  // namespace cordwood::broker::groups::consumer
+}  // namespace cordwood

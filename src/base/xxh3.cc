@@ -1,10 +1,10 @@
-#include "broker/groups/consumer/xxh3.h"
+#include "base/xxh3.h"
 
 #include <array>
 #include <bit>
 #include <cstddef>
 
-namespace cordwood::broker::groups::consumer {
+namespace cordwood {
 namespace xxh3_detail {
 namespace {
 
@@ -139,4 +139,4 @@ std::uint64_t xxh3_64(BytesView input) {
   return hash_long(input);
 }
 
-}  // namespace cordwood::broker::groups::consumer
+}  // namespace cordwood

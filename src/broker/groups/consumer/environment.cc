@@ -1,0 +1,21 @@
+#include "broker/groups/consumer/environment.h"
+
+#include "base/metrics/registry.h"
+#include "broker/broker.h"
+#include "broker/groups/consumer/regex_resolver.h"
+
+namespace cordwood::broker::groups::consumer {
+
+Environment Environment::of(Broker& broker) {
+  return {
+      broker.config(),
+      broker.clock(),
+      broker.random(),
+      broker.logger(),
+      [&broker] { return broker.image(); },
+      std::make_shared<RegexResolver>(broker.clock(), broker.timers(), broker.io_pool()),
+      broker.metrics_registry().add_counter(
+          {"cordwood_consumer_group_rebalances_total", "Times that the epoch of a consumer group was raised.", {}})};
+}
+
+}  // namespace cordwood::broker::groups::consumer

@@ -1,0 +1,201 @@
+#include "broker/groups/consumer/group_updater.h"
+
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "base/metrics/registry.h"
+#include "broker/configs/consumer_group_settings.h"
+#include "broker/coordinator/operation.h"
+#include "broker/groups/classic/membership.h"
+#include "broker/groups/consumer/group_table.h"
+#include "broker/groups/consumer/migration.h"
+#include "broker/groups/group_store.h"
+
+namespace cordwood::broker::groups::consumer {
+
+using assignors::Assignor;
+
+namespace {
+
+coordinator::TimerName timer_of(const Scope& scope, const std::string& member_id, Timeout kind) {
+  return {scope.group_id, static_cast<int>(kind), member_id};
+}
+
+const char* failure_of(Timeout kind) {
+  switch (kind) {
+    case Timeout::session:
+      return "sent no heartbeat within its session timeout";
+    case Timeout::revocation:
+      return "did not revoke its partitions within its rebalance timeout";
+    case Timeout::classic_join:
+      return "did not rejoin within its rebalance timeout";
+    case Timeout::classic_sync:
+      return "did not sync within its rebalance timeout";
+  }
+  return "timed out";
+}
+
+bool must_confirm_revocation(const Member& member) {
+  return member.current.state == MemberState::unrevoked_partitions && member.current.epoch != kStaticLeaveEpoch &&
+         !member.uses_classic_protocol();
+}
+
+bool is_assignor_vote_tied(const Group& group) {
+  const auto& votes = group.assignor_votes();
+  return votes.size() == 2 && votes.begin()->second == votes.rbegin()->second;
+}
+
+}  // namespace
+
+const Group& GroupUpdater::group(const std::string& group_id) const {
+  return store_.consumer_groups().find_or_blank(group_id);
+}
+
+Assignor GroupUpdater::assignor_of(const Group& group) const {
+  // A directory from Kafka may hold votes for a custom assignor.
+  if (const auto preferred = assignors::find_assignor(group.preferred_assignor().value_or(""))) return *preferred;
+  return assignors::find_assignor(environment_.config.group_consumer_assignors.front()).value_or(Assignor::uniform);
+}
+
+void GroupUpdater::write(const Scope& scope, Changes changes) {
+  for (Change& change : changes) scope.operation.write(store_, Record{scope.group_id, std::move(change)});
+}
+
+void GroupUpdater::replace_static_member(const Scope& scope, const std::string& old_id, const std::string& new_id) {
+  stop_timeouts(scope, old_id);
+  write(scope, decide_static_replacement(group(scope.group_id), old_id, new_id));
+  write(scope, decide_regex_cleanup(group(scope.group_id)));
+}
+
+SubscriptionDifference GroupUpdater::update_subscription(const Scope& scope, const std::string& member_id,
+                                                         Subscription subscription, Assignor& assignor) {
+  const Group& before = group(scope.group_id);
+  const Member* member = before.find_member(member_id);
+  const Subscription blank = blank_subscription();
+  const Subscription& old = member != nullptr ? member->subscription : blank;
+  const std::string_view regex = regex_of(subscription);
+  SubscriptionDifference difference;
+  difference.topic_names = subscription.subscribed_topic_names != old.subscribed_topic_names;
+  difference.regex = regex != regex_of(old);
+  difference.regex_matches = difference.regex && (regex.empty() || before.find_resolution(regex) != nullptr);
+  const bool was_unanimous = before.assignor_votes().size() == 1;
+
+  scope.operation.write(store_, Record{scope.group_id, SubscriptionChange{member_id, std::move(subscription)}});
+  if (difference.regex) write(scope, decide_regex_cleanup(group(scope.group_id)));
+
+  // As in Kafka, the first vote for another assignor does not displace the present one just by making a tie.
+  const Group& after = group(scope.group_id);
+  if (!was_unanimous || !is_assignor_vote_tied(after)) {
+    difference.preferred_assignor = assignor_of(after) != assignor;
+    assignor = assignor_of(after);
+  }
+  return difference;
+}
+
+void GroupUpdater::update_group_epoch(const Scope& scope, EpochBump bump) {
+  const Group& before = group(scope.group_id);
+  if (bump == EpochBump::if_topics_changed && before.is_hash_current(scope.image.next_offset)) return;
+  Changes changes = decide_group_epoch(before, scope.image, bump);
+  if (!changes.empty() && std::holds_alternative<GroupEpochChange>(changes.front())) environment_.rebalances.add(0);
+  write(scope, std::move(changes));
+  if (Group* after = store_.consumer_groups().find(scope.group_id)) after->set_hash_current(scope.image.next_offset);
+}
+
+void GroupUpdater::update_targets(const Scope& scope, Assignor assignor, DurationMs assignment_interval) {
+  const Group& before = group(scope.group_id);
+  const TimestampMs now = environment_.clock.now();
+  if (!is_assignment_due(before, assignment_interval, now)) return;
+  environment_.logger.debug("group {}: assigning partitions to {} members for epoch {} with the {} assignor",
+                            scope.group_id, before.members().size(), before.epoch(), assignors::name_of(assignor));
+  write(scope, decide_targets(before, scope.image, assignor, now));
+}
+
+bool GroupUpdater::reconcile_member(const Scope& scope, const std::string& member_id, const MemberReport& report) {
+  const Group& before = group(scope.group_id);
+  const Member& member = *before.find_member(member_id);
+  std::optional<CurrentAssignment> next = reconcile(before, member, report, scope.image);
+  if (!next) return false;
+  const bool has_other_partitions = next->assigned != member.current.assigned;
+  if (next->state == MemberState::unrevoked_partitions && !member.uses_classic_protocol()) {
+    restart_timeout(scope, member_id, Timeout::revocation, DurationMs{member.subscription.rebalance_timeout_ms});
+  } else {
+    stop_timeout(scope, member_id, Timeout::revocation);
+  }
+  scope.operation.write(store_, Record{scope.group_id, CurrentChange{member_id, std::move(next)}});
+  return has_other_partitions;
+}
+
+void GroupUpdater::remove_members(const Scope& scope, const std::set<std::string>& member_ids) {
+  if (member_ids.empty()) return;
+  if (const Group& before = group(scope.group_id); should_downgrade(before, member_ids, environment_.config)) {
+    return downgrade(scope, member_ids, before.epoch(), /*keeps_targets=*/false);
+  }
+  for (const std::string& id : member_ids) {
+    stop_timeouts(scope, id);
+    write(scope, decide_member_removal(id));
+  }
+  write(scope, decide_regex_cleanup(group(scope.group_id)));
+  update_group_epoch(scope, EpochBump::always);
+}
+
+void GroupUpdater::downgrade(const Scope& scope, const std::set<std::string>& leaving, std::int32_t generation,
+                             bool keeps_targets) {
+  const Group& before = group(scope.group_id);
+  ClassicGroup classic =
+      to_classic_group(scope.group_id, before, leaving, generation, scope.image, environment_.clock.now());
+  scope.operation.cancel_timers(scope.group_id);
+  scope.operation.write_all(store_, tombstones(scope.group_id, before));
+  classic_.install_group(std::move(classic), keeps_targets ? Rebalance::no : Rebalance::yes, scope.operation);
+  environment_.logger.info("group {} was downgraded to a classic group: all its members use the classic protocol",
+                           scope.group_id);
+}
+
+void GroupUpdater::restart_timeout(const Scope& scope, const std::string& member_id, Timeout kind,
+                                   DurationMs duration) {
+  const coordinator::TimerName name = timer_of(scope, member_id, kind);
+  const MonotonicNs deadline = environment_.clock.monotonic() + to_ns(duration);
+  if (scope.operation.move_timer(name, deadline)) return;
+  scope.operation.set_timer(name, deadline,
+                            [this, group_id = scope.group_id, member_id, kind](coordinator::Operation& operation) {
+                              const auto image = environment_.image();
+                              on_timeout({group_id, *image, operation}, member_id, kind);
+                            });
+}
+
+void GroupUpdater::start_timeout_if_stopped(const Scope& scope, const std::string& member_id, Timeout kind,
+                                            DurationMs duration) {
+  if (!scope.operation.timer_deadline(timer_of(scope, member_id, kind))) {
+    restart_timeout(scope, member_id, kind, duration);
+  }
+}
+
+void GroupUpdater::stop_timeout(const Scope& scope, const std::string& member_id, Timeout kind) {
+  scope.operation.cancel_timer(timer_of(scope, member_id, kind));
+}
+
+void GroupUpdater::start_missing_timeouts(const Scope& scope) {
+  const auto settings = configs::consumer_group_settings(environment_.config, scope.image, scope.group_id);
+  for (const auto& [id, member] : group(scope.group_id).members()) {
+    start_timeout_if_stopped(scope, id, Timeout::session, settings.session_timeout_ms);
+    if (must_confirm_revocation(member)) {
+      start_timeout_if_stopped(scope, id, Timeout::revocation, DurationMs{member.subscription.rebalance_timeout_ms});
+    }
+  }
+}
+
+void GroupUpdater::stop_timeouts(const Scope& scope, const std::string& member_id) {
+  for (const Timeout kind : {Timeout::session, Timeout::revocation, Timeout::classic_join, Timeout::classic_sync}) {
+    stop_timeout(scope, member_id, kind);
+  }
+}
+
+void GroupUpdater::on_timeout(const Scope& scope, const std::string& member_id, Timeout kind) {
+  // A rollback leaves timers running, so the member or its reason to hurry may be gone.
+  const Member* member = group(scope.group_id).find_member(member_id);
+  if (member == nullptr || (kind == Timeout::revocation && !must_confirm_revocation(*member))) return;
+  environment_.logger.info("group {}: member {} {} and is removed", scope.group_id, member_id, failure_of(kind));
+  remove_members(scope, {member_id});
+}
+
+}  // namespace cordwood::broker::groups::consumer

@@ -1,0 +1,53 @@
+// Keeps the resolved regular expressions of one shard's consumer groups up to date.
+//
+// As in Kafka, a heartbeat starts a refresh of all the group's expressions, with the permissions of its sender, if one
+// is unresolved, a topic was created, or group.consumer.regex.refresh.interval.ms has passed. The result is written
+// later, and raises the group epoch if it differs.
+// Thread safety: none; the shard's lock guards it. It must live as long as its shard is loaded.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/types.h"
+#include "base/uuid.h"
+#include "broker/groups/consumer/environment.h"
+#include "broker/groups/consumer/group_updater.h"
+#include "broker/groups/consumer/regex_resolver.h"
+#include "broker/metadata/image.h"
+
+namespace cordwood::broker::groups::consumer {
+
+class RegexRefresher {
+ public:
+  // The shortest time between two refreshes of a group.
+  static constexpr DurationMs kMinInterval{10'000};
+
+  RegexRefresher(GroupUpdater& updater, const Environment& environment)
+      : updater_(updater), environment_(environment) {}
+
+  void refresh_if_due(const std::string& group_id, const std::shared_ptr<const metadata::Image>& image,
+                      const TopicFilter& may_describe, coordinator::Operation& operation);
+
+ private:
+  void notice_new_topics(const metadata::Image& image);
+  bool is_due(const Group& group, TimestampMs now) const;
+  // `stamp` has the version and the timestamp for the results.
+  void store_results(const Scope& scope, std::vector<RegexMatches> results, const RegexResolution& stamp);
+
+  GroupUpdater& updater_;
+  const Environment& environment_;
+  std::set<std::string> refreshing_;  // group ids
+
+  // The last image that a group with an expression has seen, and its sorted topic ids.
+  std::optional<Offset> seen_offset_;
+  std::vector<Uuid> seen_topics_;
+  // A resolution with a lower version may lack a topic.
+  std::int64_t version_with_new_topics_ = 0;
+};
+
+}  // namespace cordwood::broker::groups::consumer
