@@ -26,7 +26,7 @@ void Shard::start_loading() {
     loader_ = Job::requested;
   }
   if (log_->is_empty()) return load();
-  environment_.io_pool.post(this, [self = shared_from_this()] { self->load(); });
+  environment_.io_pool.post(environment_.load_lane, [self = shared_from_this()] { self->load(); });
 }
 
 void Shard::finish_loading() {

@@ -36,6 +36,8 @@ struct ShardEnvironment {
   Logger& logger;
   Executor& timers;
   IoPool& io_pool;
+  // Shards with the same lane replay one after the other, so that an election does not occupy the whole pool.
+  IoPool::Lane load_lane = nullptr;
 };
 
 struct ShardOptions {

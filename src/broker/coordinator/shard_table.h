@@ -3,6 +3,7 @@
 // Thread safety: safe for all threads.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -81,6 +82,7 @@ class ShardTable {
   Broker& broker_;
   const RuntimeOptions options_;
   const MakeMachine make_machine_;
+  const std::array<char, 2> load_lanes_{};  // only their addresses are used
 
   Mutex follow_mu_;               // held by follow(); taken before mu_ and the shards' locks
   mutable std::shared_mutex mu_;  // guards the fields below

@@ -213,10 +213,10 @@ std::size_t Coordinator::expire() {
 }
 
 void Coordinator::join(const protocol::JoinGroupRequest& request, const Caller& caller, JoinDone done) {
-  if (request.group_id.empty()) return done(join_error(ErrorCode::INVALID_GROUP_ID));
+  if (request.group_id.empty()) return done(join_error(ErrorCode::INVALID_GROUP_ID, request.member_id));
   if (request.session_timeout_ms < broker_.config().group_min_session_timeout_ms.value ||
       request.session_timeout_ms > broker_.config().group_max_session_timeout_ms.value) {
-    return done(join_error(ErrorCode::INVALID_SESSION_TIMEOUT));
+    return done(join_error(ErrorCode::INVALID_SESSION_TIMEOUT, request.member_id));
   }
   const ErrorCode error = shards_->run(request.group_id, [&](GroupShard& groups, ShardOperation& operation) {
     groups.join(request, caller, std::exchange(done, nullptr), operation);

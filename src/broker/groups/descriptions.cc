@@ -84,9 +84,9 @@ void describe_group(const GroupStore& store, std::int16_t version, protocol::Des
     described.group_instance_id = member.instance_id;
     described.client_id = member.client_id;
     described.client_host = member.client_host;
+    described.member_assignment = member.assignment;
     if (!is_stable) continue;
     if (const ByteVector* metadata = member.metadata_of(entry.protocol_data)) described.member_metadata = *metadata;
-    described.member_assignment = member.assignment;
   }
 }
 

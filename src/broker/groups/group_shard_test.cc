@@ -410,6 +410,19 @@ TEST_F(ShardTest, MembersThatComeAndGoLeaveNoTimers) {
   }
 }
 
+TEST_F(ShardTest, MembersThatLeaveTogetherCauseOneGeneration) {
+  join("a");
+  join("b");
+  advance({0});
+  join("a");  // It waits in a new join phase, which would end if only "b" left.
+  const std::int32_t generation = joined.generation_id;
+  protocol::LeaveGroupRequest leave{.group_id = "g"};
+  for (const char* instance : {"b", "a"}) leave.members.emplace_back().group_instance_id = instance;
+  run("g", [&](GroupShard& groups, Operation& operation) { groups.classic.leave(leave, {.version = 4}, operation); });
+  EXPECT_EQ(responses.back(), "join UNKNOWN_MEMBER_ID");
+  EXPECT_EQ(read([](const GroupStore& store) { return store.find("g")->generation(); }), generation + 1);
+}
+
 TEST_F(ShardTest, AGroupWhoseConversionIsUndoneGetsItsSessionsBack) {
   join_first_member();
   sync("A");

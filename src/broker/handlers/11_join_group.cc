@@ -16,7 +16,7 @@ void handle_join_group(Broker& broker, Exchange exchange) {
     protocol::JoinGroupResponse response;
     response.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
     response.generation_id = -1;
-    response.protocol_name = "";
+    if (exchange.version() < 7) response.protocol_name = "";
     return exchange.answer(response);
   }
   const groups::Caller caller{exchange.version(), exchange.client_id(), exchange.peer().remote_host};
@@ -24,6 +24,7 @@ void handle_join_group(Broker& broker, Exchange exchange) {
   broker.groups().join(request, caller, [&broker, waiting](protocol::JoinGroupResponse response) {
     // Null protocol names came with version 7.
     if (waiting->version() < 7 && !response.protocol_name) response.protocol_name = "";
+    if (waiting->version() >= 7 && response.protocol_name == "") response.protocol_name.reset();
     respond_within_limit(broker, *waiting, response);
   });
 }

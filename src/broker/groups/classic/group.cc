@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/text/java_order.h"
 #include "protocol/consumer/codec.h"
 
 namespace cordwood::broker::groups {
@@ -111,8 +112,11 @@ std::string Group::select_protocol() const {
       }
     }
   }
-  auto best = std::ranges::max_element(votes, {}, [](const auto& v) { return v.second; });
-  return best == votes.end() ? std::string() : best->first;
+  // Kafka breaks a tie by the order of a HashMap.
+  std::vector<std::pair<std::string, int>> ordered(votes.begin(), votes.end());
+  order_as_java(ordered, [](const auto& v) { return java_hash_code(v.first); });
+  auto best = std::ranges::max_element(ordered, {}, [](const auto& v) { return v.second; });
+  return best == ordered.end() ? std::string() : best->first;
 }
 
 std::optional<std::set<std::string>> Group::subscribed_topics() const {

@@ -32,19 +32,6 @@ void update_from_join(Member& member, const JoinGroupRequest& request) {
                                                                : request.rebalance_timeout_ms};
 }
 
-void update_client(Member& member, const Caller& caller) {
-  member.client_id = caller.client_id;
-  member.client_host = "/" + caller.client_host;
-}
-
-// Returns whether the group's assignment still holds for a static member that offered `before` and has come back.
-bool keeps_assignment(const Group& group, const Member& member, const std::vector<MemberProtocol>& before) {
-  const std::string chosen = group.protocol().value_or("");
-  const auto old = std::ranges::find(before.rbegin(), before.rend(), chosen, &MemberProtocol::name);
-  const ByteVector* metadata = member.metadata_of(chosen);
-  return group.select_protocol() == chosen && old != before.rend() && metadata != nullptr && old->metadata == *metadata;
-}
-
 ErrorCode check_generation(const Group* group, const std::string& member_id,
                            const std::optional<std::string>& instance_id, std::int32_t generation) {
   if (group == nullptr) return ErrorCode::UNKNOWN_MEMBER_ID;
@@ -81,22 +68,23 @@ void ClassicMembership::join(const JoinGroupRequest& request, const Caller& call
   const std::string& id = request.group_id;
   if (store_.preserved().unserved_type(id) == UnservedType::share) {
     // Kafka responds the same way. It would replace the share group if it replayed a classic group of this id.
-    return reject(ErrorCode::INCONSISTENT_GROUP_PROTOCOL, request.member_id);
+    return reject(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
   }
   const consumer::Group* consumer_group = store_.consumer_groups().find(id);
   if (consumer_group != nullptr && !consumer_group->is_empty()) return reject(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
   if (store_.find(id) == nullptr) {
     if (!request.member_id.empty()) return reject(ErrorCode::UNKNOWN_MEMBER_ID, request.member_id);
-    if (request.protocol_type.empty() || request.protocols.empty()) {
-      return reject(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
-    }
     create_group(id, operation);
   }
   Group& group = *store_.find(id);
-  if (!group.supports(request.protocol_type, offered_protocols(request))) {
-    return reject(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
+  if (is_full(group, request.member_id)) {
+    // Newer members have taken its place.
+    Rebalancer::drop_member(group, request.member_id, operation);
+    return reject(ErrorCode::GROUP_MAX_SIZE_REACHED);
   }
-  if (is_full(group, request.member_id)) return reject(ErrorCode::GROUP_MAX_SIZE_REACHED);
+  if (!group.supports(request.protocol_type, offered_protocols(request))) {
+    return reject(ErrorCode::INCONSISTENT_GROUP_PROTOCOL, request.member_id);
+  }
   if (request.member_id.empty()) return join_new_member(group, request, caller, std::move(done), operation);
   join_known_member(group, request, caller, std::move(done), operation);
 }
@@ -145,12 +133,12 @@ void ClassicMembership::join_new_member(Group& group, const JoinGroupRequest& re
 void ClassicMembership::join_known_member(Group& group, const JoinGroupRequest& request, const Caller& caller,
                                           JoinDone done, Operation& operation) {
   const std::string& member_id = request.member_id;
-  const bool is_pending = group.pending_members().contains(member_id);
-  if (is_pending && !request.group_instance_id) {
+  if (group.pending_members().contains(member_id)) {
+    // Only dynamic members are ever pending. Kafka has no better error for one that has gained an instance id.
+    if (request.group_instance_id) return respond_to_join(std::move(done), join_error(ErrorCode::UNKNOWN_SERVER_ERROR), operation);
     return add_member(group, member_id, request, caller, std::move(done), operation);
   }
-  const ErrorCode error =
-      is_pending ? ErrorCode::UNKNOWN_MEMBER_ID : group.validate_member(member_id, request.group_instance_id);
+  const ErrorCode error = group.validate_member(member_id, request.group_instance_id);
   if (error != ErrorCode::NONE) return respond_to_join(std::move(done), join_error(error, member_id), operation);
 
   // An unchanged member has probably lost its response and gets it again. Only the leader of a stable group can ask
@@ -176,7 +164,8 @@ void ClassicMembership::add_member(Group& group, std::string member_id, const Jo
   Member member;
   member.id = std::move(member_id);
   member.instance_id = request.group_instance_id;
-  update_client(member, caller);
+  member.client_id = caller.client_id;
+  member.client_host = "/" + caller.client_host;
   update_from_join(member, request);
   member.awaiting_join = std::move(done);
   rebalancer_.add_member(group, std::move(member), request.protocol_type, operation);
@@ -193,13 +182,13 @@ void ClassicMembership::replace_static_member(Group& group, const JoinGroupReque
                   operation);
   respond_to_sync(std::exchange(replaced.awaiting_sync, nullptr), sync_error(ErrorCode::FENCED_INSTANCE_ID), operation);
   std::vector<MemberProtocol> old_protocols = replaced.protocols;
-  update_client(replaced, caller);
   update_from_join(replaced, request);
   Member& member = group.replace_static(instance_id, new_id);
   Rebalancer::end_session(group, old_id, operation);
   rebalancer_.restart_session(group, member, operation);
 
-  if (group.state() != GroupState::stable || !keeps_assignment(group, member, old_protocols)) {
+  // As in Kafka, a changed subscription alone causes no rebalance, and the member keeps its first client id and host.
+  if (group.state() != GroupState::stable || group.select_protocol() != group.protocol()) {
     member.awaiting_join = std::move(done);
     return rebalancer_.member_rejoined(group, operation);
   }
@@ -257,20 +246,23 @@ ErrorCode ClassicMembership::heartbeat(const protocol::HeartbeatRequest& request
 protocol::LeaveGroupResponse ClassicMembership::leave(const protocol::LeaveGroupRequest& request, const Caller& caller,
                                                       Operation& operation) {
   Group* group = store_.find(request.group_id);
+  bool has_anybody_left = false;
   const auto remove = [&](const protocol::LeaveGroupRequest::Member& leaving) {
-    return group == nullptr ? ErrorCode::UNKNOWN_MEMBER_ID : leave_member(*group, leaving, operation);
+    const ErrorCode error = group == nullptr ? ErrorCode::UNKNOWN_MEMBER_ID : leave_member(*group, leaving, operation);
+    has_anybody_left |= error == ErrorCode::NONE;
+    return error;
   };
   protocol::LeaveGroupResponse response;
   if (caller.version < 3) {
     response.error_code = remove({.member_id = request.member_id});
-    return response;
+  } else {
+    for (const auto& leaving : request.members) {
+      response.members.push_back(
+          {.member_id = leaving.member_id, .group_instance_id = leaving.group_instance_id, .error_code = remove(leaving)});
+    }
   }
-  for (const auto& leaving : request.members) {
-    auto& result = response.members.emplace_back();
-    result.member_id = leaving.member_id;
-    result.group_instance_id = leaving.group_instance_id;
-    result.error_code = remove(leaving);
-  }
+  // All members of the request leave in one generation. As in Kafka, a pending member causes a rebalance too.
+  if (has_anybody_left) rebalancer_.members_left(*group, operation);
   return response;
 }
 
@@ -282,13 +274,11 @@ ErrorCode ClassicMembership::leave_member(Group& group, const protocol::LeaveGro
     const std::string* known = group.static_member(*leaving.group_instance_id);
     if (known == nullptr) return ErrorCode::UNKNOWN_MEMBER_ID;
     id = *known;
-  } else if (rebalancer_.remove_pending_member(group, id, operation)) {
-    return ErrorCode::NONE;
-  } else if (const ErrorCode error = group.validate_member(id, leaving.group_instance_id); error != ErrorCode::NONE) {
-    return error;
+  } else if (!group.pending_members().contains(id)) {
+    if (const ErrorCode error = group.validate_member(id, leaving.group_instance_id); error != ErrorCode::NONE) return error;
   }
   logger_.info("group {}: member {} leaves{}", group.id(), id, leaving.reason ? ": " + *leaving.reason : "");
-  rebalancer_.remove_member(group, id, operation);
+  Rebalancer::drop_member(group, id, operation);
   return ErrorCode::NONE;
 }
 

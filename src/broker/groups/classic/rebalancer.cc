@@ -33,15 +33,11 @@ void Rebalancer::add_pending_member(Group& group, const std::string& member_id, 
   group.pending_members().insert(member_id);
   operation.set_timer(pending_member_timer(group, member_id), clock_.monotonic() + to_ns(timeout),
                       [this, id = group.id(), member_id](Operation& later) {
-                        if (Group* found = store_.find(id)) remove_pending_member(*found, member_id, later);
+                        Group* found = store_.find(id);
+                        if (found != nullptr && found->pending_members().erase(member_id) > 0) {
+                          complete_join_if_ready(*found, later);
+                        }
                       });
-}
-
-bool Rebalancer::remove_pending_member(Group& group, const std::string& member_id, Operation& operation) {
-  if (group.pending_members().erase(member_id) == 0) return false;
-  operation.cancel_timer(pending_member_timer(group, member_id));
-  complete_join_if_ready(group, operation);
-  return true;
 }
 
 void Rebalancer::add_member(Group& group, Member member, const std::string& protocol_type, Operation& operation) {
@@ -61,9 +57,7 @@ void Rebalancer::member_rejoined(Group& group, Operation& operation) {
   }
 }
 
-void Rebalancer::remove_member(Group& group, const std::string& member_id, Operation& operation) {
-  fail_waiting_member(*group.find(member_id), ErrorCode::UNKNOWN_MEMBER_ID, operation);
-  drop_member(group, member_id, operation);
+void Rebalancer::members_left(Group& group, Operation& operation) {
   if (group.state() == GroupState::stable || group.state() == GroupState::completing_rebalance) {
     prepare_rebalance(group, operation);
   } else {
@@ -72,6 +66,10 @@ void Rebalancer::remove_member(Group& group, const std::string& member_id, Opera
 }
 
 void Rebalancer::drop_member(Group& group, const std::string& member_id, Operation& operation) {
+  if (group.pending_members().erase(member_id) > 0) operation.cancel_timer(pending_member_timer(group, member_id));
+  Member* member = group.find(member_id);
+  if (member == nullptr) return;
+  fail_waiting_member(*member, ErrorCode::UNKNOWN_MEMBER_ID, operation);
   end_session(group, member_id, operation);
   group.remove(member_id);
 }
@@ -249,7 +247,8 @@ void Rebalancer::expire_session(const std::string& group_id, const std::string& 
   }
   logger_.info("group {}: member {} sent no heartbeat for {} ms and is removed", group_id, member_id,
                member->session_timeout);
-  remove_member(*group, member_id, operation);
+  drop_member(*group, member_id, operation);
+  members_left(*group, operation);
 }
 
 void Rebalancer::start_phase(Group& group, Operation& operation) {

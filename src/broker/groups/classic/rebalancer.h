@@ -32,15 +32,16 @@ class Rebalancer {
 
   // Remembers an id that was returned with MEMBER_ID_REQUIRED. It is forgotten unless it joins within `timeout`.
   void add_pending_member(Group& group, const std::string& member_id, DurationMs timeout, Operation& operation);
-  // Returns false if the id is not pending.
-  bool remove_pending_member(Group& group, const std::string& member_id, Operation& operation);
 
   // Adds a member that is waiting for its JoinGroup response, and rebalances.
   void add_member(Group& group, Member member, const std::string& protocol_type, Operation& operation);
   // Starts a rebalance, or ends the join phase if the member that has just rejoined was the last one missing.
   void member_rejoined(Group& group, Operation& operation);
-  // `member_id` must name a member and must not refer into it.
-  void remove_member(Group& group, const std::string& member_id, Operation& operation);
+  // Removes a member or a pending member, if there is one with this id. Its waiting requests get UNKNOWN_MEMBER_ID.
+  // `member_id` must not refer into the member.
+  static void drop_member(Group& group, const std::string& member_id, Operation& operation);
+  // Starts a rebalance after drop_member(), or ends the join phase if nobody else is missing.
+  void members_left(Group& group, Operation& operation);
 
   // Writes the leader's assignment for a group in CompletingRebalance. The group becomes Stable once the write is
   // done, or rebalances if it fails. Only the first call in a generation counts.
@@ -56,7 +57,6 @@ class Rebalancer {
   void prepare_rebalance(Group& group, Operation& operation);
 
  private:
-  static void drop_member(Group& group, const std::string& member_id, Operation& operation);
   void wait_for_more_members(Group& group, DurationMs delay, DurationMs remaining, Operation& operation);
   void complete_join_if_ready(Group& group, Operation& operation);
   void complete_join(Group& group, Operation& operation);
