@@ -132,6 +132,15 @@ std::optional<std::set<std::string>> Group::subscribed_topics() const {
   return topics;
 }
 
+bool Group::uses_topic(const std::string& topic) const {
+  return generation_topics_ ? generation_topics_->contains(topic) : protocol_type_ == "consumer";
+}
+
+void Group::note_subscriptions() {
+  const bool is_empty_consumer_group = members_.empty() && protocol_type_ == "consumer";
+  generation_topics_ = is_empty_consumer_group ? std::set<std::string>() : subscribed_topics();
+}
+
 void Group::next_generation(TimestampMs now) {
   generation_ = generation_ == INT32_MAX ? 0 : generation_ + 1;
   if (members_.empty()) {
@@ -141,6 +150,7 @@ void Group::next_generation(TimestampMs now) {
     protocol_ = select_protocol();
     set_state(GroupState::completing_rebalance, now);
   }
+  note_subscriptions();
 }
 
 bool Group::elect_joined_leader() {
@@ -228,6 +238,7 @@ Group Group::from_record(const std::string& id, const GroupMetadataValue& value,
     if (member.instance_id) group.static_members_[*member.instance_id] = member.id;
     group.members_[member.id] = std::move(member);
   }
+  group.note_subscriptions();
   return group;
 }
 

@@ -103,6 +103,11 @@ class Group {
   std::string select_protocol() const;
   // Topics of all subscriptions, when the protocol type is "consumer" and they can be read; else nothing.
   std::optional<std::set<std::string>> subscribed_topics() const;
+  // Whether the offsets of a topic are in use. As in Kafka, this goes by the subscriptions at the start of the generation,
+  // and consumers whose subscriptions are unknown use every topic.
+  bool uses_topic(const std::string& topic) const;
+  // Notes the subscriptions for uses_topic(). next_generation() and from_record() call it.
+  void note_subscriptions();
 
   // --- generations ---
   // generation + 1; with members CompletingRebalance and a chosen protocol, without Empty.
@@ -141,6 +146,7 @@ class Group {
   std::map<std::string, std::string> static_members_;  // instance id -> member id
   std::set<std::string> pending_members_;              // ids handed out with MEMBER_ID_REQUIRED
   std::map<TopicPartition, CommittedOffset> offsets_;
+  std::optional<std::set<std::string>> generation_topics_;
 };
 
 }  // namespace cordwood::broker::groups

@@ -56,6 +56,19 @@ TEST(Group, EachMemberVotesForItsFirstCommonProtocol) {
   EXPECT_EQ(group.select_protocol(), "sticky") << "the only one that all support";
 }
 
+TEST(Group, UsesTheTopicsThatItsGenerationBeganWith) {
+  Group group("g");
+  group.add(member("a", {"range"}), "consumer");
+  EXPECT_TRUE(group.uses_topic("t")) << "no generation has begun";
+  group.find("a")->protocols.front().metadata = to_vector(as_bytes(std::string_view("\0\0\0\0\0\1\0\1t\xff\xff\xff\xff", 13)));
+  group.next_generation({0});
+  group.remove("a");
+  EXPECT_TRUE(group.uses_topic("t"));
+  EXPECT_FALSE(group.uses_topic("other"));
+  group.next_generation({0});
+  EXPECT_FALSE(group.uses_topic("t"));
+}
+
 TEST(Group, SupportsOnlyWhatIsCommonOnceItHasMembers) {
   Group group("g");
   EXPECT_TRUE(group.supports("anything", {{"p", {}}}));

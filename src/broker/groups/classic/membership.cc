@@ -311,6 +311,7 @@ void ClassicMembership::install_group(Group group, Rebalance rebalance, Operatio
   Group& installed = *store_.find(group.id());
   installed = std::move(group);
   installed.has_record = true;
+  installed.note_subscriptions();
   rebalancer_.start_missing_timers(installed, operation);
   if (rebalance == Rebalance::yes) rebalancer_.prepare_rebalance(installed, operation);
 }

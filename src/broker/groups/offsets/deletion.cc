@@ -22,12 +22,6 @@ ErrorCode check_offset_deletion(const GroupStore& store, const std::string& id) 
   return ErrorCode::NONE;
 }
 
-// Returns the topics that members subscribe to, or nothing if the group is empty or they cannot be determined.
-std::optional<std::set<std::string>> topics_in_use(const Group& group) {
-  if (group.state() == GroupState::empty) return std::nullopt;
-  return group.subscribed_topics();
-}
-
 bool has_members(const GroupStore& store, const std::string& id) {
   const Group* classic = store.find(id);
   return classic != nullptr ? classic->state() != GroupState::empty : !store.consumer_groups().find(id)->is_empty();
@@ -66,14 +60,13 @@ OffsetDeletion decide_offset_deletion(const GroupStore& store, const protocol::O
   deletion.response.error_code = check_offset_deletion(store, id);
   if (deletion.response.error_code != ErrorCode::NONE) return deletion;
   const consumer::Group* consumer_group = store.consumer_groups().find(id);
-  const auto classic_topics = consumer_group == nullptr ? topics_in_use(*store.find(id)) : std::nullopt;
   for (const auto& topic : request.topics) {
     auto& topic_result = deletion.response.topics.emplace_back();
     topic_result.name = topic.name;
     const auto known = image.topic(topic.name);
     const bool is_authorized = is_allowed(may_use_topic, topic.name);
     const bool is_subscribed = consumer_group != nullptr ? consumer_group->is_subscribed_to(topic.name)
-                                                         : classic_topics && classic_topics->contains(topic.name);
+                                                         : store.find(id)->uses_topic(topic.name);
     for (const auto& partition : topic.partitions) {
       auto& result = topic_result.partitions.emplace_back();
       result.partition_index = partition.partition_index;
@@ -129,13 +122,15 @@ std::vector<StoreRecord> decide_expiry(const GroupStore& store, TimestampMs now,
   for (const auto& entry : store.groups()) {
     const Group& group = entry.second;
     const bool is_empty = group.state() == GroupState::empty;
-    const auto subscribed = topics_in_use(group);
+    const bool has_stable_consumers = group.state() == GroupState::stable && group.protocol_type() == "consumer";
+    if (!is_empty && !has_stable_consumers) continue;
     const auto is_expired = [&](const std::string& topic, const CommittedOffset& offset) {
+      if (group.uses_topic(topic)) return false;
       if (offset.expires_at) return *offset.expires_at <= now;
       if (is_empty && !group.protocol_type().empty()) {
         return now - std::max(group.state_since(), offset.committed_at) >= retention;
       }
-      return (is_empty || (subscribed && !subscribed->contains(topic))) && now - offset.committed_at >= retention;
+      return now - offset.committed_at >= retention;
     };
     if (expire_group_offsets(store, group.id(), is_expired, records) && is_empty && group.pending_members().empty()) {
       add_group_tombstones(store, group.id(), records);

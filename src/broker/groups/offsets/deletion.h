@@ -36,11 +36,10 @@ std::vector<StoreRecord> decide_topic_deletion(const GroupStore& store, const st
                                                const metadata::Image& image);
 
 // Returns the tombstones for expired offsets, and for the groups that are left without members and offsets.
-// An offset that was committed with a retention time expires then. For the others, `retention` counts:
+// The offsets of subscribed topics never expire. Nor do those of a classic group that is rebalancing, or whose members
+// are not consumers. An offset that was committed with a retention time expires then. For the others, `retention` counts:
 //  - in a classic group that has lost all its members, from that moment or from the commit, whichever is later;
-//  - in a classic group that never had members, from the commit;
-//  - in a consumer group, or a classic group with members, from the commit, but only for topics that no member
-//    subscribes to.
+//  - in all other groups, from the commit.
 // An offset stays while a transaction holds one for the same partition, and so does its group.
 std::vector<StoreRecord> decide_expiry(const GroupStore& store, TimestampMs now, DurationMs retention);
 
