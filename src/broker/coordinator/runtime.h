@@ -27,7 +27,7 @@
 
 namespace cordwood::broker::coordinator {
 
-// `Machine` derives from StateMachine. ShardTable has the methods that do not depend on its type, such as follow(),
+// `Machine` derives from StateMachine. ShardTable has the methods that do not depend on its type, such as start(), follow(),
 // stop() and is_loading().
 template <class Machine>
 class CoordinatorRuntime : public ShardTable {

@@ -18,13 +18,22 @@ Shard::Shard(std::unique_ptr<ShardLog> log, const ShardEnvironment& environment,
              MakeMachine make_machine)
     : log_(std::move(log)), environment_(environment), options_(options), make_machine_(std::move(make_machine)) {}
 
+// Returns false if the shard needs no replay, or one is under way.
+bool Shard::request_load() {
+  MutexLock lock(mu_);
+  if (status_ == Status::unloaded || machine_ != nullptr || loader_ != Job::idle) return false;
+  status_ = Status::loading;
+  loader_ = Job::requested;
+  return true;
+}
+
+void Shard::load_now() {
+  request_load();
+  finish_loading();
+}
+
 void Shard::start_loading() {
-  {
-    MutexLock lock(mu_);
-    if (status_ == Status::unloaded || machine_ != nullptr || loader_ != Job::idle) return;
-    status_ = Status::loading;
-    loader_ = Job::requested;
-  }
+  if (!request_load()) return;
   if (log_->is_empty()) return load();
   environment_.io_pool.post(environment_.load_lane, [self = shared_from_this()] { self->load(); });
 }

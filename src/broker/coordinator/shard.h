@@ -66,6 +66,8 @@ class Shard : public std::enable_shared_from_this<Shard> {
   // active when the high watermark has passed the replayed records. Call it once, and again after a failure, which the
   // log has reported by then.
   void start_loading();
+  // Like start_loading(), but replays the log in this thread, which waits for the disk.
+  void load_now();
   // Replays the log in this thread unless another thread is doing so, and returns when the replay has ended.
   void finish_loading();
   // Stops the shard for good. Everything that waits gets NOT_COORDINATOR. It waits for an append that is under way.
@@ -127,6 +129,7 @@ class Shard : public std::enable_shared_from_this<Shard> {
   bool run_follow_ups(AfterUnlock& after) REQUIRES(mu_);
   void finish(AfterUnlock& after) EXCLUDES(mu_);
 
+  bool request_load() EXCLUDES(mu_);
   void load() EXCLUDES(mu_);
   void activate_if_committed(AfterUnlock& after) REQUIRES(mu_);
   bool start_watching() REQUIRES(mu_);

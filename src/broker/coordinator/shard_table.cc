@@ -27,12 +27,20 @@ ShardTable::~ShardTable() {
 }
 
 void ShardTable::follow(const metadata::Image& image) {
+  for (const std::shared_ptr<Shard>& shard : update(image)) shard->start_loading();
+}
+
+void ShardTable::start(const metadata::Image& image) {
+  for (const std::shared_ptr<Shard>& shard : update(image)) shard->load_now();
+}
+
+std::vector<std::shared_ptr<Shard>> ShardTable::update(const metadata::Image& image) {
   MutexLock following(follow_mu_);
   const auto topic = image.topic(options_.topic);
   Entries resigned;
   {
     std::shared_lock lock(mu_);
-    if (is_stopped_) return;
+    if (is_stopped_) return {};
     resigned = entries_;
   }
   Entries led;
@@ -53,7 +61,7 @@ void ShardTable::follow(const metadata::Image& image) {
   }
   {
     std::unique_lock lock(mu_);
-    if (is_stopped_) return;
+    if (is_stopped_) return {};
     entries_ = led;
     if (!topic) {
       partition_count_ = 0;
@@ -62,9 +70,11 @@ void ShardTable::follow(const metadata::Image& image) {
     }
   }
   for (const auto& [id, entry] : resigned) entry.shard->unload();
+  std::vector<std::shared_ptr<Shard>> inactive;
   for (const auto& [id, entry] : led) {
-    if (entry.shard->status() != Shard::Status::active) entry.shard->start_loading();
+    if (entry.shard->status() != Shard::Status::active) inactive.push_back(entry.shard);
   }
+  return inactive;
 }
 
 ShardTable::Entry ShardTable::make_entry(std::shared_ptr<Partition> partition, LeaderEpoch epoch) const {
@@ -77,10 +87,7 @@ ShardTable::Entry ShardTable::make_entry(std::shared_ptr<Partition> partition, L
 }
 
 void ShardTable::finish_loading() {
-  // The pool works from the first shard on, so starting with the last one keeps this thread busy.
-  std::vector<std::shared_ptr<Shard>> shards = all_shards();
-  std::ranges::reverse(shards);
-  for (const std::shared_ptr<Shard>& shard : shards) shard->finish_loading();
+  for (const std::shared_ptr<Shard>& shard : all_shards()) shard->finish_loading();
 }
 
 void ShardTable::stop() {

@@ -48,7 +48,9 @@ class ShardTable {
   // `image`, and when a log of the topic has finished recovering. It waits for the disk only if a shard that it unloads
   // is in the middle of an append.
   void follow(const metadata::Image& image);
-  // Finishes the replays that follow() has started, and helps with them. It waits for the disk; a start calls it.
+  // Like follow(), but replays the logs in this thread, so a start needs no threads of the pool. It waits for the disk.
+  void start(const metadata::Image& image);
+  // Finishes the replays that follow() has started, and helps with them. It waits for the disk.
   void finish_loading();
   // Stops all shards (Shard::stop) and loads no further ones. It waits for the disk.
   void stop();
@@ -76,6 +78,8 @@ class ShardTable {
   };
   using Entries = std::map<PartitionId, Entry>;
 
+  // Replaces the shards whose leadership has changed, and returns those that have yet to load.
+  std::vector<std::shared_ptr<Shard>> update(const metadata::Image& image);
   Entry make_entry(std::shared_ptr<Partition> partition, LeaderEpoch epoch) const;
   Shard::Status status_of(PartitionId partition) const;
 
@@ -84,7 +88,7 @@ class ShardTable {
   const MakeMachine make_machine_;
   const std::array<char, 2> load_lanes_{};  // only their addresses are used
 
-  Mutex follow_mu_;               // held by follow(); taken before mu_ and the shards' locks
+  Mutex follow_mu_;               // held by update(); taken before mu_ and the shards' locks
   mutable std::shared_mutex mu_;  // guards the fields below
   Entries entries_;
   // The size of the topic when it was first seen, or 0 if it does not exist. As in Kafka, partitions that are added

@@ -167,8 +167,7 @@ Coordinator::~Coordinator() {
 }
 
 Result<void> Coordinator::start() {
-  shards_->follow(*broker_.image());
-  shards_->finish_loading();
+  shards_->start(*broker_.image());
   environment_->has_started = true;
   UnservedGroups unserved;
   shards_->read_all([&](const GroupShard& groups) { unserved.merge(groups.store.preserved().all()); });
