@@ -27,8 +27,8 @@
 
 namespace cordwood::broker::coordinator {
 
-// `Machine` derives from StateMachine. ShardTable has the methods that do not depend on its type, such as start(), follow(),
-// stop() and is_loading().
+// `Machine` derives from StateMachine. ShardTable has the methods that do not depend on its type, such as start(),
+// follow(), stop() and is_loading().
 template <class Machine>
 class CoordinatorRuntime : public ShardTable {
  public:

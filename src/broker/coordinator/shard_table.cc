@@ -79,7 +79,8 @@ std::vector<std::shared_ptr<Shard>> ShardTable::update(const metadata::Image& im
 
 ShardTable::Entry ShardTable::make_entry(std::shared_ptr<Partition> partition, LeaderEpoch epoch) const {
   const std::size_t lane = static_cast<std::size_t>(partition->name().partition.value) % load_lanes_.size();
-  const ShardEnvironment environment{broker_.clock(), broker_.logger(), broker_.timers(), broker_.io_pool(), &load_lanes_[lane]};
+  const ShardEnvironment environment{broker_.clock(), broker_.logger(), broker_.timers(), broker_.io_pool(),
+                                     &load_lanes_[lane]};
   auto shard = std::make_shared<Shard>(
       std::make_unique<LocalShardLog>(broker_, partition, epoch, options_.contents), environment, options_.shard,
       [make = make_machine_, id = partition->name().partition, epoch] { return make(id, epoch); });

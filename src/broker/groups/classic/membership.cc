@@ -135,7 +135,8 @@ void ClassicMembership::join_known_member(Group& group, const JoinGroupRequest& 
   const std::string& member_id = request.member_id;
   if (group.pending_members().contains(member_id)) {
     // Only dynamic members are ever pending. Kafka has no better error for one that has gained an instance id.
-    if (request.group_instance_id) return respond_to_join(std::move(done), join_error(ErrorCode::UNKNOWN_SERVER_ERROR), operation);
+    if (request.group_instance_id)
+      return respond_to_join(std::move(done), join_error(ErrorCode::UNKNOWN_SERVER_ERROR), operation);
     return add_member(group, member_id, request, caller, std::move(done), operation);
   }
   const ErrorCode error = group.validate_member(member_id, request.group_instance_id);
@@ -257,8 +258,9 @@ protocol::LeaveGroupResponse ClassicMembership::leave(const protocol::LeaveGroup
     response.error_code = remove({.member_id = request.member_id});
   } else {
     for (const auto& leaving : request.members) {
-      response.members.push_back(
-          {.member_id = leaving.member_id, .group_instance_id = leaving.group_instance_id, .error_code = remove(leaving)});
+      response.members.push_back({.member_id = leaving.member_id,
+                                  .group_instance_id = leaving.group_instance_id,
+                                  .error_code = remove(leaving)});
     }
   }
   // All members of the request leave in one generation. As in Kafka, a pending member causes a rebalance too.
@@ -275,7 +277,8 @@ ErrorCode ClassicMembership::leave_member(Group& group, const protocol::LeaveGro
     if (known == nullptr) return ErrorCode::UNKNOWN_MEMBER_ID;
     id = *known;
   } else if (!group.pending_members().contains(id)) {
-    if (const ErrorCode error = group.validate_member(id, leaving.group_instance_id); error != ErrorCode::NONE) return error;
+    if (const ErrorCode error = group.validate_member(id, leaving.group_instance_id); error != ErrorCode::NONE)
+      return error;
   }
   logger_.info("group {}: member {} leaves{}", group.id(), id, leaving.reason ? ": " + *leaving.reason : "");
   Rebalancer::drop_member(group, id, operation);

@@ -37,7 +37,8 @@ std::vector<StoreRecord> decide_topic_deletion(const GroupStore& store, const st
 
 // Returns the tombstones for expired offsets, and for the groups that are left without members and offsets.
 // The offsets of subscribed topics never expire. Nor do those of a classic group that is rebalancing, or whose members
-// are not consumers. An offset that was committed with a retention time expires then. For the others, `retention` counts:
+// are not consumers. An offset that was committed with a retention time expires then. For the others, `retention`
+// counts:
 //  - in a classic group that has lost all its members, from that moment or from the commit, whichever is later;
 //  - in all other groups, from the commit.
 // An offset stays while a transaction holds one for the same partition, and so does its group.

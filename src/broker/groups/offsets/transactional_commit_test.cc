@@ -42,14 +42,16 @@ class TransactionalOffsetsTest : public testing::TestWithParam<std::int16_t> {
 
   // Returns once the marker has decided the offsets.
   void end(bool commits) {
-    const auto response = broker.call<EndTxnResponse>(EndTxnRequest{"tx", producer_id, epoch, commits}, adds_implicitly() ? 5 : 3);
+    const auto response =
+        broker.call<EndTxnResponse>(EndTxnRequest{"tx", producer_id, epoch, commits}, adds_implicitly() ? 5 : 3);
     ASSERT_EQ(response->error_code, ErrorCode::NONE);
     if (adds_implicitly()) epoch = response->producer_epoch;
     broker.step();
   }
 
   TxnOffsetCommitRequest commit_request(std::int64_t offset) {
-    TxnOffsetCommitRequest request{.transactional_id = "tx", .group_id = "g", .producer_id = producer_id, .producer_epoch = epoch};
+    TxnOffsetCommitRequest request{
+        .transactional_id = "tx", .group_id = "g", .producer_id = producer_id, .producer_epoch = epoch};
     request.topics.push_back({.name = "t", .topic_id = broker.topic_id("t")});
     request.topics.back().partitions.emplace_back().committed_offset = offset;
     return request;
@@ -110,7 +112,8 @@ TEST_P(TransactionalOffsetsTest, MarkersDecidePendingOffsets) {
 
 TEST_P(TransactionalOffsetsTest, WritesOutsideTheTransactionAreRejected) {
   if (!adds_implicitly()) {
-    EXPECT_EQ(send(commit_request(1)), GetParam() == 4 ? ErrorCode::TRANSACTION_ABORTABLE : ErrorCode::INVALID_TXN_STATE);
+    EXPECT_EQ(send(commit_request(1)),
+              GetParam() == 4 ? ErrorCode::TRANSACTION_ABORTABLE : ErrorCode::INVALID_TXN_STATE);
   }
   begin();
   TxnOffsetCommitRequest request = commit_request(1);
