@@ -23,6 +23,21 @@ bool has_lost_records(const storage::PartitionLog& log) {
   });
 }
 
+std::vector<OpenTransaction> open_transactions_in(const storage::PartitionLog& log) {
+  std::vector<OpenTransaction> open;
+  // The end is read first, so that an append in between cannot make a log without transactions look unstable.
+  const Offset end = log.log_end_offset();
+  if (end > log.log_start_offset() && log.last_stable_offset() >= end) return open;
+  for (const storage::ProducerEntry& producer : log.active_producers()) {
+    if (!producer.current_txn_first_offset) continue;
+    open.push_back({log.partition(), ProducerId{producer.producer_id}, ProducerEpoch{producer.epoch},
+                    *producer.current_txn_first_offset, producer.last_timestamp, log.high_watermark()});
+  }
+  std::ranges::sort(open, {}, &OpenTransaction::first_offset);
+  if (!open.empty()) open.front().is_earliest = true;
+  return open;
+}
+
 std::vector<TopicTotals> topic_totals(const View& view) {
   const auto image = view.image();
   std::vector<TopicTotals> topics;

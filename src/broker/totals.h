@@ -41,6 +41,21 @@ std::vector<TopicTotals> topic_totals(const View& view);
 // Returns the directories in the order of View::directories(). Asks the file system for the free space, so it may wait.
 std::vector<DirectoryTotals> directory_totals(const View& view);
 
+// Records of a producer that no transaction marker follows.
+struct OpenTransaction {
+  TopicPartition partition;
+  ProducerId producer_id;
+  ProducerEpoch producer_epoch;
+  Offset first_offset;
+  TimestampMs last_write;    // the timestamp of the producer's last batch, or kNoTimestamp
+  Offset high_watermark;     // of the partition
+  bool is_earliest = false;  // in its partition, so it holds back the last stable offset
+};
+
+// Returns the open transactions of a log in the order of their first offsets. It may wait for an append
+// that is under way.
+std::vector<OpenTransaction> open_transactions_in(const storage::PartitionLog& log);
+
 // Returns whether the last startup cut corrupt records out of the log. A torn tail after a crash does not count.
 bool has_lost_records(const storage::PartitionLog& log);
 

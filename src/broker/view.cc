@@ -1,13 +1,35 @@
 #include "broker/view.h"
 
 #include <algorithm>
+#include <map>
 
 #include "broker/broker.h"
 #include "broker/configs/topic_configs.h"
+#include "broker/coordinator/runtime.h"
 #include "broker/groups/coordinator.h"
+#include "broker/groups/group_shard.h"
 #include "broker/handlers/api_table.h"
+#include "broker/transactions/coordinator.h"
 
 namespace cordwood::broker {
+namespace {
+
+CoordinatorStatus status_of_shards(const coordinator::ShardTable& shards) {
+  using Status = coordinator::Shard::Status;
+  CoordinatorStatus status;
+  for (const std::shared_ptr<coordinator::Shard>& shard : shards.all_shards()) {
+    const Status now = shard->status();
+    if (now == Status::loading) ++status.loading;
+    if (now == Status::load_failed) ++status.failed;
+    if (now != Status::active) continue;
+    ++status.active;
+    status.max_load_time = std::max(status.max_load_time, shard->load_time());
+    status.total_load_time += shard->load_time();
+  }
+  return status;
+}
+
+}  // namespace
 
 const Config& View::config() const { return broker_.config(); }
 std::shared_ptr<const metadata::Image> View::image() const { return broker_.image(); }
@@ -27,6 +49,49 @@ std::vector<CommittedView> View::committed_in(const TopicPartition& partition) c
   return broker_.groups().view_committed(partition);
 }
 std::size_t View::group_count() const { return broker_.groups().count(); }
+
+std::vector<GroupCount> View::group_counts() const {
+  using ClassicState = groups::GroupState;
+  using ConsumerState = groups::consumer::State;
+  std::map<ClassicState, std::size_t> classic{{ClassicState::empty, 0},
+                                              {ClassicState::preparing_rebalance, 0},
+                                              {ClassicState::completing_rebalance, 0},
+                                              {ClassicState::stable, 0}};
+  std::map<ConsumerState, std::size_t> consumer{{ConsumerState::empty, 0},
+                                                {ConsumerState::assigning, 0},
+                                                {ConsumerState::reconciling, 0},
+                                                {ConsumerState::stable, 0}};
+  broker_.groups().runtime().read_all([&](const groups::GroupShard& shard) {
+    for (const auto& [id, group] : shard.store.groups()) ++classic[group.state()];
+    for (const auto& [id, group] : shard.store.consumer_groups().groups()) ++consumer[group.state()];
+  });
+  std::vector<GroupCount> counts;
+  for (const auto& [state, count] : classic) counts.push_back({GroupType::classic, to_string(state), count});
+  for (const auto& [state, count] : consumer) counts.push_back({GroupType::consumer, to_string(state), count});
+  return counts;
+}
+
+CoordinatorStatus View::group_coordinator_status() const {
+  return status_of_shards(broker_.groups().runtime());
+}
+
+std::vector<transactions::TransactionView> View::transactions_if(
+    const std::function<bool(const transactions::Transaction&)>& is_wanted) const {
+  return broker_.transactions().view_if(is_wanted);
+}
+
+std::optional<transactions::TransactionView> View::transaction(std::string_view transactional_id) const {
+  auto found = broker_.transactions().view(transactional_id);
+  return found ? std::optional(*std::move(found)) : std::nullopt;
+}
+
+transactions::TransactionCounts View::transaction_counts() const {
+  return broker_.transactions().counts();
+}
+
+CoordinatorStatus View::transaction_coordinator_status() const {
+  return status_of_shards(broker_.transactions().shards());
+}
 
 std::optional<storage::CleanerStatus> View::cleaner_status(const TopicPartition& partition) const {
   return broker_.logs().cleaner().status(partition);

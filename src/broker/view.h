@@ -4,7 +4,9 @@
 // and no longer than that; nothing of the broker waits for whoever looks. Threads: safe for all; the broker must outlive it.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +19,7 @@
 #include "broker/configs/config_entry.h"
 #include "broker/metadata/image.h"
 #include "broker/replication/partition.h"
+#include "broker/transactions/transaction_view.h"
 #include "storage/cleaner/log_cleaner.h"
 #include "storage/manager/log_manager.h"
 
@@ -28,6 +31,9 @@ namespace cordwood::broker {
 
 class Broker;
 struct Config;
+namespace groups::consumer {
+class Group;
+}
 
 struct MemberView {
   std::string id;
@@ -44,6 +50,15 @@ struct OffsetView {
   TimestampMs committed_at;
 };
 
+// An offset that a transaction has committed. It takes effect when the transaction commits.
+struct PendingOffsetView {
+  TopicPartition partition;
+  Offset offset;
+  ProducerId producer_id;
+};
+
+enum class GroupType : std::uint8_t { classic, consumer };
+
 struct GroupView {
   std::string id;
   std::string state;  // "Stable"
@@ -54,6 +69,10 @@ struct GroupView {
   std::size_t member_count = 0;
   std::vector<MemberView> members;   // left out of a list of all
   std::vector<OffsetView> offsets;   // by topic and partition
+  GroupType type = GroupType::classic;
+  std::vector<PendingOffsetView> pending_offsets;  // by topic and partition
+  // A copy of a group of type `consumer`, with its assignments. Null in a list of all groups.
+  std::shared_ptr<const groups::consumer::Group> consumer_group;
 };
 
 // Where a group stands in one partition.
@@ -61,6 +80,21 @@ struct CommittedView {
   std::string group;
   Offset committed;
   TimestampMs committed_at;
+};
+
+struct GroupCount {
+  GroupType type = GroupType::classic;
+  std::string_view state;  // "Stable"
+  std::size_t groups = 0;
+};
+
+// The partitions of a coordinator's internal topic that this broker leads.
+struct CoordinatorStatus {
+  std::size_t active = 0;
+  std::size_t loading = 0;
+  std::size_t failed = 0;
+  DurationNs max_load_time{0};  // of the active partitions
+  DurationNs total_load_time{0};
 };
 
 class View {
@@ -85,6 +119,16 @@ class View {
   std::optional<GroupView> group(const std::string& id) const;
   std::vector<CommittedView> committed_in(const TopicPartition& partition) const;
   std::size_t group_count() const;
+  // Has an entry for every state of both types, also if no group is in it.
+  std::vector<GroupCount> group_counts() const;
+  CoordinatorStatus group_coordinator_status() const;
+
+  // Returns the transactional ids that `is_wanted` accepts, sorted. `is_wanted` runs under a coordinator's lock.
+  std::vector<transactions::TransactionView> transactions_if(
+      const std::function<bool(const transactions::Transaction&)>& is_wanted) const;
+  std::optional<transactions::TransactionView> transaction(std::string_view transactional_id) const;
+  transactions::TransactionCounts transaction_counts() const;
+  CoordinatorStatus transaction_coordinator_status() const;
 
   // What the cleaner says of a log, and up to where it is clean.
   std::optional<storage::CleanerStatus> cleaner_status(const TopicPartition& partition) const;

@@ -12,6 +12,7 @@
 
 #include "base/metrics/registry.h"
 #include "base/metrics/text_writer.h"
+#include "node/coordinator_metrics.h"
 
 namespace cordwood::node {
 namespace {
@@ -216,6 +217,7 @@ std::string broker_metrics_text(const broker::View& view, io::FileSystem& files,
   add_directories(text, broker::directory_totals(view));
   add_broker(text, view);
   add_topics(text, broker::topic_totals(view), true);
+  write_coordinator_metrics(text, view, clock.now());
   view.metrics_registry().write(text);
   return text.take();
 }

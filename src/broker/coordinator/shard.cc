@@ -51,7 +51,9 @@ void Shard::load() {
     loader_ = Job::running;
   }
   std::unique_ptr<StateMachine> machine = make_machine_();
+  const MonotonicNs began = environment_.clock.monotonic();
   const Result<Offset> end = log_->replay(*machine);
+  load_time_ns_ = (environment_.clock.monotonic() - began).value;
   AfterUnlock after;
   {
     MutexLock lock(mu_);

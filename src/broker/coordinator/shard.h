@@ -61,6 +61,8 @@ class Shard : public std::enable_shared_from_this<Shard> {
   std::string name() const { return log_->name(); }
   // Operations and reads run only while the shard is active.
   Status status() const { return status_.load(); }
+  // How long the last replay of the log took, or 0 before the first one has ended.
+  DurationNs load_time() const { return DurationNs{load_time_ns_.load()}; }
 
   // Has the log replayed into a new state machine: at once if it is empty, otherwise on the I/O pool. The shard becomes
   // active when the high watermark has passed the replayed records. Call it once, and again after a failure, which the
@@ -147,6 +149,7 @@ class Shard : public std::enable_shared_from_this<Shard> {
   const MakeMachine make_machine_;
   std::atomic<Status> status_ = Status::loading;  // changed only under mu_
   std::atomic<bool> is_stopped_ = false;
+  std::atomic<std::int64_t> load_time_ns_ = 0;
 
   mutable Mutex mu_;
   std::unique_ptr<StateMachine> machine_ GUARDED_BY(mu_);  // null until the replay has ended

@@ -158,9 +158,13 @@ void visit_all_groups(const GroupRuntime& shards,
 }  // namespace
 
 Coordinator::Coordinator(Broker& broker)
-    : broker_(broker),
-      environment_(make_group_environment(broker)),
-      shards_(make_group_runtime(broker, environment_)) {}
+    : broker_(broker), environment_(make_group_environment(broker)), shards_(make_group_runtime(broker, environment_)) {
+  metrics::Registry& registry = broker.metrics_registry();
+  environment_->classic.rebalances = &registry.add_counter(
+      {"cordwood_classic_group_rebalances_total", "Completed join phases of classic groups.", {}});
+  environment_->offset_commits = &registry.add_counter(
+      {"cordwood_group_offset_commits_total", "Offsets accepted by OffsetCommit and TxnOffsetCommit.", {}});
+}
 
 Coordinator::~Coordinator() {
   stop();

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 
 #include "base/text/strings.h"
 
@@ -34,9 +35,12 @@ GroupView view_consumer_group(const consumer::Group& group, WithMembers with_mem
   GroupView view;
   view.state = group.state_name();
   view.protocol_type = "consumer";
+  view.type = GroupType::consumer;
+  if (const auto assignor = group.preferred_assignor()) view.protocol = *assignor;
   view.generation = group.epoch();
   view.member_count = group.members().size();
   if (with_members == WithMembers::no) return view;
+  view.consumer_group = std::make_shared<const consumer::Group>(group);
   for (const auto& [id, member] : group.members()) {
     const consumer::Subscription& subscription = member.subscription;
     view.members.push_back({id, subscription.instance_id, subscription.client_id, subscription.client_host, {}});
@@ -100,6 +104,9 @@ std::optional<GroupView> view_group(const GroupStore& store, const std::string& 
   view.offsets.reserve(offsets.size());
   for (const auto& [partition, offset] : offsets) {
     view.offsets.push_back({partition, offset.offset, offset.metadata, offset.committed_at});
+  }
+  for (const auto& [key, pending] : store.offsets().pending_of_group(id)) {
+    view.pending_offsets.push_back({key.first, pending.offset.offset, ProducerId{key.second}});
   }
   return view;
 }

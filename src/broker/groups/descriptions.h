@@ -20,8 +20,8 @@ void list_groups(const GroupStore& store, const protocol::ListGroupsRequest& req
 void describe_group(const GroupStore& store, std::int16_t version, protocol::DescribeGroupsResponse::Group& entry);
 
 enum class WithMembers { no, yes };
-// Returns nothing for an unknown id. The generation of a consumer group is its epoch, and its members have no
-// assignment.
+// Returns nothing for an unknown id. The generation of a consumer group is its epoch, and its assignments are
+// in GroupView::consumer_group.
 std::optional<GroupView> view_group(const GroupStore& store, const std::string& id, WithMembers with_members);
 
 }  // namespace cordwood::broker::groups

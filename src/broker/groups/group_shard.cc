@@ -92,6 +92,7 @@ ErrorCode GroupShard::commit_offsets(const OffsetCommit& commit, Operation& oper
   if (!commit.is_transactional) classic.keep_alive(commit.group_id, commit.member_id, operation);
   store.set_metadata_version(commit.metadata_version);
   operation.write_all(store, commit.records);
+  if (environment_->offset_commits != nullptr) environment_->offset_commits->add(0, commit.records.size());
   return ErrorCode::NONE;
 }
 

@@ -40,6 +40,7 @@ struct GroupEnvironment {
   consumer::Environment consumer;
   // Until the broker has started, its coordinator reports the unserved groups of all shards in one warning.
   std::atomic<bool> has_started = false;
+  metrics::Counter* offset_commits = nullptr;  // counts one per partition, if set
 };
 std::shared_ptr<GroupEnvironment> make_group_environment(Broker& broker);
 

@@ -54,7 +54,7 @@ ErrorCode check_sync(const Group* group, const protocol::SyncGroupRequest& reque
 ClassicMembership::ClassicMembership(GroupStore& store, ClassicSettings settings, const Clock& clock, Random& random,
                                      Logger& logger)
     : store_(store),
-      rebalancer_(store, settings.group_initial_rebalance_delay_ms, clock, logger),
+      rebalancer_(store, settings.group_initial_rebalance_delay_ms, clock, logger, settings.rebalances),
       max_size_(settings.group_max_size),
       clock_(clock),
       random_(random),

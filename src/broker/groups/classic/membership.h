@@ -25,6 +25,7 @@ namespace cordwood::broker::groups {
 struct ClassicSettings {
   DurationMs group_initial_rebalance_delay_ms;
   std::size_t group_max_size = 0;
+  metrics::Counter* rebalances = nullptr;  // counts completed join phases, if set
 };
 
 enum class Rebalance { no, yes };

@@ -130,6 +130,7 @@ void Rebalancer::complete_join(Group& group, Operation& operation) {
   if (!group.members().empty() && !group.elect_joined_leader()) return complete_join_at_timeout(group, operation);
 
   group.next_generation(clock_.now());
+  if (rebalances_ != nullptr) rebalances_->add(0);
   if (group.state() == GroupState::empty) return write_empty_group(group, operation);
   for (auto& [id, member] : group.members()) {
     protocol::JoinGroupResponse response = current_generation(group, id);

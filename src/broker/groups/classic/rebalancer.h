@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/metrics/registry.h"
 #include "broker/coordinator/operation.h"
 #include "broker/groups/classic/group.h"
 #include "broker/groups/group_store.h"
@@ -25,8 +26,9 @@ class Rebalancer {
  public:
   using Operation = coordinator::Operation;
 
-  Rebalancer(GroupStore& store, DurationMs initial_delay, const Clock& clock, Logger& logger)
-      : store_(store), initial_delay_(initial_delay), clock_(clock), logger_(logger) {}
+  Rebalancer(GroupStore& store, DurationMs initial_delay, const Clock& clock, Logger& logger,
+             metrics::Counter* rebalances)
+      : store_(store), initial_delay_(initial_delay), clock_(clock), logger_(logger), rebalances_(rebalances) {}
   Rebalancer(const Rebalancer&) = delete;
   Rebalancer& operator=(const Rebalancer&) = delete;
 
@@ -80,6 +82,7 @@ class Rebalancer {
   const DurationMs initial_delay_;
   const Clock& clock_;
   Logger& logger_;
+  metrics::Counter* const rebalances_;  // may be null
   // Phases are numbered across groups, so a group that is deleted and created again does not inherit old timers.
   std::uint64_t last_phase_ = 0;
   std::set<std::uint64_t> phases_storing_assignment_;
