@@ -5,6 +5,8 @@
 #include "broker/groups/record_codec.h"
 #include "broker/metadata/metadata_record.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/transactions/transaction_codec.h"
+#include "datadir/consumer_group_json.h"
 #include "datadir/rendering.h"
 
 namespace cordwood::offline {
@@ -61,9 +63,11 @@ std::optional<std::string> decode_group_record(BytesView key, std::optional<Byte
   if (!record) return {};
   if (const auto* offset = std::get_if<groups::OffsetRecord>(&*record)) return describe_offset(*offset);
   if (const auto* group = std::get_if<groups::GroupRecordOf>(&*record)) return describe_group(*group);
+  const std::int16_t key_type = std::get<groups::ForeignRecord>(*record).type;
+  if (auto described = describe_consumer_group_record(key_type, key, value)) return described;
   std::string out;
   JsonLine line(out);
-  line.text("type", "other").number("key_type", std::get<groups::ForeignRecord>(*record).type);
+  line.text("type", "other").number("key_type", key_type);
   line.end_inner();
   return out;
 }
@@ -72,6 +76,17 @@ const char* transaction_status(std::int8_t status) {
   static constexpr const char* kNames[] = {"Empty",         "Ongoing",        "PrepareCommit", "PrepareAbort",
                                            "CompleteCommit", "CompleteAbort", "Dead",          "PrepareEpochFence"};
   return status >= 0 && status < 8 ? kNames[status] : "unknown";
+}
+
+void add_transaction_details(JsonLine& line, const broker::transactions::Transaction& transaction) {
+  std::string partitions = "[";
+  for (const TopicPartition& partition : transaction.partitions) {
+    if (partitions.size() > 1) partitions += ',';
+    JsonLine one(partitions);
+    one.text("topic", partition.topic).number("partition", partition.partition.value).end_inner();
+  }
+  line.raw("partitions", partitions + "]");
+  if (transaction.started_at) line.number("start_timestamp_ms", transaction.started_at->value);
 }
 
 // The fields up to the status lie in the same places in versions 0 and 1.
@@ -94,6 +109,8 @@ std::optional<std::string> decode_transaction_record(BytesView key, std::optiona
     if (!fields.ok() || value_version < 0 || value_version > 1) return {};
     line.number("producer_id", producer_id).number("producer_epoch", epoch).number("timeout_ms", timeout);
     line.text("status", transaction_status(status));
+    const auto record = broker::transactions::decode_transaction(key, value);
+    if (record && record->value) add_transaction_details(line, *record->value);
   } else {
     line.boolean("deleted", true);
   }

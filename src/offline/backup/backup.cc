@@ -7,6 +7,7 @@
 #include <mutex>
 #include <set>
 
+#include "broker/metadata/topic_name.h"
 #include "command/command.h"
 #include "command/help.h"
 #include "offline/backup/backup_manifest.h"
@@ -324,6 +325,11 @@ Result<int> backup_directory(const Options& options, Session& session) {
   }
   for (const std::string& warning : data.warnings) session.err.print("cordwood backup: {}\n", warning);
   if (data.in_use()) session.err.print("cordwood backup: a broker is using the directory: the backup is as a crash of it would be\n");
+  if (data.in_use() && data.image->topic(std::string(broker::metadata::kTransactionState)) != nullptr) {
+    session.err.print("cordwood backup: partitions are copied at different moments, so a transaction that ends "
+                      "meanwhile may be incomplete or hanging in the backup. To avoid that, stop the broker or its "
+                      "transactional producers first.\n");
+  }
   tell_absent_log_dirs(session, data);
   if (data.metadata_dir.empty() && !data.log_dirs.front().is_of_zookeeper) {
     session.err.print("cordwood backup: there is no metadata log here. If it is in a separate directory, name that too: "

@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "broker/metadata/topic_name.h"
 #include "command/command.h"
 #include "command/help.h"
 #include "datadir/data_directory.h"
@@ -14,6 +15,7 @@
 #include "offline/opened_logs.h"
 #include "offline/preflight_gate.h"
 #include "datadir/rendering.h"
+#include "offline/backup/orphaned_transactions.h"
 #include "offline/backup/topic_takeover.h"
 #include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
@@ -95,6 +97,11 @@ Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirec
     source.log_dir = TRY(log_dir_of_source(fs, path));
     if (data.image->topic(source.partition.topic) != nullptr) {
       return Error{Errc::exists, fmt::format("there is a topic {} already", source.partition.topic)};
+    }
+    // The producer ids in its records are not renumbered, so they would name this broker's own producers.
+    if (source.partition.topic == metadata::kTransactionState && data.image->next_producer_id > 0) {
+      return Error{Errc::invalid, fmt::format("{} cannot be imported, because this broker has already handed out "
+                                              "producer ids. Import the other partitions without it", path)};
     }
     if (source.topic_id && data.image->topic(*source.topic_id) != nullptr) {
       return Error{Errc::exists, fmt::format("the topic id {} of {} belongs to topic {} already", source.topic_id->to_string(), path,
@@ -194,16 +201,6 @@ Result<void> take_over_sources(Session& session, TopicTakeover& takeover, const 
   return {};
 }
 
-void warn_of_open_transactions(Session& session, const storage::PartitionLog& log) {
-  for (const storage::ProducerEntry& producer : log.active_producers()) {
-    if (!producer.current_txn_first_offset) continue;
-    session.err.print(
-        "cordwood import: {}: producer {} has an open transaction at offset {}. Consumers with "
-        "isolation.level=read_committed stop there.\n",
-        log.partition().to_string(), producer.producer_id, *producer.current_txn_first_offset);
-  }
-}
-
 // Records that were deleted stay deleted. Only the log directory that the partition lies in knows of them, if it still lies in one.
 Result<void> keep_log_start(io::FileSystem& fs, const Imported& source, storage::PartitionLog& log) {
   // The line of a stray's name is about the partition that came after it.
@@ -240,6 +237,8 @@ Result<int> import_directories(const Options& options, Session& session) {
   for (const std::string& line : logs->complaints()) {
     if (!line.ends_with("missing: rebuilt")) session.err.print("cordwood import: {}\n", line);
   }
+  const bool has_coordinator_state = std::ranges::any_of(
+      sources, [](const Imported& source) { return source.partition.topic == metadata::kTransactionState; });
   int code = 0;
   for (const Imported& source : sources) {
     const auto log = TRY(logs->find(source.partition));
@@ -251,7 +250,11 @@ Result<int> import_directories(const Options& options, Session& session) {
     if (const Result<void> kept = keep_log_start(fs, source, *log); !kept) {
       session.err.print("cordwood import: {}: deleted records may be back: {}\n", source.partition.to_string(), kept.error().message());
     }
-    warn_of_open_transactions(session, *log);
+    if (!has_coordinator_state) {
+      for (const std::string& warning : describe_orphaned_transactions(*log)) {
+        session.err.print("cordwood import: {}\n", warning);
+      }
+    }
     const std::string topic_id = log->topic_id().value_or(kZeroUuid).to_string();
     if (options.has("json")) {
       std::string out;

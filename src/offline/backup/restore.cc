@@ -18,6 +18,7 @@
 #include "datadir/rendering.h"
 #include "datadir/session_clock.h"
 #include "offline/backup/backup_manifest.h"
+#include "offline/backup/orphaned_transactions.h"
 #include "offline/backup/stale_offsets.h"
 #include "offline/backup/topic_takeover.h"
 #include "offline/file_copy.h"
@@ -144,6 +145,7 @@ class Restore {
     }
     for (std::size_t i = 0; i < targets_.size(); ++i) TRY(copy_file_modes(fs_, source(i), targets_[i]));
     if (topics.contains(std::string(broker::metadata::kConsumerOffsets))) warn_of_stale_offsets();
+    if (!topics.contains(std::string(broker::metadata::kTransactionState))) warn_of_open_transactions(partitions);
     return {};
   }
 
@@ -172,6 +174,16 @@ class Restore {
     const auto warnings = describe_stale_offsets(fs_, targets_);
     if (!warnings) return warn(fmt::format("the committed offsets were not checked: {}", warnings.error().message()));
     for (const std::string& warning : *warnings) warn(warning);
+  }
+
+  void warn_of_open_transactions(const std::set<TopicPartition>& partitions) {
+    for (const io::Path& target : targets_) {
+      for (const TopicPartition& partition : partitions) {
+        if (const Result<bool> is_here = fs_.exists(io::join(target, partition.to_string())); !is_here || !*is_here)
+          continue;
+        for (const std::string& warning : describe_orphaned_transactions(session_, target, partition)) warn(warning);
+      }
+    }
   }
 
   Result<void> create_targets() {

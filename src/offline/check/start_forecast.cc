@@ -26,8 +26,8 @@ broker::preflight::Findings open_transactions_of(const storage::PartitionLog& lo
          fmt::format("{} is held by an open transaction of producer {} from offset {}; consumers with read_committed "
                      "get nothing beyond it",
                      log.partition().to_string(), producer.producer_id, *producer.current_txn_first_offset),
-         "Cordwood cannot end transactions: run Kafka on this directory until the transaction times out, or abort it "
-         "there with kafka-transactions."});
+         "A running broker ends it if __transaction_state knows it. Otherwise abort it with `kafka-transactions "
+         "abort`."});
   }
   return findings;
 }
@@ -144,10 +144,10 @@ StartForecast forecast_start(cli::Session& session, std::span<const std::vector<
   return forecast;
 }
 
-broker::preflight::Findings find_open_transactions(cli::Session& session, const io::Path& partition_dir,
-                                                   const storage::CheckContext& context) {
+void with_trial_log(cli::Session& session, const io::Path& partition_dir, const storage::CheckContext& context,
+                    const std::function<void(const storage::PartitionLog&)>& visit) {
   const auto name = storage::parse_partition_directory(io::file_name(partition_dir));
-  if (!name || name->partition.topic == kClusterMetadata) return {};
+  if (!name || name->partition.topic == kClusterMetadata) return;
   SessionClock clock(session.clock);
   io::OverlayFileSystem overlay(session.files, clock);
   MemoryLogger quiet;
@@ -157,7 +157,14 @@ broker::preflight::Findings find_open_transactions(cli::Session& session, const 
   options.last_stop = context.last_stop;
   const auto log =
       storage::PartitionLog::open({&overlay, &clock, &session.random, &quiet}, partition_dir, name->partition, options);
-  return log ? open_transactions_of(**log) : broker::preflight::Findings();
+  if (log) visit(**log);
+}
+
+broker::preflight::Findings find_open_transactions(cli::Session& session, const io::Path& partition_dir,
+                                                   const storage::CheckContext& context) {
+  broker::preflight::Findings findings;
+  with_trial_log(session, partition_dir, context, [&](const auto& log) { findings = open_transactions_of(log); });
+  return findings;
 }
 
 std::string finding_as_text(const broker::preflight::Finding& finding) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <span>
@@ -14,6 +15,7 @@
 #include "command/session.h"
 #include "offline/check/missing_records.h"
 #include "storage/check/partition_check.h"
+#include "storage/log/partition_log.h"
 
 namespace cordwood::offline {
 
@@ -31,8 +33,12 @@ struct StartForecast {
 StartForecast forecast_start(cli::Session& session, std::span<const std::vector<io::Path>> lists,
                              const broker::Config& settings);
 
-// Returns one note per open transaction of a single log, which it opens with all changes kept in memory. Returns none
-// if the log cannot be opened.
+// Opens a single log as a start would, with all changes kept in memory, and passes it to `visit`. Does nothing for the
+// metadata log or if the log cannot be opened.
+void with_trial_log(cli::Session& session, const io::Path& partition_dir, const storage::CheckContext& context,
+                    const std::function<void(const storage::PartitionLog&)>& visit);
+
+// Returns one note per open transaction of a log that it opens with with_trial_log().
 broker::preflight::Findings find_open_transactions(cli::Session& session, const io::Path& partition_dir,
                                                    const storage::CheckContext& context);
 
