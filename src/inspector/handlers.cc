@@ -8,6 +8,9 @@
 
 #include "base/text/strings.h"
 #include "inspector/group_view.h"
+#include "inspector/paging.h"
+#include "inspector/sources/group_facts.h"
+#include "inspector/transaction_views.h"
 #include "inspector/views/partition_checks.h"
 #include "inspector/views/segment_maps.h"
 #include "inspector/views/views.h"
@@ -19,17 +22,6 @@ namespace {
 constexpr std::size_t kMostRetentionsAsked = 500;
 
 Error refused() { return {Errc::unsupported, "this is a directory: it is read, and never changed"}; }
-
-struct Page {
-  std::size_t from = 0;
-  std::size_t limit = 100;
-};
-
-Result<Page> page_of(const std::optional<std::int64_t>& from, const std::optional<std::int64_t>& limit) {
-  if (from && *from < 0) return Error{Errc::invalid, "from: must be 0 or more"};
-  if (limit && (*limit < 1 || *limit > 500)) return Error{Errc::invalid, "limit: must be 1 to 500"};
-  return Page{static_cast<std::size_t>(from.value_or(0)), static_cast<std::size_t>(limit.value_or(100))};
-}
 
 // Those whose name contains the search, in order, as their places.
 template <class Item>
@@ -128,7 +120,9 @@ Result<api::Topic> SourceHandlers::topic(const api::TopicQuery& query) { return 
 
 Result<api::Partition> SourceHandlers::partition(const api::PartitionQuery& query) {
   const PartitionAt at = TRY(find(query.topic, query.partition));
-  return view_partition(at, query, {*maps_, *checks_}, clock_.now());
+  api::Partition partition = TRY(view_partition(at, query, {*maps_, *checks_}, clock_.now()));
+  if (at.log) partition.open_transactions = view_open_transactions_in(source_, *at.log);
+  return partition;
 }
 
 Result<api::SegmentMap> SourceHandlers::segment_map(const api::SegmentMapQuery& query) {
@@ -192,6 +186,7 @@ Result<api::GroupPage> SourceHandlers::groups(const api::GroupsQuery& query) {
     const GroupFacts& facts = all[found[i]];
     api::GroupRow& row = answer.rows.emplace_back();
     row.name = facts.name;
+    row.type = facts.type;
     row.state = facts.state;
     row.protocol = facts.protocol_type;
     row.assignor = facts.assignor;
@@ -215,11 +210,14 @@ Result<api::Group> SourceHandlers::group(const api::GroupQuery& query) {
   const TimestampMs now = clock_.now();
   api::Group group;
   group.name = facts.name;
+  group.type = facts.type;
   group.state = facts.state;
   group.protocol = facts.protocol_type;
   group.assignor = facts.assignor;
   group.generation = facts.generation;
+  group.assignment_epoch = facts.assignment_epoch;
   group.leader = facts.leader;
+  group.pending_offsets = view_pending_offsets(source_, facts.pending_offsets);
   std::map<TopicPartition, std::string> readers;
   for (const GroupMember& member : facts.members) {
     api::Member& shown = group.members.emplace_back();
@@ -227,13 +225,9 @@ Result<api::Group> SourceHandlers::group(const api::GroupQuery& query) {
     shown.instance = member.instance_id;
     shown.client_id = member.client_id;
     shown.host = member.host;
-    for (const TopicPartition& partition : member.assignment) {
-      readers[partition] = member.id;
-      if (shown.assignment.empty() || shown.assignment.back().topic != partition.topic) {
-        shown.assignment.emplace_back().topic = partition.topic;
-      }
-      shown.assignment.back().partitions.push_back(partition.partition.value);
-    }
+    shown.assignment = group_by_topic(member.assignment);
+    shown.consumer = member.consumer;
+    for (const TopicPartition& partition : member.assignment) readers[partition] = member.id;
   }
   Positions positions(source_, now);
   for (const GroupCommit& commit : facts.commits) {
@@ -242,6 +236,20 @@ Result<api::Group> SourceHandlers::group(const api::GroupQuery& query) {
     if (reader != readers.end()) shown.member = reader->second;
   }
   return group;
+}
+
+Result<api::OpenTransactionPage> SourceHandlers::open_transactions(const api::OpenTransactionsQuery& query) {
+  const Page page = TRY(page_of(query.from, query.limit));
+  return view_open_transactions(source_, page);
+}
+
+Result<api::TransactionPage> SourceHandlers::transactions(const api::TransactionsQuery& query) {
+  const Page page = TRY(page_of(query.from, query.limit));
+  return view_transactions(source_, query.search.value_or(""), page, clock_.now());
+}
+
+Result<api::Transaction> SourceHandlers::transaction(const api::TransactionQuery& query) {
+  return view_transaction(source_, query.id, clock_.now());
 }
 
 Result<api::Done> SourceHandlers::produce(const api::ProduceQuery& query, const api::ProduceBody& body) {

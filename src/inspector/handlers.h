@@ -37,6 +37,9 @@ class SourceHandlers final : public api::Handlers {
   Result<api::Life> life(const api::LifeQuery& query) override;
   Result<api::GroupPage> groups(const api::GroupsQuery& query) override;
   Result<api::Group> group(const api::GroupQuery& query) override;
+  Result<api::OpenTransactionPage> open_transactions(const api::OpenTransactionsQuery& query) override;
+  Result<api::TransactionPage> transactions(const api::TransactionsQuery& query) override;
+  Result<api::Transaction> transaction(const api::TransactionQuery& query) override;
   Result<api::Done> produce(const api::ProduceQuery& query, const api::ProduceBody& body) override;
   Result<api::Done> add_partitions(const api::AddPartitionsQuery& query, const api::PartitionCount& body) override;
   Result<api::Done> reset_offsets(const api::ResetOffsetsQuery& query, const api::OffsetReset& body) override;

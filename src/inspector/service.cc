@@ -51,6 +51,7 @@ std::string place_of_this_site(std::string_view target) {
 constexpr std::string_view kNoPage =
     "This Cordwood was built without its page (CORDWOOD_PAGE=OFF). The endpoints are here all the same:\n\n"
     "  /api/v1/about    /api/v1/topics    /api/v1/groups    /api/v1/events    /api/v1/demos\n"
+    "  /api/v1/transactions               /api/v1/open-transactions\n"
     "  /metrics         /ready            /live\n\n"
     "docs/inspector-api.md describes them.\n";
 

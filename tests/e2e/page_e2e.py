@@ -17,6 +17,7 @@ import subprocess
 import sys
 import threading
 
+import coordinator_scene
 import harness
 import wire
 from harness import check, check_equal
@@ -267,7 +268,17 @@ def on_broker(folder, chosen):
             look(ON_GROWING, inspect.start(), "growing", chosen)
 
 
+def on_coordinators(folder, chosen):
+    if chosen and "coordinators" not in chosen:
+        return
+    with harness.Cordwood(folder, ["coordinators-data"], coordinator_scene.SETTINGS, name="coordinators") as broker:
+        broker.start()
+        with coordinator_scene.play(broker):
+            look(["coordinators"], inspector_address(broker), "coordinators", chosen)
+
+
 def on_directories(folder, chosen):
+    on_coordinators(folder, chosen)
     for make, what, scripts in [(lambda at: golden_copy(at, "golden"), "golden", ON_GOLDEN), (damaged_copy, "damaged", ON_DAMAGED),
                                 (big_copy, "big", ON_BIG), (huge_directory, "huge", ["huge"]), (many_directory, "many", ["many"])]:
         if chosen and not set(chosen) & set(scripts):

@@ -17,6 +17,8 @@
   import Groups from './views/Groups.svelte';
   import Topic from './views/Topic.svelte';
   import Topics from './views/Topics.svelte';
+  import Transaction from './views/Transaction.svelte';
+  import Transactions from './views/Transactions.svelte';
   import Unknown from './views/Unknown.svelte';
   import Demo from './views/demos/Demo.svelte';
   import Demos from './views/demos/Demos.svelte';
@@ -52,6 +54,10 @@
         return 'Groups';
       case 'group':
         return `Group ${at.group}`;
+      case 'transactions':
+        return 'Transactions';
+      case 'transaction':
+        return `Transaction ${at.id}`;
       case 'demos':
         return 'Demos';
       case 'demo':
@@ -118,6 +124,12 @@
   {:else if route.view === 'group'}
     {#key route.group}
       <Group group={route.group} query={route.query} />
+    {/key}
+  {:else if route.view === 'transactions'}
+    <Transactions query={route.query} />
+  {:else if route.view === 'transaction'}
+    {#key route.id}
+      <Transaction id={route.id} />
     {/key}
   {:else if route.view === 'demos'}
     <Demos query={route.query} />

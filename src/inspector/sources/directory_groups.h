@@ -15,9 +15,7 @@ struct DirectoryGroups {
   std::vector<std::string> warnings;
 };
 
-// Reads no more than kMostGroupBytes: of a directory with more, the newest records are left out and that is told. Damage is
-// passed over and told.
-inline constexpr ByteCount kMostGroupBytes{256 * MiB};
+// Replays __consumer_offsets within the limits of replay_internal_topic().
 DirectoryGroups read_groups(io::FileSystem& fs, const offline::DataDirectory& data);
 
 }  // namespace cordwood::inspector

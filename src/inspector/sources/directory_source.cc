@@ -9,6 +9,7 @@
 #include "broker/directory_claim.h"
 #include "broker/metadata/log/metadata_log.h"
 #include "broker/metadata/topic_name.h"
+#include "inspector/sources/internal_topic.h"
 #include "inspector/sources/settings_text.h"
 #include "inspector/views/partition_checks.h"
 #include "inspector/views/partition_files.h"
@@ -95,12 +96,6 @@ storage::CheckContext next_start_of(const offline::LogDirOnDisk& log_dir, const 
   return next;
 }
 
-bool same_files(const PartitionOnDisk& a, const PartitionOnDisk& b) {
-  return a.directory == b.directory && std::ranges::equal(a.segments, b.segments, [](const auto& x, const auto& y) {
-    return x.base_offset == y.base_offset && x.size == y.size;
-  });
-}
-
 }  // namespace
 
 struct DirectorySource::Look {
@@ -173,7 +168,7 @@ struct DirectorySource::Slot {
 DirectorySource::DirectorySource(io::FileSystem& fs, const Clock& clock, Random& random, std::string dirs,
                                  std::optional<std::string> config_file)
     : fs_(fs), clock_(clock), random_(random), dirs_(std::move(dirs)), config_file_(std::move(config_file)),
-      open_files_(std::make_shared<storage::OpenFiles>(kOpenSegments)) {}
+      open_files_(std::make_shared<storage::OpenFiles>(kOpenSegments)), transactions_(fs, clock) {}
 
 DirectorySource::~DirectorySource() = default;
 
@@ -576,7 +571,9 @@ std::shared_ptr<const DirectoryGroups> DirectorySource::groups_of(const std::sha
       return std::ranges::equal_range(one.data.partitions, std::string(broker::metadata::kConsumerOffsets), {},
                                       [](const PartitionOnDisk& partition) -> const std::string& { return partition.partition.topic; });
     };
-    if (groups_look_ == look || std::ranges::equal(offsets_of(*groups_look_), offsets_of(*look), same_files)) return groups_;
+    // The assignments of consumer groups get their topic names from the metadata.
+    const bool has_same_metadata = groups_look_->data.image->next_offset == look->data.image->next_offset;
+    if (has_same_metadata && std::ranges::equal(offsets_of(*groups_look_), offsets_of(*look), same_files)) return groups_;
   }
   groups_ = std::make_shared<const DirectoryGroups>(read_groups(fs_, look->data));
   groups_look_ = look;
@@ -590,6 +587,28 @@ Result<GroupFacts> DirectorySource::group(const std::string& name) {
   const auto at = std::ranges::lower_bound(groups->groups, name, {}, &GroupFacts::name);
   if (at == groups->groups.end() || at->name != name) return Error{Errc::not_found, fmt::format("there is no group '{}'", name)};
   return *at;
+}
+
+TransactionalIds DirectorySource::transactional_ids(const TransactionFilter& is_wanted) {
+  return transactions_.ids(look()->data, is_wanted);
+}
+
+std::optional<broker::transactions::TransactionView> DirectorySource::transaction(const std::string& id) {
+  return transactions_.find(look()->data, id);
+}
+
+OpenTransactions DirectorySource::open_transactions() {
+  const auto look = this->look();
+  std::vector<const PartitionOnDisk*> served;
+  for (const PartitionOnDisk& partition : look->data.partitions) {
+    const bool has_records = partition.size() > ByteCount{0} && partition.partition.topic != kClusterMetadata;
+    if (has_records && look->state_of(partition) == api::PartitionState::online) served.push_back(&partition);
+  }
+  return transactions_.open(served, [&](const PartitionOnDisk& on_disk) -> Result<std::vector<broker::OpenTransaction>> {
+    const auto opened = open_log(look, on_disk);
+    if (!opened->log) return Error{Errc::io, opened->why_no_log};
+    return broker::open_transactions_in(*opened->log);
+  });
 }
 
 std::optional<api::PartitionTick> DirectorySource::partition_tick(const TopicPartition& name) {

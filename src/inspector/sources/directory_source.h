@@ -13,6 +13,7 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "inspector/sources/directory_groups.h"
+#include "inspector/sources/directory_transactions.h"
 #include "inspector/sources/source.h"
 #include "io/file_system.h"
 #include "datadir/data_directory.h"
@@ -39,6 +40,9 @@ class DirectorySource final : public Source {
   std::vector<storage::RetentionVerdict> retention(const TopicPartition& partition, TimestampMs now) override;
   Result<std::vector<GroupFacts>> groups() override;
   Result<GroupFacts> group(const std::string& name) override;
+  TransactionalIds transactional_ids(const TransactionFilter& is_wanted) override;
+  std::optional<broker::transactions::TransactionView> transaction(const std::string& id) override;
+  OpenTransactions open_transactions() override;
   std::optional<api::PartitionTick> partition_tick(const TopicPartition& partition) override;
 
  private:
@@ -74,6 +78,7 @@ class DirectorySource final : public Source {
   Mutex groups_mu_;  // they are read under it: by one, for all who ask
   std::shared_ptr<const Look> groups_look_ GUARDED_BY(groups_mu_);
   std::shared_ptr<const DirectoryGroups> groups_ GUARDED_BY(groups_mu_);
+  DirectoryTransactions transactions_;
 };
 
 }  // namespace cordwood::inspector

@@ -3,11 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
 #include "broker/config.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/topic_name.h"
-#include "client/admin/groups.h"
+#include "inspector/sources/group_facts.h"
 #include "inspector/sources/settings_text.h"
 
 namespace cordwood::inspector {
@@ -307,44 +308,10 @@ std::optional<api::PartitionTick> LiveSource::partition_tick(const TopicPartitio
   return tick;
 }
 
-std::vector<TopicPartition> assigned_partitions(BytesView assignment) {
-  std::vector<TopicPartition> partitions;
-  for (client::GroupPartition& one : client::parse_consumer_assignment(assignment)) {
-    partitions.push_back({std::move(one.topic), PartitionId{one.partition}});
-  }
-  return partitions;
-}
-
-namespace {
-
-GroupFacts facts_of(broker::GroupView view) {
-  GroupFacts facts;
-  facts.name = std::move(view.id);
-  facts.state = std::move(view.state);
-  facts.protocol_type = std::move(view.protocol_type);
-  facts.assignor = std::move(view.protocol);
-  facts.generation = view.generation;
-  facts.leader = std::move(view.leader);
-  facts.member_count = static_cast<std::int64_t>(view.member_count);
-  for (broker::MemberView& member : view.members) {
-    GroupMember& shown = facts.members.emplace_back();
-    shown.id = std::move(member.id);
-    shown.instance_id = std::move(member.instance_id);
-    shown.client_id = std::move(member.client_id);
-    shown.host = member.client_host.starts_with('/') ? member.client_host.substr(1) : member.client_host;
-    if (facts.protocol_type == "consumer") shown.assignment = assigned_partitions(member.assignment);
-  }
-  for (broker::OffsetView& offset : view.offsets) {
-    facts.commits.push_back({std::move(offset.partition), offset.committed, std::move(offset.metadata), offset.committed_at});
-  }
-  return facts;
-}
-
-}  // namespace
-
 Result<std::vector<GroupFacts>> LiveSource::groups() {
+  const auto image = view_.image();
   std::vector<GroupFacts> groups;
-  for (broker::GroupView& view : view_.groups()) groups.push_back(facts_of(std::move(view)));
+  for (broker::GroupView& view : view_.groups()) groups.push_back(group_facts(std::move(view), *image, view_.config()));
   std::ranges::sort(groups, {}, &GroupFacts::name);
   return groups;
 }
@@ -352,7 +319,32 @@ Result<std::vector<GroupFacts>> LiveSource::groups() {
 Result<GroupFacts> LiveSource::group(const std::string& name) {
   std::optional<broker::GroupView> view = view_.group(name);
   if (!view) return Error{Errc::not_found, fmt::format("there is no group '{}'", name)};
-  return facts_of(std::move(*view));
+  return group_facts(std::move(*view), *view_.image(), view_.config());
+}
+
+TransactionalIds LiveSource::transactional_ids(const TransactionFilter& is_wanted) {
+  TransactionalIds found;
+  // This comes first: a partition that finishes loading later may be missing from the ids.
+  const auto topic = view_.image()->topic(std::string(broker::metadata::kTransactionState));
+  const std::size_t loaded = view_.transaction_coordinator_status().active;
+  if (topic != nullptr && loaded < topic->partitions.size()) {
+    found.warnings.push_back(fmt::format("only {} of the {} partitions of __transaction_state are loaded here", loaded,
+                                         topic->partitions.size()));
+  }
+  found.ids = view_.transactions_if(is_wanted);
+  return found;
+}
+
+std::optional<broker::transactions::TransactionView> LiveSource::transaction(const std::string& id) {
+  return view_.transaction(id);
+}
+
+OpenTransactions LiveSource::open_transactions() {
+  OpenTransactions found;
+  for (const auto& partition : view_.partitions()) {
+    std::ranges::move(broker::open_transactions_in(*partition->log()), std::back_inserter(found.transactions));
+  }
+  return found;
 }
 
 }  // namespace cordwood::inspector

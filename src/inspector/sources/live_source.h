@@ -39,7 +39,7 @@ class RateMeter {
   std::deque<Taken> taken_;  // the oldest first
 };
 
-class LiveSource final : public Source {
+class LiveSource : public Source {
  public:
   // All must outlive it. `started`: when the broker did.
   LiveSource(const broker::View& view, const Clock& clock, TimestampMs started);
@@ -55,6 +55,9 @@ class LiveSource final : public Source {
   std::vector<storage::RetentionVerdict> retention(const TopicPartition& partition, TimestampMs now) override;
   Result<std::vector<GroupFacts>> groups() override;
   Result<GroupFacts> group(const std::string& name) override;
+  TransactionalIds transactional_ids(const TransactionFilter& is_wanted) override;
+  std::optional<broker::transactions::TransactionView> transaction(const std::string& id) override;
+  OpenTransactions open_transactions() override;
   std::optional<api::PartitionTick> partition_tick(const TopicPartition& partition) override;
 
  private:
@@ -72,8 +75,5 @@ class LiveSource final : public Source {
   std::shared_ptr<const TopicTable> table_ GUARDED_BY(mu_);
   Mutex taking_mu_;  // before mu_: one takes a table, the others wait for it
 };
-
-// What the consumer protocol's assignment holds. Empty for other bytes.
-std::vector<TopicPartition> assigned_partitions(BytesView assignment);
 
 }  // namespace cordwood::inspector

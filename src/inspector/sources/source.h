@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@
 #include "base/types.h"
 #include "base/uuid.h"
 #include "broker/totals.h"
+#include "broker/transactions/transaction_view.h"
 #include "inspector/api.h"
 #include "inspector/sources/partition_at.h"
 #include "storage/log/retention.h"
@@ -42,6 +44,7 @@ struct GroupMember {
   std::string client_id;
   std::string host;
   std::vector<TopicPartition> assignment;  // of the consumer protocol
+  std::optional<api::ConsumerMember> consumer;  // in a group of type `consumer`
 };
 
 struct GroupCommit {
@@ -61,6 +64,24 @@ struct GroupFacts {
   std::int64_t member_count = 0;
   std::vector<GroupMember> members;  // only where one group was asked for
   std::vector<GroupCommit> commits;  // by topic and partition
+  api::GroupType type = api::GroupType::classic;
+  std::optional<std::int64_t> assignment_epoch;
+  std::vector<broker::PendingOffsetView> pending_offsets;
+};
+
+// What the transaction coordinator knows, or would know after a start.
+struct TransactionalIds {
+  std::vector<broker::transactions::TransactionView> ids;  // sorted by id
+  // Why ids may be missing or outdated. A transaction can be called hanging only if this is empty.
+  std::vector<std::string> warnings;
+};
+using TransactionFilter = std::function<bool(const broker::transactions::Transaction&)>;
+
+// What the partitions know.
+struct OpenTransactions {
+  std::vector<broker::OpenTransaction> transactions;
+  std::int64_t unchecked_partitions = 0;  // a later call reads these
+  std::vector<std::string> warnings;
 };
 
 // Offsets of a partition, as far as they are known without opening anything.
@@ -91,6 +112,9 @@ class Source {
   virtual Result<std::vector<GroupFacts>> groups() = 0;
   // Errors: not_found.
   virtual Result<GroupFacts> group(const std::string& name) = 0;
+  virtual TransactionalIds transactional_ids(const TransactionFilter& is_wanted) = 0;
+  virtual std::optional<broker::transactions::TransactionView> transaction(const std::string& id) = 0;
+  virtual OpenTransactions open_transactions() = 0;
   // What moves in one partition; nothing when there is no such partition, or nothing can move.
   virtual std::optional<api::PartitionTick> partition_tick(const TopicPartition& partition) = 0;
 };

@@ -7,19 +7,19 @@
 
   const { route }: { route: Route } = $props();
 
-  const section = $derived(
-    route.view === 'topic' || route.view === 'partition' || route.view === 'topics'
-      ? 'topics'
-      : route.view === 'groups' || route.view === 'group'
-        ? 'groups'
-        : route.view === 'demos' || route.view === 'demo'
-          ? 'demos'
-          : route.view,
-  );
+  const parents: Partial<Record<Route['view'], string>> = {
+    topic: 'topics',
+    partition: 'topics',
+    group: 'groups',
+    transaction: 'transactions',
+    demo: 'demos',
+  };
+  const section = $derived(parents[route.view] ?? route.view);
 
   const links = [
     { id: 'topics', href: '/topics', title: 'Topics' },
     { id: 'groups', href: '/groups', title: 'Groups' },
+    { id: 'transactions', href: '/transactions', title: 'Transactions' },
     { id: 'demos', href: '/demos', title: 'Demos' },
     { id: 'about', href: '/about', title: 'About' },
   ];
@@ -98,6 +98,7 @@
   }
   nav ul {
     display: flex;
+    flex-wrap: wrap;
   }
   nav a {
     display: block;

@@ -266,6 +266,8 @@ export interface Partition {
   producers: ProducerRow[];
   /** at most 500: open, aborted, and committed ones within the newest 1000 offsets */
   transactions: TransactionSpan[];
+  /** the 100 with the lowest first offsets, ascending */
+  open_transactions: OpenTransaction[];
   checkpoints: Checkpoint[];
   groups: GroupPosition[];
   damage: Damage[];
@@ -621,8 +623,13 @@ export interface Life {
   steps: LifeStep[];
 }
 
+export type GroupType =
+  | 'classic' // JoinGroup and SyncGroup: a member computes the assignment
+  | 'consumer'; // ConsumerGroupHeartbeat (KIP-848): the broker computes the assignment
+
 export interface GroupRow {
   name: string;
+  type: GroupType;
   state: string;
   /** "consumer", "connect", ... */
   protocol: string;
@@ -647,13 +654,40 @@ export interface TopicPartitions {
   partitions: number[];
 }
 
+export type MemberState =
+  | 'stable' // holds its target as of its epoch
+  | 'revoking' // must give up partitions before it moves to the next epoch
+  | 'waiting' // waits for partitions that other members still hold
+  | 'away' // a static member that has left; its partitions wait for its return
+  | 'unknown'; // written by a newer broker
+
+/** What only the members of a group of type `consumer` have. */
+export interface ConsumerMember {
+  /** classic while the group is being upgraded or downgraded */
+  protocol: GroupType;
+  epoch: number;
+  state: MemberState;
+  /** it holds its target at the group's assignment epoch */
+  reconciled: boolean;
+  rack: string | null;
+  /** subscribed by name */
+  topics: string[];
+  /** subscribed by pattern */
+  regex: string | null;
+  target: TopicPartitions[];
+  /** the part of its assignment that it has been told to give up */
+  revoking: TopicPartitions[];
+}
+
 export interface Member {
   id: string;
   /** group.instance.id */
   instance: string | null;
   client_id: string;
   host: string;
+  /** what it holds; a topic that the metadata lacks is named by its id */
   assignment: TopicPartitions[];
+  consumer: ConsumerMember | null;
 }
 
 export type OffsetStanding =
@@ -688,15 +722,108 @@ export interface GroupOffset {
   none: string;
 }
 
+/** An offset that was committed in a transaction that has not ended. It takes effect if the transaction commits. */
+export interface PendingOffset {
+  topic: string;
+  partition: number;
+  offset: Long;
+  producer_id: Long;
+  /** absent if the coordinator does not know the producer */
+  transactional_id: string | null;
+}
+
 export interface Group {
   name: string;
+  type: GroupType;
   state: string;
   protocol: string;
   assignor: string | null;
+  /** for type `consumer`, the group epoch */
   generation: number | null;
+  /** for type `consumer`, the group epoch for which the targets were computed */
+  assignment_epoch: number | null;
   leader: string | null;
   members: Member[];
   offsets: GroupOffset[];
+  pending_offsets: PendingOffset[];
+}
+
+export type TransactionStanding =
+  | 'coordinated' // the coordinator knows it and will end it
+  | 'hanging' // no coordinator will end it
+  | 'unknown'; // the coordinator's state is not available
+
+/** A transaction as one partition sees it: records of a producer that no marker follows. */
+export interface OpenTransaction {
+  topic: string;
+  partition: number;
+  producer_id: Long;
+  producer_epoch: number;
+  first_offset: Long;
+  /** the timestamp of the producer's last batch, which the producer chooses */
+  last_write_ms: number | null;
+  /** it is the partition's earliest, so the last stable offset stays at its first offset */
+  holds_last_stable: boolean;
+  /** from its first offset to the high watermark */
+  blocked_offsets: Long;
+  standing: TransactionStanding;
+  /** absent if the coordinator does not know the producer */
+  transactional_id: string | null;
+  /** only if it is coordinated */
+  started_ms: number | null;
+  says: string;
+}
+
+export interface OpenTransactionPage {
+  total: number;
+  hanging: number;
+  /** hanging ones first, then those that hold back a last stable offset, then by partition */
+  rows: OpenTransaction[];
+  next: number | null;
+  /** partitions of a directory that were not read yet; each request reads more */
+  unchecked_partitions: number;
+  warnings: string[];
+}
+
+/** A transactional id as its coordinator sees it. */
+export interface TransactionRow {
+  id: string;
+  /** Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit or CompleteAbort */
+  state: string;
+  /** Ongoing, PrepareCommit or PrepareAbort */
+  open: boolean;
+  producer_id: Long;
+  producer_epoch: number;
+  timeout_ms: number;
+  /** of its current or last transaction */
+  started_ms: number | null;
+  /** since then, while it is open */
+  age_ms: number | null;
+  updated_ms: number;
+  partitions: number;
+}
+
+export interface TransactionPage {
+  /** ids that match the search */
+  total: number;
+  /** those among them with an open transaction */
+  open: number;
+  /** open ones first, oldest first; then the others by id */
+  rows: TransactionRow[];
+  next: number | null;
+  warnings: string[];
+}
+
+export interface Transaction {
+  summary: TransactionRow;
+  says: string;
+  /** while it completes on a broker, only those that may still lack their marker */
+  partitions: TopicPartitions[];
+  /** where its producer has records without a marker; at most 500 */
+  open: OpenTransaction[];
+  open_total: number;
+  /** as in OpenTransactionPage */
+  unchecked_partitions: number;
 }
 
 export interface TopicTick {
@@ -1063,6 +1190,37 @@ export interface GroupQuery {
 /** Members, assignments, positions against the logs. */
 export const group = (query: GroupQuery, signal?: AbortSignal): Promise<Group> =>
   get<Group>(address('/api/v1/groups/{group}', ['group'], { ...query }), signal);
+
+export interface OpenTransactionsQuery {
+  from?: number;
+  /** 1 to 500, 100 when absent */
+  limit?: number;
+}
+
+/** The open transactions of all partitions. */
+export const openTransactions = (query: OpenTransactionsQuery = {}, signal?: AbortSignal): Promise<OpenTransactionPage> =>
+  get<OpenTransactionPage>(address('/api/v1/open-transactions', [], { ...query }), signal);
+
+export interface TransactionsQuery {
+  /** ids that contain it, ignoring case */
+  search?: string;
+  from?: number;
+  /** 1 to 500, 100 when absent */
+  limit?: number;
+}
+
+/** Transactional ids. */
+export const transactions = (query: TransactionsQuery = {}, signal?: AbortSignal): Promise<TransactionPage> =>
+  get<TransactionPage>(address('/api/v1/transactions', [], { ...query }), signal);
+
+export interface TransactionQuery {
+  /** not part of the path, because an id may be any text, such as ".." */
+  id: string;
+}
+
+/** One transactional id. */
+export const transaction = (query: TransactionQuery, signal?: AbortSignal): Promise<Transaction> =>
+  get<Transaction>(address('/api/v1/transaction', [], { ...query }), signal);
 
 export interface EventsQuery {
   /** with partition: this one in detail */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { href, parse } from './router';
+import { href, parse, transactionHref } from './router';
 
 describe('addresses', () => {
   it.each([
@@ -14,6 +14,7 @@ describe('addresses', () => {
     ],
     ['/groups/a%2Fb', '', { view: 'group', group: 'a/b', query: {} }],
     ['/demos/append', '?step=3', { view: 'demo', name: 'append', query: { step: '3' } }],
+    ['/transactions', '?search=a', { view: 'transactions', query: { search: 'a' } }],
     ['/about', '', { view: 'about', query: {} }],
   ])('%s%s', (path, search, route) => {
     expect(parse(path, search)).toEqual(route);
@@ -28,6 +29,10 @@ describe('addresses', () => {
     '/topics/t/99999999999',
   ])('%s means nothing', (path) => {
     expect(parse(path, '').view).toBe('unknown');
+  });
+  it.each(['a/b', '..', '50 % + 1', 'ü?&=#', '<script>'])('keep the transactional id %s', (id) => {
+    const url = new URL(transactionHref(id), 'http://page');
+    expect(parse(url.pathname, url.search)).toMatchObject({ view: 'transaction', id });
   });
   it('are made as they are read, whatever a name holds', () => {
     for (const name of ['a', 'a/b', '50 %', 'ü?&=#', '..', '<script>']) {

@@ -8,6 +8,8 @@ export type Route =
   | { view: 'partition'; topic: string; partition: number; tab: string; query: Query }
   | { view: 'groups'; query: Query }
   | { view: 'group'; group: string; query: Query }
+  | { view: 'transactions'; query: Query }
+  | { view: 'transaction'; id: string; query: Query }
   | { view: 'demos'; query: Query }
   | { view: 'demo'; name: string; query: Query }
   | { view: 'about'; query: Query }
@@ -38,6 +40,11 @@ export function parse(path: string, search: string): Route {
     case 'groups':
       if (third !== undefined) return unknown;
       return second === undefined ? { view: 'groups', query } : { view: 'group', group: second, query };
+    case 'transactions': {
+      if (second !== undefined) return unknown;
+      const id = query['id'];
+      return id === undefined ? { view: 'transactions', query } : { view: 'transaction', id, query };
+    }
     case 'demos':
       if (third !== undefined) return unknown;
       return second === undefined ? { view: 'demos', query } : { view: 'demo', name: second, query };
@@ -60,3 +67,6 @@ export function href(places: readonly (string | number)[], parameters: Parameter
   const text = rest.toString();
   return text === '' ? path : `${path}?${text}`;
 }
+
+/** A transactional id may be any text, such as "..", so it is a parameter and not a part of the path. */
+export const transactionHref = (id: string): string => href(['transactions'], { id });

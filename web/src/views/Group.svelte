@@ -2,17 +2,18 @@
   import * as api from '../lib/api';
   import { clock, subject } from '../lib/about.svelte';
   import { every } from '../lib/every.svelte';
-  import { ago, count, duration, kUnknown, offset, plural, time, timeToSeconds } from '../lib/format';
+  import { ago, count, duration, offset, plural, time, timeToSeconds } from '../lib/format';
   import type { Kind } from '../lib/grammar';
   import { loader } from '../lib/loader.svelte';
   import { setQuery, withQuery } from '../lib/navigation.svelte';
-  import { href, type Query } from '../lib/router';
+  import { href, transactionHref, type Query } from '../lib/router';
   import ResetOffsets from '../components/actions/ResetOffsets.svelte';
   import Badge from '../components/common/Badge.svelte';
   import From from '../components/common/From.svelte';
   import Problem from '../components/common/Problem.svelte';
   import Sentence from '../components/common/Sentence.svelte';
   import Table from '../components/common/Table.svelte';
+  import GroupMembers from '../components/GroupMembers.svelte';
   import OffsetLine from '../components/OffsetLine.svelte';
 
   const { group, query }: { group: string; query: Query } = $props();
@@ -152,6 +153,12 @@
         <dd><From of="the group coordinator">{value.state}</From></dd>
       </div>
       <div>
+        <dt>type</dt>
+        <dd>
+          <From of="classic: a member computes the assignment; consumer: the broker does (KIP-848)">{value.type}</From>
+        </dd>
+      </div>
+      <div>
         <dt>lag</dt>
         <dd><From of="log end minus committed offset, summed over its partitions">{count(lag)}</From></dd>
       </div>
@@ -159,14 +166,25 @@
         <dt>members</dt>
         <dd><From of="the group coordinator">{count(value.members.length)}</From></dd>
       </div>
-      {#if value.generation !== null}<div>
+      {#if value.type === 'consumer'}
+        <div>
+          <dt>group epoch</dt>
+          <dd>
+            <From of="grows when members, subscriptions or subscribed topics change">{count(value.generation)}</From>
+          </dd>
+        </div>
+        <div>
+          <dt>assignment epoch</dt>
+          <dd><From of="the group epoch for which the targets were computed">{count(value.assignment_epoch)}</From></dd>
+        </div>
+      {:else if value.generation !== null}<div>
           <dt>generation</dt>
           <dd><From of="grows by one with each rebalance">{count(value.generation)}</From></dd>
         </div>{/if}
       <div>
         <dt>protocol</dt>
         <dd>
-          <From of="JoinGroup: protocol_type, and the assignor that all members offer"
+          <From of="the protocol type and the assignor"
             >{value.protocol || 'none'}{value.assignor === null ? '' : `, ${value.assignor}`}</From
           >
         </dd>
@@ -266,6 +284,36 @@
       {/if}
     </section>
 
+    {#if value.pending_offsets.length > 0}
+      <section class="section" aria-labelledby="pending">
+        <div class="section-head">
+          <h2 id="pending">Pending offsets</h2>
+          <Sentence text="These were committed in open transactions, and take effect if the transaction commits." />
+        </div>
+        <Table
+          label="Pending offsets of {group}"
+          columns={[
+            { id: 'partition', label: 'Partition' },
+            { id: 'offset', label: 'Offset', width: '110px', narrow: '22%', number: true },
+            { id: 'transaction', label: 'Transaction', width: '50%', narrow: '44%' },
+          ]}
+          total={value.pending_offsets.length}
+          row={(index) => value.pending_offsets[index]}
+          key={(row: api.PendingOffset) => `${row.topic}-${row.partition} ${row.producer_id}`}
+          open={(row: api.PendingOffset) =>
+            row.transactional_id === null ? '/transactions' : transactionHref(row.transactional_id)}
+        >
+          {#snippet cell(row, id)}
+            {#if id === 'partition'}{row.topic}-{row.partition}
+            {:else if id === 'offset'}{offset(row.offset)}
+            {:else if row.transactional_id === null}producer {row.producer_id}
+            {:else}<a href={transactionHref(row.transactional_id)} tabindex="-1">{row.transactional_id}</a>
+            {/if}
+          {/snippet}
+        </Table>
+      </section>
+    {/if}
+
     <section class="section" aria-labelledby="members">
       <div class="section-head"><h2 id="members">Members</h2></div>
       {#if value.members.length === 0}
@@ -273,34 +321,7 @@
           None. The offsets stay until offsets.retention.minutes have passed since the last member left.
         </p>
       {:else}
-        <ul class="members">
-          {#each value.members as member (member.id)}
-            <li>
-              <div>
-                <span class="mono id">{member.id}</span>
-                {#if member.id === value.leader}<Badge
-                    kind={null}
-                    text="leader"
-                    from="The member that computes the assignment."
-                  />{/if}
-              </div>
-              <div class="quiet small">
-                client.id {member.client_id} from {member.host}{member.instance === null
-                  ? ''
-                  : `, group.instance.id ${member.instance}`}
-              </div>
-              <div>
-                {#each member.assignment as each (each.topic)}
-                  <span class="assigned"
-                    ><a href={href(['topics', each.topic])}>{each.topic}</a> {each.partitions.join(', ')}</span
-                  >
-                {:else}
-                  <span class="quiet">{member.assignment.length === 0 ? 'no partitions' : kUnknown}</span>
-                {/each}
-              </div>
-            </li>
-          {/each}
-        </ul>
+        <GroupMembers group={value} />
       {/if}
     </section>
   {/if}
@@ -341,20 +362,6 @@
   }
   .resets dd {
     overflow-wrap: anywhere;
-  }
-  .members {
-    display: flex;
-    flex-direction: column;
-  }
-  .members li {
-    padding: 6px 0;
-    border-bottom: 1px solid var(--line);
-  }
-  .id {
-    overflow-wrap: anywhere;
-  }
-  .assigned {
-    margin-right: 16px;
   }
   @media (max-width: 640px) {
     .of-bars {

@@ -38,13 +38,20 @@
   const columns = [
     { id: 'name', label: 'Group' },
     { id: 'state', label: 'State', width: '150px', narrow: '34%', from: 'the group coordinator' },
+    {
+      id: 'type',
+      label: 'Type',
+      width: '100px',
+      wide: true,
+      from: 'classic: a member computes the assignment; consumer: the broker does (KIP-848)',
+    },
     { id: 'protocol', label: 'Protocol', width: '100px', wide: true, from: 'JoinGroup: protocol_type' },
     {
       id: 'assignor',
       label: 'Assignor',
       width: '130px',
       wide: true,
-      from: 'JoinGroup: the protocol that all members offer',
+      from: 'the assignor that the members of a classic group agree on, or that the broker runs',
     },
     { id: 'members', label: 'Members', width: '84px', number: true, wide: true, from: 'the group coordinator' },
     {
@@ -123,6 +130,7 @@
         {#snippet cell(row, id)}
           {#if id === 'name'}<a href={href(['groups', row.name])} tabindex="-1">{row.name}</a>
           {:else if id === 'state'}{row.state}
+          {:else if id === 'type'}{row.type}
           {:else if id === 'protocol'}{row.protocol}
           {:else if id === 'assignor'}{row.assignor ?? ''}
           {:else if id === 'members'}{count(row.members)}

@@ -5,6 +5,7 @@
   import Note from '../../components/common/Note.svelte';
   import Sentence from '../../components/common/Sentence.svelte';
   import Table from '../../components/common/Table.svelte';
+  import OpenTransactions from '../../components/OpenTransactions.svelte';
   import Legend from '../../draw/Legend.svelte';
   import OffsetRows, { type Point, type RowSpan } from '../../draw/OffsetRows.svelte';
   import SegmentStrip from '../../draw/SegmentStrip.svelte';
@@ -177,6 +178,20 @@
       </Note>
     {/each}
     <Sentence text={shown.damage_checked} />
+  </section>
+{/if}
+
+{#if shown.open_transactions.length > 0}
+  <section class="section" aria-labelledby="open-transactions">
+    <div class="section-head">
+      <h2 id="open-transactions">Open transactions</h2>
+      <a class="right" href="/transactions">All transactions</a>
+    </div>
+    <OpenTransactions
+      total={shown.open_transactions.length}
+      row={(index) => shown.open_transactions[index]}
+      leadsTo="transaction"
+    />
   </section>
 {/if}
 

@@ -1,0 +1,91 @@
+<!-- The members of a group. In a consumer group, each member's current assignment stands above its target. -->
+<script lang="ts">
+  import type { ConsumerMember, Group, MemberState } from '../lib/api';
+  import { count } from '../lib/format';
+  import Badge from './common/Badge.svelte';
+  import PartitionList from './PartitionList.svelte';
+
+  const { group }: { group: Group } = $props();
+
+  const kMembersPerStep = 100;
+  let limit = $state(kMembersPerStep);
+
+  const explanations: Record<MemberState, string> = {
+    stable: 'It learns its new target with its next heartbeat.',
+    revoking: 'It must give up partitions before it moves to the next epoch.',
+    waiting: 'It waits for partitions that other members still hold.',
+    away: 'This static member has left. Its partitions wait until it returns or its session times out.',
+    unknown: 'A newer broker wrote its state. It has to rejoin.',
+  };
+  const subscription = (member: ConsumerMember): string =>
+    [...member.topics, ...(member.regex === null ? [] : [`pattern ${member.regex}`])].join(', ') || 'nothing';
+</script>
+
+<ul>
+  {#each group.members.slice(0, limit) as member (member.id)}
+    {@const consumer = member.consumer}
+    <li>
+      <div>
+        <span class="mono">{member.id}</span>
+        {#if member.id === group.leader}
+          <Badge kind={null} text="leader" from="The member that computes the assignment." />
+        {/if}
+        {#if consumer?.protocol === 'classic'}
+          <Badge kind={null} text="classic protocol" from="It uses JoinGroup and SyncGroup." />
+        {/if}
+        {#if consumer !== null && !consumer.reconciled}
+          <Badge
+            kind="going"
+            text={consumer.state === 'stable' ? 'outdated' : consumer.state}
+            from={explanations[consumer.state]}
+          />
+        {/if}
+      </div>
+      <div class="quiet small">
+        client.id {member.client_id} from {member.host}{member.instance === null
+          ? ''
+          : `, group.instance.id ${member.instance}`}{consumer === null ? '' : `, member epoch ${consumer.epoch}`}
+      </div>
+      {#if consumer === null}
+        <div><PartitionList topics={member.assignment} /></div>
+      {:else}
+        <dl>
+          <dt>subscription</dt>
+          <dd>{subscription(consumer)}</dd>
+          <dt>current</dt>
+          <dd><PartitionList topics={member.assignment} /></dd>
+          <dt>target</dt>
+          <dd><PartitionList topics={consumer.target} /></dd>
+          {#if consumer.revoking.length > 0}
+            <dt>revoking</dt>
+            <dd><PartitionList topics={consumer.revoking} /></dd>
+          {/if}
+        </dl>
+      {/if}
+    </li>
+  {/each}
+</ul>
+{#if group.members.length > limit}
+  <div>
+    <button type="button" onclick={() => (limit += kMembersPerStep)}>
+      Show more ({count(group.members.length - limit)} left)
+    </button>
+  </div>
+{/if}
+
+<style>
+  li {
+    padding: 6px 0;
+    border-bottom: 1px solid var(--line);
+    overflow-wrap: anywhere;
+  }
+  dl {
+    display: grid;
+    grid-template-columns: max-content 1fr;
+    gap: 2px 16px;
+    margin-top: 2px;
+  }
+  dt {
+    color: var(--ink-2);
+  }
+</style>
