@@ -717,7 +717,7 @@ def compare(arguments, paths):
             dead = harness.free_port()
             with brokers(kind, folder) as pair:
                 sides = [Side(runner, pair[0], dead), Side(own, pair[1], dead)]
-                warmed = {"step": "warm_up", "transactions": kind == "kafka"}
+                warmed = {"step": "warm_up"}
                 both(lambda side: runner.step(side.broker.address(), warmed), sides)
                 # Java loads the classes of a consumer for seconds, and cases wait for no more than some seconds.
                 for broker in pair:

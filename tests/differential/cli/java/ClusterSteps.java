@@ -40,14 +40,14 @@ class ClusterSteps {
     static void act(JsonNode step) throws Exception {
         String server = step.get("server").asText();
         switch (step.get("step").asText()) {
-            case "warm_up" -> warmUp(server, step.get("transactions").asBoolean());
+            case "warm_up" -> warmUp(server);
             case "clean" -> clean(server);
             case "topic" -> topic(server, step);
             case "records" -> records(server, step);
             case "delete_records" -> deleteRecords(server, step);
             case "commit" -> commit(server, step);
             case "member" -> member(server, step);
-            case "leave" -> MEMBERS.remove(server + " " + step.get("group").asText()).leave();
+            case "leave" -> leave(server + " " + step.get("group").asText() + " ");
             case "transaction" -> transaction(server, step);
             default -> throw new IllegalArgumentException("no step " + step);
         }
@@ -64,18 +64,23 @@ class ClusterSteps {
     }
 
     // The internal topics are there and led, so that no command waits for them; and a topic "warm" with a record to read.
-    private static void warmUp(String server, boolean transactions) throws Exception {
+    private static void warmUp(String server) throws Exception {
         topic(server, JSON.readTree("{\"name\": \"warm\", \"partitions\": 1}"));
         commit(server, JSON.readTree("{\"group\": \"warm\", \"offsets\": [[\"warm\", 0, 0]], \"subscribed\": true}"));
-        if (transactions) transaction(server, JSON.readTree("{\"transactional_id\": \"warm\", \"records\": []}"));
+        transaction(server, JSON.readTree("{\"transactional_id\": \"warm\", \"records\": []}"));
         records(server, JSON.readTree("{\"topic\": \"warm\", \"partition\": 0, \"records\": [{\"value\": \"v\"}]}"));
+    }
+
+    // Closes the members whose key, "SERVER GROUP CLIENT", starts with `prefix`.
+    private static void leave(String prefix) throws InterruptedException {
+        for (String key : Set.copyOf(MEMBERS.keySet())) {
+            if (key.startsWith(prefix)) MEMBERS.remove(key).leave();
+        }
     }
 
     // Nothing is left but internal topics.
     private static void clean(String server) throws Exception {
-        for (String key : Set.copyOf(MEMBERS.keySet())) {
-            if (key.startsWith(server + " ")) MEMBERS.remove(key).leave();
-        }
+        leave(server + " ");
         for (String key : Set.copyOf(PRODUCERS.keySet())) {
             if (key.startsWith(server + " ")) PRODUCERS.remove(key).close(Duration.ZERO);
         }
@@ -216,7 +221,7 @@ class ClusterSteps {
         if (step.has("instance")) properties.put("group.instance.id", step.get("instance").asText());
         List<String> topics = new ArrayList<>();
         for (JsonNode topic : step.get("topics")) topics.add(topic.asText());
-        MEMBERS.put(server + " " + group, new Member(properties, topics));
+        MEMBERS.put(server + " " + group + " " + step.get("client").asText(), new Member(properties, topics));
     }
 
     // Leaves a transaction open, with the records given; without any, the id has only its producer id.
