@@ -31,12 +31,15 @@ constexpr Grammar kLogDirsGrammar{.habit = Habit::joptsimple, .options = kLogDir
 
 boost::json::object directory_json(client::LogDir directory, const std::set<std::string>& topics) {
   using Replica = client::LogDir::Replica;
-  order_as_java(directory.replicas,
-                [](const Replica& replica) { return java_hash_code(replica.partition.first, replica.partition.second); });
+  const auto hash_of = [](const Replica& replica) { return java_hash_code(replica.partition.first, replica.partition.second); };
+  // Kafka's tool copies the selected entries from a hash map of all partitions into a smaller one.
+  order_as_java(directory.replicas, hash_of);
+  std::erase_if(directory.replicas,
+                [&](const Replica& replica) { return !topics.empty() && !topics.contains(replica.partition.first); });
+  order_as_java(directory.replicas, hash_of);
   boost::json::array partitions;
   for (const Replica& replica : directory.replicas) {
     const auto& [topic, partition] = replica.partition;
-    if (!topics.empty() && !topics.contains(topic)) continue;
     partitions.push_back({{"partition", fmt::format("{}-{}", topic, partition)},
                           {"size", replica.size},
                           {"offsetLag", replica.offset_lag},
