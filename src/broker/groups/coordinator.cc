@@ -390,7 +390,9 @@ protocol::DescribeGroupsResponse Coordinator::describe(const protocol::DescribeG
     const ErrorCode error =
         shards_->read(id, [&](const GroupShard& groups) { describe_group(groups.store, caller.version, entry); });
     if (error != ErrorCode::NONE) entry.error_code = error;
-    if (request.include_authorized_operations) entry.authorized_operations = kAllGroupOperations;
+    if (request.include_authorized_operations && entry.error_code == ErrorCode::NONE) {
+      entry.authorized_operations = kAllGroupOperations;
+    }
   }
   return response;
 }

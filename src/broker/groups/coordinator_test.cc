@@ -206,6 +206,14 @@ TEST_F(CoordinatorTest, HeartbeatsAndCommitsNameTheirFault) {
   EXPECT_EQ(committed(), -5);
 }
 
+TEST_F(CoordinatorTest, OnlyGroupsWithoutAnErrorShowAuthorizedOperations) {
+  stable_member();
+  const DescribeGroupsRequest request{.groups = {"g", "missing"}, .include_authorized_operations = true};
+  const auto described = broker.call<DescribeGroupsResponse>(request, 6);
+  EXPECT_EQ(described->groups.at(0).authorized_operations, 3400);
+  EXPECT_EQ(described->groups.at(1).authorized_operations, INT32_MIN);
+}
+
 TEST_F(CoordinatorTest, SimpleGroupsCommitWithoutMembers) {
   EXPECT_EQ(commit(-1, "", 3, 8, "simple"), ErrorCode::NONE);
   EXPECT_EQ(committed("simple"), 3);

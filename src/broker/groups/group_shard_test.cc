@@ -125,7 +125,7 @@ class ShardTest : public testing::Test {
     request.protocol_type = "consumer";
     request.protocols.emplace_back().name = "range";
     const auto done = [this](const protocol::JoinGroupResponse& response) {
-      if (response.error_code == ErrorCode::NONE) joined = response;
+      (response.error_code == ErrorCode::NONE ? joined : rejected) = response;
       note("join")(response.error_code);
     };
     run("g", [&](GroupShard& groups, Operation& operation) { groups.join(request, {.version = 9}, done, operation); });
@@ -152,6 +152,7 @@ class ShardTest : public testing::Test {
   const TopicPartition partition{"t", PartitionId{0}};
   std::vector<std::string> responses;
   protocol::JoinGroupResponse joined;
+  protocol::JoinGroupResponse rejected;
   ManualClock clock;
   SeededRandom random{1};
   MemoryLogger logger;
@@ -408,6 +409,33 @@ TEST_F(ShardTest, MembersThatComeAndGoLeaveNoTimers) {
     ASSERT_EQ(state_of("g"), "Empty");
     EXPECT_EQ(shard->timer_count(), 0U);
   }
+}
+
+TEST_F(ShardTest, AClientThatKeepsAskingForMemberIdsDisplacesOnlyItsOwn) {
+  protocol::JoinGroupRequest request{.group_id = "g", .session_timeout_ms = 1'800'000, .protocol_type = "consumer"};
+  request.protocols.emplace_back().name = "range";
+  const auto ask_for_id = [&](const char* client) {
+    std::string id;
+    run("g", [&](GroupShard& groups, Operation& operation) {
+      groups.join(
+          request, {9, client}, [&](const protocol::JoinGroupResponse& response) { id = response.member_id; },
+          operation);
+    });
+    return id;
+  };
+  const std::vector<std::string> patient = {ask_for_id("a"), ask_for_id("z")};
+  for (int i = 0; i < 10'100; ++i) ask_for_id("loop");
+  EXPECT_EQ(shard->timer_count(), 10'000U);
+  for (const std::string& id : patient) {
+    EXPECT_TRUE(read([&](const GroupStore& store) { return store.find("g")->pending_members().contains(id); }));
+  }
+}
+
+TEST_F(ShardTest, AWaitingMemberLearnsItsIdWhenItsGroupIsConverted) {
+  join("a");
+  run("g", [](GroupShard& groups, Operation& operation) { groups.classic.remove_group("g", operation); });
+  EXPECT_THAT(responses, ElementsAre("join REBALANCE_IN_PROGRESS"));
+  EXPECT_THAT(rejected.member_id, testing::StartsWith("a-"));
 }
 
 TEST_F(ShardTest, MembersThatLeaveTogetherCauseOneGeneration) {

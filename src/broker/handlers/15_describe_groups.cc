@@ -20,6 +20,10 @@ void handle_describe_groups(Broker& broker, Exchange exchange) {
     if (authorise(exchange, Operation::describe, Resource::group, group_id) == Verdict::allowed) {
       single.groups = {group_id};
       described = broker.groups().describe(single, caller);
+      auto& group = described.groups.front();
+      if (request.include_authorized_operations && group.error_code == protocol::ErrorCode::NONE) {
+        group.authorized_operations = authorized_operations(exchange, Resource::group, group_id, group.authorized_operations);
+      }
     } else {
       auto& group = described.groups.emplace_back();
       group.group_id = group_id;

@@ -14,6 +14,9 @@ namespace {
 
 // A new member is removed if its first rebalance takes longer than this, as observed on Kafka.
 constexpr DurationMs kNewMemberJoinTimeout{300'000};
+// Per group. A member whose id was forgotten gets UNKNOWN_MEMBER_ID and asks for another one.
+constexpr std::size_t kMaxPendingMembers = 10'000;
+constexpr std::size_t kMemberUuidLength = 36;
 
 // Consumer groups use the kinds from 10 on.
 coordinator::TimerName classic_phase_timer(const Group& group) {
@@ -30,7 +33,15 @@ coordinator::TimerName pending_member_timer(const Group& group, const std::strin
 
 void Rebalancer::add_pending_member(Group& group, const std::string& member_id, DurationMs timeout,
                                     Operation& operation) {
-  group.pending_members().insert(member_id);
+  std::set<std::string>& pending = group.pending_members();
+  if (pending.size() >= kMaxPendingMembers) {
+    // Ids begin with the client id, so a neighbour most likely belongs to the client that keeps asking for new ones.
+    auto neighbour = pending.lower_bound(member_id);
+    const std::string_view client = std::string_view(member_id).substr(0, member_id.size() - kMemberUuidLength);
+    if (neighbour == pending.end() || (neighbour != pending.begin() && !neighbour->starts_with(client))) --neighbour;
+    drop_member(group, std::string(*neighbour), operation);
+  }
+  pending.insert(member_id);
   operation.set_timer(pending_member_timer(group, member_id), clock_.monotonic() + to_ns(timeout),
                       [this, id = group.id(), member_id](Operation& later) {
                         Group* found = store_.find(id);

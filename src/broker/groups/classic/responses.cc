@@ -63,7 +63,11 @@ void fail_waiting_member(Member& member, ErrorCode error, coordinator::Operation
 }
 
 void fail_waiting_members(Group& group, ErrorCode error, coordinator::Operation& operation) {
-  for (auto& [id, member] : group.members()) fail_waiting_member(member, error, operation);
+  for (auto& [id, member] : group.members()) {
+    // The member still belongs to the group. Without its id it would rejoin as a new one.
+    respond_to_join(std::exchange(member.awaiting_join, nullptr), join_error(error, id), operation);
+    fail_waiting_member(member, error, operation);
+  }
 }
 
 }  // namespace cordwood::broker::groups
