@@ -26,6 +26,10 @@ coordinator::RuntimeOptions transaction_runtime_options() {
   return options;
 }
 
+TransactionVersion feature_level_of(const metadata::Image& image) {
+  return static_cast<TransactionVersion>(metadata::transaction_version(image));
+}
+
 Command command_for(VerificationRequest& request) {
   const ProducerIdAndEpoch producer{request.producer_id, request.producer_epoch};
   if (request.mode != VerificationMode::add) return VerifyPartitions{producer, std::move(request.partitions)};
@@ -50,12 +54,13 @@ Coordinator::Coordinator(Broker& broker)
 Coordinator::~Coordinator() = default;
 
 void Coordinator::start() {
-  follow(*context_.broker.image());
-  runtime_->finish_loading();
+  const std::shared_ptr<const metadata::Image> image = context_.broker.image();
+  context_.feature_level = feature_level_of(*image);
+  runtime_->start(*image);
 }
 
 void Coordinator::follow(const metadata::Image& image) {
-  context_.feature_level = static_cast<TransactionVersion>(metadata::transaction_version(image));
+  context_.feature_level = feature_level_of(image);
   runtime_->follow(image);
 }
 

@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <cerrno>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -34,12 +36,18 @@ class TransactionCoordinatorTest : public ::testing::Test {
   }
   TransactionState state() { return broker_.transaction("tx").state; }
 
-  // The disk is full from the given write on. A commit writes its decision, one marker per partition, and its end.
-  void fill_disk_at_write(std::int64_t number) {
-    broker_->faults().arm({.counted = io::FileCall::write,
-                           .fail_at = number,
-                           .repeat = io::Fault::Repeat::from_then_on,
-                           .sys_errno = ENOSPC});
+  // The disk is full from the given append on. A commit appends its decision, one marker per partition, and its end.
+  // Other files are not counted, because background threads write them at any time.
+  void fill_disk_at_append(int number) {
+    io::FaultyFileSystem& faults = broker_->faults();
+    const auto remaining = std::make_shared<std::atomic<int>>(number);
+    faults.before_each_call([&faults, remaining](io::FileCall call, const std::string& subject) {
+      if (call != io::FileCall::write || !subject.contains(".log") || --*remaining != 0) return;
+      faults.arm({.counted = io::FileCall::write,
+                  .fail_at = 1,
+                  .repeat = io::Fault::Repeat::from_then_on,
+                  .sys_errno = ENOSPC});
+    });
   }
 
   // The recovery of `directory` does not end until the gate is opened.
@@ -171,7 +179,7 @@ TEST_F(TransactionCoordinatorTest, AnExhaustedEpochIsReplacedByANewProducerId) {
 
 TEST_F(TransactionCoordinatorTest, AFailedDecisionIsUndone) {
   TestProducer producer = begin({"a"});
-  fill_disk_at_write(1);
+  fill_disk_at_append(1);
   EXPECT_EQ(broker_.end(producer, kCommit, kNew), ErrorCode::NOT_COORDINATOR);
   EXPECT_EQ(state(), ongoing);
   broker_->faults().disarm();
@@ -181,7 +189,7 @@ TEST_F(TransactionCoordinatorTest, AFailedDecisionIsUndone) {
 
 TEST_F(TransactionCoordinatorTest, MarkersAreRetriedAndTheNextTransactionWaitsForThem) {
   TestProducer producer = begin({"a", "b"});
-  fill_disk_at_write(3);
+  fill_disk_at_append(3);
   ASSERT_EQ(broker_.end(producer, kCommit, kNew), ErrorCode::NONE);
   EXPECT_EQ(state(), prepare_commit);
   EXPECT_EQ(broker_.transaction("tx").partitions, (std::vector<TopicPartition>{{"b", PartitionId{0}}}));
@@ -199,7 +207,7 @@ TEST_F(TransactionCoordinatorTest, MarkersAreRetriedAndTheNextTransactionWaitsFo
 
 TEST_F(TransactionCoordinatorTest, ARequestWaitsForMarkersOnlyBriefly) {
   TestProducer producer = begin({"a"});
-  fill_disk_at_write(2);
+  fill_disk_at_append(2);
   ASSERT_EQ(broker_.end(producer, kCommit, kNew), ErrorCode::NONE);
   auto next = broker_->send<protocol::InitProducerIdResponse>(TransactionalBroker::init_request(producer), 5);
   broker_.advance({99});
@@ -211,7 +219,7 @@ TEST_F(TransactionCoordinatorTest, ARequestWaitsForMarkersOnlyBriefly) {
 
 TEST_F(TransactionCoordinatorTest, AShutdownLeavesATransactionWithoutMarkersPrepared) {
   TestProducer producer = begin({"a"});
-  fill_disk_at_write(2);
+  fill_disk_at_append(2);
   ASSERT_EQ(broker_.end(producer, kCommit, kNew), ErrorCode::NONE);
   broker_->faults().disarm();
   auto waiting = broker_->send<protocol::InitProducerIdResponse>(TransactionalBroker::init_request(producer), 5);
@@ -226,7 +234,7 @@ TEST_F(TransactionCoordinatorTest, AShutdownLeavesATransactionWithoutMarkersPrep
 
 TEST_F(TransactionCoordinatorTest, AFailedCompletionIsRetriedWithoutNewMarkers) {
   TestProducer producer = begin({"a"});
-  fill_disk_at_write(3);
+  fill_disk_at_append(3);
   ASSERT_EQ(broker_.end(producer, kCommit, kNew), ErrorCode::NONE);
   broker_.advance({500});
   EXPECT_EQ(state(), prepare_commit);
