@@ -190,6 +190,14 @@ TEST(ConsumerGroupHeartbeatTest, UsesTheAssignorWithTheMostVotes) {
   vote.server_assignor = "range";
   EXPECT_EQ(broker.heartbeat(vote).member_epoch, 3);
   EXPECT_EQ(broker.describe().assignor_name, "range");
+
+  // Kafka would raise the epoch with each heartbeat of "a" from here on.
+  HeartbeatRequest tie = GroupTestBroker::join_request("b");
+  tie.server_assignor = "uniform";
+  EXPECT_EQ(broker.heartbeat(tie).member_epoch, 4);
+  broker.heartbeat("a", 3);
+  EXPECT_EQ(broker.describe().assignor_name, "uniform");
+  EXPECT_EQ(broker.describe().group_epoch, 4);
 }
 
 TEST(ConsumerGroupHeartbeatTest, ObeysGroupConfigs) {

@@ -110,6 +110,17 @@ Changes decide_group_epoch(const Group& group, const metadata::Image& image, Epo
   return changes;
 }
 
+assignors::Assignor choose_assignor(const Group& group, const Member* requester, std::string_view default_name) {
+  std::string_view name = group.preferred_assignor().value_or(default_name);
+  const bool leads_with_one_vote = !group.assignor_votes().empty() && group.assignor_votes().find(name)->second == 1;
+  if (leads_with_one_vote && requester != nullptr && requester->subscription.server_assignor) {
+    name = *requester->subscription.server_assignor;
+  }
+  // A directory from Kafka may hold votes for a custom assignor.
+  if (const auto chosen = assignors::find_assignor(name)) return *chosen;
+  return assignors::find_assignor(default_name).value_or(assignors::Assignor::uniform);
+}
+
 bool is_assignment_due(const Group& group, DurationMs assignment_interval, TimestampMs now) {
   if (group.assignment_epoch() >= group.epoch()) return false;
   const std::optional<TimestampMs> last = group.assigned_at();

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "base/types.h"
 #include "broker/groups/assignors/assignor.h"
@@ -25,6 +26,10 @@ Changes decide_regex_cleanup(const Group& group);
 enum class EpochBump { if_topics_changed, always };
 // The topics have changed if their metadata hash differs from the group's.
 Changes decide_group_epoch(const Group& group, const metadata::Image& image, EpochBump bump);
+
+// Returns the assignor with the most votes, or `default_name` without votes. As in Kafka, a tie of one vote against one
+// goes to `requester`, the member whose request is being handled, which may be null.
+assignors::Assignor choose_assignor(const Group& group, const Member* requester, std::string_view default_name);
 
 // Whether the targets are out of date, and the last ones are at least `assignment_interval` old (KIP-1263).
 bool is_assignment_due(const Group& group, DurationMs assignment_interval, TimestampMs now);

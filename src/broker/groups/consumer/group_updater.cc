@@ -41,21 +41,14 @@ bool must_confirm_revocation(const Member& member) {
          !member.uses_classic_protocol();
 }
 
-bool is_assignor_vote_tied(const Group& group) {
-  const auto& votes = group.assignor_votes();
-  return votes.size() == 2 && votes.begin()->second == votes.rbegin()->second;
-}
-
 }  // namespace
 
 const Group& GroupUpdater::group(const std::string& group_id) const {
   return store_.consumer_groups().find_or_blank(group_id);
 }
 
-Assignor GroupUpdater::assignor_of(const Group& group) const {
-  // A directory from Kafka may hold votes for a custom assignor.
-  if (const auto preferred = assignors::find_assignor(group.preferred_assignor().value_or(""))) return *preferred;
-  return assignors::find_assignor(environment_.config.group_consumer_assignors.front()).value_or(Assignor::uniform);
+Assignor GroupUpdater::assignor_of(const Group& group, const Member* requester) const {
+  return choose_assignor(group, requester, environment_.config.group_consumer_assignors.front());
 }
 
 void GroupUpdater::write(const Scope& scope, Changes changes) {
@@ -69,7 +62,7 @@ void GroupUpdater::replace_static_member(const Scope& scope, const std::string& 
 }
 
 SubscriptionDifference GroupUpdater::update_subscription(const Scope& scope, const std::string& member_id,
-                                                         Subscription subscription, Assignor& assignor) {
+                                                         Subscription subscription) {
   const Group& before = group(scope.group_id);
   const Member* member = before.find_member(member_id);
   const Subscription blank = blank_subscription();
@@ -79,17 +72,13 @@ SubscriptionDifference GroupUpdater::update_subscription(const Scope& scope, con
   difference.topic_names = subscription.subscribed_topic_names != old.subscribed_topic_names;
   difference.regex = regex != regex_of(old);
   difference.regex_matches = difference.regex && (regex.empty() || before.find_resolution(regex) != nullptr);
-  const bool was_unanimous = before.assignor_votes().size() == 1;
+  const Assignor assignor_before = assignor_of(before, nullptr);
 
   scope.operation.write(store_, Record{scope.group_id, SubscriptionChange{member_id, std::move(subscription)}});
   if (difference.regex) write(scope, decide_regex_cleanup(group(scope.group_id)));
 
-  // As in Kafka, the first vote for another assignor does not displace the present one just by making a tie.
   const Group& after = group(scope.group_id);
-  if (!was_unanimous || !is_assignor_vote_tied(after)) {
-    difference.preferred_assignor = assignor_of(after) != assignor;
-    assignor = assignor_of(after);
-  }
+  difference.preferred_assignor = assignor_of(after, after.find_member(member_id)) != assignor_before;
   return difference;
 }
 
@@ -102,10 +91,11 @@ void GroupUpdater::update_group_epoch(const Scope& scope, EpochBump bump) {
   if (Group* after = store_.consumer_groups().find(scope.group_id)) after->set_hash_current(scope.image.next_offset);
 }
 
-void GroupUpdater::update_targets(const Scope& scope, Assignor assignor, DurationMs assignment_interval) {
+void GroupUpdater::update_targets(const Scope& scope, const std::string& requester_id, DurationMs assignment_interval) {
   const Group& before = group(scope.group_id);
   const TimestampMs now = environment_.clock.now();
   if (!is_assignment_due(before, assignment_interval, now)) return;
+  const Assignor assignor = assignor_of(before, before.find_member(requester_id));
   environment_.logger.debug("group {}: assigning partitions to {} members for epoch {} with the {} assignor",
                             scope.group_id, before.members().size(), before.epoch(), assignors::name_of(assignor));
   write(scope, decide_targets(before, scope.image, assignor, now));

@@ -60,16 +60,15 @@ class GroupUpdater {
 
   // Returns a blank group if there is none.
   const Group& group(const std::string& group_id) const;
-  assignors::Assignor assignor_of(const Group& group) const;
 
   void write(const Scope& scope, Changes changes);
 
   void replace_static_member(const Scope& scope, const std::string& old_id, const std::string& new_id);
-  // Adds the member if it is new. `assignor` is the group's before the call, and the one to use after it.
+  // Adds the member if it is new.
   SubscriptionDifference update_subscription(const Scope& scope, const std::string& member_id,
-                                             Subscription subscription, assignors::Assignor& assignor);
+                                             Subscription subscription);
   void update_group_epoch(const Scope& scope, EpochBump bump);
-  void update_targets(const Scope& scope, assignors::Assignor assignor, DurationMs assignment_interval);
+  void update_targets(const Scope& scope, const std::string& requester_id, DurationMs assignment_interval);
   // Returns whether the assigned partitions have changed.
   bool reconcile_member(const Scope& scope, const std::string& member_id, const MemberReport& report);
 
@@ -87,6 +86,7 @@ class GroupUpdater {
   void start_missing_timeouts(const Scope& scope);
 
  private:
+  assignors::Assignor assignor_of(const Group& group, const Member* requester) const;
   static void stop_timeouts(const Scope& scope, const std::string& member_id);
   void on_timeout(const Scope& scope, const std::string& member_id, Timeout kind);
 

@@ -94,17 +94,16 @@ OrRejection<HeartbeatResponse> Membership::join_or_stay(const Scope& scope, cons
   const auto max_size = static_cast<std::size_t>(environment_.config.group_consumer_max_size);
   const Admission admission = TRY(admit_heartbeat(before, request, member_id, max_size));
   std::optional<Subscription> subscription = updated_subscription(admission.member, request, caller);
-  assignors::Assignor assignor = updater_.assignor_of(before);
 
   if (is_new_group) replace_classic_group(scope, std::move(upgrade));
   if (admission.replaced_id) updater_.replace_static_member(scope, *admission.replaced_id, member_id);
   SubscriptionDifference changed;
-  if (subscription) changed = updater_.update_subscription(scope, member_id, std::move(*subscription), assignor);
+  if (subscription) changed = updater_.update_subscription(scope, member_id, std::move(*subscription));
   // An expression that is not resolved yet raises the epoch when its result arrives.
   updater_.update_group_epoch(scope,
                               bump_if(changed.topic_names || changed.regex_matches || changed.preferred_assignor));
   const auto settings = configs::consumer_group_settings(environment_.config, scope.image, scope.group_id);
-  updater_.update_targets(scope, assignor, settings.assignment_interval_ms);
+  updater_.update_targets(scope, member_id, settings.assignment_interval_ms);
   const bool has_other_partitions =
       updater_.reconcile_member(scope, member_id, {request.topic_partitions, changed.topic_names || changed.regex});
   updater_.restart_timeout(scope, member_id, Timeout::session, settings.session_timeout_ms);
@@ -176,13 +175,12 @@ protocol::JoinGroupResponse Membership::classic_join(const protocol::JoinGroupRe
   const bool changes_protocol =
       before.static_member_id(request.group_instance_id) != nullptr && !join->admission.member->uses_classic_protocol();
   const std::int32_t epoch_before = before.epoch();
-  assignors::Assignor assignor = updater_.assignor_of(before);
 
   if (join->admission.replaced_id) updater_.replace_static_member(scope, *join->admission.replaced_id, member_id);
   const Member* known = updater_.group(scope.group_id).find_member(member_id);
   SubscriptionDifference changed;
   if (known == nullptr || known->subscription != join->subscription) {
-    changed = updater_.update_subscription(scope, member_id, std::move(join->subscription), assignor);
+    changed = updater_.update_subscription(scope, member_id, std::move(join->subscription));
   }
   const bool changed_topics = changed.topic_names || changed.regex;
   updater_.update_group_epoch(scope, bump_if(changed_topics));
@@ -191,7 +189,7 @@ protocol::JoinGroupResponse Membership::classic_join(const protocol::JoinGroupRe
   const bool downgrades = changes_protocol && should_downgrade(group, {}, environment_.config);
   if (!downgrades) {
     const auto settings = configs::consumer_group_settings(environment_.config, *image, scope.group_id);
-    updater_.update_targets(scope, assignor, settings.assignment_interval_ms);
+    updater_.update_targets(scope, member_id, settings.assignment_interval_ms);
   }
   const bool has_current_targets = group.assignment_epoch() >= group.epoch();
   if (!downgrades || has_current_targets) updater_.reconcile_member(scope, member_id, {join->owned, changed_topics});

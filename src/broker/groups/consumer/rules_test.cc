@@ -226,6 +226,28 @@ TEST(ConsumerRulesTest, ChecksWhoCommits) {
   EXPECT_EQ(check_offset_fetch(group, "x", 6), ErrorCode::UNKNOWN_MEMBER_ID);
 }
 
+TEST(ConsumerRulesTest, ChoosesTheAssignor) {
+  // The first member sends the request.
+  const std::pair<std::vector<std::optional<std::string>>, std::string_view> cases[] = {
+      {{std::nullopt}, "range"},
+      {{std::nullopt, "uniform"}, "uniform"},
+      {{"uniform", "range", "range"}, "range"},
+      {{"range", "uniform"}, "range"},
+      {{"uniform", "range"}, "uniform"},
+      {{std::nullopt, "uniform", "range"}, "uniform"},
+      {{"range", "range", "uniform", "uniform"}, "uniform"},
+      {{"custom"}, "range"},
+  };
+  for (const auto& [votes, expected] : cases) {
+    Group group;
+    for (const auto& vote : votes) {
+      group.apply(SubscriptionChange{std::to_string(group.members().size()), Subscription{.server_assignor = vote}});
+    }
+    EXPECT_EQ(name_of(choose_assignor(group, group.find_member("0"), "range")), expected)
+        << testing::PrintToString(votes);
+  }
+}
+
 TEST(ConsumerRulesTest, WaitsForTheAssignmentInterval) {
   Group group = group_with({});
   EXPECT_FALSE(is_assignment_due(group, {1'000}, {9'000})) << "the targets are up to date";
