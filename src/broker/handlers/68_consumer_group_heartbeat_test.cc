@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
@@ -35,6 +36,12 @@ Names matched_topics(GroupTestBroker& broker, const std::string& regex) {
   const auto group = broker.group();
   const auto* resolution = group.find_resolution(regex);
   return resolution != nullptr ? resolution->topics : Names{"unresolved"};
+}
+
+bool has_appended(GroupTestBroker& broker) {
+  return std::ranges::any_of(broker.faults().trace(), [](const std::string& call) {
+    return call.starts_with("write /data/__consumer_offsets-0/00000000000000000000.log");
+  });
 }
 
 ErrorCode commit(GroupTestBroker& broker, const std::string& member_id, std::int32_t epoch, std::int32_t partition) {
@@ -79,9 +86,9 @@ TEST(ConsumerGroupHeartbeatTest, ASteadyHeartbeatWritesNothingEvenAfterARestart)
   HeartbeatRequest full = GroupTestBroker::join_request("a", {"u", "t"});
   full.member_epoch = 2;
   EXPECT_EQ(broker.assigned(broker.heartbeat(full)).size(), 4u);
-  for (const std::string& call : broker.faults().trace()) {
-    EXPECT_FALSE(call.starts_with("write /data/__consumer_offsets")) << call;
-  }
+  EXPECT_FALSE(has_appended(broker));
+  broker.heartbeat("a", -1);
+  EXPECT_TRUE(has_appended(broker));
 }
 
 TEST(ConsumerGroupHeartbeatTest, RejectsWithKafkasMessagesAndCreatesNothing) {
@@ -191,13 +198,14 @@ TEST(ConsumerGroupHeartbeatTest, UsesTheAssignorWithTheMostVotes) {
   EXPECT_EQ(broker.heartbeat(vote).member_epoch, 3);
   EXPECT_EQ(broker.describe().assignor_name, "range");
 
-  // Kafka would raise the epoch with each heartbeat of "a" from here on.
+  // In a tie of one against one, Kafka raises the epoch with each heartbeat of the member that votes for "range".
   HeartbeatRequest tie = GroupTestBroker::join_request("b");
   tie.server_assignor = "uniform";
   EXPECT_EQ(broker.heartbeat(tie).member_epoch, 4);
+  EXPECT_EQ(broker.heartbeat("b", 4).member_epoch, 4);
   broker.heartbeat("a", 3);
   EXPECT_EQ(broker.describe().assignor_name, "uniform");
-  EXPECT_EQ(broker.describe().group_epoch, 4);
+  EXPECT_EQ(broker.describe().group_epoch, 5);
 }
 
 TEST(ConsumerGroupHeartbeatTest, ObeysGroupConfigs) {

@@ -82,6 +82,10 @@ SubscriptionDifference GroupUpdater::update_subscription(const Scope& scope, con
   return difference;
 }
 
+bool GroupUpdater::overrules_assignor(const Group& group, const Member& member) const {
+  return group.assignor_votes().size() > 1 && assignor_of(group, &member) != assignor_of(group, nullptr);
+}
+
 void GroupUpdater::update_group_epoch(const Scope& scope, EpochBump bump) {
   const Group& before = group(scope.group_id);
   if (bump == EpochBump::if_topics_changed && before.is_hash_current(scope.image.next_offset)) return;

@@ -67,6 +67,9 @@ class GroupUpdater {
   // Adds the member if it is new.
   SubscriptionDifference update_subscription(const Scope& scope, const std::string& member_id,
                                              Subscription subscription);
+  // Whether the member's vote decides a tie against the group's preferred assignor. As in Kafka, each of its heartbeats
+  // then raises the group epoch, until the members agree.
+  bool overrules_assignor(const Group& group, const Member& member) const;
   void update_group_epoch(const Scope& scope, EpochBump bump);
   void update_targets(const Scope& scope, const std::string& requester_id, DurationMs assignment_interval);
   // Returns whether the assigned partitions have changed.

@@ -98,7 +98,12 @@ OrRejection<HeartbeatResponse> Membership::join_or_stay(const Scope& scope, cons
   if (is_new_group) replace_classic_group(scope, std::move(upgrade));
   if (admission.replaced_id) updater_.replace_static_member(scope, *admission.replaced_id, member_id);
   SubscriptionDifference changed;
-  if (subscription) changed = updater_.update_subscription(scope, member_id, std::move(*subscription));
+  if (subscription) {
+    changed = updater_.update_subscription(scope, member_id, std::move(*subscription));
+  } else {
+    const Group& group = updater_.group(scope.group_id);
+    changed.preferred_assignor = updater_.overrules_assignor(group, *group.find_member(member_id));
+  }
   // An expression that is not resolved yet raises the epoch when its result arrives.
   updater_.update_group_epoch(scope,
                               bump_if(changed.topic_names || changed.regex_matches || changed.preferred_assignor));

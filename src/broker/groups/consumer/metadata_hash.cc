@@ -1,5 +1,8 @@
 #include "broker/groups/consumer/metadata_hash.h"
 
+#define XXH_INLINE_ALL  // header-only, so there is no library to link
+#include <xxhash.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <map>
@@ -7,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/text/utf8.h"
-#include "base/xxh3.h"
 
 namespace cordwood::broker::groups::consumer {
 namespace {
@@ -27,7 +30,7 @@ class HashInput {
   }
 
   bool empty() const { return bytes_.empty(); }
-  std::uint64_t hash() const { return xxh3_64(bytes_); }
+  std::uint64_t hash() const { return XXH3_64bits(bytes_.data(), bytes_.size()); }
 
  private:
   ByteVector bytes_;
