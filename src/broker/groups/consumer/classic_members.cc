@@ -20,6 +20,10 @@ namespace {
 constexpr std::int16_t kJoinWithRebalanceTimeout = 1;
 constexpr std::int16_t kJoinWithRequiredMemberId = 4;
 
+Rejection inconsistent_protocol() {
+  return {ErrorCode::INCONSISTENT_GROUP_PROTOCOL, ""};
+}
+
 // All classic members must have a protocol in common, or else the group could never be downgraded.
 bool shares_a_protocol(const Group& group, const JoinGroupRequest& request) {
   if (request.protocol_type != kConsumerProtocolType) return false;
@@ -61,11 +65,10 @@ Subscription subscription_after_join(const Member* member, const JoinGroupReques
 OrRejection<ClassicJoin> admit_classic_join(const Group& group, const JoinGroupRequest& request,
                                             const std::string& member_id, const Caller& caller,
                                             const metadata::Image& image, const Config& config) {
-  const Rejection inconsistent{ErrorCode::INCONSISTENT_GROUP_PROTOCOL, ""};
-  if (config.group_consumer_migration_policy == MigrationPolicy::disabled) return inconsistent;
+  if (config.group_consumer_migration_policy == MigrationPolicy::disabled) return inconsistent_protocol();
   const MemberIds ids{request.group_id, member_id, request.group_instance_id};
   TRY(check_capacity(group, ids, static_cast<std::size_t>(config.group_consumer_max_size)));
-  if (!shares_a_protocol(group, request)) return inconsistent;
+  if (!shares_a_protocol(group, request)) return inconsistent_protocol();
   if (request.member_id.empty() && !request.group_instance_id && caller.version >= kJoinWithRequiredMemberId) {
     return Rejection{ErrorCode::MEMBER_ID_REQUIRED, ""};
   }
@@ -77,7 +80,7 @@ OrRejection<ClassicJoin> admit_classic_join(const Group& group, const JoinGroupR
     join.admission = admit_joining_member(group, ids);
   }
   auto embedded = protocol::consumer::read_subscription(request.protocols.front().metadata);
-  if (!embedded) return inconsistent;
+  if (!embedded) return inconsistent_protocol();
   join.subscription = subscription_after_join(join.admission.member, request, caller, *embedded);
   join.owned = OwnedPartitions::value_type();
   for (auto& [name, partitions] : embedded->owned_partitions) {

@@ -15,11 +15,11 @@ void uncount_name(Group::ByName<std::size_t>& counts, std::string_view name) {
 
 // Stores `value`, or `blank` for a tombstone, in one part of a member. Returns the value that its record had before.
 template <class Part>
-std::optional<Part> exchange_part(Part& part, bool& has_record, const std::optional<Part>& value, Part blank) {
+std::optional<Part> exchange_part(Part& part, bool& has_record, const std::optional<Part>& value, const Part& blank) {
   std::optional<Part> previous;
   if (has_record) previous = std::move(part);
   has_record = value.has_value();
-  part = value ? *value : std::move(blank);
+  part = value ? *value : blank;
   return previous;
 }
 
