@@ -1,0 +1,196 @@
+"""The client processes of test_history.py: history_clients.py writer|copier ADDRESS NAME JOURNAL [GROUP_PROTOCOL]
+
+A writer writes random transactions to "events" and "latest". A copier is a member of the group "copiers" and copies
+"events" to "copies". Both abort some transactions on purpose. Each step goes into the journal before it is taken, and
+each result after it has arrived, so the journal is true whenever the process is killed.
+"""
+
+import contextlib
+import json
+import os
+import random
+import signal
+import struct
+import sys
+import time
+import uuid
+
+from applications import LIBRDKAFKA_SETTINGS, READER_SETTINGS, SEED
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from history_checker import Outcome, Transaction, Write
+
+PARTITIONS = {"events": 4, "latest": 2, "copies": 2}
+GROUP = "copiers"
+ABORT_SHARE = 0.2
+
+
+def read_journals(paths):
+    """Returns the transactions in the journals, and the errors that the clients met."""
+    transactions, writes, errors = {}, {}, []
+    for path in paths:
+        for line in path.read_text().split("\n")[:-1]:
+            match json.loads(line):
+                case ["begin", name, planned]:
+                    transactions[name] = Transaction(name, writes=[Write(**fields) for fields in planned])
+                    writes |= {write.value: write for write in transactions[name].writes}
+                case ["acknowledged", value, offset]:
+                    writes[value].offset = offset
+                case ["outcome", name, outcome]:
+                    transactions[name].outcome = Outcome(outcome)
+                case ["error", error]:
+                    errors.append(error)
+    return list(transactions.values()), errors
+
+
+class Client:
+    def __init__(self, address, name, journal):
+        self.settings = {"bootstrap.servers": address, "client.id": name, **LIBRDKAFKA_SETTINGS}
+        self.name = name
+        self.journal = journal
+        self.random = random.Random(f"{SEED} {name}")
+        self.stopping = False
+        self.producer = None
+
+    def note(self, *event):
+        self.journal.write(json.dumps(event).encode() + b"\n")
+
+    def note_error(self, step, error):
+        self.note("error", f"{step}: {error.name()}{' (fatal)' if error.fatal() else ''}")
+
+    def retry(self, call, *args):
+        while True:
+            try:
+                return call(*args)
+            except KafkaException as exception:
+                if not exception.args[0].retriable():
+                    raise
+
+    def start_producer(self):
+        """Returns once the previous transaction of this transactional id has ended, one way or the other."""
+        settings = {"transactional.id": self.name, "transaction.timeout.ms": 5000, "linger.ms": 0}
+        self.producer = Producer({**self.settings, **settings})
+        self.retry(self.producer.init_transactions)
+        with contextlib.suppress(KafkaException):  # This only saves a second of waiting for the topics' metadata.
+            for topic in PARTITIONS:
+                self.producer.list_topics(topic, 1)
+
+    def on_delivery(self, error, message):
+        if error:
+            self.note_error("delivery", error)
+        elif message.offset() is not None:
+            self.note("acknowledged", message.value().decode(), message.offset())
+
+    def transact(self, writes, offsets=None):
+        """Gives the writes their values and runs them as one transaction. Returns the Outcome."""
+        name = f"{self.name}-{uuid.uuid4().hex[:12]}"
+        for index, write in enumerate(writes):
+            write.value = f"{name}/{index}"
+        self.note("begin", name, [vars(write) for write in writes])
+        outcome = Outcome.ABORTED
+        try:
+            self.producer.begin_transaction()
+            for write in writes:
+                self.producer.produce(write.topic, write.value, write.key, write.partition, self.on_delivery)
+                if self.random.random() < 0.2:
+                    self.producer.flush()
+            if offsets:
+                self.retry(self.producer.send_offsets_to_transaction, *offsets)
+            self.producer.flush()
+            time.sleep(self.random.uniform(0, 0.01))  # Lets the transactions of different clients overlap.
+            if self.random.random() >= ABORT_SHARE:
+                outcome = Outcome.UNKNOWN
+                self.note("outcome", name, outcome.value)
+                self.retry(self.producer.commit_transaction)
+                self.note("outcome", name, Outcome.COMMITTED.value)
+                return Outcome.COMMITTED
+        except KafkaException as exception:
+            self.note_error("commit" if outcome == Outcome.UNKNOWN else "write", exception.args[0])
+        try:
+            self.retry(self.producer.abort_transaction)
+        except KafkaException as exception:
+            self.note_error("abort", exception.args[0])
+            self.start_producer()
+        return outcome
+
+
+class Writer(Client):
+    def run(self):
+        self.start_producer()
+        while not self.stopping:
+            topics = self.random.choices(["events", "latest"], k=self.random.randint(1, 8))
+            keys = [f"key{self.random.randrange(10)}" for _ in topics]
+            self.transact(
+                [Write(t, self.random.randrange(PARTITIONS[t]), k, "") for t, k in zip(topics, keys, strict=True)]
+            )
+
+
+def generation_of(group_metadata):
+    magic, generation = struct.unpack_from("=7si", group_metadata)
+    assert magic == b"CGMDv2:", "librdkafka has changed how it serializes group metadata"
+    return generation
+
+
+class Copier(Client):
+    def __init__(self, address, name, journal, protocol):
+        super().__init__(address, name, journal)
+        self.consumer_settings = {
+            **self.settings,
+            **READER_SETTINGS,
+            "group.id": GROUP,
+            "group.protocol": protocol,
+            "isolation.level": "read_committed",
+            "auto.offset.reset": "earliest",
+            **({"session.timeout.ms": 2000, "heartbeat.interval.ms": 100} if protocol == "classic" else {}),
+        }
+        self.batch = []
+
+    def on_revoke(self, _consumer, partitions):
+        revoked = {p.partition for p in partitions}
+        self.batch = [message for message in self.batch if message.partition() not in revoked]
+
+    def run(self):
+        while not self.stopping:
+            self.start_producer()
+            self.batch = []
+            with contextlib.closing(Consumer(self.consumer_settings)) as consumer:
+                consumer.subscribe(["events"], on_revoke=self.on_revoke)
+                # After a commit with an unknown outcome, only the group's offsets can tell where to go on.
+                while not self.stopping and self.copy_batch(consumer) != Outcome.UNKNOWN:
+                    pass
+
+    def copy_batch(self, consumer):
+        """Returns the Outcome, or None if there was nothing to copy. An aborted batch is kept for the next call."""
+        while (message := consumer.poll(0 if self.batch else 0.1)) is not None:
+            if message.error():
+                self.note_error("poll", message.error())
+            else:
+                self.batch.append(message)
+            if len(self.batch) >= 40:
+                break
+        membership = consumer.consumer_group_metadata()
+        # librdkafka resets the generation of an expelled member before it calls on_revoke. Brokers do not fence a
+        # commit without a generation, so it would let this copier duplicate the work of its successor.
+        if not self.batch or generation_of(membership) <= 0:
+            return None
+        batch, self.batch = self.batch, []
+        writes = [
+            Write("copies", m.partition() % PARTITIONS["copies"], "copy", "", source=m.value().decode()) for m in batch
+        ]
+        ends = {message.partition(): message.offset() + 1 for message in batch}
+        offsets = [TopicPartition("events", partition, offset) for partition, offset in ends.items()]
+        outcome = self.transact(writes, (offsets, membership))
+        if outcome == Outcome.ABORTED:
+            self.batch = batch
+        return outcome
+
+
+def main(role, address, name, journal_path, *protocol):
+    with open(journal_path, "ab", buffering=0) as journal:
+        client = {"writer": Writer, "copier": Copier}[role](address, name, journal, *protocol)
+        signal.signal(signal.SIGTERM, lambda *_: setattr(client, "stopping", True))
+        client.run()
+        os._exit(0)  # The producer has nothing left to send, and its destructor may wait for the broker.
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,56 @@
+import java.time.Duration;
+import java.util.List;
+import java.util.Properties;
+import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.streams.*;
+import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
+import org.apache.kafka.streams.kstream.*;
+import org.apache.kafka.streams.state.BuiltInDslStoreSuppliers;
+
+/** A word count and a join with exactly_once_v2, for test_streams.py: StreamsApplication ADDRESS STATE_DIRECTORY */
+public class StreamsApplication {
+    static Topology topology() {
+        StreamsBuilder builder = new StreamsBuilder();
+        builder.<String, String>stream("lines")
+                .flatMapValues(line -> List.of(line.split(" ")))
+                .groupBy((key, word) -> word)
+                .count()
+                .toStream()
+                .mapValues(count -> count.toString())
+                .to("counts");
+
+        KStream<String, String> orders = builder.stream("orders");
+        KStream<String, String> payments = builder.stream("payments");
+        orders.join(payments, (order, payment) -> order + "+" + payment,
+                        JoinWindows.ofTimeDifferenceAndGrace(Duration.ofHours(1), Duration.ofHours(1)),
+                        StreamJoined.<String, String, String>with(new BuiltInDslStoreSuppliers.InMemoryDslStoreSuppliers()))
+                .to("paid-orders");
+        return builder.build();
+    }
+
+    public static void main(String[] args) {
+        Properties settings = new Properties();
+        settings.put("application.id", "application");
+        settings.put("bootstrap.servers", args[0]);
+        settings.put("state.dir", args[1]);
+        settings.put("processing.guarantee", "exactly_once_v2");
+        settings.put("default.key.serde", Serdes.StringSerde.class);
+        settings.put("default.value.serde", Serdes.StringSerde.class);
+        // Without a cache every update of a count is emitted, so the test can predict the whole output.
+        settings.put("statestore.cache.max.bytes", 0);
+        settings.put("session.timeout.ms", 3000);
+        settings.put("heartbeat.interval.ms", 200);
+        settings.put("fetch.max.wait.ms", 100);
+        settings.put("reconnect.backoff.max.ms", 200);
+        settings.put("retry.backoff.max.ms", 200);
+        settings.put("producer.linger.ms", 5);
+
+        KafkaStreams streams = new KafkaStreams(topology(), settings);
+        streams.setUncaughtExceptionHandler(error -> {
+            System.out.println("stream thread failed: " + error + ", caused by " + error.getCause());
+            return StreamThreadExceptionResponse.REPLACE_THREAD;
+        });
+        Runtime.getRuntime().addShutdownHook(new Thread(streams::close));
+        streams.start();
+    }
+}
