@@ -120,7 +120,6 @@ struct Config {
   DurationMs transaction_max_timeout_ms{900'000};
   DurationMs transaction_abort_timed_out_transaction_cleanup_interval_ms{10'000};
   DurationMs transaction_remove_expired_transaction_cleanup_interval_ms{3'600'000};
-  DurationMs add_partitions_to_txn_retry_backoff_ms{20};
   DurationMs add_partitions_to_txn_retry_backoff_max_ms{100};
 
   // From "key=value" pairs in order, later ones winning. Bad values: Errc::invalid with Kafka's text. A key that only
