@@ -190,7 +190,7 @@ TEST_F(WriteTxnMarkers, ATransactionWhoseStartWasDeletedStillAborts) {
 TEST_F(WriteTxnMarkers, RetentionAndProducerExpiryDoNotForgetAnOpenTransaction) {
   open_transaction({{"retention.ms", "1000"}});
   Maintenance(*broker_).roll(kPartition).value();
-  broker_.advance({2 * 86'400'000});
+  broker_.advance({172'800'000});
   log().expire_producers();
   append(kProducer, 1, "later");
   EXPECT_EQ(Maintenance(*broker_).apply_retention(kPartition).value().log_start_offset, Offset{2});

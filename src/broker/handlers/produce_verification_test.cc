@@ -58,7 +58,7 @@ class TransactionalProduce : public testing::Test {
   // Leaves a batch in the partition's queue, so that a verification has to wait for the I/O pool.
   void queue_plain_batch() {
     queued_ = batch({}, -1);
-    partition(kFirst).queue_appends({MutableBytesView(queued_)}, storage::AppendOrigin::client, [](auto) {});
+    partition(kFirst).queue_appends({MutableBytesView(queued_)}, storage::AppendOrigin::client, [](const auto&) {});
   }
   Partition& partition(const TopicPartition& name) { return *broker_->partitions().find(name); }
   std::int64_t log_end(const TopicPartition& name = kFirst) { return partition(name).log()->log_end_offset().value; }

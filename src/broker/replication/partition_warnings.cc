@@ -22,11 +22,9 @@ void PartitionWarnings::check_open_transactions(const storage::PartitionLog& log
   const auto first = std::ranges::min_element(open, {}, &storage::ProducerEntry::current_txn_first_offset);
   const Offset first_offset = *first->current_txn_first_offset;
   const std::string others = open.size() > 1 ? fmt::format(" (and {} later ones)", open.size() - 1) : "";
-  logger_.warn(
-      "{} has an open transaction of producer {} from offset {}{}. Consumers with "
-      "isolation.level=read_committed, the default of librdkafka, get no records from offset {} on, and "
-      "compaction stops there. Cordwood cannot end a transaction: stop it and let Apache Kafka run on this "
-      "directory until the transaction times out, or read with isolation.level=read_uncommitted",
+  logger_.info(
+      "{} has an open transaction of producer {} from offset {}{}. Consumers with isolation.level=read_committed "
+      "wait at offset {} until it ends. If it outlasts its timeout, use kafka-transactions find-hanging and abort",
       log.partition().to_string(), first->producer_id, first_offset, others,
       std::max(first_offset, log.log_start_offset()));
 }
@@ -42,7 +40,7 @@ void PartitionWarnings::report_lost_log(const TopicPartition& partition, const s
 
 void PartitionWarnings::summarize() {
   if (const std::size_t count = std::exchange(open_transactions_.unnamed, 0); count > 0) {
-    logger_.warn("{} more partitions have an open transaction that blocks read_committed consumers", count);
+    logger_.info("{} more partitions have an open transaction", count);
   }
   if (const std::size_t count = std::exchange(lost_logs_.unnamed, 0); count > 0) {
     logger_.warn("{} more partitions had records, are missing, and start again empty at offset 0", count);

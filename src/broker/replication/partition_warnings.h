@@ -18,7 +18,7 @@ class PartitionWarnings {
 
   explicit PartitionWarnings(Logger& logger) : logger_(logger) {}
 
-  // Warns if the log holds an open transaction. Cordwood has no transaction coordinator that would end it.
+  // Logs the earliest open transaction of the log as information. Usually its coordinator ends it soon.
   void check_open_transactions(const storage::PartitionLog& log);
   // Warns that an empty log has taken the place of one that had records.
   void report_lost_log(const TopicPartition& partition, const storage::LogManager::LostLog& lost);
