@@ -1,6 +1,5 @@
 #include "simulated_broker.h"
 
-#include <chrono>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -94,10 +93,11 @@ void SimulatedBroker::run_background_work() {
 }
 
 void SimulatedBroker::run_until(const std::function<bool()>& condition, const std::string& what) {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+  const SystemClock real_time;
+  const MonotonicNs deadline = real_time.monotonic() + to_ns(DurationMs{60'000});
   for (loop_.run_ready(); !condition(); loop_.run_ready()) {
-    if (std::chrono::steady_clock::now() > deadline) throw std::runtime_error("timed out waiting for " + what);
-    std::this_thread::sleep_for(std::chrono::microseconds(50));
+    if (real_time.monotonic() > deadline) throw std::runtime_error("timed out waiting for " + what);
+    std::this_thread::yield();
   }
 }
 

@@ -193,12 +193,12 @@ std::optional<protocol::ErrorCode> shut_down_during(SimulatedBroker& broker, Cli
                                                     End end, int held_sync, bool& has_held) {
   std::atomic<int> syncs = 0;
   std::atomic<bool> is_holding = held_sync == 0;
+  std::atomic<bool> is_shutting_down = false;
   broker.calls().before_each_call([&, test_thread = std::this_thread::get_id()](FileCall call, const std::string&) {
     if (call != FileCall::sync || std::this_thread::get_id() == test_thread || is_holding) return;
     if (++syncs != held_sync) return;
     is_holding = true;
-    // The I/O pool stops before the shutdown waits for the flushes.
-    while (broker.broker().io_pool().post(nullptr, [] {})) std::this_thread::sleep_for(std::chrono::microseconds(200));
+    is_shutting_down.wait(false);
   });
   const ClientState::Producer& client = clients.state().producers[producer];
   const std::int16_t version = client.bumps_epoch ? kNewEndTxn : kOldEndTxn;
@@ -212,6 +212,10 @@ std::optional<protocol::ErrorCode> shut_down_during(SimulatedBroker& broker, Cli
     broker.run_until([&] { return is_holding || has_completed(); }, "an fsync or the end of the transaction");
   }
   has_held = is_holding.exchange(true);
+  // A shutdown stops the I/O pool and then waits for the flushes. The held fsync returns in between.
+  broker.broker().io_pool().stop();
+  is_shutting_down = true;
+  is_shutting_down.notify_all();
   broker.shut_down();
   broker.calls().before_each_call({});
   if (!broker.has_ended(request)) return std::nullopt;
