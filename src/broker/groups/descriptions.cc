@@ -52,8 +52,12 @@ GroupView view_consumer_group(const consumer::Group& group, WithMembers with_mem
 
 void list_groups(const GroupStore& store, const protocol::ListGroupsRequest& request,
                  protocol::ListGroupsResponse& response) {
+  // Kafka trims the names of states, but not those of types.
+  std::vector<std::string> states;
+  states.reserve(request.states_filter.size());
+  for (const std::string& state : request.states_filter) states.emplace_back(java_trimmed(state));
   const auto add = [&](const std::string& id, const std::string& protocol_type, const char* state, const char* type) {
-    if (!matches_list_filter(request.states_filter, state)) return;
+    if (!matches_list_filter(states, state)) return;
     response.groups.push_back(
         {.group_id = id, .protocol_type = protocol_type, .group_state = state, .group_type = type});
   };
