@@ -36,6 +36,8 @@ def default_of(field):
         return None
     if field.array:
         return []
+    if field.default == "empty":
+        return {}
     if field.default is not None:
         return {"true": True, "false": False}.get(field.default) if field.base == "bool" else int(field.default)
     if field.base == "struct":
@@ -97,7 +99,8 @@ class Coder:
         if field.base == "uuid":
             return uuid.UUID(bytes=data.take(16))
         if field.base == "struct":
-            if field.nullable and not field.array and data.unpack(">b") < 0:
+            # Null is -1, but 0 in a tagged field.
+            if field.nullable and not field.array and data.unpack(">b") <= 0:
                 return None
             return self.read(field.struct, data)
         n = self.read_length(data, field.base == "string")

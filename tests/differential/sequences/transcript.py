@@ -1,0 +1,80 @@
+"""Records a sequence on one broker, replays it on another and describes the first difference.
+
+A transcript is plain JSON: {"name", "groups", "transactional_ids", "steps"}. Each step holds its "observation".
+"""
+
+import json
+
+from sequences import deviations, kinds
+from sequences.session import Session
+from sequences.world import World
+
+MISSING = "<missing>"
+
+
+def record(name, port):
+    """Generates the sequence `name`, which is KIND-SEED. The generator reacts to this broker's responses."""
+    world = World(name)
+    actions = kinds.KINDS[name.rsplit("-", 1)[0]](world)
+    with Session(port, world.groups, world.transactional_ids) as session:
+        try:
+            world.play(session, actions)
+        except (TimeoutError, ConnectionError) as error:
+            error.add_note(f"while recording {name}:\n{listing(world.steps)}")
+            raise
+    return {"name": name, "groups": world.groups, "transactional_ids": world.transactional_ids, "steps": world.steps}
+
+
+def differences(expected, actual, path=""):
+    """Yields (path, expected, actual) for the smallest parts that differ."""
+    if isinstance(expected, dict) and isinstance(actual, dict):
+        for key in {**expected, **actual}:
+            yield from differences(expected.get(key, MISSING), actual.get(key, MISSING), f"{path}/{key[:60]}")
+    elif isinstance(expected, list) and isinstance(actual, list) and len(expected) == len(actual):
+        for index, (left, right) in enumerate(zip(expected, actual, strict=True)):
+            yield from differences(left, right, f"{path}/{index}")
+    elif expected != actual:
+        yield path, expected, actual
+
+
+def brief(value):
+    """JSON with long strings cut short."""
+
+    def cut(item):
+        if isinstance(item, dict):
+            return {cut(key): cut(inner) for key, inner in item.items()}
+        if isinstance(item, list):
+            return [cut(inner) for inner in item]
+        return f"{item[:120]}...({len(item)} characters)" if isinstance(item, str) and len(item) > 300 else item
+
+    return json.dumps(cut(value), ensure_ascii=False)
+
+
+def listing(steps):
+    lines = []
+    for number, step in enumerate(steps):
+        lines.append(f"{number:3} {step['api']} v{step['version']} from {step['client']}: {brief(step['request'])}")
+        for answered, response in step.get("observation", {}).get("responses", {}).items():
+            lines.append(f"      response to {answered}: {brief(response)}")
+    return "\n".join(lines)
+
+
+def replay(transcript, port, product="cordwood"):
+    """Yields (step number, report) for each step at which the broker differs from the transcript."""
+    steps = transcript["steps"]
+    with Session(port, transcript["groups"], transcript["transactional_ids"]) as session:
+        for number, step in enumerate(steps):
+            request = f"{number:3} {step['api']} v{step['version']}: {brief(step['request'])}"
+            try:
+                actual = session.run(step)
+            except (OSError, KeyError, ValueError) as error:
+                yield number, f"{request}\n  failed with {error!r}"
+                return
+            expected, can_continue = step["observation"], True
+            if product == "cordwood":
+                expected, can_continue = deviations.for_cordwood(steps, number, actual)
+            if found := list(differences(expected, actual)):
+                lines = (f"  {path}\n    Kafka:  {brief(a)}\n    tested: {brief(b)}" for path, a, b in found)
+                yield number, "\n".join([request, *lines])
+            if not can_continue:
+                return
