@@ -41,6 +41,7 @@ CORDWOOD_SETTINGS = {
     "offsets.retention.minutes": OLD_MINUTES // 2,
     "offsets.retention.check.interval.ms": 100,
     "metadata.log.max.record.bytes.between.snapshots": 1,
+    **{key: value for key, value in KAFKA_SETTINGS.items() if key.startswith("group.consumer.")},
 }
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -184,7 +185,9 @@ def create_with_kafka(driver, tmp_path):
 
 
 def served_part(state):
-    return {key: value for key, value in state.items() if key.startswith(("offset ", "read_"))}
+    prefixes = ("offset ", "read_", "transaction ")
+    groups = [f"{part} {kind}-group" for part in ("type", "group") for kind in ("classic", "consumer")]
+    return {key: value for key, value in state.items() if key.startswith(prefixes) or key in groups}
 
 
 def classic_requests_to(port, group):
@@ -226,7 +229,7 @@ def run_cordwood_and_hand_back(driver, start_broker, cordwood, wait_until):
             expected[f"{isolation} orders"] = [*expected[f"{isolation} orders"], "20 from cordwood"]
         force_snapshot(broker, "first-run", expected)
         assert driver("served-state", broker.address()) == served_part(expected)
-        for kind in ("consumer", "share", "streams"):
+        for kind in ("share", "streams"):
             assert broker.output().count(f"{kind}-group ({kind})") == kafka.features.count(f"{kind}-group")
         if is_shared:
             assert classic_requests_to(broker.port, "share-group") == share_codes

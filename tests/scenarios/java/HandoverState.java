@@ -17,7 +17,7 @@ import org.apache.kafka.common.quota.ClientQuotaFilter;
 
 /** Reads a broker's state through Kafka's clients into a flat map, so that two states can be compared key by key. */
 class HandoverState {
-    /** The part that Cordwood serves too: records at both isolation levels, and committed offsets. */
+    /** The part that Cordwood serves too: records, offsets, classic and consumer groups, and transactions. */
     static Map<String, Object> served(String address) throws Exception {
         Map<String, Object> state = new TreeMap<>();
         try (Admin admin = Admin.create(HandoverFeatures.settings(address, Map.of()))) {
@@ -32,7 +32,12 @@ class HandoverState {
                 var offset = admin.listConsumerGroupOffsets(group.groupId()).partitionsToOffsetAndMetadata().get()
                         .get(HandoverFeatures.ORDERS);
                 if (offset != null) state.put("offset " + group.groupId(), List.of(offset.offset(), offset.metadata()));
+                if (isServed(group)) addGroup(admin, group, state);
             }
+            List<String> transactionalIds = admin.listTransactions().all().get().stream()
+                    .map(listing -> listing.transactionalId()).toList();
+            admin.describeTransactions(transactionalIds).all().get()
+                    .forEach((id, description) -> state.put("transaction " + id, description.toString()));
         }
         return state;
     }
@@ -41,11 +46,9 @@ class HandoverState {
     static Map<String, Object> full(String address, List<String> features) throws Exception {
         Map<String, Object> state = served(address);
         try (Admin admin = Admin.create(HandoverFeatures.settings(address, Map.of()))) {
-            for (GroupListing group : admin.listGroups().all().get()) addGroup(admin, group, state);
-            List<String> transactionalIds = admin.listTransactions().all().get().stream()
-                    .map(listing -> listing.transactionalId()).toList();
-            admin.describeTransactions(transactionalIds).all().get()
-                    .forEach((id, description) -> state.put("transaction " + id, description.toString()));
+            for (GroupListing group : admin.listGroups().all().get()) {
+                if (!isServed(group)) addGroup(admin, group, state);
+            }
             admin.describeUserScramCredentials().all().get()
                     .forEach((user, description) -> state.put("scram " + user, description.toString()));
             admin.describeClientQuotas(ClientQuotaFilter.all()).entities().get()
@@ -62,6 +65,10 @@ class HandoverState {
                     .entrySet()));
         }
         return state;
+    }
+
+    private static boolean isServed(GroupListing group) {
+        return List.of(GroupType.CLASSIC, GroupType.CONSUMER).contains(group.type().orElseThrow());
     }
 
     private static void addGroup(Admin admin, GroupListing group, Map<String, Object> state) throws Exception {
@@ -81,8 +88,10 @@ class HandoverState {
             }
             case STREAMS ->
                     state.put("group " + id, admin.describeStreamsGroups(List.of(id)).all().get().get(id).toString());
-            default ->
-                    state.put("group " + id, admin.describeConsumerGroups(List.of(id)).all().get().get(id).toString());
+            default -> {
+                var description = admin.describeConsumerGroups(List.of(id)).all().get().get(id);
+                state.put("group " + id, description.toString().replace(description.coordinator().toString(), "node"));
+            }
         }
     }
 
