@@ -96,7 +96,10 @@ bool LocalShardLog::is_leader() const {
 
 ErrorCode LocalShardLog::check_append(ByteCount size) const {
   if (!is_leader()) return ErrorCode::NOT_COORDINATOR;
-  return size > max_batch_size() ? ErrorCode::UNKNOWN_SERVER_ERROR : ErrorCode::NONE;
+  const storage::LogConfig config = partition_->log()->config();
+  // A coordinator writes like a producer with acks=all.
+  if (!partition_->has_enough_replicas(config.min_insync_replicas)) return ErrorCode::COORDINATOR_NOT_AVAILABLE;
+  return size > config.max_message_bytes ? ErrorCode::UNKNOWN_SERVER_ERROR : ErrorCode::NONE;
 }
 
 AppendOutcome LocalShardLog::append(MutableBytesView batch, const AppendKind& kind) {

@@ -76,6 +76,26 @@ class TransactionCoordinatorTest : public ::testing::Test {
   TransactionalBroker broker_;
 };
 
+TEST_F(TransactionCoordinatorTest, DecidesNothingWhileItsLogHasTooFewReplicasInSync) {
+  TestProducer producer = begin({"a"});
+  const TopicPartition name{std::string(metadata::kTransactionState), PartitionId{0}};
+  const auto partition = broker_.broker().partitions().find(name);
+  storage::LogConfig config = partition->log()->config();
+  config.min_insync_replicas = 2;
+  partition->log()->update_config(config);
+  const metadata::PartitionState alone = *broker_.broker().image()->partition(name);
+  metadata::PartitionState with_lagging_follower = alone;
+  with_lagging_follower.replicas.push_back(NodeId{99});
+  ASSERT_TRUE(partition->apply(with_lagging_follower));
+
+  EXPECT_EQ(broker_.end(producer, kCommit, kNew), ErrorCode::COORDINATOR_NOT_AVAILABLE);
+  EXPECT_EQ(state(), ongoing);
+  EXPECT_EQ(broker_.batches("a"), "data");
+
+  ASSERT_TRUE(partition->apply(alone));
+  EXPECT_EQ(broker_.end(producer, kCommit, kNew), ErrorCode::NONE);
+}
+
 TEST_F(TransactionCoordinatorTest, BothGenerationsAtEveryFeatureLevel) {
   std::string expected;
   for (const int level : {2, 1, 0}) {
