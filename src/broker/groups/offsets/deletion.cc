@@ -118,6 +118,8 @@ std::vector<StoreRecord> decide_topic_deletion(const GroupStore& store, const st
 }
 
 std::vector<StoreRecord> decide_expiry(const GroupStore& store, TimestampMs now, DurationMs retention) {
+  // Stored times come from a file and may be anything, so nothing is calculated with them.
+  const TimestampMs cutoff = now - retention;
   std::vector<StoreRecord> records;
   for (const auto& entry : store.groups()) {
     const Group& group = entry.second;
@@ -128,9 +130,9 @@ std::vector<StoreRecord> decide_expiry(const GroupStore& store, TimestampMs now,
       if (group.uses_topic(topic)) return false;
       if (offset.expires_at) return *offset.expires_at <= now;
       if (is_empty && !group.protocol_type().empty()) {
-        return now - std::max(group.state_since(), offset.committed_at) >= retention;
+        return std::max(group.state_since(), offset.committed_at) <= cutoff;
       }
-      return now - offset.committed_at >= retention;
+      return offset.committed_at <= cutoff;
     };
     if (expire_group_offsets(store, group.id(), is_expired, records) && is_empty && group.pending_members().empty()) {
       add_group_tombstones(store, group.id(), records);
@@ -140,7 +142,7 @@ std::vector<StoreRecord> decide_expiry(const GroupStore& store, TimestampMs now,
     const consumer::Group& group = entry.second;
     const auto is_expired = [&](const std::string& topic, const CommittedOffset& offset) {
       if (group.is_subscribed_to(topic)) return false;
-      return offset.expires_at ? *offset.expires_at <= now : now - offset.committed_at >= retention;
+      return offset.expires_at ? *offset.expires_at <= now : offset.committed_at <= cutoff;
     };
     if (expire_group_offsets(store, entry.first, is_expired, records) && group.is_empty()) {
       add_group_tombstones(store, entry.first, records);
