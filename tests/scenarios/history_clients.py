@@ -16,12 +16,14 @@ import time
 import uuid
 
 from applications import LIBRDKAFKA_SETTINGS, READER_SETTINGS, SEED
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from history_checker import Outcome, Transaction, Write
 
 PARTITIONS = {"events": 4, "latest": 2, "copies": 2}
 GROUP = "copiers"
 ABORT_SHARE = 0.2
+# confluent-kafka turns a fatal error into a SystemError if a delivery callback runs after it in the same call.
+PRODUCER_ERRORS = (KafkaException, SystemError)
 
 
 def read_journals(paths):
@@ -55,7 +57,7 @@ class Client:
         self.journal.write(json.dumps(event).encode() + b"\n")
 
     def note_error(self, step, error):
-        self.note("error", f"{step}: {error.name()}{' (fatal)' if error.fatal() else ''}")
+        self.note("error", f"{step}: {error.name() if isinstance(error, KafkaError) else 'fatal error'}")
 
     def retry(self, call, *args):
         while True:
@@ -103,11 +105,11 @@ class Client:
                 self.retry(self.producer.commit_transaction)
                 self.note("outcome", name, Outcome.COMMITTED.value)
                 return Outcome.COMMITTED
-        except KafkaException as exception:
+        except PRODUCER_ERRORS as exception:
             self.note_error("commit" if outcome == Outcome.UNKNOWN else "write", exception.args[0])
         try:
             self.retry(self.producer.abort_transaction)
-        except KafkaException as exception:
+        except PRODUCER_ERRORS as exception:
             self.note_error("abort", exception.args[0])
             self.start_producer()
         return outcome
