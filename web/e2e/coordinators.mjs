@@ -39,4 +39,16 @@ await run('a consumer group', { size: kPhone, theme: 'dark' }, async (page) => {
   await look(page, 'the list on a phone');
 });
 
+// Clients choose their member ids, and the API replaces every invalid byte with U+FFFD.
+await run('members whose ids look the same', {}, async (page) => {
+  await page.route(/\/api\/v1\/groups\/modern(\?|$)/, async (route) => {
+    const group = await (await route.fetch()).json();
+    const member = { ...group.members[0], id: '\ufffd' };
+    await route.fulfill({ json: { ...group, members: [member, member] } });
+  });
+  await opens(page, '/groups/modern', '#members');
+  const shown = await page.getByRole('region', { name: 'Members' }).getByRole('listitem').count();
+  expect('both members are shown', shown === 2, shown);
+});
+
 await end();

@@ -22,7 +22,8 @@
 </script>
 
 <ul>
-  {#each group.members.slice(0, limit) as member (member.id)}
+  <!-- Ids that differ only in invalid UTF-8 are equal in JSON, so they cannot be keys. -->
+  {#each group.members.slice(0, limit) as member, index (index)}
     {@const consumer = member.consumer}
     <li>
       <div>

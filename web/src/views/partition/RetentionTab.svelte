@@ -278,7 +278,7 @@
         />
       </div>
       <ul class="readers">
-        {#each groups.slice(0, 20) as one (one.group)}
+        {#each groups.slice(0, 20) as one, index (index)}
           <li>
             <a href={href(['groups', one.group], { at: `${topic}-${partition}` })}>{one.group}</a>
             {#if one.lost > 0n}<Badge
