@@ -137,5 +137,5 @@ def test_the_start_names_an_open_transaction(start_broker, golden):
     golden("kill-txn-before")
     output = start_broker(settings=KEEP_OLD_RECORDS).output()
     (line,) = (line for line in output.splitlines() if "open transaction" in line)
-    for part in ("WARN", "g-kill-txn-0", "producer 10", "from offset 54", "read_committed", "Apache Kafka"):
+    for part in ("INFO", "g-kill-txn-0", "producer 10", "from offset 54", "read_committed", "find-hanging"):
         assert part in line
