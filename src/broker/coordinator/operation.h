@@ -94,7 +94,7 @@ class Operation {
 
   // Runs `action` at `deadline` as an operation on `name.key`. It replaces the timer of the same name, so the number of
   // timers is bounded by the state that they belong to. If the action's write is undone, the action runs again half a
-  // second later, unless the timer has been set anew. An action therefore checks whether it still applies.
+  // second later, unless the timer has been set again. An action therefore checks whether it still applies.
   void set_timer(const TimerName& name, MonotonicNs deadline, Action action);
   // Gives a timer a new deadline without allocating. Returns false if it is not set.
   bool move_timer(const TimerName& name, MonotonicNs deadline);

@@ -14,7 +14,7 @@
 
 namespace cordwood::broker::transactions {
 
-// Gives the id a new producer epoch. If a transaction is open, it is aborted and the client is told to retry.
+// Gives the id a new producer epoch. If a transaction is open, it is aborted and the client must retry.
 struct InitProducer {
   DurationMs timeout;
   std::optional<ProducerIdAndEpoch> expected;  // set by a client that wants a new epoch for itself (KIP-360)

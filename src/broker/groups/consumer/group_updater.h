@@ -81,7 +81,7 @@ class GroupUpdater {
   // `keeps_targets`.
   void downgrade(const Scope& scope, const std::set<std::string>& leaving, std::int32_t generation, bool keeps_targets);
 
-  // Starts the timeout anew. It allocates no memory if the timeout is running.
+  // Restarts the timeout. It allocates no memory if the timeout is running.
   void restart_timeout(const Scope& scope, const std::string& member_id, Timeout kind, DurationMs duration);
   void start_timeout_if_stopped(const Scope& scope, const std::string& member_id, Timeout kind, DurationMs duration);
   static void stop_timeout(const Scope& scope, const std::string& member_id, Timeout kind);

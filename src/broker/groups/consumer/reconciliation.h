@@ -1,6 +1,6 @@
 // Moves one member from its current assignment towards its target, one step per heartbeat (KIP-848).
 //
-//  1. The member is told to revoke the partitions outside its target. It keeps its epoch until it confirms that.
+//  1. The member must revoke the partitions outside its target. It keeps its epoch until it confirms that.
 //  2. It then moves to the assignment epoch and receives the partitions of its target that nobody else holds.
 //  3. It receives the remaining ones as their holders release them.
 // A partition therefore never has two holders. Thread safety: pure functions.
