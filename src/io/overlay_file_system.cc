@@ -20,10 +20,29 @@ struct FreeMemory {
 // From calloc, so that pages that nobody wrote take no memory.
 using ZeroedBytes = std::unique_ptr<std::byte[], FreeMemory>;
 
+// The file under a changed one. It is opened again when needed, so that the number of changed files is not limited by the
+// number of file descriptors.
+class LowerFile {
+ public:
+  LowerFile() = default;  // under a new file, which never reads from it
+  LowerFile(FileSystem& fs, std::shared_ptr<File> file) : fs_(&fs), path_(file->path()), file_(std::move(file)) {}
+
+  Result<std::size_t> read_at(FilePosition position, MutableBytesView into) {
+    if (file_ == nullptr) file_ = TRY(fs_->open(path_, OpenMode::read));
+    return file_->read_at(position, into);
+  }
+  void close() { file_.reset(); }
+
+ private:
+  FileSystem* fs_ = nullptr;
+  Path path_;
+  std::shared_ptr<File> file_;
+};
+
 // A file: what is left of the one below, and changed pages over it.
 class Content : public std::enable_shared_from_this<Content> {
  public:
-  Content(std::shared_ptr<File> below, ByteCount size, TimestampMs modified, const Clock& clock)
+  Content(LowerFile below, ByteCount size, TimestampMs modified, const Clock& clock)
       : below_(std::move(below)), below_size_(size.value), size_(size.value), modified_(modified.value), clock_(clock) {}
 
   bool is_changed() const { return changed_.load(); }
@@ -39,6 +58,11 @@ class Content : public std::enable_shared_from_this<Content> {
   ByteCount size() const {
     MutexLock lock(mu_);
     return {size_};
+  }
+
+  void close_lower_file() {
+    MutexLock lock(mu_);
+    below_.close();
   }
 
   Result<std::size_t> read(std::int64_t position, MutableBytesView into) const {
@@ -126,8 +150,8 @@ class Content : public std::enable_shared_from_this<Content> {
     if (position >= size_) return std::size_t{0};
     const std::size_t wanted = std::min(into.size(), static_cast<std::size_t>(size_ - position));
     MutableBytesView out = into.first(wanted);
-    if (pages_.empty() && mapped_ == nullptr && position + static_cast<std::int64_t>(wanted) <= below_size_) {
-      const std::size_t count = TRY(below_->read_at(FilePosition{position}, out));
+    if (wanted > 0 && pages_.empty() && mapped_ == nullptr && position + static_cast<std::int64_t>(wanted) <= below_size_) {
+      const std::size_t count = TRY(below_.read_at(FilePosition{position}, out));
       std::fill(out.begin() + static_cast<std::ptrdiff_t>(count), out.end(), std::byte{0});
       return wanted;
     }
@@ -151,9 +175,9 @@ class Content : public std::enable_shared_from_this<Content> {
 
   Result<void> read_below(std::int64_t at, MutableBytesView into) const REQUIRES(mu_) {
     std::ranges::fill(into, std::byte{0});
-    if (below_ == nullptr || at >= below_size_) return {};
+    if (at >= below_size_) return {};
     const std::size_t count = std::min(into.size(), static_cast<std::size_t>(below_size_ - at));
-    TRY(below_->read_at(FilePosition{at}, into.first(count)));
+    TRY(below_.read_at(FilePosition{at}, into.first(count)));
     return {};
   }
 
@@ -166,8 +190,8 @@ class Content : public std::enable_shared_from_this<Content> {
     return std::ref(*page);
   }
 
-  const std::shared_ptr<File> below_;  // null: a new file
   mutable Mutex mu_;
+  mutable LowerFile below_ GUARDED_BY(mu_);
   std::int64_t below_size_ GUARDED_BY(mu_);  // as much of it as is still seen
   std::int64_t size_ GUARDED_BY(mu_);
   std::map<std::int64_t, std::unique_ptr<Page>> pages_ GUARDED_BY(mu_);
@@ -283,7 +307,8 @@ Result<std::shared_ptr<overlay::Content>> OverlayFileSystem::content_of(const Pa
   if (is_hidden(path)) return overlay::absent("open", path);
   auto file = TRY(below_.open(path, OpenMode::read));
   const FileStatus status = TRY(below_.status(path));
-  auto content = std::make_shared<overlay::Content>(std::move(file), status.size, status.modified, clock_);
+  auto content = std::make_shared<overlay::Content>(overlay::LowerFile(below_, std::move(file)), status.size,
+                                                    status.modified, clock_);
   open_[path] = content;
   return content;
 }
@@ -299,7 +324,7 @@ Result<std::shared_ptr<File>> OverlayFileSystem::open(const Path& path, OpenMode
   if (!there) {
     const auto directory = TRY(look(Path(parent_of(path))));
     if (!directory || !directory->is_directory) return overlay::absent("open", path);
-    content = std::make_shared<overlay::Content>(nullptr, ByteCount{0}, clock_.now(), clock_);
+    content = std::make_shared<overlay::Content>(overlay::LowerFile(), ByteCount{0}, clock_.now(), clock_);
     content->touch();
     nodes_[path] = {Node::Kind::file, content};
   } else {
@@ -310,11 +335,13 @@ Result<std::shared_ptr<File>> OverlayFileSystem::open(const Path& path, OpenMode
 }
 
 void OverlayFileSystem::release(const Path& path, const std::shared_ptr<overlay::Content>& content) {
-  if (!content->is_changed()) return;
   MutexLock lock(mu_);
   const auto open = open_.find(path);
+  const bool is_under_this_name = open != open_.end() && open->second.lock() == content;
+  if (is_under_this_name && !content->is_changed()) return;
+  content->close_lower_file();
   // Under another name by now, or gone.
-  if (open == open_.end() || open->second.lock() != content) return;
+  if (!is_under_this_name) return;
   nodes_[path] = {Node::Kind::file, content};
   open_.erase(open);
 }
@@ -382,6 +409,7 @@ Result<void> OverlayFileSystem::move(const Path& from, const Path& to) {
   if (!there) return overlay::absent("rename", from);
   if (!there->is_directory) {
     auto content = TRY(content_of(from));
+    content->close_lower_file();
     open_.erase(from);
     open_.erase(to);
     nodes_[from] = {};
@@ -424,6 +452,7 @@ Result<void> OverlayFileSystem::set_modified(const Path& file, TimestampMs modif
   MutexLock lock(mu_);
   auto content = TRY(content_of(file));
   content->set_modified(modified);
+  content->close_lower_file();
   nodes_[file] = {Node::Kind::file, std::move(content)};
   return {};
 }

@@ -4,6 +4,7 @@
 
 #include "base/random.h"
 #include "io/memory_file_system.h"
+#include "io/temporary_directory_testing.h"
 
 namespace cordwood::io::overlay_file_system_test {
 namespace {
@@ -126,6 +127,24 @@ TEST_F(OverlayTest, AgreesWithAModelOverManyOperations) {
     }
     EXPECT_EQ(get(below, "/d/big"), std::string(20'000, 'm'));
   }
+}
+
+TEST_F(OverlayTest, ChangedFilesHoldNoDescriptors) {
+  PosixFileSystem disk;
+  TemporaryDirectory directory;
+  for (const char* name : {"written", "renamed", "dated"}) put(disk, directory / name, "content");
+  const std::size_t descriptors = disk.list("/proc/self/fd").value().size();
+
+  OverlayFileSystem fs(disk, clock);
+  fs.open(directory / "written", OpenMode::read_write).value()->truncate(ByteCount{4}).value();
+  fs.rename(directory / "renamed", directory / "new").value();
+  fs.set_modified(directory / "dated", TimestampMs{1}).value();
+  EXPECT_EQ(disk.list("/proc/self/fd").value().size(), descriptors);
+
+  EXPECT_EQ(get(fs, directory / "written"), "cont");
+  EXPECT_EQ(get(fs, directory / "new"), "content");
+  EXPECT_EQ(get(fs, directory / "dated"), "content");
+  EXPECT_EQ(disk.list("/proc/self/fd").value().size(), descriptors);
 }
 
 }  // namespace

@@ -11,7 +11,7 @@
 namespace cordwood::offline {
 namespace {
 
-// The overlay keeps a descriptor for each file that the start changes, so a trial needs as many as a broker does.
+// A trial start gets as many descriptors as a broker does.
 void allow_all_descriptors() {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
