@@ -1,5 +1,7 @@
 # Compile settings shared by every target, and the functions with which each folder declares itself.
 
+include(${CMAKE_CURRENT_LIST_DIR}/precompiled_headers.cmake)
+
 add_library(cordwood_settings INTERFACE)
 set(options -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers -Werror -fno-omit-frame-pointer)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
@@ -75,6 +77,7 @@ endfunction()
 # in those builds is compiled with -O0, which saves more build time than it costs.
 function(cordwood_hot_code target)
   target_compile_options(${target} PRIVATE ${CORDWOOD_HOT_CODE_FLAGS})
+  set_target_properties(${target} PROPERTIES CORDWOOD_HOT_CODE ON)
 endfunction()
 
 # cordwood_cold_code(<target>): this library is on no path that bench/ measures per record or request, so release builds
@@ -97,6 +100,7 @@ function(cordwood_library folder)
     add_library(cordwood_${folder} STATIC ${sources})
     target_link_libraries(cordwood_${folder} PUBLIC cordwood_settings ${ARG_DEPS})
     cordwood_join_sources(cordwood_${folder})
+    cordwood_use_precompiled_header(cordwood_${folder} library)
   else()
     add_library(cordwood_${folder} INTERFACE)
     target_link_libraries(cordwood_${folder} INTERFACE cordwood_settings ${ARG_DEPS})
@@ -123,6 +127,7 @@ function(cordwood_test name)
   add_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE cordwood_settings ${ARG_DEPS} cordwood_source_path GTest::gtest GTest::gmock GTest::gtest_main)
   cordwood_join_sources(${name})
+  cordwood_use_precompiled_header(${name} test)
   list(LENGTH ARG_SOURCES count)
   math(EXPR shards "(${count} + 7) / 8")
   foreach(shard RANGE 1 ${shards})

@@ -10,6 +10,7 @@ target_link_libraries(cordwood_server PUBLIC cordwood_settings cordwood_base cor
                       cordwood_offline cordwood_inspector)
 target_compile_definitions(cordwood_server PRIVATE CORDWOOD_VERSION="${PROJECT_VERSION}")
 cordwood_join_sources(cordwood_server)
+cordwood_use_precompiled_header(cordwood_server library)
 
 add_executable(cordwood main.cc)
 target_link_libraries(cordwood PRIVATE cordwood_server)
