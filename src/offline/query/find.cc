@@ -6,7 +6,7 @@
 #include "datadir/data_directory.h"
 #include "offline/progress.h"
 #include "offline/query/chosen_partitions.h"
-#include "offline/query/record_filter.h"
+#include "datadir/record_filter.h"
 #include "offline/query/record_printer.h"
 #include "datadir/record_walk.h"
 #include "datadir/rendering.h"

@@ -1,4 +1,4 @@
-// offline/query/record_filter.h — which records `find` is after.
+// datadir/record_filter.h — which records `find` is after.
 #pragma once
 
 #include <optional>
@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/types.h"
 #include "datadir/record_walk.h"
-#include "offline/query/regular_expression.h"
+#include "datadir/regular_expression.h"
 #include "record/batch.h"
 #include "record/record.h"
 

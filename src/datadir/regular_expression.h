@@ -1,4 +1,4 @@
-// offline/query/regular_expression.h — regular expressions over bytes, searched in time proportional to the bytes whatever the
+// datadir/regular_expression.h — regular expressions over bytes, searched in time proportional to the bytes whatever the
 // expression: RE2.
 //
 // RE2's syntax (Perl's without back-references and look-around). A value, cheap to copy, safe for all threads.

@@ -1,4 +1,4 @@
-#include "offline/query/record_filter.h"
+#include "datadir/record_filter.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "offline/query/regular_expression.h"
+#include "datadir/regular_expression.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "offline/query/regular_expression.h"
+#include "datadir/regular_expression.h"
 
 #include <fmt/format.h>
 #include <re2/re2.h>
