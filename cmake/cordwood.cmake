@@ -126,6 +126,7 @@ function(cordwood_test name)
   endif()
   add_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE cordwood_settings ${ARG_DEPS} cordwood_source_path GTest::gtest GTest::gmock GTest::gtest_main)
+  set_target_properties(${name} PROPERTIES CORDWOOD_TEST_PROGRAM ON)  # see build_info.cmake
   cordwood_join_sources(${name})
   cordwood_use_precompiled_header(${name} test)
   list(LENGTH ARG_SOURCES count)

@@ -5,12 +5,12 @@
 # <build>/generated/<PREFIX>/, all functions in UNITS translation units. random_<NAME>s_testing.cc, which fills them with
 # random contents, becomes library cordwood_<folder>_<NAME>_testing; link it to the tests that want it.
 
-file(GLOB CORDWOOD_SCHEMA_COMPILER RELATIVE ${CMAKE_SOURCE_DIR}/tools ${CMAKE_SOURCE_DIR}/tools/schema_*.py)
+file(GLOB CORDWOOD_SCHEMA_COMPILER RELATIVE ${PROJECT_SOURCE_DIR}/tools ${PROJECT_SOURCE_DIR}/tools/schema_*.py)
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 
 function(cordwood_schema folder)
   cmake_parse_arguments(ARG "" "PREFIX;NAMESPACE;NAME;UNITS" "SCHEMAS" ${ARGN})
-  set(root ${CMAKE_BINARY_DIR}/generated)
+  set(root ${PROJECT_BINARY_DIR}/generated)
   set(out ${root}/${ARG_PREFIX})
   set(headers ${out}/every_${ARG_NAME}.h)
   foreach(schema IN LISTS ARG_SCHEMAS)
@@ -23,11 +23,11 @@ function(cordwood_schema folder)
   foreach(i RANGE ${last})
     list(APPEND units ${out}/${ARG_NAME}s_${i}.cc)
   endforeach()
-  list(TRANSFORM CORDWOOD_SCHEMA_COMPILER PREPEND ${CMAKE_SOURCE_DIR}/tools/ OUTPUT_VARIABLE compiler)
+  list(TRANSFORM CORDWOOD_SCHEMA_COMPILER PREPEND ${PROJECT_SOURCE_DIR}/tools/ OUTPUT_VARIABLE compiler)
   set(testing ${out}/random_${ARG_NAME}s_testing)
   add_custom_command(
     OUTPUT ${headers} ${units} ${testing}.h ${testing}.cc
-    COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/schema_compiler.py --out ${root} --prefix ${ARG_PREFIX}
+    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/schema_compiler.py --out ${root} --prefix ${ARG_PREFIX}
             --namespace ${ARG_NAMESPACE} --name ${ARG_NAME} --units ${ARG_UNITS} ${ARG_SCHEMAS}
     DEPENDS ${ARG_SCHEMAS} ${compiler}
     COMMENT "Compiling the schemas of ${ARG_PREFIX}"

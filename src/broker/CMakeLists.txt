@@ -1,4 +1,4 @@
-include(${CMAKE_SOURCE_DIR}/cmake/schema.cmake)
+include(${PROJECT_SOURCE_DIR}/cmake/schema.cmake)
 
 # Disk records of our own: declared beside their owner, compiled like the wire messages; a library of their own, because
 # those who print records need them without a broker.

@@ -5,33 +5,33 @@ cordwood_library(inspector DEPS cordwood_base cordwood_io cordwood_record cordwo
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 
 # What the endpoints are, out of their one description.
-set(generated ${CMAKE_BINARY_DIR}/generated/inspector)
+set(generated ${PROJECT_BINARY_DIR}/generated/inspector)
 add_custom_command(
   OUTPUT ${generated}/api.h ${generated}/api.cc
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/inspector_api.py ${CMAKE_CURRENT_SOURCE_DIR}/api.schema --cpp ${generated}
-  DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/api.schema ${CMAKE_SOURCE_DIR}/tools/inspector_api.py
+  COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/inspector_api.py ${CMAKE_CURRENT_SOURCE_DIR}/api.schema --cpp ${generated}
+  DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/api.schema ${PROJECT_SOURCE_DIR}/tools/inspector_api.py
   COMMENT "Compiling the inspector's endpoints"
   VERBATIM)
 target_sources(cordwood_inspector PRIVATE ${generated}/api.h ${generated}/api.cc)
 set_source_files_properties(${generated}/api.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-target_include_directories(cordwood_inspector PUBLIC ${CMAKE_BINARY_DIR}/generated)
+target_include_directories(cordwood_inspector PUBLIC ${PROJECT_BINARY_DIR}/generated)
 
 # The page: built by Vite from web/, packed, and put into the program as it is. npm is asked for the network only where
 # web/node_modules is missing or older than its lock file.
 find_program(CORDWOOD_NPM npm)
 set(page_default OFF)
-if(CORDWOOD_NPM AND EXISTS ${CMAKE_SOURCE_DIR}/web/package.json)
+if(CORDWOOD_NPM AND EXISTS ${PROJECT_SOURCE_DIR}/web/package.json)
   set(page_default ON)
 endif()
 option(CORDWOOD_PAGE "build the inspector's page into the program (needs npm)" ${page_default})
 set(page_assembler ${generated}/page_assets.S)
-set(embed ${CMAKE_SOURCE_DIR}/tools/embed_page.py)
+set(embed ${PROJECT_SOURCE_DIR}/tools/embed_page.py)
 enable_language(ASM)
 if(CORDWOOD_PAGE)
   if(NOT CORDWOOD_NPM)
     message(FATAL_ERROR "CORDWOOD_PAGE=ON needs npm; CORDWOOD_PAGE=OFF leaves the page out")
   endif()
-  set(web ${CMAKE_SOURCE_DIR}/web)
+  set(web ${PROJECT_SOURCE_DIR}/web)
   # The tests want more than the page is built with; who has all has what the page is built with, too.
   set(node_modules ${web}/node_modules/.for-page)
   set(fetch ${CORDWOOD_NPM} ci --omit=dev --silent --no-audit --no-fund)
@@ -70,13 +70,13 @@ endif()
 add_library(cordwood_page OBJECT ${page_assembler})
 target_sources(cordwood_inspector PRIVATE $<TARGET_OBJECTS:cordwood_page>)
 if(CORDWOOD_TESTS AND TARGET inspector_test)
-  target_sources(inspector_test PRIVATE ${CMAKE_SOURCE_DIR}/src/broker/broker_testing.cc
-                                        ${CMAKE_SOURCE_DIR}/src/broker/transactions/coordinator_testing.cc)
-  set(described ${CMAKE_SOURCE_DIR}/docs/inspector-api.md)
-  if(EXISTS ${CMAKE_SOURCE_DIR}/web/src/lib/api.ts)
-    list(APPEND described ${CMAKE_SOURCE_DIR}/web/src/lib/api.ts)
+  target_sources(inspector_test PRIVATE ${PROJECT_SOURCE_DIR}/src/broker/broker_testing.cc
+                                        ${PROJECT_SOURCE_DIR}/src/broker/transactions/coordinator_testing.cc)
+  set(described ${PROJECT_SOURCE_DIR}/docs/inspector-api.md)
+  if(EXISTS ${PROJECT_SOURCE_DIR}/web/src/lib/api.ts)
+    list(APPEND described ${PROJECT_SOURCE_DIR}/web/src/lib/api.ts)
   endif()
   add_test(NAME inspector.api_is_generated
-           COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/inspector_api.py ${CMAKE_CURRENT_SOURCE_DIR}/api.schema --check ${described})
+           COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/inspector_api.py ${CMAKE_CURRENT_SOURCE_DIR}/api.schema --check ${described})
   set_tests_properties(inspector.api_is_generated PROPERTIES LABELS quick TIMEOUT 60)
 endif()

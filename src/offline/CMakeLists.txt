@@ -8,14 +8,14 @@ target_link_libraries(cordwood_offline PRIVATE ${CORDWOOD_RE2_LIBRARY} Threads::
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 
 # The fields of every record that can be printed, as tables.
-set(broker ${CMAKE_SOURCE_DIR}/src/broker)
+set(broker ${PROJECT_SOURCE_DIR}/src/broker)
 set(records ${CMAKE_CURRENT_SOURCE_DIR}/records)
-set(consumer_protocol ${CMAKE_SOURCE_DIR}/src/protocol/consumer/consumer_protocol.schema)
-set(descriptions ${CMAKE_BINARY_DIR}/generated/offline/records/message_descriptions.cc)
+set(consumer_protocol ${PROJECT_SOURCE_DIR}/src/protocol/consumer/consumer_protocol.schema)
+set(descriptions ${PROJECT_BINARY_DIR}/generated/offline/records/message_descriptions.cc)
 file(GLOB schemas CONFIGURE_DEPENDS records/*.schema)
 add_custom_command(
   OUTPUT ${descriptions}
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/schema_descriptions.py --out ${descriptions}
+  COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/schema_descriptions.py --out ${descriptions}
           metadata_messages=${broker}/metadata/metadata_records.schema
           group_messages=${broker}/groups/group_records.schema,${broker}/groups/consumer_group_records.schema,${records}/group_coordinator_records.schema
           transaction_log_messages=${broker}/transactions/transaction_records.schema
@@ -25,8 +25,8 @@ add_custom_command(
   DEPENDS ${schemas} ${broker}/metadata/metadata_records.schema ${broker}/groups/group_records.schema
           ${broker}/groups/consumer_group_records.schema ${broker}/transactions/transaction_records.schema
           ${consumer_protocol}
-          ${CMAKE_SOURCE_DIR}/tools/schema_descriptions.py ${CMAKE_SOURCE_DIR}/tools/schema_language.py
-          ${CMAKE_SOURCE_DIR}/tools/schema_compiler.py
+          ${PROJECT_SOURCE_DIR}/tools/schema_descriptions.py ${PROJECT_SOURCE_DIR}/tools/schema_language.py
+          ${PROJECT_SOURCE_DIR}/tools/schema_compiler.py
   COMMENT "Compiling the descriptions of records"
   VERBATIM)
 target_sources(cordwood_offline PRIVATE ${descriptions})

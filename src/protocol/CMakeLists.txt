@@ -1,4 +1,4 @@
-include(${CMAKE_SOURCE_DIR}/cmake/schema.cmake)
+include(${PROJECT_SOURCE_DIR}/cmake/schema.cmake)
 
 cordwood_library(protocol DEPS cordwood_base TEST_DEPS cordwood_protocol_message_testing)
 
@@ -8,6 +8,6 @@ cordwood_schema(protocol PREFIX protocol/consumer NAMESPACE cordwood::protocol::
                 SCHEMAS ${CMAKE_CURRENT_SOURCE_DIR}/consumer/consumer_protocol.schema)
 
 if(CORDWOOD_TESTS)
-  add_test(NAME protocol.schema_language COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/schema_language_test.py)
+  add_test(NAME protocol.schema_language COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/schema_language_test.py)
   set_tests_properties(protocol.schema_language PROPERTIES LABELS quick TIMEOUT 60)
 endif()

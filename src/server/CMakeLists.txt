@@ -14,10 +14,10 @@ cordwood_use_precompiled_header(cordwood_server library)
 
 add_executable(cordwood main.cc)
 target_link_libraries(cordwood PRIVATE cordwood_server)
-set_target_properties(cordwood PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+set_target_properties(cordwood PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 if(NOT CORDWOOD_SANITIZE)
-  # Fewer libraries to load: a good part of the time from exec to ready.
-  target_link_options(cordwood PRIVATE -static-libstdc++ -static-libgcc)
+  include(${PROJECT_SOURCE_DIR}/cmake/static_linking.cmake)
+  cordwood_link_statically(cordwood)
   if(CORDWOOD_JEMALLOC)
     find_library(CORDWOOD_JEMALLOC_LIBRARY NAMES libjemalloc.a REQUIRED)
     target_sources(cordwood PRIVATE allocator_settings.cc)
