@@ -15,6 +15,11 @@ void add_log_to_totals(const storage::PartitionLog& log, TopicTotals& topic) {
   topic.size_bytes += log.size().value;
 }
 
+// log.dirs may spell a directory as "/data/", while parent_of() returns "/data".
+bool is_same_but_for_trailing_slashes(std::string_view configured, std::string_view parent) {
+  return configured.starts_with(parent) && configured.find_first_not_of('/', parent.size()) == std::string_view::npos;
+}
+
 }  // namespace
 
 bool has_lost_records(const storage::PartitionLog& log) {
@@ -66,27 +71,47 @@ std::vector<TopicTotals> topic_totals(const View& view) {
   return topics;
 }
 
+void DirectoryTotals::set_space(const io::DiskSpace& space) {
+  free_bytes = space.available.value;
+  total_bytes = space.total.value;
+  used_bytes = space.used ? std::optional(space.used->value) : std::nullopt;
+  inodes = space.inodes;
+}
+
 std::vector<DirectoryTotals> directory_totals(const View& view) {
   std::vector<DirectoryTotals> directories;
   for (storage::LogDirectory& directory : view.directories()) {
     DirectoryTotals& totals = directories.emplace_back();
     totals.directory = std::move(directory);
     if (totals.directory.offline) continue;
-    if (const auto space = view.files().space(totals.directory.path)) {
-      totals.free_bytes = space->available.value;
-      totals.total_bytes = space->total.value;
-    }
+    if (const auto space = view.files().space(totals.directory.path)) totals.set_space(*space);
   }
   const auto add_log = [&](const storage::PartitionLog& log) {
-    const io::Path parent(io::parent_of(log.directory()));
+    const std::string_view parent = io::parent_of(log.directory());
     for (DirectoryTotals& totals : directories) {
-      if (totals.directory.path != parent) continue;
+      if (!is_same_but_for_trailing_slashes(totals.directory.path, parent)) continue;
       ++totals.partitions;
       totals.size_bytes += log.size().value;
     }
   };
   for (const auto& partition : view.partitions()) add_log(*partition->log());
   add_log(*view.metadata_log());
+  return directories;
+}
+
+std::vector<DirectoryTotals> directory_totals_with_metadata(const View& view) {
+  std::vector<DirectoryTotals> directories = directory_totals(view);
+  const auto log = view.metadata_log();
+  const std::string_view parent = io::parent_of(log->directory());
+  const auto holds_metadata = [&](const DirectoryTotals& totals) {
+    return is_same_but_for_trailing_slashes(totals.directory.path, parent);
+  };
+  if (std::ranges::any_of(directories, holds_metadata)) return directories;
+  DirectoryTotals& totals = directories.emplace_back();
+  totals.directory.path = parent;
+  totals.partitions = 1;
+  totals.size_bytes = log->size().value;
+  if (const auto space = view.files().space(totals.directory.path)) totals.set_space(*space);
   return directories;
 }
 

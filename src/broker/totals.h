@@ -33,6 +33,11 @@ struct DirectoryTotals {
   // These describe the disk. They are absent if the directory is offline.
   std::optional<std::int64_t> free_bytes;
   std::optional<std::int64_t> total_bytes;
+  std::optional<std::int64_t> used_bytes = {};  // see io::DiskSpace::used
+  std::optional<io::InodeCounts> inodes = {};
+
+  // Sets the four fields that describe the disk.
+  void set_space(const io::DiskSpace& space);
 };
 
 // Returns the topics in name order. The metadata log counts as a topic with one partition.
@@ -40,6 +45,8 @@ std::vector<TopicTotals> topic_totals(const View& view);
 
 // Returns the directories in the order of View::directories(). Asks the file system for the free space, so it may wait.
 std::vector<DirectoryTotals> directory_totals(const View& view);
+// The same, followed by metadata.log.dir if that is a directory of its own.
+std::vector<DirectoryTotals> directory_totals_with_metadata(const View& view);
 
 // Records of a producer that no transaction marker follows.
 struct OpenTransaction {

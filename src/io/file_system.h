@@ -98,9 +98,17 @@ struct FileStatus {
   std::optional<ByteCount> allocated = {};  // blocks on the disk, where that is known: less than the size of a file with holes
 };
 
+struct InodeCounts {
+  std::int64_t total = 0;
+  std::int64_t available = 0;  // to this process
+};
+
 struct DiskSpace {
   ByteCount total;
   ByteCount available;  // to this process
+  // Less than total - available if blocks are reserved for other users. Absent if unknown.
+  std::optional<ByteCount> used = {};
+  std::optional<InodeCounts> inodes = {};  // absent if the file system has no fixed number, like btrfs
 };
 
 // Held until destroyed, which unlocks and closes but does not remove the file.

@@ -233,8 +233,11 @@ Result<DiskSpace> PosixFileSystem::space(const Path& directory) {
   struct statvfs status;
   if (::statvfs(directory.c_str(), &status) != 0) return call_failed("statvfs", directory);
   auto unit = static_cast<std::int64_t>(status.f_frsize);
+  const InodeCounts inodes{static_cast<std::int64_t>(status.f_files), static_cast<std::int64_t>(status.f_favail)};
   return DiskSpace{.total = {static_cast<std::int64_t>(status.f_blocks) * unit},
-                   .available = {static_cast<std::int64_t>(status.f_bavail) * unit}};
+                   .available = {static_cast<std::int64_t>(status.f_bavail) * unit},
+                   .used = ByteCount{static_cast<std::int64_t>(status.f_blocks - status.f_bfree) * unit},
+                   .inodes = inodes.total > 0 ? std::optional(inodes) : std::nullopt};
 }
 
 // A lock of the open file description (F_OFD_SETLK): it and the record locks of F_SETLK, a JVM's, exclude each other.

@@ -76,7 +76,7 @@ void write_partition_transaction_metrics(metrics::TextWriter& text, const broker
 void write_load_metrics(metrics::TextWriter& text, const broker::View& view) {
   const std::array coordinators{std::pair(R"(coordinator="group")", view.group_coordinator_status()),
                                 std::pair(R"(coordinator="transaction")", view.transaction_coordinator_status())};
-  text.family("cordwood_coordinator_partitions", "gauge", "Led partitions of a coordinator's topic, by state.");
+  text.family("cordwood_coordinator_partitions", "gauge", "Partitions of a coordinator's topic, by state.");
   for (const auto& [label, status] : coordinators) {
     text.sample(fmt::format(R"({},state="active")", label), status.active);
     text.sample(fmt::format(R"({},state="loading")", label), status.loading);

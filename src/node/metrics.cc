@@ -13,6 +13,7 @@
 #include "base/metrics/registry.h"
 #include "base/metrics/text_writer.h"
 #include "node/coordinator_metrics.h"
+#include "node/storage_metrics.h"
 
 namespace cordwood::node {
 namespace {
@@ -71,7 +72,7 @@ void add_process(TextWriter& text, io::FileSystem& files) {
   }
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-    text.family("process_max_fds", "gauge", "How many file descriptors may be open.");
+    text.family("process_max_fds", "gauge", "Limit on open file descriptors.");
     text.sample("", limit.rlim_cur);
   }
 }
@@ -90,7 +91,8 @@ void add_of_partitions(TextWriter& text, const std::vector<PartitionNumbers>& pa
   for (const PartitionNumbers& partition : partitions) text.sample(partition.labels, number(partition));
 }
 
-void add_broker(TextWriter& text, const broker::View& view) {
+// Returns the number of partitions that have no series.
+std::size_t add_broker(TextWriter& text, const broker::View& view) {
   const auto all = view.partitions();
   std::vector<PartitionNumbers> partitions;
   partitions.reserve(all.size());
@@ -101,16 +103,16 @@ void add_broker(TextWriter& text, const broker::View& view) {
     const broker::Partition::Leadership role = partition->leadership();
     if (role.is_leader) ++led;
     if (role.is_leader && role.isr_size < role.replica_count) ++under_replicated;
-    if (role.is_leader && static_cast<std::int32_t>(role.isr_size) < partition->log()->config().min_insync_replicas) ++under_min_isr;
+    if (role.is_leader && !partition->has_enough_replicas(partition->log()->config().min_insync_replicas)) ++under_min_isr;
     partitions.push_back({partition->name(), {}, partition->log(), role});
   }
   text.family("kafka_server_replicamanager_partitioncount", "gauge", "Partitions on this broker.");
   text.sample("", partitions.size());
   text.family("kafka_server_replicamanager_leadercount", "gauge", "Partitions that this broker leads.");
   text.sample("", led);
-  text.family("kafka_server_replicamanager_underreplicatedpartitions", "gauge", "Led partitions with fewer replicas in sync than they have.");
+  text.family("kafka_server_replicamanager_underreplicatedpartitions", "gauge", "Leader partitions with a replica that is not in sync.");
   text.sample("", under_replicated);
-  text.family("kafka_server_replicamanager_underminisrpartitioncount", "gauge", "Led partitions with fewer replicas in sync than min.insync.replicas.");
+  text.family("kafka_server_replicamanager_underminisrpartitioncount", "gauge", "Leader partitions with fewer in-sync replicas than min.insync.replicas.");
   text.sample("", under_min_isr);
   text.family("kafka_server_replicamanager_offlinereplicacount", "gauge", "Replicas on log directories that have failed.");
   const auto directories = view.directories();
@@ -128,13 +130,13 @@ void add_broker(TextWriter& text, const broker::View& view) {
     offline += std::ranges::count_if(topic->partitions, [](const auto& entry) { return !entry.second.leader; });
   }
   text.sample("", offline);
-  text.family("kafka_controller_kafkacontroller_globaltopiccount", "gauge", "Topics.");
+  text.family("kafka_controller_kafkacontroller_globaltopiccount", "gauge", "Topics in the cluster.");
   text.sample("", image->topics.size());
-  text.family("kafka_controller_kafkacontroller_globalpartitioncount", "gauge", "Partitions of all topics.");
+  text.family("kafka_controller_kafkacontroller_globalpartitioncount", "gauge", "Partitions in the cluster.");
   text.sample("", known);
   text.family("kafka_log_logmanager_offlinelogdirectorycount", "gauge", "Log directories that have failed.");
   text.sample("", std::ranges::count_if(directories, [](const auto& one) { return one.offline.has_value(); }));
-  text.family("kafka_coordinator_group_groupmetadatamanager_numgroups", "gauge", "Consumer groups.");
+  text.family("kafka_coordinator_group_groupmetadatamanager_numgroups", "gauge", "Groups of all types.");
   text.sample("", view.group_count());
 
   std::ranges::sort(partitions, {}, &PartitionNumbers::name);
@@ -143,28 +145,30 @@ void add_broker(TextWriter& text, const broker::View& view) {
   for (PartitionNumbers& partition : partitions) {
     partition.labels = fmt::format("topic=\"{}\",partition=\"{}\"", escape_label(partition.name.topic), partition.name.partition);
   }
-  add_of_partitions(text, partitions, "kafka_log_log_size", "Bytes of all segments of the log.",
+  add_of_partitions(text, partitions, "kafka_log_log_size", "Size of the partition's log segments, in bytes.",
                     [](const PartitionNumbers& one) { return one.log->size().value; });
-  add_of_partitions(text, partitions, "kafka_log_log_logstartoffset", "The first offset that may be read.",
+  add_of_partitions(text, partitions, "kafka_log_log_logstartoffset", "First offset that consumers can read.",
                     [](const PartitionNumbers& one) { return one.log->log_start_offset().value; });
-  add_of_partitions(text, partitions, "kafka_log_log_logendoffset", "The offset of the next record.",
+  add_of_partitions(text, partitions, "kafka_log_log_logendoffset", "Offset that the next record will get.",
                     [](const PartitionNumbers& one) { return one.log->log_end_offset().value; });
-  add_of_partitions(text, partitions, "kafka_log_log_numlogsegments", "Segments of the log.",
+  add_of_partitions(text, partitions, "kafka_log_log_numlogsegments", "Segments in the partition's log.",
                     [](const PartitionNumbers& one) { return one.log->segments().size(); });
-  add_of_partitions(text, partitions, "kafka_cluster_partition_underreplicated", "1 while fewer replicas are in sync than there are.",
+  add_of_partitions(text, partitions, "kafka_cluster_partition_underreplicated", "1 if a replica of the partition is not in sync, otherwise 0.",
                     [](const PartitionNumbers& one) { return one.role.isr_size < one.role.replica_count ? 1 : 0; });
-  text.family("cordwood_metrics_left_out", "gauge", "Partitions, or topics, that have no series of their own, as there are too many.");
-  text.sample("of=\"partitions\"", left_out);
+  return left_out;
 }
 
-void add_topics(TextWriter& text, std::span<const TopicTotals> topics, bool live) {
+// Returns the number of topics that have no series.
+std::size_t add_topics(TextWriter& text, std::span<const TopicTotals> topics, bool live) {
   std::vector<std::pair<std::string, const TopicTotals*>> shown;
+  const std::vector<TopicTotals> largest = largest_topics(topics);
   TopicTotals sum;
   for (const TopicTotals& facts : topics) {
     sum.records_in += facts.records_in;
     sum.bytes_in += facts.bytes_in;
     sum.bytes_out += facts.bytes_out;
-    if (shown.size() < kMostSeries) shown.emplace_back(fmt::format("topic=\"{}\"", escape_label(facts.name)), &facts);
+    const bool has_series = shown.size() < kMostSeries || std::ranges::find(largest, facts.name, &TopicTotals::name) != largest.end();
+    if (has_series) shown.emplace_back(fmt::format("topic=\"{}\"", escape_label(facts.name)), &facts);
   }
   if (live) {
     const auto counter = [&](std::string_view name, std::string_view help, std::uint64_t TopicTotals::* number) {
@@ -172,51 +176,58 @@ void add_topics(TextWriter& text, std::span<const TopicTotals> topics, bool live
       text.sample("", sum.*number);
       for (const auto& [labels, facts] : shown) text.sample(labels, facts->*number);
     };
-    counter("kafka_server_brokertopicmetrics_messagesin_total", "Records that clients have written since the start.", &TopicTotals::records_in);
-    counter("kafka_server_brokertopicmetrics_bytesin_total", "Bytes of them.", &TopicTotals::bytes_in);
-    counter("kafka_server_brokertopicmetrics_bytesout_total", "Bytes of records that clients have read since the start.", &TopicTotals::bytes_out);
+    counter("kafka_server_brokertopicmetrics_messagesin_total", "Records received from producers.", &TopicTotals::records_in);
+    counter("kafka_server_brokertopicmetrics_bytesin_total", "Bytes of record batches received from producers.", &TopicTotals::bytes_in);
+    counter("kafka_server_brokertopicmetrics_bytesout_total", "Bytes of record batches sent to consumers.", &TopicTotals::bytes_out);
   }
   const auto gauge = [&](std::string_view name, std::string_view help, std::int64_t TopicTotals::* number) {
     text.family(name, "gauge", help);
     for (const auto& [labels, facts] : shown) text.sample(labels, facts->*number);
   };
-  gauge("cordwood_topic_size_bytes", "Bytes of all segments of the topic.", &TopicTotals::size_bytes);
-  gauge("cordwood_topic_records", "Log ends minus log starts.", &TopicTotals::records);
+  gauge("cordwood_topic_size_bytes", "Size of the topic's log segments.", &TopicTotals::size_bytes);
+  gauge("cordwood_topic_records", "Log end offset minus log start offset, summed over the topic's partitions.", &TopicTotals::records);
   gauge("cordwood_topic_partitions", "Partitions of the topic.", &TopicTotals::partitions);
-  gauge("cordwood_topic_problems", "Partitions that are offline, loading, missing or damaged.", &TopicTotals::problems);
+  gauge("cordwood_topic_problems", "Partitions that are offline, loading, missing or corrupt.", &TopicTotals::problems);
+  return topics.size() - shown.size();
 }
 
 void add_build_info(TextWriter& text, std::string_view version) {
-  text.family("cordwood_build_info", "gauge", "1, with the version of Cordwood.");
+  text.family("cordwood_build_info", "gauge", "Always 1. The label holds the version of Cordwood.");
   text.sample(fmt::format("version=\"{}\"", escape_label(version)), 1);
 }
 
-void add_directories(TextWriter& text, std::span<const broker::DirectoryTotals> directories) {
-  const auto gauge = [&](std::string_view name, std::string_view help, auto number) {
-    text.family(name, "gauge", help);
-    for (const broker::DirectoryTotals& totals : directories) {
-      const std::optional<std::int64_t> value = totals.*number;
-      if (value) text.sample(fmt::format("directory=\"{}\"", escape_label(totals.directory.path)), *value);
-    }
-  };
-  gauge("cordwood_log_directory_size_bytes", "Bytes of all segments in the directory.", &broker::DirectoryTotals::size_bytes);
-  gauge("cordwood_log_directory_free_bytes", "What is free on its disk.", &broker::DirectoryTotals::free_bytes);
+std::vector<DirectoryUsage> usages_without_growth(std::span<const broker::DirectoryTotals> directories) {
+  std::vector<DirectoryUsage> usages;
+  for (const broker::DirectoryTotals& totals : directories) usages.push_back(directory_usage(totals));
+  return usages;
+}
+
+void start_left_out_family(TextWriter& text) {
+  text.family("cordwood_metrics_left_out", "gauge", "Partitions or topics that have no series because there are too many.");
 }
 
 }  // namespace
 
 std::string broker_metrics_text(const broker::View& view, io::FileSystem& files, const Clock& clock, std::string_view version,
                                 TimestampMs started) {
+  return broker_metrics_text(view, usages_without_growth(broker::directory_totals_with_metadata(view)), files, clock, version, started);
+}
+
+std::string broker_metrics_text(const broker::View& view, std::span<const DirectoryUsage> directories, io::FileSystem& files,
+                                const Clock& clock, std::string_view version, TimestampMs started) {
   TextWriter text;
   add_build_info(text, version);
-  text.family("process_start_time_seconds", "gauge", "When the broker started, in seconds since 1970.");
+  text.family("process_start_time_seconds", "gauge", "Start time of the broker, in seconds since the Unix epoch.");
   text.sample("", fmt::format("{:.3f}", static_cast<double>(started.value) / 1000));
-  text.family("cordwood_uptime_seconds", "gauge", "For how long it has run.");
+  text.family("cordwood_uptime_seconds", "gauge", "Seconds since the broker started.");
   text.sample("", fmt::format("{:.3f}", static_cast<double>(clock.now().value - started.value) / 1000));
   add_process(text, files);
-  add_directories(text, broker::directory_totals(view));
-  add_broker(text, view);
-  add_topics(text, broker::topic_totals(view), true);
+  write_storage_metrics(text, directories);
+  const std::size_t partitions_left_out = add_broker(text, view);
+  const std::size_t topics_left_out = add_topics(text, broker::topic_totals(view), true);
+  start_left_out_family(text);
+  text.sample(R"(of="partitions")", partitions_left_out);
+  text.sample(R"(of="topics")", topics_left_out);
   write_coordinator_metrics(text, view, clock.now());
   view.metrics_registry().write(text);
   return text.take();
@@ -227,8 +238,10 @@ std::string directory_metrics_text(std::span<const broker::DirectoryTotals> dire
   TextWriter text;
   add_build_info(text, version);
   add_process(text, files);
-  add_directories(text, directories);
-  add_topics(text, topics, false);
+  write_storage_metrics(text, usages_without_growth(directories));
+  const std::size_t topics_left_out = add_topics(text, topics, false);
+  start_left_out_family(text);
+  text.sample(R"(of="topics")", topics_left_out);
   return text.take();
 }
 

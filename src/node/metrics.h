@@ -2,7 +2,8 @@
 //
 // Names are those that the usual rules of the JMX exporter give to Apache Kafka's beans, so that dashboards go on working; what
 // Kafka does not have begins with cordwood_. Rates are left to whoever scrapes. Bounded: of more than kMostSeries partitions (or
-// topics) the first by name have series of their own, and cordwood_metrics_left_out says how many have none.
+// topics) the first by name have series of their own, and cordwood_metrics_left_out says how many have none. The largest topics always
+// have series.
 #pragma once
 
 #include <cstddef>
@@ -14,12 +15,16 @@
 #include "broker/totals.h"
 #include "broker/view.h"
 #include "io/file_system.h"
+#include "node/storage_usage.h"
 
 namespace cordwood::node {
 
 inline constexpr std::size_t kMostSeries = 2000;
 
 // Returns the state of the process and of the broker, followed by the broker's metrics registry. /proc is read from `files`.
+std::string broker_metrics_text(const broker::View& view, std::span<const DirectoryUsage> directories, io::FileSystem& files,
+                                const Clock& clock, std::string_view version, TimestampMs started);
+// The same without growth rates.
 std::string broker_metrics_text(const broker::View& view, io::FileSystem& files, const Clock& clock, std::string_view version,
                                 TimestampMs started);
 

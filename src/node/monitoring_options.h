@@ -11,6 +11,7 @@
 #include "broker/view.h"
 #include "node/guard.h"
 #include "node/monitoring_service.h"
+#include "node/storage_usage.h"
 
 namespace cordwood::node {
 
@@ -23,6 +24,7 @@ struct ServiceContext {
   std::function<std::string()> metrics;  // returns the body of /metrics
   std::string version;
   TimestampMs started;
+  std::function<StorageUsage()> storage = {};  // may wait for a disk
 };
 
 using ServiceFactory = std::function<std::unique_ptr<MonitoringService>(ServiceContext)>;

@@ -9,6 +9,9 @@
 namespace cordwood::node {
 namespace {
 
+// Keeps the first sample away from the first requests.
+constexpr DurationMs kFirstStorageSampleDelay{1000};
+
 net::ServerOptions server_options(const broker::Config& config) {
   net::ServerOptions options;
   for (const auto& listener : config.listeners) options.listeners.push_back({listener.name, listener.host, listener.port});
@@ -49,11 +52,19 @@ void Node::serve_http(std::unique_ptr<HttpEndpoint> endpoint, MonitoringOptions 
 std::unique_ptr<MonitoringService> Node::make_http_service() {
   const broker::View view(*broker_);
   const auto text = [this, view] {
-    return broker_metrics_text(view, *environment_.fs, *environment_.clock, monitoring_.version, *monitoring_.started);
+    return broker_metrics_text(view, storage_->directories(), *environment_.fs, *environment_.clock, monitoring_.version,
+                               *monitoring_.started);
   };
   if (!monitoring_.make_service) return std::make_unique<MonitoringService>(http_->rules(), text);
   return monitoring_.make_service({view, broker::Maintenance(*broker_), http_->rules(), http_->is_loopback(), text,
-                                   monitoring_.version, *monitoring_.started});
+                                   monitoring_.version, *monitoring_.started, [this] { return storage_->usage(); }});
+}
+
+void Node::schedule_storage_sample(DurationMs delay) {
+  storage_thread_->schedule(environment_.clock->monotonic() + to_ns(delay), [this] {
+    storage_->sample(broker_->partitions().loading());
+    schedule_storage_sample(StorageMonitor::kSampleInterval);
+  });
 }
 
 Result<void> Node::start(broker::Broker::StartOptions options) {
@@ -67,6 +78,9 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
     broker_.reset();
     return started;
   }
+  storage_ = std::make_unique<StorageMonitor>(broker::View(*broker_), *environment_.clock, *environment_.logger);
+  storage_thread_ = std::make_unique<ThreadExecutor>(*environment_.clock, "storage-usage");
+  schedule_storage_sample(kFirstStorageSampleDelay);
   if (http_) http_->serve(make_http_service());
   return {};
 }
@@ -75,10 +89,12 @@ Result<void> Node::stop() {
   // First, because its service reads the broker and may be a client of it.
   if (http_) http_->stop();
   if (broker_ == nullptr) return {};
+  storage_thread_->stop();
   // Requests end, then the logs close; what waits is answered in between, while there are still loops to send it.
   server_.quiesce();
   Result<void> stopped = broker_->shut_down();
   server_.stop();
+  storage_.reset();
   broker_.reset();
   return stopped;
 }

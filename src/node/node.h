@@ -8,12 +8,14 @@
 #include <string>
 #include <vector>
 
+#include "base/executor.h"
 #include "base/result.h"
 #include "broker/broker.h"
 #include "broker/config.h"
 #include "net/server.h"
 #include "node/http_endpoint.h"
 #include "node/monitoring_options.h"
+#include "node/storage_monitor.h"
 #include "storage/log/partition_log.h"
 
 namespace cordwood::node {
@@ -62,12 +64,15 @@ class Node {
 
   Node(storage::LogEnvironment environment, broker::Config config);
   std::unique_ptr<MonitoringService> make_http_service();
+  void schedule_storage_sample(DurationMs delay);
 
   storage::LogEnvironment environment_;
   broker::Config config_;
   BrokerSink sink_;
   net::Server server_;
   std::unique_ptr<broker::Broker> broker_;
+  std::unique_ptr<StorageMonitor> storage_;
+  std::unique_ptr<ThreadExecutor> storage_thread_;
   MonitoringOptions monitoring_;
   std::unique_ptr<HttpEndpoint> http_;
 };
