@@ -132,7 +132,7 @@ TEST(Config, EveryKeyThatIsActedOnIsReadSomewhere) {
   const std::string_view elsewhere[] = {
       "broker.id", "log.dir", "log.dirs", "listeners", "advertised.listeners", "listener.security.protocol.map",
       "controller.listener.names", "log.roll.hours", "log.roll.jitter.hours",
-      "log.retention.minutes", "log.retention.hours", "max.connections.per.ip.overrides"};
+      "log.retention.minutes", "log.retention.hours", "max.connections.per.ip.overrides", "config.providers"};
   for (const configs::BrokerKey& key : configs::broker_keys()) {
     bool bound = std::ranges::count(configs::config_bindings(), key.name, &configs::Binding::key) > 0;
     bool inherited = std::ranges::any_of(configs::topic_keys(), [&](const configs::TopicKey& topic) {
@@ -286,7 +286,7 @@ TEST(Config, RefusesBadValuesInKafkasWords) {
       {{{"listeners", "PLAINTEXT://::1:9092"}},
        "Invalid value PLAINTEXT://::1:9092 for configuration listeners: 'PLAINTEXT://::1:9092' is not <listener>://<host>:<port>"},
       {{{"listeners", "FOO://a:1"}},
-       "No security protocol defined for listener FOO: listeners names it, and listener.security.protocol.map does not"},
+       "No security protocol defined for listener FOO in listeners; add FOO:PLAINTEXT to listener.security.protocol.map"},
       {{{"listeners", "PLAINTEXT://a:1,plaintext://b:2"}},
        "Each listener must have a different name, listeners: PLAINTEXT://a:1,plaintext://b:2"},
       {{{"listeners", "A://:1,B://:1"}, {"listener.security.protocol.map", "A:PLAINTEXT,B:PLAINTEXT"}},
@@ -294,13 +294,13 @@ TEST(Config, RefusesBadValuesInKafkasWords) {
       {{{"listener.security.protocol.map", "A"}},
        "Invalid value A for configuration listener.security.protocol.map: 'A' is not <listener>:<protocol>"},
       {{{"listener.security.protocol.map", "A:FOO"}},
-       "Invalid value A:FOO for configuration listener.security.protocol.map: there is no security protocol FOO"},
+       "Invalid value A:FOO for configuration listener.security.protocol.map: unknown security protocol FOO"},
       {{{"listener.security.protocol.map", "A:SSL,a:SSL"}},
        "Invalid value A:SSL,a:SSL for configuration listener.security.protocol.map: listener A appears twice"},
       {{{"listeners", "CONTROLLER://:1"}, {"controller.listener.names", "CONTROLLER"}},
-       "listeners: no listener is left for clients beside the controller's"},
+       "listeners: every listener is in controller.listener.names; add a listener for clients"},
       {{{"listeners", "PLAINTEXT://:1"}, {"advertised.listeners", "SSL://a:1"}},
-       "advertised.listeners names SSL, which is not among the listeners"},
+       "advertised.listeners contains SSL, but listeners does not"},
       {{{"advertised.listeners", "PLAINTEXT://0.0.0.0:1"}},
        "advertised.listeners cannot use the nonroutable meta-address 0.0.0.0. Use a routable IP address."},
   };
@@ -314,7 +314,7 @@ TEST(Config, RefusesWhatWouldNotStandAlone) {
   EXPECT_EQ(fault_of({{"controller.quorum.voters", "1@a:1,2@b:1"}}, Errc::unsupported),
             "controller.quorum.voters=1@a:1,2@b:1: Cordwood is a cluster of one node and joins no quorum of 2");
   EXPECT_EQ(fault_of({{"listeners", "SSL://a:1"}}, Errc::unsupported),
-            "listener SSL asks for security protocol SSL; only PLAINTEXT is served");
+            "listener SSL uses security protocol SSL, but Cordwood supports only PLAINTEXT");
 }
 
 TEST(Config, ReadsListeners) {

@@ -98,17 +98,16 @@ std::optional<Refusal> refusal_of(const GuardRules& rules, const net::HttpReques
   if (path == "/live" || path == "/ready") return {};
   if (!rules.token.empty()) {
     if (!has_token(rules, request, token_in_query)) {
-      return Refusal{401, "the token is missing or wrong: it belongs into 'Authorization: Bearer TOKEN', or behind '/?token=' once"};
+      return Refusal{401, "the token is missing or wrong; send 'Authorization: Bearer TOKEN', or open /?token=TOKEN in a browser"};
     }
   } else if (!names_loopback(request.host) && host_of(request.host) != rules.bound_host) {
-    return Refusal{403, fmt::format("this is not known here as '{}': ask for localhost, or start with a token", request.host)};
+    return Refusal{403, fmt::format("the host name '{}' is not allowed without a token; use localhost, or configure a token", request.host)};
   }
-  if (is_cross_site(request, path)) return Refusal{403, "requests of other sites are refused"};
+  if (is_cross_site(request, path)) return Refusal{403, "cross-site requests are not allowed"};
   if (request.method == "POST") {
-    if (!is_json(request.content_type)) return Refusal{415, "a POST needs 'Content-Type: application/json'"};
+    if (!is_json(request.content_type)) return Refusal{415, "a POST request needs 'Content-Type: application/json'"};
     if (!rules.actions) {
-      return Refusal{403, "changes are not allowed here: a broker allows them when it was started without settings, on loopback, or "
-                          "with cordwood.inspector.actions=true"};
+      return Refusal{403, "actions are disabled; to enable them, start the broker with cordwood.inspector.actions=true"};
     }
   }
   return {};

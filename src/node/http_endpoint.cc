@@ -24,8 +24,8 @@ bool is_token_character(char c) {
 Result<void> check_token(std::string_view token) {
   const bool has_valid_length = token.size() >= kMinTokenLength && token.size() <= kMaxTokenLength;
   if (has_valid_length && std::ranges::all_of(token, is_token_character)) return {};
-  return Error{Errc::invalid, fmt::format("a token has {} to {} letters, digits, '-', '_', '.' or '~'", kMinTokenLength,
-                                          kMaxTokenLength)};
+  return Error{Errc::invalid, fmt::format("a token must consist of {} to {} letters, digits, '-', '_', '.' or '~'",
+                                          kMinTokenLength, kMaxTokenLength)};
 }
 
 HttpEndpoint::HttpEndpoint(std::unique_ptr<net::HttpServer> server, const std::optional<std::string>& token,
@@ -61,9 +61,11 @@ Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open_configured(const broker
   auto endpoint = open(*std::move(address), config.inspector_token, clock, random, logger);
   if (endpoint) return endpoint;
   const Error& error = endpoint.error();
-  if (config.inspector_listener) return Error{error.code, "the inspector: " + error.what, error.sys_errno};
-  logger.info("there is no inspector: {} (cordwood.inspector.listener names another port, or is empty)",
-              error.message());
+  if (config.inspector_listener) return Error{error.code, "cannot start the inspector: " + error.what, error.sys_errno};
+  logger.info(
+      "running without the inspector and /metrics: {}; set cordwood.inspector.listener to a free address, or to an "
+      "empty value to turn them off",
+      error.message());
   return std::unique_ptr<HttpEndpoint>();
 }
 

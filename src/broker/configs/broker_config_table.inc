@@ -48,7 +48,7 @@ BROKER_CONFIG("background.threads", int32, "10", at_least(1), cluster_wide, show
 BROKER_CONFIG("request.timeout.ms", int32, "30000", anything(), read_only, shown, ignored)
 BROKER_CONFIG("socket.connection.setup.timeout.ms", int64, "10000", anything(), read_only, shown, ignored)
 BROKER_CONFIG("socket.connection.setup.timeout.max.ms", int64, "30000", anything(), read_only, shown, ignored)
-BROKER_CONFIG("config.providers", list, "", any_list(), cluster_wide, shown, ignored)
+BROKER_CONFIG("config.providers", list, "", any_list(), cluster_wide, shown, acted)
 BROKER_CONFIG("authorizer.class.name", string, "", anything(), read_only, shown, rejected)
 BROKER_CONFIG("early.start.listeners", list, kNoDefault, any_list(), read_only, shown, ignored)
 BROKER_CONFIG("broker.rack", string, kNoDefault, anything(), read_only, shown, acted)

@@ -61,14 +61,9 @@ struct OwnDefault {
   const char* value;
 };
 constexpr OwnDefault kOwnDefaults[] = {
-    {"node.id", "1"},
-    {"broker.id", "1"},
-    {"log.dir", "./cordwood-data"},
-    {"listeners", "PLAINTEXT://127.0.0.1:9092"},
-    {"num.network.threads", "0"},
-    {"offsets.topic.replication.factor", "1"},
-    {"transaction.state.log.replication.factor", "1"},
-    {"transaction.state.log.min.isr", "1"},
+#define OWN_DEFAULT(name, value) {name, value},
+#include "broker/configs/own_default_table.inc"
+#undef OWN_DEFAULT
 };
 
 constexpr std::string_view kListenerPrefix = "listener.name.";

@@ -41,7 +41,7 @@ Result<ProtocolMap> read_protocol_map(const Given& given, const std::vector<std:
     std::string name = to_ascii_upper(trim(std::string_view(item).substr(0, colon)));
     std::string protocol = to_ascii_upper(trim(std::string_view(item).substr(colon + 1)));
     if (protocol != "PLAINTEXT" && protocol != "SSL" && protocol != "SASL_PLAINTEXT" && protocol != "SASL_SSL") {
-      return invalid(fmt::format("Invalid value {} for configuration listener.security.protocol.map: there is no "
+      return invalid(fmt::format("Invalid value {} for configuration listener.security.protocol.map: unknown "
                                  "security protocol {}",
                                  at->second, protocol));
     }
@@ -88,8 +88,8 @@ Result<std::vector<ListenerAddress>> read_addresses(const std::string& key, cons
     }
     auto protocol = protocols.find(address->name);
     if (protocol == protocols.end()) {
-      return invalid(fmt::format("No security protocol defined for listener {}: {} names it, and "
-                                 "listener.security.protocol.map does not",
+      return invalid(fmt::format("No security protocol defined for listener {0} in {1}; add {0}:PLAINTEXT to "
+                                 "listener.security.protocol.map",
                                  address->name, key));
     }
     address->protocol = protocol->second;
@@ -114,7 +114,7 @@ Result<void> check_ports(const std::vector<ListenerAddress>& addresses, const st
 Result<void> check_protocols(const std::vector<ListenerAddress>& addresses) {
   for (const ListenerAddress& address : addresses) {
     if (address.protocol == "PLAINTEXT") continue;
-    return Error{Errc::unsupported, fmt::format("listener {} asks for security protocol {}; only PLAINTEXT is served",
+    return Error{Errc::unsupported, fmt::format("listener {} uses security protocol {}, but Cordwood supports only PLAINTEXT",
                                                 address.name, address.protocol)};
   }
   return {};
@@ -139,7 +139,7 @@ Result<void> read_listeners(const Given& given, Config& config) {
     }
     if (config.controller_listener.host.empty()) config.controller_listener.host = "localhost";
     std::erase_if(all, is_controller);
-    if (all.empty()) return invalid("listeners: no listener is left for clients beside the controller's");
+    if (all.empty()) return invalid("listeners: every listener is in controller.listener.names; add a listener for clients");
     TRY(check_protocols(all));
     config.listeners = std::move(all);
   }
@@ -148,7 +148,7 @@ Result<void> read_listeners(const Given& given, Config& config) {
     std::erase_if(all, is_controller);
     for (const ListenerAddress& address : all) {
       if (std::ranges::count(config.listeners, address.name, &ListenerAddress::name) == 0) {
-        return invalid(fmt::format("advertised.listeners names {}, which is not among the listeners", address.name));
+        return invalid(fmt::format("advertised.listeners contains {}, but listeners does not", address.name));
       }
       if (address.host == "0.0.0.0" || address.host == "::") {
         return invalid(fmt::format("advertised.listeners cannot use the nonroutable meta-address {}. Use a routable IP "
