@@ -5,6 +5,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
+#include "broker/metadata/topic_name.h"
 #include "broker/topic_creation.h"
 #include "protocol/messages/create_partitions.h"
 
@@ -33,6 +34,24 @@ std::vector<GrownTopic> all_failed(const CreatePartitionsRequest& request, Error
   return topics;
 }
 
+// A coordinator finds a group or a transactional id by its hash modulo the partition count, which it reads at
+// startup. A new count points to partitions that do not hold the state.
+void warn_if_coordinator_topic_grew(Logger& logger, const std::vector<GrownTopic>& topics) {
+  for (const GrownTopic& topic : topics) {
+    if (topic.refusal.code != ErrorCode::NONE) continue;
+    const bool holds_groups = topic.name == metadata::kConsumerOffsets;
+    if (!holds_groups && topic.name != metadata::kTransactionState) continue;
+    logger.warn(
+        "Partitions were added to {}. After the next restart, the broker will look for most {} in different partitions "
+        "and will not find their {}. {}",
+        topic.name, holds_groups ? "groups" : "transactional ids",
+        holds_groups ? "committed offsets" : "producer ids and open transactions",
+        holds_groups ? "Export the offsets with kafka-consumer-groups before the restart, and reset the groups to them "
+                       "afterwards"
+                     : "Stop all transactional producers before the restart");
+  }
+}
+
 }  // namespace
 
 void handle_create_partitions(Broker& broker, Exchange exchange) {
@@ -56,7 +75,8 @@ void handle_create_partitions(Broker& broker, Exchange exchange) {
     if (!request->validate_only) decision.records = std::move(decided.records);
     auto topics = std::make_shared<std::vector<GrownTopic>>(std::move(decided.topics));
     topics->insert(topics->end(), forbidden->begin(), forbidden->end());
-    decision.done = [request, topics, waiting](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
+    decision.done = [&broker, request, topics, waiting](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
+      if (outcome && !request->validate_only) warn_if_coordinator_topic_grew(broker.logger(), *topics);
       waiting->answer(answer_of(outcome ? *topics : all_failed(*request, ErrorCode::KAFKA_STORAGE_ERROR)));
     };
     return decision;

@@ -171,6 +171,26 @@ TEST(CreatePartitionsHandler, GrowsALiveTopic) {
   EXPECT_EQ(broker.call<CreatePartitionsResponse>(request, 3)->results[0].error_code, ErrorCode::REQUEST_TIMED_OUT);
 }
 
+TEST(CreatePartitionsHandler, WarnsWhenACoordinatorTopicGrows) {
+  TestBroker broker;
+  const auto grow = [&](const std::string& topic, std::int32_t count, bool validate_only) {
+    CreatePartitionsRequest request;
+    request.topics.push_back({topic, count, std::nullopt});
+    request.timeout_ms = 1000;
+    request.validate_only = validate_only;
+    return broker.call<CreatePartitionsResponse>(request, 3)->results[0].error_code;
+  };
+  for (const std::string topic : {"orders", "__consumer_offsets", "__transaction_state"}) {
+    broker.create_topic(topic, 2);
+    const std::string warning = "WARN Partitions were added to " + topic;
+    EXPECT_EQ(grow(topic, 3, true), ErrorCode::NONE);
+    EXPECT_EQ(grow(topic, 1, false), ErrorCode::INVALID_PARTITIONS);
+    EXPECT_FALSE(broker.logger().contains(warning));
+    EXPECT_EQ(grow(topic, 3, false), ErrorCode::NONE);
+    EXPECT_EQ(broker.logger().contains(warning), topic != "orders") << topic;
+  }
+}
+
 TEST(MetadataHandler, TellsOfBrokersAndTopicsInEveryVersion) {
   TestBroker broker;
   broker.create_topic("orders", 2);
