@@ -109,7 +109,7 @@ Broker::~Broker() {
 
 Result<std::unique_ptr<Broker>> Broker::start(storage::LogEnvironment environment, Config config,
                                               StartOptions options) {
-  if (config.log_dirs.empty()) return Error{Errc::invalid, "log.dirs names no directory"};
+  if (config.log_dirs.empty()) return Error{Errc::invalid, "log.dirs is empty; set it to at least one directory"};
   TRY(preflight::require_safe_start(environment, config));
   std::unique_ptr<Broker> broker(new Broker(environment, std::move(config)));
   broker->metrics_registry_ = std::make_unique<metrics::Registry>();
@@ -393,10 +393,10 @@ void Broker::stop_when_nothing_is_left() {
     if (!directory.offline) {
       any_left = true;
     } else if (directory.path == controller_->metadata_dir()) {
-      why = fmt::format("the log directory {} with the metadata has failed", directory.path);
+      why = fmt::format("the log directory {}, which holds the metadata log, has failed", directory.path);
     }
   }
-  if (!any_left) why = "every log directory has failed";
+  if (!any_left) why = "all log directories have failed";
   if (!why.empty()) stop_for_good(why);
 }
 

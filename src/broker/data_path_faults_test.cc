@@ -294,7 +294,7 @@ TEST_F(DataPathFaultsTest, LastDirectoryAndTheMetadataAreFatal) {
   EXPECT_EQ(produce(kept_), ErrorCode::KAFKA_STORAGE_ERROR);
   std::future<std::string> why = fatal.get_future();
   ASSERT_EQ(why.wait_for(std::chrono::seconds(30)), std::future_status::ready);
-  EXPECT_NE(why.get().find("every log directory has failed"), std::string::npos);
+  EXPECT_NE(why.get().find("all log directories have failed"), std::string::npos);
 }
 
 TEST_F(DataPathFaultsTest, WhatWasAcknowledgedIsThereWhenTheDiskIsBack) {

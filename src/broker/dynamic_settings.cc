@@ -41,14 +41,14 @@ bool admits_no_connection(const Config& config, const metadata::Image& image, co
 
 std::optional<std::string_view> reason_for_no_effect(const Config& config, const metadata::Image& image,
                                                      const std::string& name) {
-  if (admits_no_connection(config, image, name)) return "it would lock out every client for good; set it above 0";
+  if (admits_no_connection(config, image, name)) return "it would lock out every client permanently; set it above 0";
   if (is_applied_dynamically(name)) return std::nullopt;
   const configs::BrokerKey* key = configs::find_broker_key(name);
   if (key != nullptr && key->effect == configs::Effect::quiet) return std::nullopt;
   if (key != nullptr && key->effect == configs::Effect::acted) {
     return "Cordwood reads it only from server.properties; set it there and restart";
   }
-  return "Cordwood does not act on it";
+  return "Cordwood does not implement it";
 }
 
 }  // namespace
@@ -98,7 +98,7 @@ std::vector<std::string> dynamic_setting_warnings(const Config& config, const me
       const auto old = old_values.find(name);
       if (old != old_values.end() && old->second == value && reason_for_no_effect(config, before, name)) continue;
       const std::string scope = resource.name.empty() ? "all brokers" : "broker " + resource.name;
-      warnings.push_back(fmt::format("dynamic key '{}' of {} has no effect: {}", name, scope, *reason));
+      warnings.push_back(fmt::format("dynamic setting '{}' of {} has no effect: {}", name, scope, *reason));
     }
   }
   return warnings;

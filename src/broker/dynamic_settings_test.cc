@@ -44,20 +44,20 @@ TEST(DynamicSettings, ALimitThatLocksEverybodyOutIsSkipped) {
 TEST(DynamicSettings, WarnsOncePerChangeAndShowsNoValue) {
   const std::string key = "listener.name.ext.ssl.keystore.password";
   const Image first = with("1", {{key, "secret"}, {"log.retention.ms", "1000"}, {"log.cleaner.threads", "2"}});
-  const std::string warning = "dynamic key '" + key + "' of broker 1 has no effect: Cordwood does not act on it";
+  const std::string warning = "dynamic setting '" + key + "' of broker 1 has no effect: Cordwood does not implement it";
   EXPECT_THAT(dynamic_setting_warnings({}, {}, first), ElementsAre(warning));
   EXPECT_THAT(dynamic_setting_warnings({}, first, first), IsEmpty());
   EXPECT_THAT(dynamic_setting_warnings({}, first, with("1", {{key, "other"}})), ElementsAre(warning));
   EXPECT_THAT(dynamic_setting_warnings({}, first, {}), IsEmpty());
 }
 
-TEST(DynamicSettings, OnlyListenersAndThreadCountsNeedTheFile) {
+TEST(DynamicSettings, OnlyProvidersListenersAndThreadCountsNeedTheFile) {
   std::vector<std::string_view> only_from_file;
   for (const configs::BrokerKey& key : configs::broker_keys()) {
     if (key.scope == configs::Scope::read_only || key.effect != configs::Effect::acted) continue;
     if (!is_applied_dynamically(key.name)) only_from_file.push_back(key.name);
   }
-  EXPECT_THAT(only_from_file, ElementsAre("listeners", "listener.security.protocol.map", "num.network.threads",
+  EXPECT_THAT(only_from_file, ElementsAre("config.providers", "listeners", "listener.security.protocol.map", "num.network.threads",
                                           "num.recovery.threads.per.data.dir"));
 }
 

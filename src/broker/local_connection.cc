@@ -36,7 +36,7 @@ Result<ByteVector> flatten_payload(const protocol::Payload& payload, std::size_t
     const auto size = static_cast<std::size_t>(range.size.value);
     out.resize(at + size);
     const std::size_t got = TRY(range.source->read_at(range.position, MutableBytesView(out).subspan(at)));
-    if (got != size) return Error{Errc::corrupt, "a file range is shorter than it says"};
+    if (got != size) return Error{Errc::corrupt, "a file ended before the end of the requested range"};
     if (file_bytes != nullptr) *file_bytes += size;
   }
   return out;
@@ -111,7 +111,7 @@ bool LocalConnection::is_done(std::uint64_t sequence) {
 
 Result<LocalOutcome> LocalConnection::wait(std::uint64_t sequence) {
   for (int round = 0; !is_done(sequence); ++round) {
-    if (round == kRounds) return Error{Errc::closed, "the broker does not answer"};
+    if (round == kRounds) return Error{Errc::closed, "the broker did not respond"};
     // An answer from another thread ends the wait; a function for the loop is looked for once a round.
     MutexLock lock(channel_->mu);
     if (channel_->outcomes.contains(sequence)) break;

@@ -66,7 +66,8 @@ Result<void> read_answer(BytesView bytes, std::int16_t version, Response& into) 
   decoder.i32();  // correlation id
   if (protocol::response_header_form(Response::kApiKey, version) == protocol::Form::flexible) decoder.skip_tagged_fields();
   decode(into, decoder, version);
-  if (!decoder.ok() || decoder.remaining() != 0) return Error{Errc::corrupt, std::string(Response::kName) + " cannot be read"};
+  if (!decoder.ok() || decoder.remaining() != 0)
+    return Error{Errc::corrupt, std::string(Response::kName) + " cannot be decoded"};
   return {};
 }
 

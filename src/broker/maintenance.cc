@@ -17,7 +17,7 @@ std::invoke_result_t<Work, storage::PartitionLog&> maintain_log(Broker& broker, 
     if (broker.partitions().is_loading(name.topic, name.partition)) {
       return Error{Errc::closed, "its log is still being recovered"};
     }
-    return Error{Errc::not_found, fmt::format("there is no partition {}", name.to_string())};
+    return Error{Errc::not_found, fmt::format("partition {} does not exist", name.to_string())};
   }
   const auto log = partition->log();
   auto done = work(*log);

@@ -84,7 +84,7 @@ void create_topic(Broker& broker, const std::string& name, std::function<void(Er
       const metadata::Refusal& refusal = created.topics.front().refusal;
       refused = refusal.code;
       if (refused != ErrorCode::NONE) {
-        broker.logger().warn("Topic {} is not created: {}{}", name, refusal.message.value_or("refused"),
+        broker.logger().warn("Cannot create topic {}: {}{}", name, refusal.message.value_or("refused"),
                              replication_advice(name, refused));
       }
     }
@@ -117,7 +117,7 @@ void create_missing_topics(Broker& broker, std::vector<std::string> names, std::
     metadata::CreateTopicsDecision created = metadata::decide_create_topics(image, topics, topic_rules(broker));
     for (const metadata::CreatedTopic& topic : created.topics) {
       if (topic.refusal.code == ErrorCode::NONE) continue;
-      broker.logger().warn("Topic {} is not created: {}", topic.name, topic.refusal.message.value_or("refused"));
+      broker.logger().warn("Cannot create topic {}: {}", topic.name, topic.refusal.message.value_or("refused"));
     }
     decision.records = std::move(created.records);
     return decision;

@@ -55,7 +55,7 @@ class FaultyFileSystem::Plan {
     bool first = calls_ == fault_.fail_at;
     if (!first && fault_.repeat == Fault::Repeat::once) return std::nullopt;
     has_failed_ = true;
-    return Failure{system_error(fmt::format("{} {} (call {}, on purpose)", to_string(call), subject, calls_),
+    return Failure{system_error(fmt::format("{} {} (call {}, injected fault)", to_string(call), subject, calls_),
                                 fault_.sys_errno),
                    first ? fault_.shape : Fault::Shape::refuse};
   }
@@ -280,7 +280,7 @@ Result<std::unique_ptr<FileLock>> FaultyFileSystem::lock(const Path& path) {
 }
 
 Result<bool> FaultyFileSystem::is_locked(const Path& path) {
-  return plan_->run(FileCall::open, fmt::format("{} look at its lock", path), [&] { return inner_.is_locked(path); });
+  return plan_->run(FileCall::open, fmt::format("{} lock check", path), [&] { return inner_.is_locked(path); });
 }
 
 }  // namespace cordwood::io

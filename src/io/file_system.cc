@@ -35,7 +35,8 @@ std::string_view parent_of(std::string_view path) {
 Result<ByteVector> read_file(FileSystem& fs, const Path& path, ByteCount at_most) {
   std::shared_ptr<File> file = TRY(fs.open(path, OpenMode::read));
   ByteCount size = TRY(file->size());
-  if (size > at_most) return Error{Errc::limit, fmt::format("{} has {} bytes, more than {}", path, size, at_most)};
+  if (size > at_most)
+    return Error{Errc::limit, fmt::format("{} has {} bytes, more than the limit of {}", path, size, at_most)};
   ByteVector bytes(static_cast<std::size_t>(size.value));
   std::size_t got = TRY(file->read_at({0}, bytes));
   bytes.resize(got);

@@ -114,7 +114,8 @@ Result<void> FileContent::write(std::int64_t position, std::span<const BytesView
   std::int64_t end = position;
   for (BytesView piece : pieces) end += static_cast<std::int64_t>(piece.size());
   if (end == position) return {};
-  if (!current_.make_room(end, mappings_ > 0)) return Error{Errc::invalid, "no room to grow beside a mapping"};
+  if (!current_.make_room(end, mappings_ > 0))
+    return Error{Errc::invalid, "cannot grow a file beyond its capacity while it is mapped"};
   std::int64_t at = position;
   for (BytesView piece : pieces) {
     current_.write(at, piece);
@@ -127,7 +128,8 @@ Result<void> FileContent::write(std::int64_t position, std::span<const BytesView
 
 Result<void> FileContent::truncate(std::int64_t size) {
   MutexLock lock(mu_);
-  if (!current_.make_room(size, mappings_ > 0)) return Error{Errc::invalid, "no room to grow beside a mapping"};
+  if (!current_.make_room(size, mappings_ > 0))
+    return Error{Errc::invalid, "cannot grow a file beyond its capacity while it is mapped"};
   if (size < size_) {
     current_.zero(size, size_);
     mark_changed(size, size_);
@@ -164,8 +166,10 @@ void FileContent::sync_bytes(std::int64_t end) {
 
 Result<MutableBytesView> FileContent::map(std::int64_t size) {
   MutexLock lock(mu_);
-  if (size < 0 || size > size_) return Error{Errc::invalid, fmt::format("{} bytes of a file of {}", size, size_)};
-  if (!current_.make_room(size, mappings_ > 0)) return Error{Errc::invalid, "no room to grow beside a mapping"};
+  if (size < 0 || size > size_)
+    return Error{Errc::invalid, fmt::format("cannot map {} bytes of a file that has {}", size, size_)};
+  if (!current_.make_room(size, mappings_ > 0))
+    return Error{Errc::invalid, "cannot grow a file beyond its capacity while it is mapped"};
   current_.touch(size);
   ++mappings_;
   mapped_end_ = std::max(mapped_end_, size);

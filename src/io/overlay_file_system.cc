@@ -107,7 +107,7 @@ class Content : public std::enable_shared_from_this<Content> {
 
   Result<MutableBytesView> map(std::int64_t size) {
     MutexLock lock(mu_);
-    if (size > size_) return Error{Errc::io, "map beyond the end of a file", EINVAL};
+    if (size > size_) return Error{Errc::io, "cannot map beyond the end of a file", EINVAL};
     if (mapped_ == nullptr) {
       mapped_.reset(static_cast<std::byte*>(std::calloc(static_cast<std::size_t>(std::max<std::int64_t>(size, 1)), 1)));
       std::array<std::byte, kPage> page;
@@ -118,7 +118,7 @@ class Content : public std::enable_shared_from_this<Content> {
       }
       mapped_size_ = size;
     } else if (size > mapped_size_) {
-      return Error{Errc::io, "a second, longer mapping of a file", EINVAL};
+      return Error{Errc::io, "cannot map a file again with a greater length", EINVAL};
     }
     ++mappings_;
     return MutableBytesView(mapped_.get(), static_cast<std::size_t>(size));

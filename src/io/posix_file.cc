@@ -232,7 +232,8 @@ Result<std::unique_ptr<MappedFile>> PosixFile::map(ByteCount size) {
   // Touching a page behind the end of the file is SIGBUS, so a short file is refused here.
   ByteCount length = TRY(this->size());
   if (size.value < 0 || size > length) {
-    return Error{Errc::invalid, fmt::format("map {}: {} bytes of a file of {}", path_, size, length)};
+    return Error{Errc::invalid,
+                 fmt::format("map {}: {} bytes were requested, but the file has {}", path_, size, length)};
   }
   auto bytes = static_cast<std::size_t>(size.value);
   void* start = nullptr;

@@ -251,7 +251,7 @@ Result<std::unique_ptr<FileLock>> PosixFileSystem::lock(const Path& path) {
     whole_file.l_whence = SEEK_SET;
     if (::fcntl(fd.get(), F_OFD_SETLK, &whole_file) != 0) {
       if (errno == EAGAIN || errno == EACCES) {
-        return Error{Errc::locked, fmt::format("{} is locked by another process or another part of this one", path)};
+        return Error{Errc::locked, fmt::format("{} is locked by another process or already locked by this one", path)};
       }
       if (errno == EINTR) continue;
       return call_failed("fcntl(F_OFD_SETLK)", path);

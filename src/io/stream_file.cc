@@ -37,7 +37,9 @@ class StreamFile final : public File {
   const Path& path() const override { return path_; }
 
  private:
-  Error read_only() const { return Error{Errc::io, fmt::format("{} is a pipe or a device, and was read", path_)}; }
+  Error read_only() const {
+    return Error{Errc::io, fmt::format("{} is a pipe or a device and can be read only once", path_)};
+  }
 
   const ByteVector content_;
   const Path path_;
@@ -55,7 +57,8 @@ Result<std::shared_ptr<File>> read_stream(UniqueFd fd, const Path& path, ByteCou
     content.resize(had + static_cast<std::size_t>(std::max<ssize_t>(got, 0)));
     if (got == 0) return std::shared_ptr<File>(std::make_shared<StreamFile>(std::move(content), path));
     if (static_cast<std::int64_t>(content.size()) > at_most.value) {
-      return Error{Errc::limit, fmt::format("{} is no regular file and gives more than {} bytes", path, at_most)};
+      return Error{Errc::limit, fmt::format("{} is not a regular file, and its contents exceed the limit of {} bytes",
+                                            path, at_most)};
     }
     if (got > 0) continue;
     if (failure != EAGAIN) {

@@ -48,7 +48,7 @@ Result<std::vector<SocketAddress>> look_up(const std::string& host, std::uint16_
   hints.ai_flags = flags | AI_NUMERICSERV;
   addrinfo* found = nullptr;
   int code = ::getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &found);
-  if (code != 0) return Error{Errc::not_found, fmt::format("host '{}': {}", host, ::gai_strerror(code))};
+  if (code != 0) return Error{Errc::not_found, fmt::format("cannot resolve host '{}': {}", host, ::gai_strerror(code))};
   std::vector<SocketAddress> addresses;
   for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
     SocketAddress address;

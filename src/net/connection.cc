@@ -167,8 +167,8 @@ Connection::Step Connection::next_frame(FrameReader::State state) {
       if (!std::exchange(memory_wake_set_, true)) set_.wake_when_memory_is_there(id_, reader_.memory_wanted());
       return Step::wait;
     case FrameReader::State::bad_size:
-      return end(fmt::format("a request of {} bytes was announced, {} are allowed", reader_.announced_size(),
-                             set_.settings().request_max_bytes));
+      return end(fmt::format("invalid request size of {} bytes (socket.request.max.bytes is {})",
+                             reader_.announced_size(), set_.settings().request_max_bytes));
     case FrameReader::State::frame_ready: hand_over(); return Step::again;
   }
   return Step::again;
@@ -267,7 +267,8 @@ void Connection::check_overdraft() {
     overdraft_timer_ = set_.loop().schedule(last_activity_ + to_ns(kOverdraftPatience), [this] { check_overdraft(); });
     return;
   }
-  end(fmt::format("its request of {} bytes stopped arriving while others wait for memory", reader_.announced_size()));
+  end(fmt::format("its request of {} bytes stalled while other connections were waiting for memory",
+                  reader_.announced_size()));
   drive();
 }
 

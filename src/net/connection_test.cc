@@ -310,7 +310,7 @@ TEST(Connection, ARequestDroppedWithoutAnAnswerClosesTheConnection) {
   s.send(client, framed("one"));
   s.run();
   EXPECT_TRUE(s.closed(client));
-  EXPECT_TRUE(s.logger.contains("dropped without an answer"));
+  EXPECT_TRUE(s.logger.contains("dropped without a response"));
 }
 
 TEST(Connection, ClosesWithoutAnAnswerWhenToldSo) {
@@ -335,7 +335,7 @@ TEST(Connection, SaysOnceASecondWhyItClosesAndCountsTheRest) {
   s.send(client, framed("one"));
   s.run();
   ASSERT_EQ(s.logger.lines().size(), 2u);
-  EXPECT_NE(s.logger.lines()[1].find("(4 more like this"), std::string::npos);
+  EXPECT_NE(s.logger.lines()[1].find("(4 similar messages"), std::string::npos);
 }
 
 TEST(Connection, AnAnswerToAnotherConnectionFromInsideAHandlerArrives) {
@@ -424,7 +424,7 @@ TEST(Connection, ALargeRequestThatStopsArrivingMakesWayForThoseThatWait) {
   EXPECT_EQ(s.sink.handled(), 0u);
   s.clock.advance({10'000});
   s.run();
-  EXPECT_TRUE(s.logger.contains("stopped arriving while others wait for memory"));
+  EXPECT_TRUE(s.logger.contains("stalled while other connections were waiting for memory"));
   EXPECT_EQ(s.sink.handled(), 1u);
   EXPECT_EQ(s.set.size(), 1u);
 }

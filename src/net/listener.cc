@@ -86,7 +86,8 @@ void Listener::stop() {
 void Listener::on_events(std::uint32_t) {
   for (int i = 0; i < kAcceptsPerTurn && running_ != nullptr; ++i) {
     if (running_->limits.full()) {
-      running_->refusals.write(Severity::info, "listener {} stops accepting: max.connections is reached", name());
+      running_->refusals.write(Severity::info,
+                               "listener {} has stopped accepting connections: max.connections is reached", name());
       pause_until_one_leaves();
       return;
     }
@@ -143,7 +144,8 @@ void Listener::pause_until_one_leaves() {
 
 // Out of descriptors or memory: the connection stays in the backlog, so that trying again at once would only spin.
 void Listener::pause_for_lack_of(int reason) {
-  running_->warnings.write(Severity::warn, "listener {} cannot accept: {} ({})", name(), std::strerror(reason), reason);
+  running_->warnings.write(Severity::warn, "listener {} cannot accept a connection: {} ({})", name(),
+                           std::strerror(reason), reason);
   pause();
   running_->timer = running_->loop.schedule(running_->clock.monotonic() + to_ns(kPauseForLack), [running = running_] {
     if (running->listener != nullptr) running->listener->resume();

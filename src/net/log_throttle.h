@@ -24,7 +24,7 @@ class LogThrottle {
       return;
     }
     std::string line = fmt::format(text, std::forward<Args>(args)...);
-    if (suppressed_ > 0) line += fmt::format(" ({} more like this since the line before)", suppressed_);
+    if (suppressed_ > 0) line += fmt::format(" ({} similar messages were suppressed)", suppressed_);
     switch (severity) {
       case Severity::debug: logger_.debug("{}", line); break;
       case Severity::info: logger_.info("{}", line); break;

@@ -80,7 +80,8 @@ bool PayloadWriter::read_into_memory(std::size_t index) {
     return false;
   }
   if (*count != bytes.size()) {
-    fail(fmt::format("a file ended {} bytes into a range of {} that was to be sent", *count, range.size.value));
+    fail(fmt::format("cannot send the response: a file ended after {} of the {} expected bytes", *count,
+                     range.size.value));
     return false;
   }
   ByteCount read{size};
@@ -139,7 +140,7 @@ PayloadWriter::Progress PayloadWriter::write(Transport& transport, ByteCount at_
     switch (moved.status) {
       case Moved::Status::would_block: return Progress::blocked;
       case Moved::Status::end:
-        return fail(fmt::format("a file ended {} bytes before the end of a range that was to be sent",
+        return fail(fmt::format("cannot send the response: a file ended {} bytes early",
                                 range != nullptr ? range->size.value : 0));
       case Moved::Status::failed:
         return fail(fmt::format("send: {} ({})", std::strerror(moved.sys_errno), moved.sys_errno),

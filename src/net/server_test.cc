@@ -107,7 +107,7 @@ TEST(Server, ClosesOnAFrameSizeThatCannotBe) {
     EXPECT_TRUE(client.closed_by_server()) << size;
   }
   EXPECT_EQ(sink.handled(), 0u);
-  EXPECT_TRUE(running.logger.contains("a request of 0 bytes was announced, 1000 are allowed"));
+  EXPECT_TRUE(running.logger.contains("invalid request size of 0 bytes (socket.request.max.bytes is 1000)"));
   TestClient client(running.port);
   ASSERT_TRUE(client.send_frame(std::string(1000, 'x')));
   EXPECT_EQ(client.receive_frame(), std::string(1000, 'x'));
@@ -367,7 +367,7 @@ TEST(Server, SurvivesRunningOutOfDescriptors) {
   ASSERT_EQ(::send(waiting.get(), frame.data(), frame.size(), 0), static_cast<ssize_t>(frame.size()));
   // The server cannot accept, says so, and keeps serving those it has.
   for (int i = 0; i < 200 && !running.logger.contains("cannot accept"); ++i) ::usleep(10'000);
-  EXPECT_TRUE(running.logger.contains("WARN listener PLAINTEXT cannot accept: Too many open files (24)"));
+  EXPECT_TRUE(running.logger.contains("WARN listener PLAINTEXT cannot accept a connection: Too many open files (24)"));
   ASSERT_TRUE(early.send_frame("still"));
   EXPECT_EQ(early.receive_frame(), "still");
   ::setrlimit(RLIMIT_NOFILE, &before);

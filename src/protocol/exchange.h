@@ -81,7 +81,7 @@ class Responder {
 
  private:
   void drop() {
-    if (auto channel = std::move(channel_)) channel->close(sequence_, "the request was dropped without an answer");
+    if (auto channel = std::move(channel_)) channel->close(sequence_, "the request was dropped without a response");
   }
   std::shared_ptr<ResponseChannel> channel_;
   std::uint64_t sequence_ = 0;

@@ -41,7 +41,7 @@ Result<RequestHeader> decode_request_header(BytesView frame) {
   header.correlation_id = decoder.i32();
   decoder.nullable_string(header.client_id);
   if (decoder.ok() && request_form(header.api_key, header.version) == Form::flexible) decoder.skip_tagged_fields();
-  if (!decoder.ok()) return Error{Errc::invalid, "request header cut short or malformed"};
+  if (!decoder.ok()) return Error{Errc::invalid, "the request header is truncated or malformed"};
   header.body_at = decoder.position();
   return header;
 }

@@ -59,16 +59,19 @@ std::int32_t BatchHeader::last_sequence() const {
 
 Result<BatchView> BatchView::parse(BytesView bytes) {
   if (bytes.size() < kMagicPrefix)
-    return Error{Errc::corrupt, fmt::format("a batch needs {} bytes, there are {}", kHeaderSize, bytes.size())};
+    return Error{Errc::corrupt,
+                 fmt::format("a batch needs at least {} bytes, but only {} are available", kHeaderSize, bytes.size())};
   auto magic = load_be<std::int8_t>(bytes, kMagic);
-  if (magic == 0 || magic == 1) return Error{Errc::unsupported, fmt::format("message format {} is no batch v2", magic)};
-  if (magic != 2) return Error{Errc::corrupt, fmt::format("magic {} is none of 0, 1 and 2", magic)};
+  if (magic == 0 || magic == 1)
+    return Error{Errc::unsupported, fmt::format("message format v{} is not a v2 batch", magic)};
+  if (magic != 2) return Error{Errc::corrupt, fmt::format("invalid magic {} (expected 0, 1 or 2)", magic)};
   auto length = load_be<std::int32_t>(bytes, kBatchLength);
   if (length < static_cast<std::int32_t>(kHeaderSize - kLogOverhead))
-    return Error{Errc::corrupt, fmt::format("batch length {} leaves no room for the header", length)};
+    return Error{Errc::corrupt, fmt::format("batch length {} is too small for the header", length)};
   std::size_t size = static_cast<std::size_t>(length) + kLogOverhead;
   if (size > bytes.size())
-    return Error{Errc::corrupt, fmt::format("the batch has {} bytes, there are {}", size, bytes.size())};
+    return Error{Errc::corrupt,
+                 fmt::format("the batch declares {} bytes, but only {} are available", size, bytes.size())};
   return BatchView(bytes.first(size));
 }
 
@@ -78,7 +81,8 @@ std::uint32_t BatchView::computed_crc() const {
 
 Result<BatchHeader> read_header(BytesView bytes) {
   if (bytes.size() < kHeaderSize)
-    return Error{Errc::corrupt, fmt::format("a batch header needs {} bytes, there are {}", kHeaderSize, bytes.size())};
+    return Error{Errc::corrupt,
+                 fmt::format("a batch header needs {} bytes, but only {} are available", kHeaderSize, bytes.size())};
   return BatchView(bytes).header();
 }
 

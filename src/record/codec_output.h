@@ -50,7 +50,7 @@ class CodecOutput {
   void finish() { out_.resize(at_); }
 
   Error limit_error() const {
-    return Error{Errc::limit, fmt::format("the data inflates to more than the {} bytes allowed", at_most_)};
+    return Error{Errc::limit, fmt::format("the data decompresses to more than the limit of {} bytes", at_most_)};
   }
 
  private:

@@ -39,7 +39,8 @@ Result<void> decompress_partly(Codec codec, BytesView compressed, ByteCount at_m
   switch (codec) {
     case Codec::none:
       if (compressed.size() > cap)
-        return Error{Errc::limit, fmt::format("{} bytes, at most {} are allowed", compressed.size(), cap)};
+        return Error{Errc::limit,
+                     fmt::format("the data has {} bytes, more than the limit of {}", compressed.size(), cap)};
       out.insert(out.end(), compressed.begin(), compressed.end());
       return {};
     case Codec::gzip:
@@ -51,7 +52,7 @@ Result<void> decompress_partly(Codec codec, BytesView compressed, ByteCount at_m
     case Codec::zstd:
       return decompress_zstd(compressed, cap, out);
   }
-  return Error{Errc::unsupported, fmt::format("compression id {} is no codec", static_cast<int>(codec))};
+  return Error{Errc::unsupported, fmt::format("unknown compression codec {}", static_cast<int>(codec))};
 }
 
 Result<void> decompress(Codec codec, BytesView compressed, ByteCount at_most, ByteVector& out) {

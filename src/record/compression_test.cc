@@ -164,7 +164,7 @@ TEST(Compression, ABombIsStoppedAtTheCap) {
 }
 
 TEST(Compression, ACodecThatIsNoneIsUnsupported) {
-  EXPECT_EQ(inflated(static_cast<Codec>(5), bytes_of("x")), "unsupported: compression id 5 is no codec");
+  EXPECT_EQ(inflated(static_cast<Codec>(5), bytes_of("x")), "unsupported: unknown compression codec 5");
 }
 
 TEST(Gzip, ReadsOptionalHeaderFieldsAndChecksTheTrailer) {
@@ -186,7 +186,7 @@ TEST(Gzip, ReadsOptionalHeaderFieldsAndChecksTheTrailer) {
        "corrupt: gzip: the data ends inside the header"},
       {"header checksum", with_header("1f8b0802 00000000 00ff 0000"),
        "corrupt: gzip: the header does not match its checksum"},
-      {"no magic", with_header("1f8c0800 00000000 00ff"), "corrupt: gzip: no magic"},
+      {"no magic", with_header("1f8c0800 00000000 00ff"), "corrupt: gzip: invalid magic number"},
       {"another method", with_header("1f8b0700 00000000 00ff"), "corrupt: gzip: the method is not deflate"},
   };
   for (const auto& c : cases) EXPECT_EQ(inflated(Codec::gzip, c.bytes), c.result) << c.name;
@@ -226,11 +226,11 @@ TEST(Snappy, ReadsRawBlocksAndStreams) {
       {"a stream without blocks", stream("00000001 00000001"), ""},
       {"first header of any version", stream("00000000 00000000 00000007 05 10 68 65 6c 6c 6f"), "hello"},
       {"repeated header of version 0", stream("00000001 00000001 82534e4150505900 00000000 00000001"),
-       "corrupt: snappy: stream version 0"},
+       "corrupt: snappy: unsupported stream version 0"},
       {"a block beyond the data", stream("00000001 00000001 00000008 05 10 68 65 6c 6c 6f"),
-       "corrupt: snappy: a block of 8 bytes, 7 are left"},
+       "corrupt: snappy: a block declares 8 bytes, but only 7 are left"},
       {"a negative block size", stream("00000001 00000001 ffffffff 05 10 68 65 6c 6c 6f"),
-       "corrupt: snappy: a block of -1 bytes, 7 are left"},
+       "corrupt: snappy: a block declares -1 bytes, but only 7 are left"},
       {"an empty block", stream("00000001 00000001 00000000"), "corrupt: snappy: a block has no readable length"},
       {"a length that no block can have", from_hex("ff ff ff ff 0f 10 68 65 6c 6c 6f"),
        "corrupt: snappy: a block claims an impossible length"},
@@ -248,20 +248,20 @@ TEST(Lz4, ReadsWhatTheFrameFormatAllowsAndKafkaAccepts) {
     const char* result;
   } cases[] = {
       {"stored block", "04224d18 6040 82 05000080 68656c6c6f 00000000", "hello"},
-      {"wrong magic", "04224d19 6040 82 05000080 68656c6c6f 00000000", "corrupt: lz4: no frame magic"},
+      {"wrong magic", "04224d19 6040 82 05000080 68656c6c6f 00000000", "corrupt: lz4: invalid frame magic number"},
       {"wrong header checksum", "04224d18 6040 83 05000080 68656c6c6f 00000000",
        "corrupt: lz4: the frame header does not match its checksum"},
       {"the broken checksum of magic 0", "04224d18 6040 1a 05000080 68656c6c6f 00000000",
        "corrupt: lz4: the frame header does not match its checksum"},
-      {"frame version 2", "04224d18 a040 82 00000000", "corrupt: lz4: frame version 2"},
-      {"dependent blocks", "04224d18 4040 82 00000000", "corrupt: lz4: the blocks depend on one another"},
+      {"frame version 2", "04224d18 a040 82 00000000", "corrupt: lz4: unsupported frame version 2"},
+      {"dependent blocks", "04224d18 4040 82 00000000", "corrupt: lz4: dependent blocks are not supported"},
       {"reserved flag", "04224d18 6240 82 00000000", "corrupt: lz4: reserved flags are set"},
-      {"block size 3", "04224d18 6030 82 00000000", "corrupt: lz4: block descriptor 0x30"},
-      {"reserved bits of the descriptor", "04224d18 6041 82 00000000", "corrupt: lz4: block descriptor 0x41"},
+      {"block size 3", "04224d18 6030 82 00000000", "corrupt: lz4: invalid block descriptor 0x30"},
+      {"reserved bits of the descriptor", "04224d18 6041 82 00000000", "corrupt: lz4: invalid block descriptor 0x41"},
       {"no end mark", "04224d18 6040 82 05000080 68656c6c6f", "corrupt: lz4: the data ends without an end mark"},
       {"block beyond the data", "04224d18 6040 82 06000080 68656c6c6f", "corrupt: lz4: the data ends inside a block"},
       {"block larger than the descriptor says", "04224d18 6040 82 01000180 00",
-       "corrupt: lz4: a block of 65537 bytes, at most 65536"},
+       "corrupt: lz4: a block has 65537 bytes, more than the frame's limit of 65536"},
       {"garbage in a block", "04224d18 6040 82 05000000 68656c6c6f 00000000",
        "corrupt: lz4: a block does not decompress"},
       {"a stored block of no bytes ends the frame", "04224d18 6040 82 00000080 68656c6c6f", ""},

@@ -33,7 +33,8 @@ Result<ControlKey> parse_control_key(BytesView key) {
   parsed.version = reader.i16();
   parsed.type_number = reader.i16();
   if (!reader.ok()) return Error{Errc::corrupt, fmt::format("a control record's key has {} bytes", key.size())};
-  if (parsed.version < 0) return Error{Errc::corrupt, fmt::format("control record key version {}", parsed.version)};
+  if (parsed.version < 0)
+    return Error{Errc::corrupt, fmt::format("invalid control record key version {}", parsed.version)};
   bool known = parsed.type_number >= 0 && parsed.type_number <= static_cast<std::int16_t>(ControlType::kraft_voters);
   parsed.type = known ? static_cast<ControlType>(parsed.type_number) : ControlType::unknown;
   return parsed;
@@ -45,7 +46,8 @@ Result<EndTransactionMarker> parse_end_transaction_marker(BytesView value) {
   parsed.version = reader.i16();
   parsed.coordinator_epoch = reader.i32();
   if (!reader.ok()) return Error{Errc::corrupt, fmt::format("a transaction marker's value has {} bytes", value.size())};
-  if (parsed.version < 0) return Error{Errc::corrupt, fmt::format("transaction marker version {}", parsed.version)};
+  if (parsed.version < 0)
+    return Error{Errc::corrupt, fmt::format("invalid transaction marker version {}", parsed.version)};
   return parsed;
 }
 

@@ -74,7 +74,8 @@ Result<std::size_t> member_header_size(BytesView bytes) {
   const Error short_of_bytes{Errc::corrupt, "gzip: the data ends inside the header"};
   std::size_t at = kMemberHeader.size();
   if (bytes.size() < at) return short_of_bytes;
-  if (bytes[0] != std::byte{0x1f} || bytes[1] != std::byte{0x8b}) return Error{Errc::corrupt, "gzip: no magic"};
+  if (bytes[0] != std::byte{0x1f} || bytes[1] != std::byte{0x8b})
+    return Error{Errc::corrupt, "gzip: invalid magic number"};
   if (bytes[kMethodAt] != std::byte{8}) return Error{Errc::corrupt, "gzip: the method is not deflate"};
   const int flags = std::to_integer<int>(bytes[kFlagsAt]);
   if ((flags & kExtraField) != 0) {

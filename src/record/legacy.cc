@@ -19,14 +19,15 @@ Result<std::optional<BytesView>> nullable(ByteReader& reader, const char* field)
   std::int32_t size = reader.i32();
   if (size < 0) return std::optional<BytesView>{};
   BytesView bytes = reader.bytes(size);
-  if (!reader.ok()) return Error{Errc::corrupt, fmt::format("a message's {} reaches beyond it", field)};
+  if (!reader.ok())
+    return Error{Errc::corrupt, fmt::format("a message's {} extends beyond the end of the message", field)};
   return std::optional<BytesView>(bytes);
 }
 
 Result<void> inflate(const LegacyMessage& wrapper, const DecompressionLimits& limits, ByteVector& out) {
   std::optional<Codec> codec = codec_from_bits(wrapper.codec_bits());
-  if (!codec) return Error{Errc::unsupported, fmt::format("compression id {} is no codec", wrapper.codec_bits())};
-  if (*codec == Codec::zstd) return Error{Errc::corrupt, "zstd in a message of an old format"};
+  if (!codec) return Error{Errc::unsupported, fmt::format("unknown compression codec {}", wrapper.codec_bits())};
+  if (*codec == Codec::zstd) return Error{Errc::corrupt, "zstd is not allowed in message formats v0 and v1"};
   if (wrapper.magic == 0 && *codec == Codec::lz4)
     return decompress_lz4(*wrapper.value, static_cast<std::size_t>(limits.largest_batch.value), out,
                           Lz4HeaderChecksum::ignored);
@@ -38,13 +39,14 @@ Result<std::vector<InnerMessage>> read_inner(const LegacyMessage& wrapper, Bytes
   std::vector<InnerMessage> inner;
   while (plain.size() >= kLogOverhead) {
     auto length = load_be<std::int32_t>(plain, kBatchLength);
-    if (length < kSmallestLength) return Error{Errc::corrupt, fmt::format("an inner message of length {}", length)};
+    if (length < kSmallestLength)
+      return Error{Errc::corrupt, fmt::format("an inner message has the invalid length {}", length)};
     std::size_t size = static_cast<std::size_t>(length) + kLogOverhead;
     if (size > plain.size()) break;
     LegacyMessage message = TRY(parse_legacy(plain.first(size)));
     if (message.magic != wrapper.magic)
-      return Error{Errc::corrupt,
-                   fmt::format("a message of magic {} inside one of magic {}", message.magic, wrapper.magic)};
+      return Error{Errc::corrupt, fmt::format("a message with magic {} is inside a wrapper with magic {}",
+                                              message.magic, wrapper.magic)};
     if (message.codec_bits() != 0) return Error{Errc::corrupt, "an inner message is itself compressed"};
     inner.push_back({message.offset.value, message});
     plain = plain.subspan(size);
@@ -56,18 +58,20 @@ Result<std::vector<InnerMessage>> read_inner(const LegacyMessage& wrapper, Bytes
 }  // namespace
 
 Result<LegacyMessage> parse_legacy_header(BytesView entry) {
-  if (entry.size() < kMagicPrefix) return Error{Errc::corrupt, fmt::format("a message of {} bytes", entry.size())};
+  if (entry.size() < kMagicPrefix)
+    return Error{Errc::corrupt, fmt::format("a message of {} bytes is too short", entry.size())};
   LegacyMessage message;
   message.offset = {load_be<std::int64_t>(entry, kBaseOffset)};
   message.magic = load_be<std::int8_t>(entry, kMagic);
   if (message.magic != 0 && message.magic != 1)
-    return Error{Errc::unsupported, fmt::format("magic {} is no old message format", message.magic)};
+    return Error{Errc::unsupported, fmt::format("magic {} is not a legacy message format (0 or 1)", message.magic)};
   auto length = load_be<std::int32_t>(entry, kBatchLength);
   std::int32_t smallest = message.magic == 0 ? kSmallestLegacyLengthV0 : kSmallestLegacyLengthV1;
   if (length < smallest)
-    return Error{Errc::corrupt, fmt::format("a message of length {}, at least {}", length, smallest)};
+    return Error{Errc::corrupt, fmt::format("message length {} is below the minimum of {}", length, smallest)};
   if (static_cast<std::size_t>(length) > entry.size() - kLogOverhead)
-    return Error{Errc::corrupt, fmt::format("a message of length {}, {} bytes are there", length, entry.size())};
+    return Error{Errc::corrupt,
+                 fmt::format("a message declares length {}, but only {} bytes are available", length, entry.size())};
   entry = entry.first(static_cast<std::size_t>(length) + kLogOverhead);
   message.crc = load_be<std::uint32_t>(entry, kLegacyCrc);
   if (std::uint32_t computed = crc32_ieee(entry.subspan(kMagic)); computed != message.crc)
@@ -105,7 +109,8 @@ Result<void> for_each_legacy_record(BytesView entry, const std::function<Walk(co
   if (outer.magic == 1 && outer.offset.value != 0) {
     std::int64_t last = inner.back().relative_offset;
     if (last < 0 || outer.offset.value < last)
-      return Error{Errc::corrupt, fmt::format("wrapper offset {} below its last inner offset {}", outer.offset, last)};
+      return Error{Errc::corrupt,
+                   fmt::format("the wrapper's offset {} is lower than its last inner offset {}", outer.offset, last)};
     base = outer.offset.value - last;
   }
   for (const InnerMessage& message : inner) {

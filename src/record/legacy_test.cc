@@ -111,7 +111,7 @@ TEST(Legacy, OffsetsInsideAWrapper) {
       {"v0 are absolute", wrapper(0, 12, 0, 0, {v0(7), v0(12)}), "7@-1 k=null, 12@-1 k=null"},
       {"log append time is the wrapper's", wrapper(1, 11, 8, 555, {v1(0), v1(1)}), "10@555 k=null, 11@555 k=null"},
       {"v1 below its last", wrapper(1, 1, 0, 102, {v1(0), v1(2)}),
-       "corrupt: wrapper offset 1 below its last inner offset 2"},
+       "corrupt: the wrapper's offset 1 is lower than its last inner offset 2"},
   };
   for (const auto& c : cases) EXPECT_EQ(records_of(c.entry), c.records) << c.name;
 }
@@ -132,14 +132,16 @@ TEST(Legacy, WrappersThatCannotBe) {
       {"no value", message(1, 0, 1, 5, std::nullopt, std::nullopt), "corrupt: a compressed message has no value"},
       {"no messages", wrapper(1, 0, 0, 5, {}), "corrupt: a compressed message holds no messages"},
       {"only half a message", wrapper(1, 0, 0, 5, {cut}), "corrupt: a compressed message holds no messages"},
-      {"v0 in v1", wrapper(1, 0, 0, 5, {v0}), "corrupt: a message of magic 0 inside one of magic 1"},
-      {"v1 in v0", wrapper(0, 0, 0, 0, {v1}), "corrupt: a message of magic 1 inside one of magic 0"},
+      {"v0 in v1", wrapper(1, 0, 0, 5, {v0}), "corrupt: a message with magic 0 is inside a wrapper with magic 1"},
+      {"v1 in v0", wrapper(0, 0, 0, 0, {v1}), "corrupt: a message with magic 1 is inside a wrapper with magic 0"},
       {"compressed twice", wrapper(1, 0, 0, 5, {wrapper(1, 0, 0, 5, {v1})}),
        "corrupt: an inner message is itself compressed"},
-      {"an inner length below 14", wrapper(1, 0, 0, 5, {short_length}), "corrupt: an inner message of length 13"},
-      {"zstd", wrapper(1, 0, 0, 5, {v1}, Codec::zstd), "corrupt: zstd in a message of an old format"},
-      {"codec 5", message(1, 0, 5, 5, std::nullopt, as_bytes("x")), "unsupported: compression id 5 is no codec"},
-      {"garbage", message(1, 0, 1, 5, std::nullopt, as_bytes("garbage garbage")), "corrupt: gzip: no magic"},
+      {"an inner length below 14", wrapper(1, 0, 0, 5, {short_length}),
+       "corrupt: an inner message has the invalid length 13"},
+      {"zstd", wrapper(1, 0, 0, 5, {v1}, Codec::zstd), "corrupt: zstd is not allowed in message formats v0 and v1"},
+      {"codec 5", message(1, 0, 5, 5, std::nullopt, as_bytes("x")), "unsupported: unknown compression codec 5"},
+      {"garbage", message(1, 0, 1, 5, std::nullopt, as_bytes("garbage garbage")),
+       "corrupt: gzip: invalid magic number"},
   };
   for (const auto& c : cases) EXPECT_EQ(records_of(c.entry), c.fault) << c.name;
   EXPECT_EQ(records_of(wrapper(1, 0, 0, 5, {bad_crc})).substr(0, 23), "corrupt: a message's CR");
@@ -174,7 +176,7 @@ TEST(Legacy, MessagesThatCannotBe) {
   store_be<std::int32_t>(long_key, kLegacyBodyV0, 100);
   store_be<std::uint32_t>(long_key, kLegacyCrc, crc32_ieee(BytesView(long_key).subspan(kMagic)));
   EXPECT_TRUE(parse_legacy_header(long_key).has_value());
-  EXPECT_EQ(parse_legacy(long_key).error().what, "a message's key reaches beyond it");
+  EXPECT_EQ(parse_legacy(long_key).error().what, "a message's key extends beyond the end of the message");
 }
 
 TEST(Legacy, SmallestLengths) {
@@ -184,7 +186,7 @@ TEST(Legacy, SmallestLengths) {
     EXPECT_TRUE(parse_legacy(bytes).has_value());
     store_be<std::int32_t>(bytes, kBatchLength, smallest - 1);
     EXPECT_EQ(parse_legacy(bytes).error().what,
-              fmt::format("a message of length {}, at least {}", smallest - 1, smallest));
+              fmt::format("message length {} is below the minimum of {}", smallest - 1, smallest));
   }
 }
 

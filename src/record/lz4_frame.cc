@@ -59,15 +59,15 @@ Result<FrameHeader> read_frame_header(BytesView bytes, Lz4HeaderChecksum checksu
   constexpr std::size_t kDescriptorAt = kFlagsAt + 1;
   constexpr std::size_t kShortest = kDescriptorAt + 2;  // with the checksum
   if (bytes.size() < kShortest) return Error{Errc::corrupt, "lz4: the data ends inside the frame header"};
-  if (load_le32(bytes, 0) != kFrameMagic) return Error{Errc::corrupt, "lz4: no frame magic"};
+  if (load_le32(bytes, 0) != kFrameMagic) return Error{Errc::corrupt, "lz4: invalid frame magic number"};
   auto flags = std::to_integer<std::uint8_t>(bytes[kFlagsAt]);
   auto descriptor = std::to_integer<std::uint8_t>(bytes[kDescriptorAt]);
   if ((flags & 0x03) != 0) return Error{Errc::corrupt, "lz4: reserved flags are set"};
-  if ((flags & 0x20) == 0) return Error{Errc::corrupt, "lz4: the blocks depend on one another"};
-  if (flags >> 6 != 1) return Error{Errc::corrupt, fmt::format("lz4: frame version {}", flags >> 6)};
+  if ((flags & 0x20) == 0) return Error{Errc::corrupt, "lz4: dependent blocks are not supported"};
+  if (flags >> 6 != 1) return Error{Errc::corrupt, fmt::format("lz4: unsupported frame version {}", flags >> 6)};
   int size_id = (descriptor >> 4) & 7;
   if ((descriptor & 0x8f) != 0 || size_id < 4)
-    return Error{Errc::corrupt, fmt::format("lz4: block descriptor {:#04x}", descriptor)};
+    return Error{Errc::corrupt, fmt::format("lz4: invalid block descriptor {:#04x}", descriptor)};
   FrameHeader header;
   header.largest_block = std::size_t{1} << (8 + 2 * size_id);
   header.block_checksum = (flags & 0x10) != 0;
@@ -138,7 +138,8 @@ Result<void> decompress_lz4(BytesView compressed, std::size_t at_most, ByteVecto
     std::size_t size = tag & ~kStoredBit;
     if (size == 0) break;
     if (size > header.largest_block)
-      return Error{Errc::corrupt, fmt::format("lz4: a block of {} bytes, at most {}", size, header.largest_block)};
+      return Error{Errc::corrupt, fmt::format("lz4: a block has {} bytes, more than the frame's limit of {}", size,
+                                              header.largest_block)};
     if (size > compressed.size()) return Error{Errc::corrupt, "lz4: the data ends inside a block"};
     BytesView block = compressed.first(size);
     compressed = compressed.subspan(size);

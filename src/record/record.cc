@@ -26,17 +26,17 @@ ScratchBuffer::~ScratchBuffer() {
 const char* to_string(StructureFault fault) {
   switch (fault) {
     case StructureFault::none:
-      return "no fault";
+      return "no error";
     case StructureFault::premature_end:
-      return "the records end before the declared count, or inside one";
+      return "the data ends inside a record or before the declared number of records";
     case StructureFault::left_over:
-      return "bytes are left after the declared count of records";
+      return "extra bytes follow the declared number of records";
     case StructureFault::bad_length:
       return "the record's length does not match its fields";
     case StructureFault::bad_varint:
       return "a variable-length number is too long";
     case StructureFault::bad_field:
-      return "a field reaches beyond the record";
+      return "a field extends beyond the end of the record";
     case StructureFault::bad_header_count:
       return "the header count is negative or too large";
     case StructureFault::null_header_key:
@@ -46,7 +46,7 @@ const char* to_string(StructureFault fault) {
     case StructureFault::stopped:
       return "stopped by the visitor";
   }
-  return "unknown fault";
+  return "unknown error";
 }
 
 Error structure_error(const WalkEnd& end) {
@@ -56,9 +56,9 @@ Error structure_error(const WalkEnd& end) {
 
 Result<BytesView> plain_records(const BatchView& batch, const BatchHeader& header, const DecompressionLimits& limits,
                                 ScratchBuffer& scratch) {
-  if (header.record_count < 0) return Error{Errc::corrupt, fmt::format("record count {}", header.record_count)};
+  if (header.record_count < 0) return Error{Errc::corrupt, fmt::format("invalid record count {}", header.record_count)};
   std::optional<Codec> codec = codec_from_bits(header.codec_bits());
-  if (!codec) return Error{Errc::unsupported, fmt::format("compression id {} is no codec", header.codec_bits())};
+  if (!codec) return Error{Errc::unsupported, fmt::format("unknown compression codec {}", header.codec_bits())};
   // A batch without records is never compressed, whatever its codec bits say.
   if (*codec == Codec::none || header.record_count == 0) return batch.payload();
   TRY(decompress(*codec, batch.payload(), limits.largest_batch, scratch.bytes()));

@@ -91,37 +91,40 @@ TEST(Record, MalformedRecordsAreNamed) {
     const char* records;
     const char* fault;
   } cases[] = {
-      {"no bytes at all", 1, "", "record 0 of the batch: the records end before the declared count, or inside one"},
+      {"no bytes at all", 1, "",
+       "record 0 of the batch: the data ends inside a record or before the declared number of records"},
       {"one record of two", 2, "0c 00 00 00 01 01 00",
-       "record 1 of the batch: the records end before the declared count, or inside one"},
+       "record 1 of the batch: the data ends inside a record or before the declared number of records"},
       {"two records of one", 1, "0c 00 00 00 01 01 00 0c 00 00 02 01 01 00",
-       "record 1 of the batch: bytes are left after the declared count of records"},
+       "record 1 of the batch: extra bytes follow the declared number of records"},
       {"length beyond the batch", 1, "0e 00 00 00 01 01 00",
-       "record 0 of the batch: the records end before the declared count, or inside one"},
-      {"length cut off", 1, "8c", "record 0 of the batch: the records end before the declared count, or inside one"},
+       "record 0 of the batch: the data ends inside a record or before the declared number of records"},
+      {"length cut off", 1, "8c",
+       "record 0 of the batch: the data ends inside a record or before the declared number of records"},
       {"length shorter than the fields", 1, "0a 00 00 00 01 01 00",
-       "record 0 of the batch: a field reaches beyond the record"},
+       "record 0 of the batch: a field extends beyond the end of the record"},
       {"length longer than the fields", 1, "0e 00 00 00 01 01 00 00",
        "record 0 of the batch: the record's length does not match its fields"},
       {"negative length", 1, "01 00 00 00 01 01 00",
        "record 0 of the batch: the record's length does not match its fields"},
-      {"length 0", 1, "00", "record 0 of the batch: a field reaches beyond the record"},
+      {"length 0", 1, "00", "record 0 of the batch: a field extends beyond the end of the record"},
       {"length of six bytes", 1, "8c 80 80 80 80 00 00 00 00 01 01 00",
        "record 0 of the batch: a variable-length number is too long"},
       {"timestamp delta of eleven bytes", 1, "20 00 80 80 80 80 80 80 80 80 80 80 00 00 01 01 00",
        "record 0 of the batch: a variable-length number is too long"},
-      {"key beyond the record", 1, "0c 00 00 00 08 01 00", "record 0 of the batch: a field reaches beyond the record"},
+      {"key beyond the record", 1, "0c 00 00 00 08 01 00",
+       "record 0 of the batch: a field extends beyond the end of the record"},
       {"value beyond the record", 1, "0c 00 00 00 01 08 00",
-       "record 0 of the batch: a field reaches beyond the record"},
+       "record 0 of the batch: a field extends beyond the end of the record"},
       {"negative header count", 1, "0c 00 00 00 01 01 01",
        "record 0 of the batch: the header count is negative or too large"},
       {"too many headers", 1, "0c 00 00 00 01 01 02",
        "record 0 of the batch: the header count is negative or too large"},
       {"null header key", 1, "10 00 00 00 01 01 02 01 01", "record 0 of the batch: a header key is null"},
       {"header key beyond the record", 1, "10 00 00 00 01 01 02 08 01",
-       "record 0 of the batch: a field reaches beyond the record"},
+       "record 0 of the batch: a field extends beyond the end of the record"},
       {"header without value", 1, "10 00 00 00 01 01 02 02 68",
-       "record 0 of the batch: a field reaches beyond the record"},
+       "record 0 of the batch: a field extends beyond the end of the record"},
   };
   for (const auto& c : cases) {
     EXPECT_EQ(fault_of(batch_of(c.count, c.records)), fmt::format("corrupt: {}", c.fault)) << c.name;
@@ -140,11 +143,11 @@ TEST(Record, ACutBatchNeverReads) {
 TEST(Record, CountsAndCodecsThatCannotBe) {
   ByteVector negative =
       altered(golden("two_plain"), [](ByteVector& b) { store_be<std::int32_t>(b, kRecordCount, -1); });
-  EXPECT_EQ(fault_of(negative), "corrupt: record count -1");
+  EXPECT_EQ(fault_of(negative), "corrupt: invalid record count -1");
   for (std::int16_t bits : {5, 6, 7}) {
     ByteVector batch =
         altered(golden("two_plain"), [&](ByteVector& b) { store_be<std::int16_t>(b, kAttributes, bits); });
-    EXPECT_EQ(fault_of(batch), fmt::format("unsupported: compression id {} is no codec", bits));
+    EXPECT_EQ(fault_of(batch), fmt::format("unsupported: unknown compression codec {}", bits));
   }
 }
 
@@ -196,7 +199,7 @@ TEST(Record, CapsHoldForCompressedBatchesOnly) {
     } cases[] = {
         {{.largest_batch = {plain_size}, .largest_record = {body_size}}, ""},
         {{.largest_batch = {plain_size - 1}, .largest_record = {body_size}},
-         "limit: the data inflates to more than the"},
+         "limit: the data decompresses to more than the limit of"},
         {{.largest_batch = {plain_size}, .largest_record = {body_size - 1}},
          "limit: record 0 of the batch: the decompressed"},
     };

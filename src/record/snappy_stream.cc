@@ -75,14 +75,15 @@ Result<void> decompress_snappy(BytesView compressed, std::size_t at_most, ByteVe
   while (compressed.size() >= 4) {
     if (starts_stream(compressed)) {
       if (auto version = load_be<std::int32_t>(compressed, kStreamMagic.size()); version < kVersion)
-        return Error{Errc::corrupt, fmt::format("snappy: stream version {}", version)};
+        return Error{Errc::corrupt, fmt::format("snappy: unsupported stream version {}", version)};
       compressed = compressed.subspan(kStreamHeaderSize);
       continue;
     }
     auto size = load_be<std::int32_t>(compressed, 0);
     compressed = compressed.subspan(4);
     if (size < 0 || static_cast<std::size_t>(size) > compressed.size())
-      return Error{Errc::corrupt, fmt::format("snappy: a block of {} bytes, {} are left", size, compressed.size())};
+      return Error{Errc::corrupt,
+                   fmt::format("snappy: a block declares {} bytes, but only {} are left", size, compressed.size())};
     TRY(decompress_block(compressed.first(static_cast<std::size_t>(size)), output));
     compressed = compressed.subspan(static_cast<std::size_t>(size));
   }

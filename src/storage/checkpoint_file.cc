@@ -70,18 +70,19 @@ Result<void> read_frame(io::FileSystem& fs, const io::Path& path, TakeEntry take
   std::optional<std::string_view> version = lines.next();
   if (!version) return {};
   if (parse_number<std::int32_t>(*version) != 0) {
-    return corrupt(path, lines.number(), fmt::format("version '{}', which should be 0", *version));
+    return corrupt(path, lines.number(), fmt::format("unsupported version '{}' (expected 0)", *version));
   }
   std::optional<std::string_view> count_text = lines.next();
   if (!count_text) return {};
   std::optional<std::int32_t> count = parse_number<std::int32_t>(*count_text);
-  if (!count || *count < 0) return corrupt(path, lines.number(), fmt::format("'{}' is no count", *count_text));
+  if (!count || *count < 0)
+    return corrupt(path, lines.number(), fmt::format("'{}' is not a valid entry count", *count_text));
   std::int64_t found = 0;
   while (std::optional<std::string_view> line = lines.next()) {
     if (!take_entry(*line)) return corrupt(path, lines.number(), fmt::format("malformed entry '{}'", *line));
     ++found;
   }
-  if (found != *count) return corrupt(path, 2, fmt::format("{} entries announced, {} found", *count, found));
+  if (found != *count) return corrupt(path, 2, fmt::format("expected {} entries, but found {}", *count, found));
   return {};
 }
 

@@ -46,7 +46,7 @@ Result<MetaProperties> parse_meta_properties(std::string_view text, std::string_
     return found->second;
   };
   auto wrong = [&](const char* key, std::string_view value) {
-    return Error{Errc::corrupt, fmt::format("{}: {} is '{}'", path, key, value)};
+    return Error{Errc::corrupt, fmt::format("{}: {} has the invalid value '{}'", path, key, value)};
   };
   auto missing = [&](const char* key) { return Error{Errc::corrupt, fmt::format("{}: {} is missing", path, key)}; };
 
@@ -55,7 +55,7 @@ Result<MetaProperties> parse_meta_properties(std::string_view text, std::string_
   auto version_number = parse_number<std::int32_t>(std::string_view(version).substr(0, version_end));
   if (!version_number) return wrong("version", version);
   if (*version_number != 1) {
-    return Error{Errc::unsupported, fmt::format("{}: version {}, of which only 1 is served", path, version)};
+    return Error{Errc::unsupported, fmt::format("{}: version {} is not supported (only 1 is)", path, version)};
   }
   MetaProperties properties;
   std::optional<std::string> cluster_id = get("cluster.id");
@@ -152,11 +152,11 @@ Result<Uuid> parse_partition_metadata(std::string_view text, std::string_view pa
   std::optional<std::string_view> version = take_field();
   if (!version) return Error{Errc::corrupt, fmt::format("{}: the first line is not 'version: ...'", path)};
   std::optional<std::int32_t> number = parse_number<std::int32_t>(*version);
-  if (!number || *number < 0) return Error{Errc::corrupt, fmt::format("{}: version '{}'", path, *version)};
+  if (!number || *number < 0) return Error{Errc::corrupt, fmt::format("{}: invalid version '{}'", path, *version)};
   std::optional<std::string_view> id_text = take_field();
   if (!id_text) return Error{Errc::corrupt, fmt::format("{}: the second line is not 'topic_id: ...'", path)};
   std::optional<Uuid> id = Uuid::parse(*id_text);
-  if (!id || id->is_zero()) return Error{Errc::corrupt, fmt::format("{}: topic id '{}'", path, *id_text)};
+  if (!id || id->is_zero()) return Error{Errc::corrupt, fmt::format("{}: invalid topic id '{}'", path, *id_text)};
   return *id;
 }
 

@@ -33,7 +33,8 @@ Result<LeaderEpochCache> LeaderEpochCache::open(io::FileSystem& fs, io::Path pat
 
 Result<void> LeaderEpochCache::assign(LeaderEpoch epoch, Offset start_offset) {
   if (epoch.value < 0 || start_offset.value < 0) {
-    return Error{Errc::invalid, fmt::format("{}: epoch {} from offset {} on", path_, epoch, start_offset)};
+    return Error{Errc::invalid, fmt::format("{}: cannot start epoch {} at offset {}; neither may be negative", path_,
+                                            epoch, start_offset)};
   }
   if (!assign_to(entries_, {epoch, start_offset})) return {};
   return changed(io::Fsync::yes);

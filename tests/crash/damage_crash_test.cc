@@ -116,7 +116,8 @@ TEST(DamageCrash, AFullDiskRefusesTheLogAndLosesNothing) {
     world.fs = world.memory.get();
     const auto left = readable_offsets(*world.fs);
     for (std::int64_t offset : all) ASSERT_TRUE(left.contains(offset)) << "call " << calls << ", offset " << offset;
-    if (!opened && opened.error().code == Errc::no_space && opened.error().what.find("cannot be kept") != std::string::npos) {
+    if (!opened && opened.error().code == Errc::no_space &&
+        opened.error().what.find("cannot save their records") != std::string::npos) {
       ++refused;
     }
     if (!failed) break;

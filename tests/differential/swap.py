@@ -314,7 +314,7 @@ def cleaned_offsets(directory):
         return {(m[1], int(m[2])): int(m[3]) for m in re.finditer(r"^(\S+) (\d+) (\d+)$", f.read(), re.M)}
 
 
-COMPLAINTS = re.compile(r"stray|truncat|corrupt|index file|damage|cannot be|goes offline", re.I)
+COMPLAINTS = re.compile(r"stray|truncat|corrupt|index file|damage|cannot (be|compact|move|rebuild)|taking log directory", re.I)
 
 
 def complaints(text):

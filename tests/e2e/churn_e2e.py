@@ -22,7 +22,7 @@ SETTINGS = {"log.retention.check.interval.ms": 10, "log.initial.task.delay.ms": 
 TINY = {"internal.segment.bytes": "1024", "index.interval.bytes": "200", "file.delete.delay.ms": "0",
         "min.cleanable.dirty.ratio": "0.01", "retention.bytes": "20000", "retention.ms": "-1"}
 POLICIES = {"compacted": "compact", "expiring": "delete", "trimmed": "compact,delete", "reborn": "compact"}
-LOGGED = {"cleaning": "cleaned from offset", "move": "has moved to"}
+LOGGED = {"cleaning": "compacted offsets", "move": "has moved to"}
 ACTIONS = {"produce", "fetch", "by time", "max timestamp", "delete records", "retention", "recreate", *LOGGED}
 T = 1_700_000_000_000  # the timestamp of a record is this plus the base offset of its batch
 OUT_OF_RANGE = 1
@@ -118,7 +118,7 @@ class Churn:
             running = [pool.submit(repeat, *job) for job in jobs]
             concurrent.futures.wait(running, seconds, concurrent.futures.FIRST_EXCEPTION)
             ended.set()
-        check_equal(re.findall(".*goes offline.*", self.broker.output()), [], "directories that failed")
+        check_equal(re.findall(".*taking log directory .* offline.*", self.broker.output()), [], "directories that failed")
         for thread in running:
             thread.result()
 

@@ -58,7 +58,7 @@ def main():
             for partition in range(0, PARTITIONS, 7):
                 check_equal(wire.list_offset(connection, "many", partition, -1)[2], 3, f"end of many-{partition}")
         check_equal(broker.stop(), 0, "exit code")
-        for complaint in ("no descriptor", "goes offline", "Too many open files"):
+        for complaint in ("run out of file descriptors", "taking log directory", "Too many open files"):
             check(complaint not in broker.output(), f"the log says {complaint!r}")
 
 

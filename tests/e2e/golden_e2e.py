@@ -42,7 +42,7 @@ def hole_in_the_metadata_log(data):
         f.seek(70)
         f.write(b"XXXX")
     told = verify("a hole in the metadata log", data, 1)
-    check("next start: refused" in told, f"verify foretells that the start is refused: {told}")
+    check("next start: startup fails" in told, f"verify foretells that the start is refused: {told}")
 
 
 def offsets_of(data, start):

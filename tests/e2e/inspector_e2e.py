@@ -312,7 +312,7 @@ def inspects_a_damaged_directory(folder):
 
 def refuses_foreign_directories(folder):
     for words, expected in [([os.path.join(folder, "nowhere")], "nowhere"), ([harness.ROOT + "/src"], "is no log directory"),
-                            ([os.path.join(GOLDEN, "plain/data"), "--port", "99999"], "no port"),
+                            ([os.path.join(GOLDEN, "plain/data"), "--port", "99999"], "not a valid port"),
                             ([os.path.join(GOLDEN, "plain/data"), "--token", "a b"], "token")]:
         done = subprocess.run([harness.binary(), "inspect", *words], capture_output=True, text=True, timeout=60, check=False)
         check_equal(done.returncode, 1, f"inspect {words}: {done.stdout} {done.stderr}")
@@ -342,7 +342,7 @@ def lives_with_a_taken_port(folder):
         done = subprocess.run([harness.binary(), "broker", "--override", f"log.dirs={folder}/taken", "--override", "listeners=PLAINTEXT://127.0.0.1:0",
                                "--override", f"cordwood.inspector.listener=127.0.0.1:{port}"], capture_output=True, text=True, timeout=60, check=False)
         check_equal(done.returncode, 1, f"a port that is named and taken: {done.stdout}{done.stderr}")
-        check("is taken" in done.stderr, done.stderr)
+        check("is already in use" in done.stderr, done.stderr)
         check(not os.path.exists(f"{folder}/taken"), "the data was touched")
     with harness.Cordwood(folder, name="none", log_dirs=[f"{folder}/none"], overrides={"cordwood.inspector.listener": ""}) as broker:
         broker.start()

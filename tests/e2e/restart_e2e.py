@@ -51,7 +51,7 @@ def a_damaged_commit_is_not_believed(broker):
     log.write_bytes(data)
     told = own(broker.start(), "consumer-groups", "--describe", "--group", "g")
     check(re.search(r"^g +t +0 +3 ", told, re.M), f"the commit before the damaged one: {told}")
-    check("wrong checksum" in broker.output(), "a warning")
+    check("its checksum is wrong" in broker.output(), "a warning")
 
 
 def extreme_settings():

@@ -8,7 +8,7 @@ import wire
 
 
 def alter(connection, key, value):
-    """Sets a cluster-wide dynamic key with IncrementalAlterConfigs v0, or deletes it if `value` is None."""
+    """Sets a cluster-wide dynamic setting with IncrementalAlterConfigs v0, or deletes it if `value` is None."""
     body = struct.pack(">ib", 1, 4) + wire.string("") + struct.pack(">i", 1) + wire.string(key)
     body += struct.pack(">b", value is None) + wire.string(value) + b"\0"
     assert struct.unpack(">h", connection.call(44, 0, body)[8:10])[0] == 0
@@ -45,7 +45,7 @@ def test_a_dynamic_connection_limit_applies_at_once_and_after_a_restart(start_br
 
 
 def test_a_dynamic_key_without_effect_is_reported_at_the_change_and_at_each_start(start_broker):
-    warning = "dynamic key 'num.io.threads' of all brokers has no effect"
+    warning = "dynamic setting 'num.io.threads' of all brokers has no effect"
     broker = start_broker()
     with wire.Connection(broker.port) as admin:
         alter(admin, "num.io.threads", "9")

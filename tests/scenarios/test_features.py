@@ -73,7 +73,7 @@ def test_the_tool_changes_levels_and_they_survive_a_kill(start_broker, cordwood)
         return cordwood("features", "--bootstrap-server", broker.address(), *arguments, check=False)
 
     assert features("disable", "--feature", "group.version", "--dry-run").stdout == "group.version can be disabled.\n"
-    assert "does not serve share groups" in features("upgrade", "--feature", "share.version=1").stdout
+    assert "does not support share groups" in features("upgrade", "--feature", "share.version=1").stdout
     assert levels_of(broker) == DEFAULT_LEVELS
     assert features("disable", "--feature", "group.version").returncode == 0
     assert features("downgrade", "--feature", "transaction.version=1").returncode == 0

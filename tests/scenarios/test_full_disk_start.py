@@ -12,7 +12,7 @@ import wire
 
 KAFKA_STORAGE_ERROR = 56
 DEFERRED = "too full to record this start"
-COMPLETED = "this start is recorded"
+COMPLETED = "This start has been recorded"
 
 
 class Disk:

@@ -208,7 +208,7 @@ def run_cordwood_and_hand_back(driver, start_broker, cordwood, wait_until):
         with wire.Connection(broker.port) as connection:
             wire.create_topic(connection, topic)
         expected.update({f"read_committed {topic}": [], f"read_uncommitted {topic}": []})
-        wait_until(lambda: "Wrote a snapshot" in broker.output(), "a metadata snapshot")
+        wait_until(lambda: "Wrote a metadata snapshot" in broker.output(), "a metadata snapshot")
 
     def run(kafka):
         is_shared = "share-group" in kafka.features

@@ -60,7 +60,7 @@ def test_partitions_stay_out_of_the_metadata_directory(formatted, cordwood, star
     broker = start()
     assert b"first" in read(broker, "orders")
     assert broker.stop() == 0
-    assert "taken over" not in broker.output()
+    assert "adopt" not in broker.output()
     assert subdirectories(tmp_path / "m") == ["__cluster_metadata-0"]
     assert subdirectories(tmp_path / "d") == [f"orders-{i}" for i in range(4)]
     assert not (tmp_path / "m/.lock").exists()

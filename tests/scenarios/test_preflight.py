@@ -158,7 +158,7 @@ def test_acls_are_reported_once_and_do_not_stop_the_broker(data, start_broker, c
 
 def test_groups_of_unserved_types_are_reported_by_verify(golden, cordwood):
     output = cordwood("verify", golden("consumer-offsets")).stdout
-    assert output.count("groups of a type that Cordwood does not serve") == 1, output
+    assert output.count("groups of a type that Cordwood does not support") == 1, output
 
 
 def test_placeholder_is_not_taken_for_a_directory_name(rejection, cordwood, tmp_path):

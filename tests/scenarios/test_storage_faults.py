@@ -88,7 +88,7 @@ def test_a_log_is_created_once_there_are_descriptors_again(start_broker, wait_un
         wire.create_topic(connection, "late", partitions=10)
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, limits[1]))
         wire.create_topic(connection, "later", partitions=10)
-        assert "cannot make the log of later-0" in broker.output()
+        assert "cannot create the log of later-0" in broker.output()
         resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
         for topic in ("late", "later"):
             for partition in range(10):

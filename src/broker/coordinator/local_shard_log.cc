@@ -50,8 +50,8 @@ ByteCount LocalShardLog::max_batch_size() const {
 Result<Offset> LocalShardLog::replay(Replayable& target) {
   Result<Offset> end = read_into(target);
   if (!end && is_leader()) {
-    broker_.logger().error("{} of {} cannot be loaded and are not served: {}; see cordwood verify {}", contents_,
-                           name(), end.error().message(), partition_->log()->directory());
+    broker_.logger().error("{} of {} cannot be loaded and are unavailable: {}. Run `cordwood verify {}` for details",
+                           contents_, name(), end.error().message(), partition_->log()->directory());
   }
   return end;
 }
@@ -61,7 +61,7 @@ Result<Offset> LocalShardLog::read_into(Replayable& target) {
   const Offset end = log.log_end_offset();
   ByteVector bytes;
   for (Offset at = log.log_start_offset(); at < end;) {
-    if (!is_leader()) return Error{Errc::closed, name() + " is not led by this broker any more"};
+    if (!is_leader()) return Error{Errc::closed, name() + " is no longer led by this broker"};
     const storage::ReadResult read = TRY(log.read(
         {.from = at, .max_bytes = {1 * MiB}, .at_least_one_batch = true, .limit = storage::ReadLimit::log_end}));
     if (read.range.size.value == 0) break;
@@ -71,7 +71,7 @@ Result<Offset> LocalShardLog::read_into(Replayable& target) {
       const record::BatchView batch = TRY(record::BatchView::parse(rest));
       rest = rest.subspan(batch.bytes().size());
       if (!batch.crc_is_valid()) {
-        broker_.logger().warn("{}: the batch at offset {} has a wrong checksum and is skipped", log.directory(),
+        broker_.logger().warn("{}: skipping the batch at offset {} because its checksum is wrong", log.directory(),
                               batch.base_offset());
         at = next(at);  // The offsets in its header cannot be trusted.
         continue;
@@ -80,7 +80,7 @@ Result<Offset> LocalShardLog::read_into(Replayable& target) {
       const record::BatchHeader header = batch.header();
       TRY(record::for_each_record(batch, [&](const record::RecordView& record) {
         if (const Result<void> replayed = replay_record(target, &header, record); !replayed) {
-          broker_.logger().warn("{}: record at offset {} is skipped: {}", name(), record.offset,
+          broker_.logger().warn("{}: skipping the record at offset {}: {}", name(), record.offset,
                                 replayed.error().message());
         }
         return record::Walk::go_on;

@@ -82,11 +82,11 @@ GroupCleanup expiry_cleanup(const Broker& broker, std::shared_ptr<std::atomic<st
     operation.when_done([&broker, expired, shard, records = std::move(records)](ErrorCode error, ShardOperation&) {
       Logger& logger = broker.logger();
       if (error != ErrorCode::NONE)
-        return logger.warn("expired offsets of {} stay: {}", shard, protocol::name_of(error));
+        return logger.warn("removing expired offsets from {} failed with {}", shard, protocol::name_of(error));
       for (const StoreRecord& record : records) {
         const auto* offset = std::get_if<OffsetRecord>(&record);
         if (offset == nullptr) continue;
-        logger.info("offset of group {} for {} expired and was removed", offset->group, offset->partition.to_string());
+        logger.info("removed the expired offset of group {} for {}", offset->group, offset->partition.to_string());
         ++*expired;
       }
     });
@@ -101,7 +101,7 @@ GroupCleanup topic_deletion_cleanup(Logger& logger, std::set<std::string> topics
     groups.write_tombstones(decide_topic_deletion(groups.store, topics, *image), operation);
     operation.when_done([&logger, shard](ErrorCode error, ShardOperation&) {
       if (error == ErrorCode::NONE) return;
-      logger.warn("offsets of deleted topics stay in {}: {}", shard, protocol::name_of(error));
+      logger.warn("removing the offsets of deleted topics from {} failed with {}", shard, protocol::name_of(error));
     });
   };
 }
@@ -318,7 +318,7 @@ void Coordinator::async_delete_groups(const protocol::DeleteGroupsRequest& reque
     ++gathered->unfinished;
     const auto decide = [&](GroupShard& groups, ShardOperation& operation) {
       if (const std::optional<UnservedType> type = groups.store.preserved().unserved_type(result.group_id)) {
-        broker_.logger().warn("group {} was not deleted: Cordwood does not serve {} groups; delete it under Kafka",
+        broker_.logger().warn("group {} was not deleted: Cordwood does not support {} groups; use Kafka to delete it",
                               result.group_id, to_string(*type));
       }
       const GroupDeletion deletion = decide_group_deletion(groups.store, result.group_id);

@@ -58,7 +58,7 @@ std::string unserved_groups_warning(const UnservedGroups& groups) {
   }
   if (named < groups.size()) list += fmt::format(" and {} more", groups.size() - named);
   return fmt::format(
-      "__consumer_offsets holds groups of a type that Cordwood does not serve: {}. Their records and offsets are "
+      "__consumer_offsets holds groups of a type that Cordwood does not support: {}. Their records and offsets are "
       "preserved for Kafka and do not expire. Streams applications can resume from these offsets with "
       "group.protocol=classic; share consumers need Kafka",
       list);

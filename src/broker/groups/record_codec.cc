@@ -25,12 +25,12 @@ Result<Message> decode_value(BytesView bytes, const char* what) {
   std::int16_t version = prefix.i16();
   if (!prefix.ok()) return Error{Errc::corrupt, fmt::format("{} of {} bytes has no version", what, bytes.size())};
   if (version < Message::kMinVersion || version > Message::kMaxVersion) {
-    return Error{Errc::unsupported, fmt::format("{} of version {}", what, version)};
+    return Error{Errc::unsupported, fmt::format("{} has the unsupported version {}", what, version)};
   }
   protocol::Decoder decoder(bytes.subspan(2), Message::form(version));
   Message message;
   decode(message, decoder, version);
-  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("{} of version {} is cut short", what, version)};
+  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("{} of version {} is truncated", what, version)};
   return message;
 }
 
@@ -66,7 +66,7 @@ Result<GroupRecord> decode(BytesView key, std::optional<BytesView> value) {
   if (type == 0 || type == kOffsetKey) {
     OffsetCommitKey k;
     decode(k, decoder, 0);
-    if (!decoder.ok()) return Error{Errc::corrupt, "the key of an offset commit is cut short"};
+    if (!decoder.ok()) return Error{Errc::corrupt, "the key of an offset commit is truncated"};
     OffsetRecord record{k.group, {k.topic, PartitionId{k.partition}}, std::nullopt};
     if (value) record.value = TRY(decode_value<OffsetCommitValue>(*value, "an offset commit"));
     return GroupRecord(std::move(record));
@@ -74,7 +74,7 @@ Result<GroupRecord> decode(BytesView key, std::optional<BytesView> value) {
   if (type == kGroupKey) {
     GroupMetadataKey k;
     decode(k, decoder, 0);
-    if (!decoder.ok()) return Error{Errc::corrupt, "the key of a group's metadata is cut short"};
+    if (!decoder.ok()) return Error{Errc::corrupt, "the key of a group's metadata is truncated"};
     GroupRecordOf record{k.group, std::nullopt};
     if (value) record.value = TRY(decode_value<GroupMetadataValue>(*value, "a group's metadata"));
     return GroupRecord(std::move(record));

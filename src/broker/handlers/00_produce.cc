@@ -55,7 +55,8 @@ void respond_to_produce(Exchange& exchange, std::int16_t acks, const ProduceResp
                         std::optional<ErrorCode> failed) {
   if (acks != 0) return exchange.answer(response);
   if (!failed) return exchange.answer_nothing();
-  exchange.close_instead_of(response, "a produce with acks=0 failed: " + std::string(protocol::name_of(*failed)));
+  exchange.close_instead_of(response,
+                            "a Produce request with acks=0 failed: " + std::string(protocol::name_of(*failed)));
 }
 
 // A response that waits until its partitions are flushed. It has no deadline, because in Kafka the flush is part of the

@@ -66,7 +66,8 @@ struct DeleteRecordsCall {
 void checkpoint_and_respond(Broker& broker, DeleteRecordsCall& call) {
   // The records are gone in any case, and on a full disk that is what makes room.
   if (const Result<void> written = broker.logs().write_checkpoints(); !written) {
-    broker.logger().warn("a crash may bring deleted records back: {}", written.error().message());
+    broker.logger().warn("cannot checkpoint the log start offsets, so deleted records may reappear after a crash: {}",
+                         written.error().message());
     refuse_those_offline(broker, call.response);
   }
   call.exchange.answer(call.response);

@@ -32,7 +32,7 @@ void log_feature_levels(Logger& logger, const protocol::UpdateFeaturesRequest& r
     const std::string& name = update.feature;
     const std::int16_t level = name == metadata::kKRaftVersion ? image.kraft_version : image.feature(name);
     if (level > 0 && (name == metadata::kShareVersion || name == metadata::kStreamsVersion)) {
-      logger.warn("Feature {} is at level {} for Apache Kafka. Cordwood does not serve this type of group", name,
+      logger.warn("Feature {} is at level {} for Apache Kafka. Cordwood does not support this type of group", name,
                   level);
     } else {
       logger.info("Feature {} is at level {}", name, level);

@@ -78,10 +78,11 @@ TopicState* ImageBuilder::writable_topic(Uuid id) {
 
 Result<BrokerRegistration*> ImageBuilder::registered(std::int32_t id, std::int64_t epoch, const char* record_name) {
   auto at = image_.brokers.find(NodeId{id});
-  if (at == image_.brokers.end()) return contradiction("a {} of broker {}, which is not registered", record_name, id);
+  if (at == image_.brokers.end())
+    return contradiction("a {} refers to broker {}, which is not registered", record_name, id);
   if (at->second.epoch != epoch) {
-    return contradiction("a {} of broker {} with epoch {}, which is registered with epoch {}", record_name, id, epoch,
-                         at->second.epoch);
+    return contradiction("a {} refers to broker {} with epoch {}, but the broker is registered with epoch {}",
+                         record_name, id, epoch, at->second.epoch);
   }
   return &at->second;
 }
@@ -111,11 +112,11 @@ Result<void> ImageBuilder::change(const UnregisterBrokerRecord& record) {
 
 Result<void> ImageBuilder::change(const TopicRecord& record) {
   if (auto there = image_.topic(record.name)) {
-    return contradiction("a TopicRecord gives topic '{}' the id {}, but it has the id {}", record.name,
+    return contradiction("a TopicRecord gives topic '{}' the id {}, but the topic already has the id {}", record.name,
                          record.topic_id.to_string(), there->id.to_string());
   }
   if (auto there = image_.topic(record.topic_id)) {
-    return contradiction("a TopicRecord gives topic '{}' the id {}, which topic '{}' has", record.name,
+    return contradiction("a TopicRecord gives topic '{}' the id {}, which already belongs to topic '{}'", record.name,
                          record.topic_id.to_string(), there->name);
   }
   auto topic = std::make_shared<TopicState>(TopicState{record.name, record.topic_id, {}});
@@ -128,11 +129,12 @@ Result<void> ImageBuilder::change(const TopicRecord& record) {
 Result<void> ImageBuilder::change(const PartitionRecord& record) {
   TopicState* topic = writable_topic(record.topic_id);
   if (topic == nullptr) {
-    return contradiction("a PartitionRecord for partition {} of topic id {}, which no record named before",
-                         record.partition_id, record.topic_id.to_string());
+    return contradiction("a PartitionRecord refers to partition {} of the unknown topic id {}", record.partition_id,
+                         record.topic_id.to_string());
   }
   if (record.partition_id < 0) {
-    return contradiction("a PartitionRecord for partition {} of topic '{}'", record.partition_id, topic->name);
+    return contradiction("a PartitionRecord has the invalid partition number {} for topic '{}'", record.partition_id,
+                         topic->name);
   }
   PartitionState partition;
   partition.replicas = nodes(record.replicas);
@@ -153,12 +155,12 @@ Result<void> ImageBuilder::change(const PartitionRecord& record) {
 Result<void> ImageBuilder::change(const PartitionChangeRecord& record) {
   TopicState* topic = writable_topic(record.topic_id);
   if (topic == nullptr) {
-    return contradiction("a PartitionChangeRecord for partition {} of topic id {}, which no record named before",
+    return contradiction("a PartitionChangeRecord refers to partition {} of the unknown topic id {}",
                          record.partition_id, record.topic_id.to_string());
   }
   auto at = topic->partitions.find(PartitionId{record.partition_id});
   if (at == topic->partitions.end()) {
-    return contradiction("a PartitionChangeRecord for partition {} of topic '{}', which has no such partition",
+    return contradiction("a PartitionChangeRecord refers to partition {} of topic '{}', which has no such partition",
                          record.partition_id, topic->name);
   }
   PartitionState& partition = at->second;
@@ -220,7 +222,7 @@ Result<void> ImageBuilder::change(const BrokerRegistrationChangeRecord& record) 
 Result<void> ImageBuilder::change(const RemoveTopicRecord& record) {
   auto topic = image_.topic(record.topic_id);
   if (topic == nullptr) {
-    return contradiction("a RemoveTopicRecord for topic id {}, which no record named before", record.topic_id.to_string());
+    return contradiction("a RemoveTopicRecord refers to the unknown topic id {}", record.topic_id.to_string());
   }
   image_.topics.erase(topic->name);
   image_.topics_by_id.erase(record.topic_id);
@@ -321,7 +323,7 @@ Result<void> ImageBuilder::change(const ClearElrRecord& record) {
   // Without a name: every topic.
   if (!record.topic_name.empty()) {
     auto topic = image_.topic(record.topic_name);
-    if (topic == nullptr) return contradiction("a ClearElrRecord for topic '{}', which is not there", record.topic_name);
+    if (topic == nullptr) return contradiction("a ClearElrRecord refers to the unknown topic '{}'", record.topic_name);
     clear(topic->id);
     return {};
   }
@@ -336,14 +338,14 @@ Result<void> ImageBuilder::change(const NoOpRecord&) { return {}; }
 Result<void> ImageBuilder::change(const ZkMigrationRecord&) { return {}; }
 
 Result<void> ImageBuilder::change(const BeginTransactionRecord& record) {
-  if (pending_) return contradiction("a BeginTransactionRecord inside of a metadata transaction");
+  if (pending_) return contradiction("a BeginTransactionRecord appears inside a metadata transaction");
   pending_.emplace();
   transaction_name_ = record.name.value_or("");
   return {};
 }
 
 Result<void> ImageBuilder::change(const EndTransactionRecord&) {
-  if (!pending_) return contradiction("an EndTransactionRecord outside of a metadata transaction");
+  if (!pending_) return contradiction("an EndTransactionRecord appears outside a metadata transaction");
   std::vector<MetadataRecord> records = std::move(*pending_);
   pending_.reset();
   for (const MetadataRecord& record : records) TRY(apply_now(record));
@@ -351,7 +353,7 @@ Result<void> ImageBuilder::change(const EndTransactionRecord&) {
 }
 
 Result<void> ImageBuilder::change(const AbortTransactionRecord&) {
-  if (!pending_) return contradiction("an AbortTransactionRecord outside of a metadata transaction");
+  if (!pending_) return contradiction("an AbortTransactionRecord appears outside a metadata transaction");
   pending_.reset();
   return {};
 }

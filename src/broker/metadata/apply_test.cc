@@ -123,21 +123,22 @@ TEST_F(Apply, RefusesContradictions) {
     const char* part;
   };
   const Case cases[] = {
-      {{partition_record(kOther, 0)}, "a PartitionRecord for partition 0 of topic id"},
-      {{partition_record(kOrders, -1)}, "a PartitionRecord for partition -1 of topic 'orders'"},
-      {{change_record(kOther, 0)}, "a PartitionChangeRecord for partition 0 of topic id"},
-      {{change_record(kOrders, 1)}, "a PartitionChangeRecord for partition 1 of topic 'orders'"},
+      {{partition_record(kOther, 0)}, "a PartitionRecord refers to partition 0 of the unknown topic id"},
+      {{partition_record(kOrders, -1)}, "a PartitionRecord has the invalid partition number -1 for topic 'orders'"},
+      {{change_record(kOther, 0)}, "a PartitionChangeRecord refers to partition 0 of the unknown topic id"},
+      {{change_record(kOrders, 1)}, "a PartitionChangeRecord refers to partition 1 of topic 'orders'"},
       {{TopicRecord{"orders", kOther}}, "a TopicRecord gives topic 'orders' the id"},
       {{TopicRecord{"other", kOrders}}, "which topic 'orders' has"},
-      {{RemoveTopicRecord{kOther}}, "a RemoveTopicRecord for topic id"},
-      {{BrokerRegistrationChangeRecord{9, 12, 1, 0, {}, {}}}, "of broker 9, which is not registered"},
-      {{BrokerRegistrationChangeRecord{1, 11, 1, 0, {}, {}}}, "with epoch 11, which is registered with epoch 12"},
+      {{RemoveTopicRecord{kOther}}, "a RemoveTopicRecord refers to the unknown topic id"},
+      {{BrokerRegistrationChangeRecord{9, 12, 1, 0, {}, {}}}, "refers to broker 9, which is not registered"},
+      {{BrokerRegistrationChangeRecord{1, 11, 1, 0, {}, {}}},
+       "with epoch 11, but the broker is registered with epoch 12"},
       {{FenceBrokerRecord{2, 1}}, "a FenceBrokerRecord of broker 2"},
       {{UnregisterBrokerRecord{2, 1}}, "a UnregisterBrokerRecord of broker 2"},
-      {{ClearElrRecord{"other"}}, "a ClearElrRecord for topic 'other'"},
-      {{EndTransactionRecord{}}, "outside of a metadata transaction"},
-      {{AbortTransactionRecord{}}, "outside of a metadata transaction"},
-      {{BeginTransactionRecord{}, BeginTransactionRecord{}}, "inside of a metadata transaction"},
+      {{ClearElrRecord{"other"}}, "a ClearElrRecord refers to the unknown topic 'other'"},
+      {{EndTransactionRecord{}}, "outside a metadata transaction"},
+      {{AbortTransactionRecord{}}, "outside a metadata transaction"},
+      {{BeginTransactionRecord{}, BeginTransactionRecord{}}, "inside a metadata transaction"},
       {{BeginTransactionRecord{}}, "is left open"},
   };
   for (const Case& c : cases) {

@@ -50,16 +50,16 @@ Result<void> check_finalized_features(const std::map<std::string, std::int16_t>&
   for (const auto& [name, level] : features) {
     auto known = std::ranges::find(kFeatures, std::string_view(name), &SupportedFeature::name);
     if (known == kFeatures.end()) {
-      if (level > 0) faults.push_back(fmt::format("{} at level {}, which is not known", name, level));
+      if (level > 0) faults.push_back(fmt::format("the unknown feature {} at level {}", name, level));
     } else if (level < known->min || level > known->max) {
-      faults.push_back(fmt::format("{} at level {}, where levels {} to {} are supported", name, level, known->min, known->max));
+      faults.push_back(fmt::format("{} at level {} (supported levels: {} to {})", name, level, known->min, known->max));
     }
   }
   if (!faults.empty()) {
     return Error{Errc::unsupported, fmt::format("{} needs {}", where, fmt::join(faults, " and "))};
   }
   if (!features.contains(std::string(kMetadataVersion))) {
-    return Error{Errc::corrupt, fmt::format("{}: the metadata names no metadata.version", where)};
+    return Error{Errc::corrupt, fmt::format("{}: the metadata does not set metadata.version", where)};
   }
   return {};
 }

@@ -17,11 +17,11 @@ TEST(Features, TakesWhatKafkaDoes) {
 }
 
 TEST(Features, NamesEverythingThatIsAboveUs) {
-  EXPECT_EQ(refusal({{"metadata.version", 34}}), "dir needs metadata.version at level 34, where levels 7 to 33 are supported");
-  EXPECT_EQ(refusal({{"metadata.version", 6}}), "dir needs metadata.version at level 6, where levels 7 to 33 are supported");
+  EXPECT_EQ(refusal({{"metadata.version", 34}}), "dir needs metadata.version at level 34 (supported levels: 7 to 33)");
+  EXPECT_EQ(refusal({{"metadata.version", 6}}), "dir needs metadata.version at level 6 (supported levels: 7 to 33)");
   EXPECT_EQ(refusal({{"metadata.version", 33}, {"share.version", 3}, {"new.one", 1}}),
-            "dir needs new.one at level 1, which is not known and share.version at level 3, where levels 0 to 2 are supported");
-  EXPECT_EQ(refusal({{"group.version", 1}}), "dir: the metadata names no metadata.version");
+            "dir needs the unknown feature new.one at level 1 and share.version at level 3 (supported levels: 0 to 2)");
+  EXPECT_EQ(refusal({{"group.version", 1}}), "dir: the metadata does not set metadata.version");
 }
 
 TEST(Features, NamesLevels) {

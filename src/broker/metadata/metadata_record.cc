@@ -97,21 +97,26 @@ Result<MetadataRecord> decode_record(BytesView value, std::string_view where) {
   std::uint32_t frame = decoder.uvarint();
   std::uint32_t id = decoder.uvarint();
   std::uint32_t version = decoder.uvarint();
-  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("{}: a metadata record of {} bytes", where, value.size())};
+  if (!decoder.ok())
+    return Error{Errc::corrupt,
+                 fmt::format("{}: a metadata record of {} bytes has no valid header", where, value.size())};
   if (frame != kFrameVersion) {
-    return Error{Errc::unsupported, fmt::format("{}: metadata frame version {}; only {} is known", where, frame, kFrameVersion)};
+    return Error{Errc::unsupported, fmt::format("{}: metadata frame version {} is not supported (only {} is)", where,
+                                                frame, kFrameVersion)};
   }
   const Kind* kind = find_kind(id);
-  if (kind == nullptr) return Error{Errc::unsupported, fmt::format("{}: metadata record id {} is not known", where, id)};
+  if (kind == nullptr) return Error{Errc::unsupported, fmt::format("{}: unknown metadata record id {}", where, id)};
   if (version > static_cast<std::uint32_t>(kind->max_version)) {
-    return Error{Errc::unsupported, fmt::format("{}: {} version {}; versions up to {} are known", where, kind->name, version,
-                                                kind->max_version)};
+    return Error{Errc::unsupported,
+                 fmt::format("{}: {} version {} is not supported (the highest supported version is {})", where,
+                             kind->name, version, kind->max_version)};
   }
   auto record_version = static_cast<std::int16_t>(version);
   MetadataRecord record{kind->decode(decoder, record_version), record_version};
-  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("{}: a {} that is cut short or malformed", where, kind->name)};
+  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("{}: a {} is truncated or malformed", where, kind->name)};
   if (decoder.remaining() > 0) {
-    return Error{Errc::corrupt, fmt::format("{}: {} bytes behind a {}", where, decoder.remaining(), kind->name)};
+    return Error{Errc::corrupt,
+                 fmt::format("{}: {} unexpected bytes follow a {}", where, decoder.remaining(), kind->name)};
   }
   return record;
 }

@@ -59,14 +59,16 @@ TEST(MetadataRecord, RefusesWhatIsAboveUs) {
   const Case cases[] = {
       {bytes({}), Errc::corrupt, "a metadata record of 0 bytes"},
       {bytes({1}), Errc::corrupt, "a metadata record of 1 bytes"},
-      {bytes({0, 20, 0, 0}), Errc::unsupported, "metadata frame version 0; only 1 is known"},
-      {bytes({2, 20, 0, 0}), Errc::unsupported, "metadata frame version 2; only 1 is known"},
-      {bytes({1, 6, 0, 0}), Errc::unsupported, "metadata record id 6 is not known"},
-      {bytes({1, 30, 0, 0}), Errc::unsupported, "metadata record id 30 is not known"},
-      {bytes({1, 20, 1, 0}), Errc::unsupported, "NoOpRecord version 1; versions up to 0 are known"},
-      {bytes({1, 0, 5, 0}), Errc::unsupported, "RegisterBrokerRecord version 5; versions up to 4 are known"},
-      {bytes({1, 20, 0, 0, 0}), Errc::corrupt, "1 bytes behind a NoOpRecord"},
-      {bytes({1, 12, 0, 200}), Errc::corrupt, "a FeatureLevelRecord that is cut short or malformed"},
+      {bytes({0, 20, 0, 0}), Errc::unsupported, "metadata frame version 0 is not supported (only 1 is)"},
+      {bytes({2, 20, 0, 0}), Errc::unsupported, "metadata frame version 2 is not supported (only 1 is)"},
+      {bytes({1, 6, 0, 0}), Errc::unsupported, "unknown metadata record id 6"},
+      {bytes({1, 30, 0, 0}), Errc::unsupported, "unknown metadata record id 30"},
+      {bytes({1, 20, 1, 0}), Errc::unsupported,
+       "NoOpRecord version 1 is not supported (the highest supported version is 0)"},
+      {bytes({1, 0, 5, 0}), Errc::unsupported,
+       "RegisterBrokerRecord version 5 is not supported (the highest supported version is 4)"},
+      {bytes({1, 20, 0, 0, 0}), Errc::corrupt, "1 unexpected bytes follow a NoOpRecord"},
+      {bytes({1, 12, 0, 200}), Errc::corrupt, "a FeatureLevelRecord is truncated or malformed"},
   };
   for (const Case& c : cases) {
     Result<MetadataRecord> record = decode_record(c.value, "file at position 7");
@@ -132,9 +134,9 @@ TEST(ControlRecord, RefusesWhatItDoesNotKnow) {
   ByteVector value = bytes({0, 0, 0});
   EXPECT_EQ(decode_control_record(std::nullopt, value, "x").error().code, Errc::corrupt);
   EXPECT_EQ(decode_control_record(bytes({0, 0, 0}), value, "x").error().code, Errc::corrupt);
-  EXPECT_EQ(decode_control_record(bytes({0, 0, 0, 7}), value, "x").error().what, "x: control record type 7 is not known");
+  EXPECT_EQ(decode_control_record(bytes({0, 0, 0, 7}), value, "x").error().what, "x: unknown control record type 7");
   EXPECT_EQ(decode_control_record(bytes({0, 0, 0, 4}), bytes({0, 1, 0}), "x").error().what,
-            "x: SnapshotFooterRecord version 1; versions up to 0 are known");
+            "x: SnapshotFooterRecord version 1 is not supported (the highest supported version is 0)");
   EXPECT_EQ(decode_control_record(bytes({0, 0, 0, 4}), bytes({0, 0}), "x").error().code, Errc::corrupt);
 }
 

@@ -46,8 +46,9 @@ metrics::Buckets request_time_buckets() {
 }  // namespace
 
 RequestMetrics::RequestMetrics(metrics::Registry& registry)
-    : requests_(registry.add_counter(
-          {"kafka_network_requestmetrics_requests_total", "Requests since the start.", {request_label()}})),
+    : requests_(registry.add_counter({"kafka_network_requestmetrics_requests_total",
+                                      "Requests received since the broker started.",
+                                      {request_label()}})),
       errors_(registry.add_counter({"kafka_network_requestmetrics_errors_total",
                                     "Error codes in responses, including NONE. Each partition or other entry counts.",
                                     {request_label(), error_label()}})),

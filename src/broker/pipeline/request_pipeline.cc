@@ -34,11 +34,11 @@ void RequestPipeline::handle(Broker& broker, protocol::Request request) {
   const ApiEntry* api = find_api(header->api_key);
   if (api == nullptr) {
     return close_unserved(request, UnservedReason::unknown_api,
-                          fmt::format("api key {} is not served", header->api_key));
+                          fmt::format("API key {} is not supported", header->api_key));
   }
   if (!handler_accepts_version(*api, header->version)) {
     return close_unserved(request, UnservedReason::unsupported_version,
-                          fmt::format("{} version {} is not served", api->name, header->version));
+                          fmt::format("{} version {} is not supported", api->name, header->version));
   }
   const Exchange::Admission admission{this, authorizer_.get(), index_in_api_table(*api)};
   metrics_.record_received(admission.api_index);

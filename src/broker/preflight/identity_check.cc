@@ -73,7 +73,7 @@ class IdentityCheck {
     }
     if (meta.cluster_id != first_formatted_->meta->cluster_id) {
       reject("cluster_id", file,
-             fmt::format("{} belongs to cluster {} and {} to cluster {}", first_formatted_->path,
+             fmt::format("{} belongs to cluster {}, but {} belongs to cluster {}", first_formatted_->path,
                          first_formatted_->meta->cluster_id, io::parent_of(file), meta.cluster_id),
              "Configure only the directories of one broker; `cordwood import` copies partitions between clusters.");
     }

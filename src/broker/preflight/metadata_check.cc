@@ -55,7 +55,7 @@ Finding unreadable_metadata(const io::Path& metadata_dir, const Error& error) {
         "uses default feature levels without it.";
   } else {
     finding.way_out = fmt::format(
-        "Restore {} from a backup, or move it out of {}. A start without it takes over all partitions with their "
+        "Restore {} from a backup, or move it out of {}. Without it, the broker adopts all partitions with their "
         "records, but topic settings, ACLs and users are lost.",
         log, metadata_dir);
   }
@@ -83,7 +83,7 @@ void check_metadata_topic_id(io::FileSystem& fs, const io::Path& log, Findings& 
   findings.push_back({Impact::stops_broker, "metadata_log", file,
                       fmt::format("{} has the topic id {}, but the id of every metadata log is {}", file,
                                   (*id)->to_string(), kMetadataTopicId.to_string()),
-                      "Delete the file; the start writes a new one.", Errc::corrupt});
+                      "Delete the file; the broker writes a new one at startup.", Errc::corrupt});
 }
 
 // Partitions that this node would take over from a leader on another broker. That leader may hold acknowledged

@@ -107,7 +107,7 @@ void check_stored_settings(const Config& config, const metadata::Image& image, c
   }
   if (!stored.unparsable.empty()) {
     findings.push_back({Impact::warning, "invalid_setting", metadata_log,
-                        fmt::format("the default replaces the invalid value of {} ({})",
+                        fmt::format("the default is used instead of the invalid value of {} ({})",
                                     count_of(stored.unparsable.size(), "stored setting"), list_of(stored.unparsable)),
                         "Set a valid value with kafka-configs."});
   }

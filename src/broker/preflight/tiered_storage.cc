@@ -137,7 +137,7 @@ void check_tiered_topics(const TieredTopics& topics, const io::Path& directory, 
          fmt::format("{}: tiered storage may still hold records of {}: {}. The log starts before its first local "
                      "segment, and Cordwood cannot read remote segments",
                      directory, count_of(topics.with_remote_data.size(), "topic"), list_of(topics.with_remote_data)),
-         "If the metadata log is in a separate directory, name that directory too. If tiering was disabled, start "
+         "If the metadata log is in a separate directory, specify that directory too. If tiering was disabled, start "
          "Kafka once and stop it cleanly, so that it moves the log start to the first local segment."});
   }
 }

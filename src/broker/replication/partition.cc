@@ -90,7 +90,8 @@ std::optional<Partition::Appended> Partition::refusal(storage::AppendOrigin orig
     return appended;
   }
   if (origin == storage::AppendOrigin::client && log_->is_short_of_space()) {
-    appended.error = Error{Errc::no_space, "no records are taken: the disk of " + log_->directory() + " is nearly full"};
+    appended.error =
+        Error{Errc::no_space, "writes are rejected because the disk of " + log_->directory() + " is nearly full"};
     appended.code = ErrorCode::KAFKA_STORAGE_ERROR;
     return appended;
   }

@@ -92,8 +92,8 @@ std::optional<std::string> PartitionTable::why_no_log(const metadata::PartitionS
   }
   const std::optional<Uuid> named = assigned_directory(state, this_node_);
   if (!metadata::may_lie_elsewhere(named, ours, !offline.empty())) return std::nullopt;
-  if (!offline.empty()) return fmt::format("it may lie in {}, which is offline", offline);
-  return fmt::format("it lies in the log directory with the id {}, which log.dirs does not name", named->to_string());
+  if (!offline.empty()) return fmt::format("it may be in {}, which is offline", offline);
+  return fmt::format("it is in the log directory with the id {}, which is not in log.dirs", named->to_string());
 }
 
 void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, const metadata::PartitionState& state,
@@ -103,7 +103,7 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
   if (const auto failed = failed_creations_.find(name); failed != failed_creations_.end()) is_new = failed->second;
   if (is_new == IsNew::no && !logs_.find(name)) {
     if (const std::optional<std::string> why = why_no_log(state)) {
-      logger_.error("{} is not served: its log is not here, {}", name.to_string(), *why);
+      logger_.error("{} is not served because its log was not found: {}", name.to_string(), *why);
       return;
     }
   }
@@ -111,11 +111,11 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
   if (!log) {
     // Answered as not led by us, like a partition whose directory is offline.
     if (!failed_creations_.emplace(name, is_new).second) return;
-    logger_.error("cannot make the log of {}: {}{}", name.to_string(), log.error().message(),
-                  storage::is_shortage(log.error()) ? "; it is tried again every second" : "");
+    logger_.error("cannot create the log of {}: {}{}", name.to_string(), log.error().message(),
+                  storage::is_shortage(log.error()) ? "; retrying every second" : "");
     return;
   }
-  if (failed_creations_.erase(name) > 0) logger_.info("the log of {} has been created", name.to_string());
+  if (failed_creations_.erase(name) > 0) logger_.info("created the log of {}", name.to_string());
   const std::optional<storage::LogManager::LostLog> lost = logs_.take_lost_log(name);
   if (lost && is_new == IsNew::no) warnings_.report_lost_log(name, *lost);
   warnings_.check_open_transactions(**log);

@@ -32,9 +32,9 @@ void PartitionWarnings::check_open_transactions(const storage::PartitionLog& log
 void PartitionWarnings::report_lost_log(const TopicPartition& partition, const storage::LogManager::LostLog& lost) {
   if (!lost_logs_.may_name_next()) return;
   logger_.warn(
-      "{} had records up to offset {} according to the checkpoints, but its directory is missing from {}. It "
-      "starts again empty at offset 0, so offsets are used twice. If you have a copy, stop the broker and put "
-      "it back before producers write to the partition",
+      "{} had records up to offset {} according to the checkpoints, but its directory is missing from {}. It starts "
+      "again empty at offset 0, so offsets will be reused. If you have a copy, stop the broker and put it back before "
+      "producers write to the partition",
       partition.to_string(), lost.end_offset, lost.log_directory);
 }
 

@@ -53,8 +53,7 @@ std::future<void> raise_next_producer_id(Broker& broker, std::int64_t first_unus
     if (first_unused <= image.next_producer_id) return decision;
     const std::int64_t next = metadata::producer_id_block_start(first_unused);
     broker.logger().info(
-        "A partition contains producer id {}, which the metadata log has not handed out. New producers get ids from {} "
-        "on.",
+        "A partition contains producer id {}, which the metadata log has not allocated. New producer ids start at {}.",
         first_unused - 1, next);
     decision.records.push_back(
         metadata::next_producer_id_record(next, broker.config().node_id, image.metadata_version()));

@@ -169,10 +169,10 @@ constexpr std::string_view kContentPolicy =
     "form-action 'none'; frame-ancestors 'none'";
 
 constexpr std::string_view kFull =
-    "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nContent-Length: 63\r\nRetry-After: 2\r\n"
+    "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nContent-Length: 54\r\nRetry-After: 2\r\n"
     "Connection: close\r\n\r\n"
-    "{\"error\":\"there are too many connections already\",\"field\":null}";
-static_assert(kFull.size() - kFull.find("\r\n\r\n") - 4 == 63);
+    "{\"error\":\"too many connections are open\",\"field\":null}";
+static_assert(kFull.size() - kFull.find("\r\n\r\n") - 4 == 54);
 
 }  // namespace
 
@@ -182,19 +182,21 @@ Result<HttpAddress> HttpAddress::parse(std::string_view text) {
   if (rest.starts_with("http://")) rest.remove_prefix(7);
   while (rest.ends_with('/')) rest.remove_suffix(1);
   const std::size_t colon = rest.rfind(':');
-  if (colon == std::string_view::npos) return Error{Errc::invalid, fmt::format("'{}' is no HOST:PORT", text)};
+  if (colon == std::string_view::npos)
+    return Error{Errc::invalid, fmt::format("'{}' is not of the form HOST:PORT", text)};
   std::string_view host = rest.substr(0, colon);
   if (host.starts_with('[') && host.ends_with(']')) {
     host = host.substr(1, host.size() - 2);
   } else if (host.find(':') != std::string_view::npos) {
-    return Error{Errc::invalid, fmt::format("'{}': an IPv6 address stands in brackets", text)};
+    return Error{Errc::invalid, fmt::format("'{}': an IPv6 address must be in brackets, as in [::1]:9192", text)};
   }
   const std::string_view port = rest.substr(colon + 1);
   const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), address.port);
   if (port.empty() || error != std::errc() || end != port.data() + port.size()) {
-    return Error{Errc::invalid, fmt::format("'{}': '{}' is no port", text, port)};
+    return Error{Errc::invalid, fmt::format("'{}': '{}' is not a valid port", text, port)};
   }
-  if (host.find_first_of(" /@?#") != std::string_view::npos) return Error{Errc::invalid, fmt::format("'{}': '{}' is no host", text, host)};
+  if (host.find_first_of(" /@?#") != std::string_view::npos)
+    return Error{Errc::invalid, fmt::format("'{}': '{}' is not a valid host", text, host)};
   address.host = host.empty() ? "0.0.0.0" : std::string(host);
   return address;
 }
@@ -292,7 +294,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     if (error == http::error::end_of_stream || error == asio::error::operation_aborted) return close();
     // Something that is no HTTP, but only where something came.
     if (error && error.category() == http::make_error_code(http::error::bad_method).category()) {
-      return send(problem(400, "this is no HTTP request"));
+      return send(problem(400, "malformed HTTP request"));
     }
     if (error) return close();
 
@@ -300,7 +302,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     keeps_alive_ = message.keep_alive();
     head_only_ = message.method() == http::verb::head;
     if (message.method() != http::verb::get && !head_only_ && message.method() != http::verb::post) {
-      HttpAnswer answer = problem(405, "only GET, HEAD and POST are answered");
+      HttpAnswer answer = problem(405, "only GET, HEAD and POST are supported");
       answer.headers.emplace_back("Allow", "GET, HEAD, POST");
       return send(std::move(answer));
     }
@@ -353,7 +355,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     } else if (answer.gzipped && !request.accepts_gzip) {
       std::optional<std::string> plain = gunzip(answer.body, kLargestAsset);
       if (!plain) {
-        answer = problem(500, "the file cannot be unpacked");
+        answer = problem(500, "the file cannot be decompressed");
         return;
       }
       answer.body = std::move(*plain);
@@ -392,7 +394,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     if (server_.stopping) return close();
     if (answer.stream) {
       if (server_.stream_count >= server_.options.max_streams) {
-        answer = problem(503, "there are too many event streams already");
+        answer = problem(503, "too many event streams are open");
       } else {
         ++server_.stream_count;
         events_ = std::move(answer.stream);
@@ -460,7 +462,7 @@ Result<void> HttpServer::Impl::bind() {
   } else {
     tcp::resolver resolver(io);
     const auto found = resolver.resolve(wanted, std::to_string(options.address.port), tcp::resolver::passive, error);
-    if (error || found.empty()) return Error{Errc::not_found, fmt::format("{}: there is no such host", wanted)};
+    if (error || found.empty()) return Error{Errc::not_found, fmt::format("cannot resolve the host of {}", wanted)};
     endpoint = found.begin()->endpoint();
   }
   const std::string at = fmt::format("{}:{}", wanted, options.address.port);
@@ -468,7 +470,7 @@ Result<void> HttpServer::Impl::bind() {
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) acceptor.bind(endpoint, error);
   if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
-  if (error == asio::error::address_in_use) return Error{Errc::locked, fmt::format("{} is taken", at)};
+  if (error == asio::error::address_in_use) return Error{Errc::locked, fmt::format("{} is already in use", at)};
   if (error) return Error{Errc::io, fmt::format("cannot listen on {}", at), error.value()};
   const tcp::endpoint bound = acceptor.local_endpoint(error);
   if (error) return Error{Errc::io, fmt::format("cannot listen on {}", at), error.value()};

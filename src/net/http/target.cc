@@ -21,7 +21,8 @@ Result<std::string> decode(std::string_view text, bool in_query) {
     } else if (text[i] == '%') {
       const int high = i + 2 < text.size() ? hex_digit(text[i + 1]) : -1;
       const int low = i + 2 < text.size() ? hex_digit(text[i + 2]) : -1;
-      if (high < 0 || low < 0) return Error{Errc::invalid, "address: a % is not followed by two hexadecimal digits"};
+      if (high < 0 || low < 0)
+        return Error{Errc::invalid, "address: the URL has a % that is not followed by two hexadecimal digits"};
       out += static_cast<char>(high * 16 + low);
       i += 2;
     } else {
@@ -34,7 +35,7 @@ Result<std::string> decode(std::string_view text, bool in_query) {
 }  // namespace
 
 Result<Target> parse_target(std::string_view target) {
-  if (target.size() > kLongestTarget) return Error{Errc::limit, "address: is longer than 8 KiB"};
+  if (target.size() > kLongestTarget) return Error{Errc::limit, "address: the URL is longer than 8 KiB"};
   Target parsed;
   const std::size_t question = target.find('?');
   std::string_view path = target.substr(0, question);

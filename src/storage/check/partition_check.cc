@@ -34,8 +34,11 @@ struct SegmentFiles {
 };
 
 CheckFinding left_over(const std::string& file) {
-  return {.weight = CheckFinding::Weight::note, .file = file, .finding = RecoveryFinding::odd_name,
-          .why = "left over from a deletion, a cleaning or a swap", .at_next_start = RecoveryAction::removed};
+  return {.weight = CheckFinding::Weight::note,
+          .file = file,
+          .finding = RecoveryFinding::odd_name,
+          .why = "left over from a deletion, a compaction or a segment swap",
+          .at_next_start = RecoveryAction::removed};
 }
 
 class PartitionChecker {
@@ -79,8 +82,11 @@ class PartitionChecker {
       if (entry.kind != io::DirectoryEntry::Kind::file) continue;
       const SegmentFileName name = parse_segment_file_name(entry.name);
       if (is_odd(name)) {
-        add({.weight = CheckFinding::Weight::note, .file = entry.name, .finding = RecoveryFinding::odd_name, .at_next_start = RecoveryAction::passed_over,
-             .kafka = "refuses to start, or takes it for a segment"});
+        add({.weight = CheckFinding::Weight::note,
+             .file = entry.name,
+             .finding = RecoveryFinding::odd_name,
+             .at_next_start = RecoveryAction::passed_over,
+             .kafka = "refuses to start, or mistakes it for a segment"});
         continue;
       }
       if (!name.offset) continue;
@@ -106,8 +112,11 @@ class PartitionChecker {
       for (const auto& [there, suffix] : {std::pair(files.offset_index, kOffsetIndexSuffix), std::pair(files.time_index, kTimeIndexSuffix),
                                           std::pair(files.txn_index, kTxnIndexSuffix)}) {
         if (!there) continue;
-        add({.weight = CheckFinding::Weight::damage, .file = segment_file_name(base, suffix), .finding = RecoveryFinding::missing,
-             .why = "there is no .log file of this base", .at_next_start = RecoveryAction::removed});
+        add({.weight = CheckFinding::Weight::damage,
+             .file = segment_file_name(base, suffix),
+             .finding = RecoveryFinding::missing,
+             .why = "no .log file has this base offset",
+             .at_next_start = RecoveryAction::removed});
       }
     }
     for (const Offset offset : snapshots_) {
@@ -172,7 +181,8 @@ class PartitionChecker {
       next_offset = next(batch->last_offset);
       if (position.value - reported <= 4 * MiB) continue;
       if (context_.bytes_done != nullptr) context_.bytes_done->fetch_add(position.value - reported, std::memory_order_relaxed);
-      if (context_.interrupted != nullptr && *context_.interrupted) return Error{Errc::closed, "interrupted: not looked at to the end"};
+      if (context_.interrupted != nullptr && *context_.interrupted)
+        return Error{Errc::closed, "the check was interrupted before it finished"};
       reported = position.value;
     }
     if (context_.bytes_done != nullptr) context_.bytes_done->fetch_add(end.value - reported, std::memory_order_relaxed);
@@ -213,7 +223,7 @@ class PartitionChecker {
       return std::optional<BatchInfo>();
     }
     if (position + told->total_size() > end) {
-      why = fmt::format("a batch of {} bytes, of which {} are there", told->total_size(), end - position);
+      why = fmt::format("a batch declares {} bytes, but only {} are present", told->total_size(), end - position);
       return std::optional<BatchInfo>();
     }
     const std::optional<BytesView> bytes = TRY(reader.bytes_at(position, static_cast<std::size_t>(told->total_size().value)));
@@ -231,7 +241,8 @@ class PartitionChecker {
     recovery_splits_at_it_ = TRY(needs_split(log, end, indexed_base_, next_offset, position, *entry));
     if (!(recovery_takes_it_ || recovery_splits_at_it_) || entry->base_offset < next_offset ||
         entry->base_offset > entry->last_offset) {
-      why = fmt::format("offsets {} to {} do not follow {}", entry->base_offset, entry->last_offset, next_offset);
+      why = fmt::format("offsets {} to {} are out of order: the next offset should be at least {}", entry->base_offset,
+                        entry->last_offset, next_offset);
       return std::optional<BatchInfo>();
     }
     if (is_active(base) && position + entry->size == end && was_moved_past_the_end(*entry, next_offset)) {
@@ -240,7 +251,8 @@ class PartitionChecker {
       return std::optional<BatchInfo>();
     }
     if (entry->last_offset >= next_base_) {
-      why = fmt::format("offsets {} to {} reach into the next segment, which begins at {}", entry->base_offset, entry->last_offset, next_base_);
+      why = fmt::format("offsets {} to {} overlap the next segment, which begins at {}", entry->base_offset,
+                        entry->last_offset, next_base_);
       return std::optional<BatchInfo>();
     }
     if (recovery_splits_at_it_) offset_overflow(base, position, *entry);
@@ -300,9 +312,14 @@ class PartitionChecker {
       if (!end.ok()) why = record::structure_error(end).what;
     }
     if (why.empty()) return;
-    add({.file = segment_file_name(base, kLogSuffix), .finding = RecoveryFinding::hole, .position = position,
-         .bytes = ByteCount{static_cast<std::int64_t>(bytes.size())}, .first_offset = header.base_offset, .end_offset = header.next_offset(),
-         .why = "the checksum is right and the records are not: " + why, .at_next_start = RecoveryAction::passed_over});
+    add({.file = segment_file_name(base, kLogSuffix),
+         .finding = RecoveryFinding::hole,
+         .position = position,
+         .bytes = ByteCount{static_cast<std::int64_t>(bytes.size())},
+         .first_offset = header.base_offset,
+         .end_offset = header.next_offset(),
+         .why = "the checksum is valid, but the records are malformed: " + why,
+         .at_next_start = RecoveryAction::passed_over});
   }
 
   // Notes bad bytes from `position` on and answers where the next batch can be read, or the end.
@@ -335,7 +352,7 @@ class PartitionChecker {
                          .why = why};
     if (recovery_takes_it_) {
       finding.at_next_start = RecoveryAction::passed_over;
-      finding.kafka = "serves it, where a search does not miss it";
+      finding.kafka = "serves it, but a lookup may miss it";
     } else if (recovery_splits_at_it_ && !cut_ && action_at_overflow(base) == RecoveryAction::split) {
       finding.at_next_start = RecoveryAction::split;
     } else if (is_recovered(base)) {
@@ -344,16 +361,16 @@ class PartitionChecker {
       cut_ = true;
       finding.at_next_start = something_follows ? RecoveryAction::kept : TRY(action_of_cut(log, base, position, end));
       if (something_follows && is_metadata_log()) finding.at_next_start = RecoveryAction::refused;
-      if (something_follows) finding.kafka = "cuts the log here and deletes what lies behind";
+      if (something_follows) finding.kafka = "truncates the log here and deletes all later data";
     } else if (!has_offset_index_) {
       // Both brokers recover a segment without one.
       finding.at_next_start = TRY(action_of_cut(log, base, position, end));
-      finding.kafka = "cuts the segment here and deletes what lies behind";
+      finding.kafka = "truncates the segment here and deletes the rest of it";
     } else if (is_last) {
       TRY(judge_active(log, base, position, end, finding));
     } else {
       finding.at_next_start = RecoveryAction::passed_over;
-      finding.kafka = "serves it: clients find the damage";
+      finding.kafka = "serves it, so clients receive corrupt data";
     }
     if (lies_below_base_) finding.kafka = "serves it, and refuses to start while an index of this segment is missing";
     add(std::move(finding));
@@ -372,9 +389,10 @@ class PartitionChecker {
       if (!batch || !*batch) break;
       log_end = next((*batch)->last_offset);
     }
-    finding.kafka = has_fault              ? "refuses to start"
-                    : scan.position() < end ? "appends behind the torn batch, or cuts it after an unclean stop"
-                                            : "serves it: clients find the damage";
+    finding.kafka = has_fault ? "refuses to start"
+                    : scan.position() < end
+                        ? "appends after the incomplete batch, or truncates it after an unclean shutdown"
+                        : "serves it, so clients receive corrupt data";
     finding.at_next_start = RecoveryAction::passed_over;
     // Nothing could be appended behind it: the start recovers the segment.
     if (scan.position() > FilePosition{0} && log_end >= base) return {};
@@ -399,8 +417,13 @@ class PartitionChecker {
     if (fault) {
       // What a truncation takes back stays in the room that an open index has in reserve, until the file is closed.
       const bool is_left_open = is_active(base) && is_recovered(base);
-      add({.weight = is_left_open ? CheckFinding::Weight::note : CheckFinding::Weight::damage, .file = segment_file_name(base, suffix),
-           .finding = RecoveryFinding::wrong_entries, .position = fault->position, .why = fault->why, .at_next_start = RecoveryAction::rebuilt, .kafka = is_recovered(base) ? "" : "believes it"});
+      add({.weight = is_left_open ? CheckFinding::Weight::note : CheckFinding::Weight::damage,
+           .file = segment_file_name(base, suffix),
+           .finding = RecoveryFinding::wrong_entries,
+           .position = fault->position,
+           .why = fault->why,
+           .at_next_start = RecoveryAction::rebuilt,
+           .kafka = is_recovered(base) ? "" : "trusts the file"});
     }
   }
 
@@ -442,7 +465,7 @@ class PartitionChecker {
       const Offset first_served = std::max(served.front().start_offset, context_.log_start);
       if (context_.last_stop == StopKind::unclean && first_served >= first_unflushed_) return {};
       finding.finding = RecoveryFinding::missing;
-      finding.why = "no entry";
+      finding.why = "the file has no entries";
       add(std::move(finding));
       return {};
     }
@@ -453,8 +476,9 @@ class PartitionChecker {
       if (seen.epoch < told->front().epoch) continue;
       if (context_.last_stop == StopKind::unclean && seen.epoch > told->back().epoch) continue;  // found again by recovery
       finding.finding = RecoveryFinding::wrong_entries;
-      finding.why = fmt::format("epoch {} begins at offset {}, and the file does not say so", seen.epoch.value, seen.start_offset);
-      finding.kafka = "believes it";
+      finding.why = fmt::format("epoch {} begins at offset {}, but the file has no such entry", seen.epoch.value,
+                                seen.start_offset);
+      finding.kafka = "trusts the file";
       add(std::move(finding));
       return {};
     }
@@ -539,25 +563,29 @@ Result<std::optional<CheckFinding>> check_file_of_log_dir(io::FileSystem& fs, co
   return std::optional(std::move(finding));
 }
 
+static bool stays_missing(const CheckFinding& finding) {
+  return finding.finding == RecoveryFinding::missing && finding.at_next_start == RecoveryAction::passed_over;
+}
+
 const char* next_start_action(const CheckFinding& finding) {
-  const bool stays_missing =
-      finding.finding == RecoveryFinding::missing && finding.at_next_start == RecoveryAction::passed_over;
-  return stays_missing ? "not restored" : to_string(finding.at_next_start);
+  return stays_missing(finding) ? "not restored" : to_string(finding.at_next_start);
 }
 
 std::string describe(const CheckFinding& finding, Describe how_much) {
-  std::string text = fmt::format("{}: {}", finding.file, to_string(finding.finding));
-  if (finding.position) text += fmt::format(" at {}", *finding.position);
+  std::string text = fmt::format("{}: {}", finding.file, label_of(finding.finding));
+  if (finding.position) text += fmt::format(" at position {}", *finding.position);
   if (finding.bytes > ByteCount{0}) text += fmt::format(", {} bytes", finding.bytes);
   if (finding.first_offset) {
-    text += finding.end_offset ? fmt::format(", offsets {} to {}", *finding.first_offset, Offset{finding.end_offset->value - 1})
-                               : fmt::format(", from offset {} on", *finding.first_offset);
+    text += finding.end_offset
+                ? fmt::format(", offsets {} to {}", *finding.first_offset, Offset{finding.end_offset->value - 1})
+                : fmt::format(", starting at offset {}", *finding.first_offset);
   }
   if (!finding.why.empty()) text += fmt::format(" ({})", finding.why);
   if (how_much == Describe::finding) return text;
   // Index files of closed segments are hints, and compared with the batches only where they are used.
   const bool is_lazy = finding.at_next_start == RecoveryAction::rebuilt && (finding.finding == RecoveryFinding::wrong_entries || finding.file.ends_with(kTxnIndexSuffix));
-  text += fmt::format("; {}: {}", is_lazy ? "at the next start, or the first look-up that meets it" : "at the next start", next_start_action(finding));
+  text += fmt::format("; {}: {}", is_lazy ? "at the next start or the first lookup that uses it" : "at the next start",
+                      stays_missing(finding) ? next_start_action(finding) : label_of(finding.at_next_start));
   if (!finding.kafka.empty()) text += fmt::format("; Kafka {}", finding.kafka);
   return text;
 }

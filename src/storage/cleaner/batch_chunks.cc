@@ -18,8 +18,9 @@ Result<BytesView> BatchChunks::next() {
   while (true) {
     const std::optional<BytesView> read = TRY(reader_.at_hand(position_, wanted));
     if (!read) {
-      return Error{Errc::corrupt, fmt::format("{}: an incomplete batch at position {}, {} bytes before the end of the file",
-                                              file_.path(), position_, end_ - position_)};
+      return Error{Errc::corrupt,
+                   fmt::format("{}: the batch at position {} is incomplete, with only {} bytes left in the file",
+                               file_.path(), position_, end_ - position_)};
     }
     std::size_t whole = 0;
     while (read->size() - whole >= record::kMagicPrefix) {

@@ -132,19 +132,21 @@ std::string explain(const CleaningVerdict& verdict) {
                                         verdict.clean_bytes + verdict.cleanable_bytes);
   switch (verdict.decision) {
     case CleaningDecision::due_by_ratio:
-      return fmt::format("{} is above min.cleanable.dirty.ratio {:.3g}: offsets {} to {} are cleaned", ratio,
-                         verdict.wanted_ratio, verdict.first_dirty, verdict.first_uncleanable);
+      return fmt::format("{} is above min.cleanable.dirty.ratio {:.3g}, so offsets {} to {} are due for compaction",
+                         ratio, verdict.wanted_ratio, verdict.first_dirty, verdict.first_uncleanable);
     case CleaningDecision::due_by_lag:
-      return fmt::format("a record waits {} ms beyond max.compaction.lag.ms: offsets {} to {} are cleaned, {}",
+      return fmt::format("a record is {} ms past max.compaction.lag.ms, so offsets {} to {} are due for compaction; {}",
                          verdict.overdue, verdict.first_dirty, verdict.first_uncleanable, ratio);
-    case CleaningDecision::not_compacted: return "cleanup.policy has no compact";
-    case CleaningDecision::empty: return fmt::format("nothing lies below offset {}", verdict.first_uncleanable);
+    case CleaningDecision::not_compacted:
+      return "cleanup.policy does not include compact";
+    case CleaningDecision::empty:
+      return fmt::format("there is nothing to compact before offset {}", verdict.first_uncleanable);
     case CleaningDecision::nothing_dirty:
-      return fmt::format("everything below offset {} is clean", verdict.first_uncleanable);
+      return fmt::format("everything before offset {} is already compacted", verdict.first_uncleanable);
     case CleaningDecision::not_dirty_enough:
       return fmt::format("{} is not above min.cleanable.dirty.ratio {:.3g}", ratio, verdict.wanted_ratio);
     case CleaningDecision::waits_after_fault:
-      return fmt::format("the last run failed; the next one is at {}", verdict.retry_at);
+      return fmt::format("the last compaction failed; the next attempt is at {}", verdict.retry_at);
   }
   return "";
 }

@@ -33,7 +33,8 @@ TEST(Cleanable, EverythingBelowTheActiveSegmentIsDirtyAtFirst) {
   EXPECT_EQ(verdict.cleanable_bytes, ByteCount{200});
   EXPECT_EQ(verdict.dirty_ratio, 1.0);
   EXPECT_EQ(explain(verdict),
-            "dirty ratio 1 (200 of 200 bytes) is above min.cleanable.dirty.ratio 0.5: offsets 0 to 20 are cleaned");
+            "dirty ratio 1 (200 of 200 bytes) is above min.cleanable.dirty.ratio 0.5, so offsets 0 to 20 are due for "
+            "compaction");
 }
 
 TEST(Cleanable, TheRatioMustBeExceeded) {

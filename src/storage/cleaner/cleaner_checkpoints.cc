@@ -21,7 +21,7 @@ OffsetsByPartition& CleanerCheckpoints::offsets_of(std::size_t directory) {
     if (read) {
       file.offsets = std::move(*read);
     } else {
-      logger_.warn("{}; the logs in this directory are taken to be dirty from their start", read.error().message());
+      logger_.warn("{}; the logs in this directory will be compacted from the beginning", read.error().message());
     }
   }
   return file.offsets;
@@ -32,7 +32,10 @@ Result<void> CleanerCheckpoints::write(std::size_t directory) {
   const File& file = files_[directory];
   if (TRY(found_room(write_offset_checkpoint(fs_, file.path, file.offsets)))) return {};
   // An old line could call clean what a new log of the same name holds. No line costs a pass, and takes no room.
-  logger_.warn("there is no room for {}: after a restart its logs count as dirty from their start", file.path);
+  logger_.warn(
+      "not enough disk space to write {}; after a restart, the logs in this directory will be compacted from the "
+      "beginning",
+      file.path);
   const std::shared_ptr<io::File> emptied = TRY(fs_.open(file.path, io::OpenMode::truncate));
   return emptied->sync();
 }

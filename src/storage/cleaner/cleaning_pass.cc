@@ -39,7 +39,10 @@ class CleaningPass {
     result.end = next(map_.latest());
     result.covers_everything = result.end == verdict_.first_uncleanable;
     if (result.end <= verdict_.first_dirty) {
-      return Error{Errc::limit, fmt::format("{}: the offset map has no room for a single key", log_.directory())};
+      return Error{
+          Errc::limit,
+          fmt::format("{}: the offset map is too small for a single key; increase log.cleaner.dedupe.buffer.size",
+                      log_.directory())};
     }
     // A value must not go before what supersedes it is on the disk. As a rule the flush of its roll has seen to that.
     for (const auto& segment : *view_.segments) {

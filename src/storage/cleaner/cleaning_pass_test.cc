@@ -387,7 +387,7 @@ TEST(CleaningPass, RefusesADamagedOffset) {
   world.fs->open(path, io::OpenMode::read_write).value()->write_at({5}, as_bytes("\x01")).value();
   const auto result = try_clean(*log, world.environment());
   ASSERT_TRUE(result && !result->has_value());
-  EXPECT_TRUE(result->error().what.contains("offset 65536 does not lie between")) << result->error().what;
+  EXPECT_TRUE(result->error().what.contains("offset 65536 is out of order")) << result->error().what;
 }
 
 TEST(CleaningPass, ASupersededSegmentGoesButForTheLastBatchOfAProducer) {

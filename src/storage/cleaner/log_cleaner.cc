@@ -136,7 +136,8 @@ bool LogCleaner::clean_once() {
 Result<std::optional<CleanerStatus::Run>> LogCleaner::clean_now(const TopicPartition& partition) {
   const std::vector<ManagedLog> logs = owner_.logs();
   const auto managed = std::ranges::find(logs, partition, [](const ManagedLog& one) { return one.log->partition(); });
-  if (managed == logs.end()) return Error{Errc::not_found, fmt::format("no log of {}", partition.to_string())};
+  if (managed == logs.end())
+    return Error{Errc::not_found, fmt::format("this broker has no log for {}", partition.to_string())};
   if (!managed->log->config().cleanup_compact) {
     return Error{Errc::invalid, fmt::format("{} is not compacted: its cleanup.policy is delete", partition.to_string())};
   }
@@ -146,7 +147,8 @@ Result<std::optional<CleanerStatus::Run>> LogCleaner::clean_now(const TopicParti
     options = options_;
   }
   const std::shared_ptr<Claim> claimed = claim(partition);
-  if (!claimed) return Error{Errc::locked, fmt::format("{} is being cleaned, moved or truncated", partition.to_string())};
+  if (!claimed)
+    return Error{Errc::locked, fmt::format("{} is being compacted, moved or truncated", partition.to_string())};
   const auto facts = managed->log->cleanable_facts(checkpoints_.find(managed->directory, partition));
   if (!facts) {
     release(partition);
@@ -162,7 +164,7 @@ Result<std::optional<CleanerStatus::Run>> LogCleaner::clean_now(const TopicParti
   const std::optional<CleanerStatus> now = status(partition);
   if (cleaned && now && now->last_run) return now->last_run;
   if (now && now->last_error) return *now->last_error;
-  return Error{Errc::closed, fmt::format("the run over {} was stopped", partition.to_string())};
+  return Error{Errc::closed, fmt::format("the compaction of {} was stopped", partition.to_string())};
 }
 
 bool LogCleaner::is_enabled() const {
@@ -244,8 +246,9 @@ std::optional<CleaningVerdict> LogCleaner::look_at(const ManagedLog& managed) {
   if (verdict.corrects_checkpoint()) {
     // With "delete" in the policy retention moves the log start past the checkpoint all the time.
     if (!config.cleanup_delete || verdict.dirty_start == DirtyStart::above_log_end) {
-      env_.logger->warn("{}: the cleaner's checkpoint {} is not in the log, which holds offsets {} to {}; it is cleaned from {}",
-                        partition.to_string(), *checkpoint, facts->log_start, facts->log_end, verdict.first_dirty);
+      env_.logger->warn(
+          "{}: the cleaner checkpoint {} is outside the log (offsets {} to {}); compacting from offset {}",
+          partition.to_string(), *checkpoint, facts->log_start, facts->log_end, verdict.first_dirty);
     }
     if (!claim(partition)) return std::nullopt;
     // A log that is closed by now has no segments, and the line may be its successor's.
@@ -319,7 +322,7 @@ Result<void> LogCleaner::between(const Claim& claim, ByteCount bytes) {
     const DurationNs pause = throttle_.note(bytes);
     if (pause > DurationNs{0}) wait(pause, claim);
   }
-  if (stopped()) return Error{Errc::closed, "the run of the cleaner was stopped"};
+  if (stopped()) return Error{Errc::closed, "the compaction was stopped"};
   return {};
 }
 
@@ -334,12 +337,12 @@ void LogCleaner::finish_run(const Candidate& candidate, const CleanerStatus::Run
   const PassStatistics& pass = run.statistics;
   const TopicPartition& partition = candidate.managed.log->partition();
   const ByteCount saved = pass.bytes_read - pass.bytes_written;
-  env_.logger->info("{}: cleaned from offset {} to {} in {} ms: {} of {} records stay, {} of {} bytes, {} of {} segments ({})",
-                    partition.to_string(), run.from, run.to, run.took, pass.records_kept, pass.records_read,
-                    pass.bytes_written, pass.bytes_read, pass.segments_after, pass.segments_before,
-                    explain(candidate.verdict));
+  env_.logger->info(
+      "{}: compacted offsets {} to {} in {} ms: kept {} of {} records, {} of {} bytes, {} of {} segments ({})",
+      partition.to_string(), run.from, run.to, run.took, pass.records_kept, pass.records_read, pass.bytes_written,
+      pass.bytes_read, pass.segments_after, pass.segments_before, explain(candidate.verdict));
   if (pass.records_without_key > 0) {
-    env_.logger->warn("{}: {} records without a key were dropped: its cleanup.policy is compact", partition.to_string(),
+    env_.logger->warn("{}: dropped {} records without a key because cleanup.policy is compact", partition.to_string(),
                       pass.records_without_key);
   }
   MutexLock lock(mu_);
@@ -376,8 +379,8 @@ void LogCleaner::finish_fault(const Candidate& candidate, const Error& error, bo
     status.verdict.decision = CleaningDecision::waits_after_fault;
     status.verdict.retry_at = retry_at;
   }
-  env_.logger->error("{} cannot be cleaned: {}; it is left as it is and tried again in {} s", partition.to_string(),
-                     error.message(), (retry_at - env_.clock->now()).value / 1000);
+  env_.logger->error("cannot compact {}: {}; retrying in {} s", partition.to_string(), error.message(),
+                     (retry_at - env_.clock->now()).value / 1000);
 }
 
 void LogCleaner::write_checkpoint(const ManagedLog& managed, Offset offset) {

@@ -65,7 +65,7 @@ TEST(LogCleaner, CleansTheDirtiestFirstAndWritesItsCheckpoint) {
   EXPECT_EQ(status.verdict.decision, CleaningDecision::nothing_dirty);
   EXPECT_GT(status.saved_bytes, ByteCount{0});
   EXPECT_EQ(status.state, CleanerStatus::State::idle);
-  EXPECT_TRUE(c.world.logger.contains("a-0: cleaned from offset 0 to"));
+  EXPECT_TRUE(c.world.logger.contains("a-0: compacted offsets 0 to"));
 }
 
 TEST(LogCleaner, LogsWithoutCompactAreNotItsBusiness) {
@@ -95,7 +95,7 @@ TEST(LogCleaner, ADamagedCheckpointCostsAPass) {
   c.log(kA);
   c.restart_with_checkpoint("0\nno number\n");
   EXPECT_TRUE(c.cleaner().clean_once());
-  EXPECT_TRUE(c.world.logger.contains("dirty from their start"));
+  EXPECT_TRUE(c.world.logger.contains("compacted from the beginning"));
 }
 
 TEST(LogCleaner, ACheckpointAboveTheLogIsCorrected) {
@@ -105,7 +105,7 @@ TEST(LogCleaner, ACheckpointAboveTheLogIsCorrected) {
   auto a = c.manager->find(kA);
   EXPECT_TRUE(c.cleaner().clean_once());
   EXPECT_EQ(c.checkpoint(), fmt::format("0\n1\na 0 {}\n", a->segments().back().base_offset));
-  EXPECT_TRUE(c.world.logger.contains("checkpoint 9999 is not in the log"));
+  EXPECT_TRUE(c.world.logger.contains("checkpoint 9999 is outside the log"));
 }
 
 TEST(LogCleaner, ADeletedLogLeavesTheCheckpoint) {
@@ -147,7 +147,7 @@ TEST(LogCleaner, AFaultStopsOneLogAndIsTriedAgain) {
   ASSERT_TRUE(status.last_error.has_value());
   EXPECT_EQ(status.last_error->code, Errc::corrupt);
   EXPECT_EQ(status.verdict.decision, CleaningDecision::waits_after_fault);
-  EXPECT_TRUE(c.world.logger.contains("a-0 cannot be cleaned: "));
+  EXPECT_TRUE(c.world.logger.contains("cannot compact a-0: "));
   EXPECT_TRUE(c.cleaner().clean_once());
   EXPECT_TRUE(c.cleaner().status(kB)->last_run.has_value()) << "b is cleaned all the same";
   EXPECT_FALSE(a->read({{0}, ByteCount{10}, true, ReadLimit::log_end})->range.size == ByteCount{0}) << "a is served";

@@ -74,8 +74,9 @@ Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_entry(BytesView entry, Off
   const record::EntryInfo info = TRY(record::check_entry(entry));
   // The offset lies outside of the checksum, and decides which value of a key is the last.
   if (info.last_offset <= map_.latest() || info.last_offset >= next_base) {
-    return Error{Errc::corrupt, fmt::format("offset {} does not lie between {} and the next segment at {}", info.last_offset,
-                                            map_.latest(), next_base)};
+    return Error{Errc::corrupt,
+                 fmt::format("offset {} is out of order: it must be after {} and before the next segment at {}",
+                             info.last_offset, map_.latest(), next_base)};
   }
   is_plain_ = is_plain_ && info.header && !info.header->is_control() && !info.header->is_transactional();
   if (info.header) {

@@ -23,8 +23,9 @@ Result<void> SegmentRewriter::take(const FilteredBatch& batch) {
   if (batch.aborted_entry) aborted_.push_back(*batch.aborted_entry);
   if (batch.fate == BatchFate::removed) return {};
   if (batch.info.last_offset <= last_offset_) {
-    return Error{Errc::corrupt, fmt::format("the batch that ends at offset {} follows one that ends at {}",
-                                            batch.info.last_offset, last_offset_)};
+    return Error{Errc::corrupt,
+                 fmt::format("batches are out of order: one that ends at offset {} follows one that ends at {}",
+                             batch.info.last_offset, last_offset_)};
   }
   last_offset_ = batch.info.last_offset;
   const Segment& current = *segments_.back();
@@ -97,7 +98,7 @@ Result<void> SegmentRewriter::finish(TimestampMs modified) {
 void SegmentRewriter::discard() {
   for (const auto& segment : segments_) {
     Result<void> removed = segment->remove_files();
-    if (!removed) env_.logger->warn("{} stays behind: {}", segment->path_of(kLogSuffix), removed.error().message());
+    if (!removed) env_.logger->warn("cannot delete {}: {}", segment->path_of(kLogSuffix), removed.error().message());
   }
   segments_.clear();
 }

@@ -25,7 +25,7 @@ Result<std::unique_ptr<IndexFile>> IndexFile::open(io::FileSystem& fs, io::Path 
                                                    ByteCount capacity, IndexGrowth growth) {
   auto size = static_cast<std::int64_t>(entry_size);
   if (capacity.value < size) {
-    return Error{Errc::invalid, fmt::format("{}: no room for an entry in {} bytes", path, capacity)};
+    return Error{Errc::invalid, fmt::format("{}: {} bytes are too few for an index entry", path, capacity)};
   }
   std::unique_ptr<IndexFile> index(new IndexFile(fs, std::move(path), entry_size, capacity));
   Descriptor until_the_end{*index};

@@ -18,7 +18,7 @@ constexpr auto kFollowedTimeEntry = static_cast<std::size_t>(TimeIndex::kEntrySi
 OffsetIndexFollower::OffsetIndexFollower(ByteVector bytes, Offset base)
     : bytes_(std::move(bytes)), base_(base), count_(bytes_.size() / kFollowedOffsetEntry) {
   while (count_ > 0 && entry(count_ - 1) == IndexEntry{base_, FilePosition{0}}) --count_;
-  if (bytes_.size() % kFollowedOffsetEntry != 0) reject(bytes_.size(), "its length is no multiple of 8");
+  if (bytes_.size() % kFollowedOffsetEntry != 0) reject(bytes_.size(), "its size is not a multiple of 8");
 }
 
 void OffsetIndexFollower::see(const BatchInfo& batch) {
@@ -27,12 +27,15 @@ void OffsetIndexFollower::see(const BatchInfo& batch) {
     const std::size_t position = next_ * kFollowedOffsetEntry;
     if (at.position > batch.position) return;
     if (at.position < batch.position) {
-      reject(position, fmt::format("no batch begins at {}, where offset {} should be", at.position, at.offset));
+      reject(position,
+             fmt::format("no batch begins at position {}, where the index places offset {}", at.position, at.offset));
     } else if (!fits(at, batch, base_)) {
-      reject(position, fmt::format("offset {} is told for {}, where the batch of {} to {} lies", at.offset, at.position,
-                                   batch.base_offset, batch.last_offset));
+      reject(position,
+             fmt::format("the index places offset {} at position {}, but the batch there has offsets {} to {}",
+                         at.offset, at.position, batch.base_offset, batch.last_offset));
     } else if (next_ > 0 && at.offset <= entry(next_ - 1).offset) {
-      reject(position, fmt::format("offset {} does not follow {}", at.offset, entry(next_ - 1).offset));
+      reject(position, fmt::format("offset {} is not greater than the previous entry's offset {}", at.offset,
+                                   entry(next_ - 1).offset));
     }
   }
 }
@@ -46,7 +49,7 @@ void OffsetIndexFollower::finish() {
   const IndexEntry left = entry(next_);
   after_last_batch_ = left.offset;
   reject(next_ * kFollowedOffsetEntry,
-         fmt::format("offset {} is told for {}, behind the last batch", left.offset, left.position));
+         fmt::format("the index places offset {} at position {}, after the last batch", left.offset, left.position));
 }
 
 IndexEntry OffsetIndexFollower::entry(std::size_t slot) const {
@@ -64,7 +67,7 @@ TimeIndexFollower::TimeIndexFollower(ByteVector bytes, Offset base)
   // Zeros are a real entry, timestamp 0 at the base offset, in a file that has no other slot.
   const bool has_capacity = count_ > 1;
   while (has_capacity && count_ > 0 && entry(count_ - 1) == TimeEntry{TimestampMs{0}, base_}) --count_;
-  if (bytes_.size() % kFollowedTimeEntry != 0) reject(bytes_.size(), "its length is no multiple of 12");
+  if (bytes_.size() % kFollowedTimeEntry != 0) reject(bytes_.size(), "its size is not a multiple of 12");
 }
 
 void TimeIndexFollower::see(const BatchInfo& batch) {
@@ -75,10 +78,11 @@ void TimeIndexFollower::see(const BatchInfo& batch) {
     const std::size_t position = next_ * kFollowedTimeEntry;
     if (at.offset > batch.last_offset) return;
     if (compares && !fits(at, batch)) {
-      reject(position, fmt::format("time {} is told for offset {}, whose batch has {}", at.timestamp, at.offset,
-                                   batch.max_timestamp));
+      reject(position, fmt::format("the index has timestamp {} for offset {}, but that batch's largest timestamp is {}",
+                                   at.timestamp, at.offset, batch.max_timestamp));
     } else if (next_ > 0 && at.timestamp <= entry(next_ - 1).timestamp) {
-      reject(position, fmt::format("time {} does not follow {}", at.timestamp, entry(next_ - 1).timestamp));
+      reject(position, fmt::format("timestamp {} is out of order after the previous entry's timestamp {}", at.timestamp,
+                                   entry(next_ - 1).timestamp));
     }
   }
 }
@@ -86,11 +90,11 @@ void TimeIndexFollower::see(const BatchInfo& batch) {
 void TimeIndexFollower::finish(State state) {
   if (next_ < count_ && !fault_) {
     after_last_batch_ = entry(next_).offset;
-    reject(next_ * kFollowedTimeEntry, fmt::format("offset {} lies behind the last batch", entry(next_).offset));
+    reject(next_ * kFollowedTimeEntry, fmt::format("offset {} is after the last batch", entry(next_).offset));
   }
   if (state == State::closed && newest_ > (count_ > 0 ? entry(count_ - 1).timestamp : kNoTimestamp)) {
     reject(count_ * kFollowedTimeEntry,
-           fmt::format("the newest time is {}, and the last entry does not tell it", newest_));
+           fmt::format("the last entry does not have the segment's largest timestamp, {}", newest_));
   }
 }
 

@@ -15,25 +15,30 @@ std::string describe_probe(const LookupStep& step) {
   const char* what = step.kind == LookupStepKind::time_probe ? "later than" : "above";
   std::string text = fmt::format("entry {} of {}", *step.entry, step.file);
   if (step.timestamp) {
-    text += fmt::format(": up to offset {} nothing is later than {}", *step.offset, describe_time(*step.timestamp));
+    text += fmt::format(": no record up to offset {} is later than {}", *step.offset, describe_time(*step.timestamp));
   } else {
-    text += fmt::format(": offset {} lies in the batch at position {}", *step.offset, *step.from);
+    text += fmt::format(": offset {} is in the batch at position {}", *step.offset, *step.from);
   }
-  return text + (step.hit ? fmt::format("; that is not {} what is looked for, so the search goes on behind it", what)
-                          : fmt::format("; that is {} what is looked for, so the search goes on before it", what));
+  return text + (step.hit ? fmt::format("; that is not {} the target, so the search continues with later entries", what)
+                          : fmt::format("; that is {} the target, so the search continues with earlier entries", what));
 }
 
 std::string describe_start(const LookupStep& step) {
   switch (step.why) {
-    case ScanStart::indexed: return fmt::format("the index lets the scan of {} start at position {}", step.file, *step.from);
+    case ScanStart::indexed:
+      return fmt::format("the scan of {} starts at position {}, which the index gives", step.file, *step.from);
     case ScanStart::no_entry:
-      return fmt::format("the scan of {} starts at its first batch: the index has no entry at or below it", step.file);
-    case ScanStart::one_window:
-      return fmt::format("the scan of {} starts at its first batch: one read holds all of it, and the index would save nothing",
+      return fmt::format("the scan of {} starts at its first batch: the index has no entry at or below the target",
                          step.file);
+    case ScanStart::one_window:
+      return fmt::format(
+          "the scan of {} starts at its first batch: the segment fits in one read, so the index is not needed",
+          step.file);
     case ScanStart::no_index: return fmt::format("the scan of {} starts at its first batch: there is no index", step.file);
     case ScanStart::entry_is_wrong:
-      return fmt::format("the scan of {} starts at its first batch: the index points at a place where no batch fits it", step.file);
+      return fmt::format(
+          "the scan of {} starts at its first batch: the index entry does not match the batch at its position",
+          step.file);
   }
   return {};
 }
@@ -42,7 +47,7 @@ std::string describe_scan(const LookupStep& step) {
   std::string text = fmt::format("{} batch header{} of {} {} read, positions {} to {}", step.batches, step.batches == 1 ? "" : "s",
                                  step.file, step.batches == 1 ? "is" : "are", *step.from, *step.to);
   if (step.hit && step.offset) text += fmt::format(": the last one starts with offset {}", *step.offset);
-  if (!step.hit) text += ": none of them is it";
+  if (!step.hit) text += ": none of them matches";
   return text;
 }
 
@@ -66,30 +71,36 @@ std::string describe(const LookupStep& step) {
   switch (step.kind) {
     case LookupStepKind::bounds:
       if (step.timestamp) {
-        return fmt::format("times are searched from the log start {} to the log end {}", step.log_start, step.log_end);
+        return fmt::format("the search by timestamp covers offsets from the log start {} to the log end {}",
+                           step.log_start, step.log_end);
       }
       return fmt::format("offset {} is {}between log start {} and log end {}", *step.offset, step.hit ? "" : "not ", step.log_start,
                          step.log_end);
     case LookupStepKind::segment:
       if (step.timestamp) {
-        if (!step.hit) return fmt::format("none of {} segments holds a record so late", step.batches);
-        return fmt::format("segment {} is the first whose largest timestamp, {}, is late enough{}", *step.segment,
-                           describe_time(*step.timestamp),
-                           step.batches > 0 ? fmt::format("; {} older ones are passed over", step.batches) : std::string());
+        if (!step.hit)
+          return fmt::format("none of the {} segments has a record at or after the target time", step.batches);
+        return fmt::format(
+            "segment {} is the first whose largest timestamp, {}, is at or after the target{}", *step.segment,
+            describe_time(*step.timestamp),
+            step.batches > 0 ? fmt::format("; {} older segments are skipped", step.batches) : std::string());
       }
-      return fmt::format("segment {} has the largest base offset that is not above it", *step.segment);
+      return fmt::format("segment {} has the largest base offset at or below the target", *step.segment);
     case LookupStepKind::time_probe:
     case LookupStepKind::offset_probe: return describe_probe(step);
     case LookupStepKind::start: return describe_start(step);
     case LookupStepKind::scan: return describe_scan(step);
     case LookupStepKind::records:
-      return fmt::format("{} record{} of the batch at position {} {} looked at: {}", step.records, step.records == 1 ? "" : "s",
-                         *step.from, step.records == 1 ? "is" : "are",
-                         step.hit ? "the last one is late enough" : "none is late enough");
+      return fmt::format(
+          "{} record{} of the batch at position {} {} examined: {}", step.records, step.records == 1 ? "" : "s",
+          *step.from, step.records == 1 ? "is" : "are",
+          step.hit ? "the last one is at or after the target time" : "none is at or after the target time");
     case LookupStepKind::answer:
       if (!step.hit) return "there is no such record";
-      if (step.timestamp) return fmt::format("offset {} with time {}", *step.offset, describe_time(*step.timestamp));
-      return fmt::format("the batch of {} bytes at position {}, offsets from {} on", (*step.to - *step.from), *step.from, *step.offset);
+      if (step.timestamp)
+        return fmt::format("offset {} with timestamp {}", *step.offset, describe_time(*step.timestamp));
+      return fmt::format("the batch of {} bytes at position {}, which starts at offset {}", (*step.to - *step.from),
+                         *step.from, *step.offset);
   }
   return {};
 }

@@ -109,7 +109,7 @@ TEST(LookupTrace, AnEntryThatDoesNotFitIsTold) {
   ASSERT_NE(start, nullptr);
   EXPECT_EQ(start->why, ScanStart::entry_is_wrong);
   EXPECT_EQ(start->from, FilePosition{0});
-  EXPECT_THAT(describe(*start), HasSubstr("points at a place where no batch fits it"));
+  EXPECT_THAT(describe(*start), HasSubstr("does not match the batch at its position"));
   EXPECT_EQ(step_of(trace, LookupStepKind::scan)->batches, 251);
 }
 

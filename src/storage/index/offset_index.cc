@@ -88,12 +88,13 @@ Result<void> OffsetIndex::append(Offset last_offset, FilePosition batch_start) {
   constexpr std::int64_t kLargest = std::numeric_limits<std::int32_t>::max();
   if (last_offset < base_offset_ || last_offset.value - base_offset_.value > kLargest || batch_start.value < 0 ||
       batch_start.value > kLargest) {
-    return Error{Errc::out_of_range, fmt::format("{}: no entry for offset {} at position {} in a segment from {} on",
-                                                 path(), last_offset, batch_start, base_offset_)};
+    return Error{Errc::out_of_range,
+                 fmt::format("{}: offset {} at position {} is out of range for a segment with base offset {}", path(),
+                             last_offset, batch_start, base_offset_)};
   }
   if (std::optional<IndexEntry> previous = last(); previous && previous->offset >= last_offset) {
-    return Error{Errc::corrupt, fmt::format("{}: entry {} has offset {}, offset {} cannot follow", path(), entries() - 1,
-                                            previous->offset, last_offset)};
+    return Error{Errc::corrupt, fmt::format("{}: entry {} has offset {}, so offset {} cannot be appended after it",
+                                            path(), entries() - 1, previous->offset, last_offset)};
   }
   std::byte bytes[kEntrySize];
   store_be<std::int32_t>(bytes, kOffsetEntryRelative, static_cast<std::int32_t>(last_offset.value - base_offset_.value));

@@ -55,16 +55,19 @@ TimeEntry TimeIndex::last_or_none() const {
 Result<void> TimeIndex::maybe_append(TimestampMs taken, Offset offset, Slot slot) {
   constexpr std::int64_t kLargest = std::numeric_limits<std::int32_t>::max();
   if (offset < base_offset_ || offset.value - base_offset_.value > kLargest) {
-    return Error{Errc::out_of_range,
-                 fmt::format("{}: no entry for offset {} in a segment from {} on", path(), offset, base_offset_)};
+    return Error{Errc::out_of_range, fmt::format("{}: offset {} is out of range for a segment with base offset {}",
+                                                 path(), offset, base_offset_)};
   }
   if (slot == Slot::ordinary && is_full()) {
     return Error{Errc::limit, fmt::format("{} is full: {} entries", path(), entries())};
   }
   TimeEntry last = last_or_none();
   if (entries() > 0 && (offset < last.offset || taken < last.timestamp)) {
-    return Error{Errc::corrupt, fmt::format("{}: entry {} is ({}, offset {}), ({}, offset {}) cannot follow", path(),
-                                            entries() - 1, last.timestamp, last.offset, taken, offset)};
+    return Error{
+        Errc::corrupt,
+        fmt::format(
+            "{}: entry {} is (timestamp {}, offset {}), so (timestamp {}, offset {}) cannot be appended after it",
+            path(), entries() - 1, last.timestamp, last.offset, taken, offset)};
   }
   if (taken <= last.timestamp) return {};
   std::byte bytes[kEntrySize];

@@ -43,7 +43,8 @@ Result<std::vector<AbortedEntry>> TxnIndex::entries(ReadMode mode) const {
   while (reader.remaining() >= static_cast<std::size_t>(kEntrySize)) {
     const std::int16_t version = reader.i16();
     if (version != 0) {
-      return Error{Errc::unsupported, fmt::format("version {} in entry {} of {}", version, entries.size(), file_->path())};
+      return Error{Errc::unsupported,
+                   fmt::format("unsupported version {} in entry {} of {}", version, entries.size(), file_->path())};
     }
     AbortedEntry entry;
     entry.producer_id = reader.i64();
@@ -71,8 +72,8 @@ Result<void> TxnIndex::append(const AbortedEntry& entry) {
     TRY(file_->read_at(position_of(count - 1) + ByteCount{18}, raw));
     const Offset last{load_be<std::int64_t>(raw, 0)};
     if (entry.last_offset <= last) {
-      return Error{Errc::out_of_range, fmt::format("marker {} does not follow marker {} in {}", entry.last_offset, last,
-                                                   file_->path())};
+      return Error{Errc::out_of_range, fmt::format("the marker at offset {} is not after the marker at offset {} in {}",
+                                                   entry.last_offset, last, file_->path())};
     }
   }
   ByteWriter writer;

@@ -34,20 +34,21 @@ TxnIndexContent decode_txn_index(BytesView bytes) {
     entry.last_offset = Offset{in.i64()};
     entry.last_stable_offset = Offset{in.i64()};
     if (version != 0) {
-      report(fmt::format("version {}", version));
+      report(fmt::format("unsupported version {}", version));
     } else if (entry.producer_id < 0 || entry.first_offset < Offset{0} || entry.first_offset > entry.last_offset ||
                entry.last_offset == Offset{INT64_MAX}) {
       report(fmt::format("a transaction of producer {} cannot have offsets {} to {}", entry.producer_id,
                          entry.first_offset, entry.last_offset));
     } else {
       if (!content.entries.empty() && entry.last_offset <= content.entries.back().last_offset) {
-        report(fmt::format("marker {} does not follow {}", entry.last_offset, content.entries.back().last_offset));
+        report(fmt::format("the marker at offset {} is not after the previous one at {}", entry.last_offset,
+                           content.entries.back().last_offset));
       }
       content.entries.push_back(entry);
     }
   }
   if (bytes.size() % kEntrySize != 0)
-    report(fmt::format("{} bytes at the end are no entry", bytes.size() % kEntrySize));
+    report(fmt::format("the last {} bytes are not a complete entry", bytes.size() % kEntrySize));
   return content;
 }
 
@@ -96,7 +97,7 @@ void TxnIndexAudit::begin_segment(Offset base, std::optional<Offset> end, TxnInd
       segment_.found.emplace_back(entry, slot);
     } else if (!segment_.verdict.fault) {
       segment_.verdict.fault = {txn_slot_position(slot),
-                                fmt::format("marker {} is not in this segment", entry.last_offset)};
+                                fmt::format("the marker at offset {} is not in this segment", entry.last_offset)};
     }
   }
   std::ranges::stable_sort(segment_.found, {}, [](const auto& found) { return found.first.last_offset; });
@@ -332,8 +333,9 @@ bool TxnIndexAudit::accept(AbortedEntry entry, std::size_t slot) {
       entry.last_stable_offset > highest) {
     if (is_unseen(highest)) segment_.verdict.needs_earlier_batches = true;
     if (!segment_.refuted) {
-      segment_.refuted = {txn_slot_position(slot), fmt::format("the last stable offset at marker {} was not {}",
-                                                               entry.last_offset, entry.last_stable_offset)};
+      segment_.refuted = {txn_slot_position(slot),
+                          fmt::format("the entry for the marker at offset {} has the wrong last stable offset {}",
+                                      entry.last_offset, entry.last_stable_offset)};
     }
     entry.last_stable_offset = replayed_stable_offset(entry.producer_id, entry.last_offset);
   }
@@ -356,8 +358,8 @@ void TxnIndexAudit::add_omitted(std::int64_t producer_id, const Pending& pending
   if (!replaces_entry && !segment_.verdict.fault) {
     segment_.verdict.fault = {
         txn_slot_position(segment_.judged),
-        fmt::format("the transaction of producer {}, offsets {} to {}, was aborted, and the file does not say so",
-                    producer_id, first, marker)};
+        fmt::format("the file has no entry for the aborted transaction of producer {}, offsets {} to {}", producer_id,
+                    first, marker)};
   }
   segment_.verdict.entries.push_back({producer_id, first, marker, replayed_stable_offset(producer_id, marker)});
 }

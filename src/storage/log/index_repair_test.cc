@@ -215,7 +215,9 @@ TEST(IndexRepair, AReadIntoAHoleIsToldOnce) {
   put(*s.world.fs, s.path(0, ".log"), content_of(*s.world.fs, s.path(0, ".log")).replace(0, 100, 100, '\0'));
   auto log = open_log(s.world, options());
   for (int i = 0; i < 2; ++i) EXPECT_FALSE(log->read({{0}, ByteCount{1}, true, ReadLimit::log_end}));
-  EXPECT_EQ(std::ranges::count_if(s.world.logger.lines(), [](const auto& line) { return line.contains("meets damage"); }), 1);
+  EXPECT_EQ(std::ranges::count_if(s.world.logger.lines(),
+                                  [](const auto& line) { return line.contains("found corrupt data"); }),
+            1);
 }
 
 // --- transactions ---

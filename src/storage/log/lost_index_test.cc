@@ -98,7 +98,7 @@ TEST_P(LostIndexTest, ARollLeavesCompleteFiles) {
   harm_index();
   log_->roll().value();
   expect_complete_index_files();
-  EXPECT_TRUE(world_.logger.contains("it is rebuilt"));
+  EXPECT_TRUE(world_.logger.contains("rebuilding an index"));
 }
 
 TEST_P(LostIndexTest, ACleanStopLeavesCompleteFiles) {

@@ -128,7 +128,7 @@ TEST_F(MissingFilesTest, TheCleanerGoesOnInItsNextRound) {
   EXPECT_FALSE(manager_->cleaner().clean_once());
   EXPECT_TRUE(manager_->cleaner().clean_once());
   EXPECT_EQ(offsets(), (Offsets{2, 3, 4, 5}));
-  EXPECT_EQ(lines_with("cannot be cleaned"), 0);
+  EXPECT_EQ(lines_with("cannot compact"), 0);
 }
 
 TEST_F(MissingFilesTest, AFlushAfterAKillSkipsTheSegment) {

@@ -64,8 +64,8 @@ Result<void> PartitionLog::set_topic_id(Uuid id) {
   const std::optional<Uuid> current = topic_id();
   if (current == id) return {};
   if (current) {
-    return Error{Errc::invalid, fmt::format("{} belongs to topic id {} and not to {}", directory(),
-                                            current->to_string(), id.to_string())};
+    return Error{Errc::invalid,
+                 fmt::format("{} belongs to topic id {}, not {}", directory(), current->to_string(), id.to_string())};
   }
   impl_->segments.locks().expect_io();
   TRY(write_partition_metadata(impl_->context.fs(), directory(), id, io::Fsync::no));

@@ -68,7 +68,8 @@ TEST(LogRetention, RemovesOldSegmentsFromTheFront) {
   EXPECT_THAT(names_in(*world.fs), Contains("00000000000000000002.log.deleted"));
   EXPECT_THAT(names_in(*world.fs), Contains("00000000000000000002.snapshot.deleted"));
   EXPECT_THAT(names_in(*world.fs), Contains("00000000000000000004.snapshot"));
-  EXPECT_THAT(world.logger.lines(), Contains(HasSubstr("retention: t-0: segment 2 (offsets 2 to 3, 800 bytes) goes")));
+  EXPECT_THAT(world.logger.lines(),
+              Contains(HasSubstr("retention: t-0: segment 2 (offsets 2 to 3, 800 bytes) is deleted")));
 }
 
 TEST(LogRetention, RollsAnExpiredActiveSegment) {
@@ -127,9 +128,10 @@ TEST(LogRetention, ComplainsOfTheHighWatermarkOnlyWhereTimeIsUp) {
   ByteVector batch = make_batch_of_size(400, spec);
   ASSERT_EQ(log->append_as_leader(batch, {0}, AppendOrigin::client).fault, AppendFault::none);
   ASSERT_LT(log->high_watermark(), log->log_end_offset());
-  const auto complaint = HasSubstr("active segment 0 (offsets 0 to 1, 800 bytes) stays, though the time rule would take it");
+  const auto complaint =
+      HasSubstr("active segment 0 (offsets 0 to 1, 800 bytes) is kept although the time rule would delete it");
   EXPECT_FALSE(log->retention_due(world.clock.now()).value());
-  EXPECT_THAT(world.logger.lines(), Not(Contains(HasSubstr("stays"))));
+  EXPECT_THAT(world.logger.lines(), Not(Contains(HasSubstr("is kept"))));
   world.clock.set({kStart.value + 10'001});
   EXPECT_FALSE(log->retention_due(world.clock.now()).value());
   EXPECT_THAT(world.logger.lines(), Contains(complaint));
@@ -361,8 +363,8 @@ TEST(PartitionLogOverItsLimit, SaysOnceThatItsActiveSegmentMustRoll) {
   append(*log, {.timestamp = world.clock.now(), .value_size = 500});
   for (int check = 0; check < 2; ++check) EXPECT_FALSE(log->retention_due(world.clock.now()).value());
   ASSERT_EQ(world.logger.lines().size(), 1u);
-  EXPECT_TRUE(world.logger.lines()[0].contains("though it holds more than retention.bytes=100"));
-  EXPECT_TRUE(world.logger.lines()[0].contains("once it has rolled and 100 bytes more were written"));
+  EXPECT_TRUE(world.logger.lines()[0].contains("although it exceeds retention.bytes=100"));
+  EXPECT_TRUE(world.logger.lines()[0].contains("once it has rolled and 100 more bytes have been written"));
 }
 
 TEST(PartitionLogThatExpired, KeepsItsOffsetsOverAPowerCut) {

@@ -590,7 +590,7 @@ TEST(PartitionLog, ACleanStopWithATornTailKeepsTheBytesAndGoesOnInANewSegment) {
   put(*world.fs, path, content.substr(0, content.size() - 1));
   auto log = open_log(world, small_segments());
   EXPECT_EQ(log->log_end_offset(), Offset{4});
-  EXPECT_TRUE(world.logger.contains("hold no whole batch"));
+  EXPECT_TRUE(world.logger.contains("are not a complete batch"));
   EXPECT_TRUE(append(*log, {}).rolled);
   EXPECT_EQ(base_offsets(read_all(*log, {0})), (std::vector<std::int64_t>{0, 1, 2, 3, 4}));
   EXPECT_EQ(content_of(*world.fs, path).size(), content.size() - 1);

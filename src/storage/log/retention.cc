@@ -37,11 +37,12 @@ const char* unit_name(TimestampUnit unit) {
 std::string newest(const RetentionVerdict& verdict) {
   const RetentionSegment& segment = verdict.segment;
   if (segment.timestamp_source == TimestampSource::file) {
-    return fmt::format("no record has a time, the file was last written {}", describe_time(segment.largest_timestamp));
+    return fmt::format("no record has a timestamp, and the file was last modified at {}",
+                       describe_time(segment.largest_timestamp));
   }
-  std::string text = fmt::format("newest record {}", describe_time(segment.largest_timestamp));
+  std::string text = fmt::format("its newest record is from {}", describe_time(segment.largest_timestamp));
   if (verdict.unit == TimestampUnit::milliseconds || verdict.unit == TimestampUnit::unknown) return text;
-  return fmt::format("{}, whose timestamp {} looks like {} and not milliseconds", text, segment.largest_timestamp,
+  return fmt::format("{} (the timestamp {} looks like {} instead of milliseconds)", text, segment.largest_timestamp,
                      unit_name(verdict.unit));
 }
 
@@ -206,7 +207,7 @@ std::string describe(const RetentionVerdict& verdict) {
   const RetentionLimits& limits = verdict.limits;
   const std::string offsets = segment.next_offset > segment.base_offset
                                   ? fmt::format("offsets {} to {}", segment.base_offset, segment.next_offset.value - 1)
-                                  : std::string("no offset yet");
+                                  : std::string("no records yet");
   const std::string what =
       fmt::format("{}segment {} ({}, {} bytes)", segment.active ? "active " : "", segment.base_offset, offsets, segment.size);
   const std::string by_time = setting("retention.ms", limits.retention_ms.value, limits.retention_ms_source);
@@ -214,38 +215,46 @@ std::string describe(const RetentionVerdict& verdict) {
   if (verdict.goes) {
     switch (verdict.rule) {
       case RetentionRule::log_start:
-        return fmt::format("{} goes: it lies below the log start offset {}", what, verdict.log_start);
+        return fmt::format("{} is deleted: all its records are before the log start offset {}", what,
+                           verdict.log_start);
       case RetentionRule::size:
-        return fmt::format("{} goes: {}, and {} bytes are left without it", what, by_size, verdict.log_size_left);
-      default: return fmt::format("{} goes: {}, {}", what, by_time, newest(verdict));
+        return fmt::format("{} is deleted: the partition exceeds {} and still has {} bytes without it", what, by_size,
+                           verdict.log_size_left);
+      default:
+        return fmt::format("{} is deleted: it is older than {}; {}", what, by_time, newest(verdict));
     }
   }
   std::string when;
-  if (verdict.goes_at) when += fmt::format("; by time it goes at {}", describe_time(*verdict.goes_at));
+  if (verdict.goes_at) when += fmt::format("; it expires at {}", describe_time(*verdict.goes_at));
   if (verdict.goes_after && *verdict.goes_after > ByteCount{0}) {
-    when += fmt::format("; by size it goes once {}{} bytes more were written", segment.active ? "it has rolled and " : "",
-                        *verdict.goes_after);
+    when += fmt::format("; the size limit deletes it once {}{} more bytes have been written",
+                        segment.active ? "it has rolled and " : "", *verdict.goes_after);
   }
   if (verdict.awaits_roll()) {
-    return fmt::format("{} stays, though it holds more than {}: segment.bytes and segment.ms have not rolled it yet{}", what,
-                       by_size, when);
+    return fmt::format("{} is kept although it exceeds {}: it has not rolled yet (see segment.bytes and segment.ms){}",
+                       what, by_size, when);
   }
   switch (verdict.hold) {
     case RetentionHold::unlimited:
-      return fmt::format("{} stays: neither {} nor {} limits it", what, by_time, by_size);
+      return fmt::format("{} is kept: neither {} nor {} sets a limit", what, by_time, by_size);
     case RetentionHold::policy:
-      return fmt::format("{} stays: cleanup.policy ({}) has no delete", what, to_string(limits.cleanup_policy_source));
+      return fmt::format("{} is kept: cleanup.policy ({}) does not include delete", what,
+                         to_string(limits.cleanup_policy_source));
     case RetentionHold::above_high_watermark:
-      return fmt::format("{} stays, though the {} rule would take it: the high watermark {} is below its end", what,
-                         to_string(verdict.rule), verdict.high_watermark);
+      return fmt::format(
+          "{} is kept although the {} rule would delete it: the high watermark {} has not reached its end", what,
+          to_string(verdict.rule), verdict.high_watermark);
     case RetentionHold::future_timestamp:
-      return fmt::format("{} stays: its newest record is from the future: {}; {}{}", what, newest(verdict), by_time, when);
+      return fmt::format("{} is kept because it has a timestamp in the future: {}; {}{}", what, newest(verdict),
+                         by_time, when);
     case RetentionHold::behind_older:
-      return fmt::format("{} stays: an older segment does{}", what, when);
-    case RetentionHold::empty: return fmt::format("{} stays: it is empty", what);
+      return fmt::format("{} is kept because an older segment is kept{}", what, when);
+    case RetentionHold::empty:
+      return fmt::format("{} is kept: it is empty", what);
     case RetentionHold::within_limits:
-      if (limits.retention_ms < DurationMs{0}) return fmt::format("{} stays: within {}{}", what, by_size, when);
-      return fmt::format("{} stays: within {}, {}{}", what, by_time, newest(verdict), when);
+      if (limits.retention_ms < DurationMs{0})
+        return fmt::format("{} is kept: deleting it would leave less than {}{}", what, by_size, when);
+      return fmt::format("{} is kept: it is within {}; {}{}", what, by_time, newest(verdict), when);
     case RetentionHold::none: break;
   }
   return what;

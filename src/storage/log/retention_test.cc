@@ -161,30 +161,34 @@ TEST(RetentionRule, IsToldInOneSentence) {
   const auto told = [](const Situation& setup, std::size_t i = 0) { return describe(judge(setup)[i]); };
   const std::vector<std::int64_t> two{100, 100};
   EXPECT_EQ(told({limits(1000, -1), {5000, 0}, two}),
-            "segment 0 (offsets 0 to 9, 100 bytes) goes: retention.ms=1000 (topic), newest record 2023-11-14T22:14:55.000Z");
+            "segment 0 (offsets 0 to 9, 100 bytes) is deleted: it is older than retention.ms=1000 (topic); its newest "
+            "record is from 2023-11-14T22:14:55.000Z");
   EXPECT_EQ(told({limits(-1, 100), {0, 0}, two}),
-            "segment 0 (offsets 0 to 9, 100 bytes) goes: retention.bytes=100 (dynamic, all brokers), and 100 bytes are left "
-            "without it");
+            "segment 0 (offsets 0 to 9, 100 bytes) is deleted: the partition exceeds retention.bytes=100 (dynamic, all "
+            "brokers) and still has 100 bytes without it");
   EXPECT_EQ(told({limits(-1, -1), {0, 0}, two, 12}),
-            "segment 0 (offsets 0 to 9, 100 bytes) goes: it lies below the log start offset 12");
-  EXPECT_EQ(told({limits(10'000, 150), {0, 0}, two}, 1),
-            "active segment 10 (offsets 10 to 19, 100 bytes) stays: an older segment does; by time it goes at "
-            "2023-11-14T22:15:10.001Z; by size it goes once it has rolled and 150 bytes more were written");
-  EXPECT_EQ(told({limits(1000, -1, false), {5000, 0}, two}),
-            "segment 0 (offsets 0 to 9, 100 bytes) stays: cleanup.policy (server.properties) has no delete");
+            "segment 0 (offsets 0 to 9, 100 bytes) is deleted: all its records are before the log start offset 12");
+  EXPECT_EQ(
+      told({limits(10'000, 150), {0, 0}, two}, 1),
+      "active segment 10 (offsets 10 to 19, 100 bytes) is kept because an older segment is kept; it expires at "
+      "2023-11-14T22:15:10.001Z; the size limit deletes it once it has rolled and 150 more bytes have been written");
+  EXPECT_EQ(
+      told({limits(1000, -1, false), {5000, 0}, two}),
+      "segment 0 (offsets 0 to 9, 100 bytes) is kept: cleanup.policy (server.properties) does not include delete");
   EXPECT_EQ(told({limits(1000, -1), {5000, 0}, two, 0, 9}),
-            "segment 0 (offsets 0 to 9, 100 bytes) stays, though the time rule would take it: the high watermark 9 is below "
-            "its end");
+            "segment 0 (offsets 0 to 9, 100 bytes) is kept although the time rule would delete it: the high watermark "
+            "9 has not reached its end");
   EXPECT_EQ(told({limits(1000, -1), {-60'000, 0}, two}),
-            "segment 0 (offsets 0 to 9, 100 bytes) stays: its newest record is from the future: newest record "
-            "2023-11-14T22:16:00.000Z; retention.ms=1000 (topic); by time it goes at 2023-11-14T22:16:01.001Z");
+            "segment 0 (offsets 0 to 9, 100 bytes) is kept because it has a timestamp in the future: its newest record "
+            "is from 2023-11-14T22:16:00.000Z; retention.ms=1000 (topic); it expires at 2023-11-14T22:16:01.001Z");
   EXPECT_EQ(told({limits(1000, -1), {kNow.value - kNow.value * 1000, 0}, two}),
-            "segment 0 (offsets 0 to 9, 100 bytes) stays: its newest record is from the future: newest record "
-            "1700000100000000 ms, whose timestamp 1700000100000000 looks like microseconds and not milliseconds; "
-            "retention.ms=1000 (topic); by time it goes at 1700000100001001 ms");
-  EXPECT_EQ(told({limits(1000, -1), {kNow.value - kNow.value / 1000, 0}, two}),
-            "segment 0 (offsets 0 to 9, 100 bytes) goes: retention.ms=1000 (topic), newest record 1970-01-20T16:13:20.100Z, "
-            "whose timestamp 1700000100 looks like seconds and not milliseconds");
+            "segment 0 (offsets 0 to 9, 100 bytes) is kept because it has a timestamp in the future: its newest record "
+            "is from 1700000100000000 ms (the timestamp 1700000100000000 looks like microseconds instead of "
+            "milliseconds); retention.ms=1000 (topic); it expires at 1700000100001001 ms");
+  EXPECT_EQ(
+      told({limits(1000, -1), {kNow.value - kNow.value / 1000, 0}, two}),
+      "segment 0 (offsets 0 to 9, 100 bytes) is deleted: it is older than retention.ms=1000 (topic); its newest record "
+      "is from 1970-01-20T16:13:20.100Z (the timestamp 1700000100 looks like seconds instead of milliseconds)");
 }
 
 }  // namespace

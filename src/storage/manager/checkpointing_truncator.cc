@@ -26,7 +26,7 @@ Result<void> CheckpointingTruncator::truncate_fully_and_start_at(const TopicPart
 
 Result<RegisteredLog> CheckpointingTruncator::find(const TopicPartition& partition) const {
   std::optional<RegisteredLog> entry = registry_.find_entry(partition);
-  if (!entry) return Error{Errc::not_found, fmt::format("no log of {}", partition.to_string())};
+  if (!entry) return Error{Errc::not_found, fmt::format("this broker has no log for {}", partition.to_string())};
   return std::move(*entry);
 }
 

@@ -26,11 +26,11 @@ Result<void> check_identities_agree(const std::vector<LogDirectory>& directories
     }
     if (first == nullptr) first = &directory;
     if (first->meta->cluster_id != directory.meta->cluster_id) {
-      return Error{Errc::invalid, fmt::format("{} belongs to cluster {} and {} to cluster {}", first->path,
+      return Error{Errc::invalid, fmt::format("{} belongs to cluster {}, but {} belongs to cluster {}", first->path,
                                               first->meta->cluster_id, directory.path, directory.meta->cluster_id)};
     }
     if (first->meta->node_id != directory.meta->node_id) {
-      return Error{Errc::invalid, fmt::format("{} belongs to node {} and {} to node {}", first->path,
+      return Error{Errc::invalid, fmt::format("{} belongs to node {}, but {} belongs to node {}", first->path,
                                               first->meta->node_id, directory.path, directory.meta->node_id)};
     }
   }
@@ -50,7 +50,7 @@ bool leads_to_directory(const io::DirectoryEntry& entry) {
 
 Result<std::unique_ptr<LogDirectories>> LogDirectories::open(LogEnvironment environment,
                                                              const std::vector<io::Path>& paths) {
-  if (paths.empty()) return Error{Errc::invalid, "log.dirs names no directory"};
+  if (paths.empty()) return Error{Errc::invalid, "log.dirs is empty; set it to at least one directory"};
   std::unique_ptr<LogDirectories> directories(new LogDirectories(std::move(environment), paths.size()));
   std::vector<LogDirectory> descriptions(paths.size());
   std::map<io::Path, io::Path> configured_paths;
@@ -81,7 +81,7 @@ Result<void> LogDirectories::lock_and_read(Slot& slot, LogDirectory& description
   TRY(env_.fs->create_directories(path));
   const io::Path canonical = TRY(env_.fs->canonical(path));
   if (const auto [it, is_new] = configured_paths.emplace(canonical, path); !is_new) {
-    return Error{Errc::invalid, fmt::format("log.dirs names the same directory twice: {} and {}", it->second, path)};
+    return Error{Errc::invalid, fmt::format("log.dirs lists the same directory twice: {} and {}", it->second, path)};
   }
   Result<std::unique_ptr<io::FileLock>> lock = env_.fs->lock(io::join(path, kLockFile));
   if (!lock && lock.error().code == Errc::locked) {
@@ -96,7 +96,7 @@ Result<void> LogDirectories::lock_and_read(Slot& slot, LogDirectory& description
     if (!leads_to_directory(entry) || entry.name == kMetadataPartition || entry.name == kRemoteIndexCache) continue;
     if (parse_partition_directory(entry.name)) continue;
     foreign_entries_.push_back(io::join(path, entry.name));
-    env_.logger->warn("{} is no directory of a partition and is left alone", foreign_entries_.back());
+    env_.logger->warn("ignoring {}: it is not a partition directory", foreign_entries_.back());
   }
   return {};
 }
@@ -146,14 +146,15 @@ void LogDirectories::log_descriptor_shortage(const Error& why) {
   MonotonicNs last = shortage_logged_at_.load();
   if (now - last < kLogInterval || !shortage_logged_at_.compare_exchange_strong(last, now)) return;
   env_.logger->error(
-      "{}; this process has no descriptor or mapping left (ulimit -n, vm.max_map_count), {} segments are open",
+      "{}; the process has run out of file descriptors or memory mappings with {} segments open. Raise ulimit -n or "
+      "vm.max_map_count",
       why.message(), env_.open_files->count());
 }
 
 void LogDirectories::mark_offline(std::size_t directory, const Error& why) {
   if (is_out_of_descriptors(why)) return log_descriptor_shortage(why);
   if (slots_[directory].is_offline.exchange(true)) return;
-  env_.logger->error("log directory {} goes offline: {}", path(directory), why.message());
+  env_.logger->error("taking log directory {} offline: {}", path(directory), why.message());
   update_description(directory, [&](LogDirectory& description) { description.offline = why; });
   if (evictor_) evictor_(directory);
   Listener listener;
@@ -175,7 +176,7 @@ void LogDirectories::report_log_error(std::size_t directory, const Error& why) {
 bool LogDirectories::check_vanished(std::size_t directory) {
   const Result<bool> exists = env_.fs->exists(path(directory));
   if (!exists || *exists) return false;
-  mark_offline(directory, Error{Errc::not_found, fmt::format("{} has vanished", path(directory))});
+  mark_offline(directory, Error{Errc::not_found, fmt::format("{} no longer exists", path(directory))});
   return true;
 }
 

@@ -44,7 +44,7 @@ TEST(LogDirectories, AMissingFileCountsOnlyIfTheDirectoryIsGone) {
   parts.fs.remove_directory_tree("/d0").value();
   parts.directories->report_log_error(0, Error{Errc::not_found, "a segment"});
   ASSERT_TRUE(parts.directories->is_offline(0));
-  EXPECT_EQ(parts.directories->describe()[0].offline->what, "/d0 has vanished");
+  EXPECT_EQ(parts.directories->describe()[0].offline->what, "/d0 no longer exists");
 }
 
 TEST(LogDirectories, FindsADirectoryByItsPathOrThatOfAPartition) {

@@ -141,7 +141,7 @@ TEST(LoadProgress, SaysWhenItWillBeThrough) {
   LoadProgress progress{3, 10, {2'000'000'000}, {40'000'000'000}, false, {2'000'000'000}};
   EXPECT_EQ(progress.to_string(), "3 of 10 logs, 2.0 GB of 40.0 GB checked, 1.0 GB/s");
   progress.all_surveyed = true;
-  EXPECT_EQ(progress.to_string(), "3 of 10 logs, 2.0 GB of 40.0 GB checked, 1.0 GB/s, about 38 s to go");
+  EXPECT_EQ(progress.to_string(), "3 of 10 logs, 2.0 GB of 40.0 GB checked, 1.0 GB/s, about 38 s remaining");
   progress.logs_done = 10;
   EXPECT_EQ(progress.to_string(), "10 of 10 logs, 2.0 GB of 40.0 GB checked, 1.0 GB/s");
 }

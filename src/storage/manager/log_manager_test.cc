@@ -179,7 +179,7 @@ TEST(LogManager, AMalformedCheckpointCountsAsEmpty) {
   auto manager = started(world);
   EXPECT_EQ(manager->find(tp("a"))->recovery().segments_recovered,
             static_cast<std::int64_t>(manager->find(tp("a"))->segments().size()));
-  EXPECT_TRUE(world.logger.contains("taken to be 0"));
+  EXPECT_TRUE(world.logger.contains("using 0 for every offset"));
 }
 
 TEST(LogManager, TheLogStartIsKeptWhereTheFirstSegmentDoesNotTellIt) {
@@ -218,7 +218,7 @@ TEST(LogManager, TheSamePartitionInTwoDirectoriesIsRefused) {
   auto manager = LogManager::open(world.environment(), options_for({"/d1", "/d2"})).value();
   const auto loaded = manager->load(plain_callbacks());
   ASSERT_FALSE(loaded);
-  EXPECT_EQ(loaded.error().what, "a-0 is found in both /d1 and /d2");
+  EXPECT_EQ(loaded.error().what, "a-0 exists in both /d1 and /d2. Move one copy out of the log directories");
 }
 
 // A topic was deleted and made again while one of the directories was not there.

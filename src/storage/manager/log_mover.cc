@@ -23,11 +23,11 @@ LogMover::~LogMover() { stop(); }
 Result<void> LogMover::move(const TopicPartition& partition, std::size_t directory) {
   const std::vector<LogDirectory> directories = logs_.directories();
   const std::optional<Uuid> present = logs_.directory_of(partition);
-  if (!present) return Error{Errc::not_found, fmt::format("no log of {}", partition.to_string())};
+  if (!present) return Error{Errc::not_found, fmt::format("this broker has no log for {}", partition.to_string())};
   const std::string name = fmt::format("{}.{}-future", partition.to_string(), Uuid::random(*env_.random).to_hex());
-  if (name.size() > kLongestName) return Error{Errc::limit, fmt::format("{} is too long a name", name)};
+  if (name.size() > kLongestName) return Error{Errc::limit, fmt::format("the directory name {} is too long", name)};
   MutexLock lock(mu_);
-  if (stopping_) return Error{Errc::closed, "the broker stops"};
+  if (stopping_) return Error{Errc::closed, "the broker is shutting down"};
   for (const auto& move : moves_) {
     if (move->partition != partition || move->given_up) continue;
     if (move->directory == directory) return {};
@@ -76,7 +76,8 @@ bool LogMover::advance(Move& move) {
   {
     MutexLock lock(mu_);
     if (move.given_up) {
-      env_.logger->info("{} stays where it is; {} is removed", move.partition.to_string(), move.copy.directory);
+      env_.logger->info("the move of {} was cancelled; deleting the copy {}", move.partition.to_string(),
+                        move.copy.directory);
       drop(move);
       return false;
     }
@@ -116,7 +117,7 @@ bool LogMover::advance(Move& move) {
   // Retention or the cleaner has taken a segment away meanwhile, or a stand-in has replaced a missing one.
   if (goes_on.error().code == Errc::not_found && log->segment_list() != segments) return true;
   if (goes_on.error().code != Errc::closed && logs_.find(move.partition) == log) {
-    env_.logger->error("{} cannot be moved to {} and stays where it is: {}", move.partition.to_string(),
+    env_.logger->error("cannot move {} to {}, so it stays in its current directory: {}", move.partition.to_string(),
                        logs_.directories()[move.directory].path, goes_on.error().message());
   }
   // An error names its file: one of the copy speaks of the target's disk.

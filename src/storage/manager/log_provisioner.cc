@@ -185,7 +185,7 @@ Result<void> LogProvisioner::relocate(const TopicPartition& partition, std::size
   constexpr ByteCount kMaxCopyLag{256 * KiB};
   const MutexLock lock(mu_);
   const std::optional<RegisteredLog> entry = deps_.registry.find_entry(partition);
-  if (!entry) return Error{Errc::not_found, fmt::format("no log of {}", partition.to_string())};
+  if (!entry) return Error{Errc::not_found, fmt::format("this broker has no log for {}", partition.to_string())};
   const auto check_target = [&]() -> Result<void> {
     if (!deps_.registry.is_shutting_down() && !deps_.directories.is_offline(to)) return {};
     return Error{Errc::closed, fmt::format("{} is offline", deps_.directories.path(to))};

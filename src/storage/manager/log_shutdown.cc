@@ -39,8 +39,8 @@ class ShutdownErrors {
       if (!first_) first_ = error;
     } else if (!was_unclean) {
       logger_.warn(
-          "log directory {} has no room for the files of a clean stop: its records are synced, and the next start "
-          "checks them ({})",
+          "log directory {} is too full to record a clean shutdown. Its records are flushed, and the next start will "
+          "check them ({})",
           directories_.path(directory), error.message());
     }
   }
@@ -63,7 +63,7 @@ void save_log_starts(std::size_t directory, CheckpointWriter& checkpoints, Shutd
   if (!checkpoints.has_unsaved_log_starts(directory)) return;
   const Result<void> written = checkpoints.write(directory, CheckpointFiles::log_starts_and_recovery_points);
   if (written || !checkpoints.has_unsaved_log_starts(directory)) return;
-  errors.add(directory, Error{Errc::io, fmt::format("deleted records may be back at the next start: {}",
+  errors.add(directory, Error{Errc::io, fmt::format("deleted records may reappear at the next start: {}",
                                                     written.error().message())});
 }
 

@@ -72,17 +72,19 @@ ByteVector encode_producer_snapshot(const ProducerState& state) {
 
 Result<std::vector<ProducerEntry>> decode_producer_snapshot(BytesView bytes, std::string_view path) {
   auto corrupt = [&](std::string what) { return Error{Errc::corrupt, fmt::format("{}: {}", path, what)}; };
-  if (bytes.size() < kEntriesAt) return corrupt(fmt::format("{} bytes, fewer than the header's", bytes.size()));
+  if (bytes.size() < kEntriesAt)
+    return corrupt(fmt::format("the file has only {} bytes, too few for the header", bytes.size()));
   auto version = load_be<std::int16_t>(bytes, kVersionAt);
   if (version != kVersion) {
-    return Error{Errc::unsupported, fmt::format("{}: version {}, of which only 1 is known", path, version)};
+    return Error{Errc::unsupported, fmt::format("{}: version {} is not supported (only 1 is)", path, version)};
   }
   auto stored_crc = load_be<std::uint32_t>(bytes, kCrcAt);
   std::uint32_t crc = crc32c(bytes.subspan(kCountAt));
-  if (crc != stored_crc) return corrupt(fmt::format("CRC {:08x}, computed {:08x}", stored_crc, crc));
+  if (crc != stored_crc)
+    return corrupt(fmt::format("the stored CRC is {:08x}, but the computed CRC is {:08x}", stored_crc, crc));
   auto count = load_be<std::int32_t>(bytes, kCountAt);
   if (count < 0 || static_cast<std::size_t>(count) * kEntrySize != bytes.size() - kEntriesAt) {
-    return corrupt(fmt::format("{} entries in {} bytes", count, bytes.size()));
+    return corrupt(fmt::format("the entry count {} does not match the file size of {} bytes", count, bytes.size()));
   }
   std::vector<ProducerEntry> entries;
   entries.reserve(static_cast<std::size_t>(count));
@@ -104,7 +106,10 @@ Result<std::vector<ProducerEntry>> read_producer_snapshot(io::FileSystem& fs, co
   for (const ProducerEntry& entry : entries) {
     const Offset last = entry.batches.empty() ? Offset{-1} : entry.batches.back().last_offset;
     const Offset newest = std::max(last, entry.current_txn_first_offset.value_or(Offset{-1}));
-    if (named && newest >= *named) return Error{Errc::corrupt, fmt::format("{}: tells of offset {}: it is another one's", path, newest)};
+    if (named && newest >= *named)
+      return Error{Errc::corrupt,
+                   fmt::format("{}: the snapshot refers to offset {}, which is not before the offset in its name", path,
+                               newest)};
   }
   return entries;
 }

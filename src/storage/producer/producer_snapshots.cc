@@ -41,7 +41,8 @@ Result<bool> ProducerSnapshots::take_if_there_is_room(const ProducerState& state
   Result<bool> taken = take(state, fsync);
   if (taken || taken.error().code != Errc::no_space) return taken;
   if (std::exchange(warned_of_full_disk_, true)) return false;
-  logger_.warn("there is no room for producer snapshot {}: a restart reads the batches instead", path_of(state.map_end_offset()));
+  logger_.warn("not enough disk space for producer snapshot {}; a restart will read the batches instead",
+               path_of(state.map_end_offset()));
   return false;
 }
 

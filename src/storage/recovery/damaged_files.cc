@@ -197,9 +197,9 @@ Result<std::string> KeptCut::keep_tail(std::string_view log_name, FilePosition f
     // The log is as it was; what is half written would only take room.
     fs_.remove_file(part).has_value();
     Error error = copied.error();
-    error.what = fmt::format("{} bytes of {} behind position {} hold records that recovery must cut off, and they cannot be "
-                             "kept in {}: {}",
-                             end - from, io::join(directory_, log_name), from, path(), error.what);
+    error.what =
+        fmt::format("recovery must truncate {} bytes of {} after position {}, but cannot save their records in {}: {}",
+                    end - from, io::join(directory_, log_name), from, path(), error.what);
     return error;
   }
   return name_ + "/" + kept_name;

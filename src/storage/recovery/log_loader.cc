@@ -183,7 +183,7 @@ class Loader {
       note({.file = kLeaderEpochCheckpoint,
             .finding = is_missing ? RecoveryFinding::missing : RecoveryFinding::wrong_entries,
             .action = RecoveryAction::rebuilt,
-            .why = is_missing ? "no entry" : "the last batch is of another epoch",
+            .why = is_missing ? "the file has no entries" : "the last batch has a different epoch",
             .kept_as = kept});
     }
     TRY(log.epochs.clear());
@@ -234,8 +234,10 @@ class Loader {
   Result<void> open_segments(LoadedLog& log, const Inventory& inventory) {
     if (!inventory.orphans.empty()) TRY(keep_orphaned_aborts());
     for (const std::string& orphan : inventory.orphans) {
-      note({.file = orphan, .finding = RecoveryFinding::missing, .action = RecoveryAction::removed,
-            .why = "there is no .log file of this base"});
+      note({.file = orphan,
+            .finding = RecoveryFinding::missing,
+            .action = RecoveryAction::removed,
+            .why = "no .log file has this base offset"});
       TRY(fs_.remove_file(io::join(directory_, orphan)));
       report_.removed_files.push_back(orphan);
     }
@@ -292,7 +294,7 @@ class Loader {
       if (options_.watch != nullptr) options_.watch->checked(size);
       if (cut == ByteCount{0}) continue;
       if (i + 1 < log.segments.size()) {
-        environment_.logger->warn("{}: the {} segments behind the cut at offset {} are removed", directory_,
+        environment_.logger->warn("{}: removing the {} segments after the truncation point at offset {}", directory_,
                                   log.segments.size() - i - 1, report_.cut_at);
       }
       return remove_segments(log, i + 1);
@@ -318,8 +320,8 @@ class Loader {
         end = TRY(log.segments.back()->find_end());
       }
       if (end->next_offset < options_.log_start_checkpoint) {
-        environment_.logger->warn("{}: the log ends at {}, below its start {}: all segments are removed", directory_,
-                                  end->next_offset, options_.log_start_checkpoint);
+        environment_.logger->warn("{}: the log ends at offset {}, before its start offset {}; removing all segments",
+                                  directory_, end->next_offset, options_.log_start_checkpoint);
         TRY(keep_what_lies_below_the_start(environment_, directory_, report_, log.segments, end->next_offset,
                                            options_.log_start_checkpoint));
         TRY(remove_segments(log, 0));
@@ -341,16 +343,21 @@ class Loader {
     if (end->valid_end < FilePosition{log.segments.back()->size().value}) {
       log.segments.back()->mark_torn(end->valid_end);
       const ByteCount torn = log.segments.back()->size() - (end->valid_end - FilePosition{0});
-      note({.file = segment_file_name(log.segments.back()->base_offset(), kLogSuffix), .position = end->valid_end,
-            .finding = RecoveryFinding::torn_tail, .action = RecoveryAction::passed_over,
-            .why = fmt::format("{} bytes at the end hold no whole batch{}{}; they stay, and the next append goes into a new "
-                               "segment", torn, end->fault.empty() ? "" : ": ", end->fault)});
+      note({.file = segment_file_name(log.segments.back()->base_offset(), kLogSuffix),
+            .position = end->valid_end,
+            .finding = RecoveryFinding::torn_tail,
+            .action = RecoveryAction::passed_over,
+            .why = fmt::format("the last {} bytes are not a complete batch{}{}; they are left in place, and the next "
+                               "append starts a new segment",
+                               torn, end->fault.empty() ? "" : ": ", end->fault)});
     }
     if (options_.recovery_point_checkpoint > log.log_end && report_.bytes_cut == ByteCount{0}) {
-      note({.file = segment_file_name(log.segments.back()->base_offset(), kLogSuffix), .finding = RecoveryFinding::missing,
-            .action = RecoveryAction::passed_over, .offset = log.log_end,
-            .why = fmt::format("the log was flushed up to offset {} and ends at {}", options_.recovery_point_checkpoint,
-                               log.log_end)});
+      note({.file = segment_file_name(log.segments.back()->base_offset(), kLogSuffix),
+            .finding = RecoveryFinding::missing,
+            .action = RecoveryAction::passed_over,
+            .offset = log.log_end,
+            .why = fmt::format("the log was flushed up to offset {}, but it ends at {}",
+                               options_.recovery_point_checkpoint, log.log_end)});
     }
     // What the last batch says costs nothing to compare, and an entry that lost its place shows there first.
     const bool is_served = end->last && end->last->last_offset >= options_.log_start_checkpoint;

@@ -32,14 +32,42 @@ const char* to_string(RecoveryAction action) {
   return "?";
 }
 
+const char* label_of(RecoveryFinding finding) {
+  switch (finding) {
+    case RecoveryFinding::hole:
+      return "corrupt range";
+    case RecoveryFinding::behind_hole:
+      return "follows a corrupt range";
+    case RecoveryFinding::odd_name:
+      return "unexpected file name";
+    default:
+      return to_string(finding);
+  }
+}
+
+const char* label_of(RecoveryAction action) {
+  switch (action) {
+    case RecoveryAction::cut:
+      return "truncated";
+    case RecoveryAction::kept:
+      return "moved to damaged/";
+    case RecoveryAction::passed_over:
+      return "left unchanged";
+    case RecoveryAction::refused:
+      return "startup fails";
+    default:
+      return to_string(action);
+  }
+}
+
 std::string describe(const RecoveryVerdict& verdict) {
-  std::string text = fmt::format("{}: {}", verdict.file, to_string(verdict.finding));
+  std::string text = fmt::format("{}: {}", verdict.file, label_of(verdict.finding));
   if (verdict.position) text += fmt::format(" at position {}", *verdict.position);
   if (!verdict.why.empty()) text += fmt::format(" ({})", verdict.why);
-  text += fmt::format(": {}", to_string(verdict.action));
+  text += fmt::format(": {}", label_of(verdict.action));
   if (verdict.bytes > ByteCount{0}) text += fmt::format(", {} bytes", verdict.bytes);
-  if (verdict.offset) text += fmt::format(" from offset {} on", *verdict.offset);
-  if (!verdict.kept_as.empty()) text += fmt::format(", kept as {}", verdict.kept_as);
+  if (verdict.offset) text += fmt::format(" starting at offset {}", *verdict.offset);
+  if (!verdict.kept_as.empty()) text += fmt::format(", saved as {}", verdict.kept_as);
   return text;
 }
 

@@ -49,6 +49,9 @@ struct RecoveryVerdict {
 
 const char* to_string(RecoveryFinding finding);
 const char* to_string(RecoveryAction action);
+// The wording for messages. to_string() returns the stable names that JSON output uses.
+const char* label_of(RecoveryFinding finding);
+const char* label_of(RecoveryAction action);
 // One sentence.
 std::string describe(const RecoveryVerdict& verdict);
 

@@ -123,11 +123,13 @@ class SegmentRecovery {
     const std::int64_t relative = (entry.last_offset - segment_.base_offset()).value;
     if (relative > INT32_MAX && TRY(overflows(entry, position))) {
       context_.overflowed = true;
-      return Error{Errc::out_of_range, fmt::format("offset {} does not fit {}", entry.last_offset, segment_.path_of(kLogSuffix))};
+      return Error{Errc::out_of_range,
+                   fmt::format("offset {} is out of range for {}", entry.last_offset, segment_.path_of(kLogSuffix))};
     }
     if (relative < 0 || relative > INT32_MAX || entry.last_offset < next_offset_) {
-      return Error{Errc::corrupt, fmt::format("offset {} at position {} does not follow {}", entry.last_offset, position,
-                                              next_offset_)};
+      return Error{Errc::corrupt,
+                   fmt::format("offset {} at position {} is out of order: the next offset should be at least {}",
+                               entry.last_offset, position, next_offset_)};
     }
     const BatchInfo info = to_batch_info(entry, position);
     segment_.rebuild_with(info);

@@ -18,7 +18,7 @@ constexpr std::size_t kLargeBatch = 2 * KiB;
 
 Result<BatchInfo> describe_batch(BytesView bytes, FilePosition position) {
   if (bytes.size() < record::kMagicPrefix) {
-    return Error{Errc::corrupt, fmt::format("{} bytes at position {} are no batch", bytes.size(), position)};
+    return Error{Errc::corrupt, fmt::format("the {} bytes at position {} are not a batch", bytes.size(), position)};
   }
   const record::EntryPrefix prefix = TRY(record::read_prefix(bytes));
   BatchInfo info;

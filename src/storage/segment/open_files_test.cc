@@ -232,7 +232,7 @@ TEST(OpenFilesOfLogs, RunningOutOfDescriptorsIsSurvived) {
   EXPECT_FALSE(logs[0]->read({Offset{0}, ByteCount{1000}, true, ReadLimit::log_end}));
   faulty.disarm();
   EXPECT_FALSE(manager->directories()[0].offline);
-  EXPECT_TRUE(world.logger.contains("this process has no descriptor or mapping left"));
+  EXPECT_TRUE(world.logger.contains("the process has run out of file descriptors or memory mappings"));
   for (auto& log : logs) {
     EXPECT_EQ(append(*log, {}).base_offset, Offset{1});
     EXPECT_EQ(read_all(*log, Offset{0}).size(), 2u);

@@ -112,8 +112,8 @@ Result<AuditedIndexes> audit_indexes(io::FileSystem& fs, const Segment& segment,
       TRY(read_index_in_use(fs, segment.path_of(kOffsetIndexSuffix), used.offset_index, OffsetIndex::kEntrySize, role));
   IndexInUse time_file =
       TRY(read_index_in_use(fs, segment.path_of(kTimeIndexSuffix), used.time_index, TimeIndex::kEntrySize, role));
-  if (offset_file.was_cut_short) return result(State::wrong, kOffsetIndexSuffix, "the file was cut short");
-  if (time_file.was_cut_short) return result(State::wrong, kTimeIndexSuffix, "the file was cut short");
+  if (offset_file.was_cut_short) return result(State::wrong, kOffsetIndexSuffix, "the file was truncated");
+  if (time_file.was_cut_short) return result(State::wrong, kTimeIndexSuffix, "the file was truncated");
   const std::size_t offset_slots = offset_file.entries.size() / OffsetIndex::kEntrySize;
   const std::size_t time_slots = time_file.entries.size() / TimeIndex::kEntrySize;
   OffsetIndexFollower offsets(std::move(offset_file.entries), base);
@@ -153,7 +153,7 @@ Result<AuditedIndexes> audit_indexes(io::FileSystem& fs, const Segment& segment,
     return result(State::wrong, kTimeIndexSuffix, "it is empty");
   }
   if (offset_slots < expected / 2) {
-    return result(State::improvable, kOffsetIndexSuffix, "it is sparser than index.interval.bytes asks for");
+    return result(State::improvable, kOffsetIndexSuffix, "it is sparser than index.interval.bytes requires");
   }
   return AuditedIndexes();
 }

@@ -65,7 +65,7 @@ Result<void> SegmentFiles::load() {
     return {};
   }
   if (status->size > ByteCount{INT32_MAX}) {
-    return Error{Errc::corrupt, fmt::format("{} has {} bytes, more than a segment can have", path, status->size)};
+    return Error{Errc::corrupt, fmt::format("{} has {} bytes, more than the maximum segment size", path, status->size)};
   }
   set_size(status->size);
   return {};
@@ -195,7 +195,7 @@ Result<std::shared_ptr<io::File>> SegmentFiles::reopen_log() const {
   std::shared_ptr<io::File> file = TRY(fs_.open(path_locked(kLogSuffix), io::OpenMode::read_write));
   // A successor with the same base offset may have been deleted too, and then has taken this name.
   if (name_suffix_ && *name_suffix_ == kDeletedSuffix && TRY(file->size()) != size()) {
-    return Error{Errc::not_found, fmt::format("{} is another segment's by now", file->path())};
+    return Error{Errc::not_found, fmt::format("{} now belongs to a different segment", file->path())};
   }
   set_log(file);
   return file;

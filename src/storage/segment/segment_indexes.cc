@@ -160,7 +160,7 @@ void SegmentIndexes::mark_verified() {
 
 Result<void> SegmentIndexes::open_for_append() {
   if (index_bytes_ < ByteCount{TimeIndex::kEntrySize}) {
-    return Error{Errc::invalid, fmt::format("segment.index.bytes {} leaves no room for an index entry", index_bytes_)};
+    return Error{Errc::invalid, fmt::format("segment.index.bytes={} is too small for an index entry", index_bytes_)};
   }
   // The maximum timestamp comes from the last entry of the file, so it must be read before the file is padded.
   TRY(max_timestamp());

@@ -280,7 +280,7 @@ ErrorCode ClassicMembership::leave_member(Group& group, const protocol::LeaveGro
     if (const ErrorCode error = group.validate_member(id, leaving.group_instance_id); error != ErrorCode::NONE)
       return error;
   }
-  logger_.info("group {}: member {} leaves{}", group.id(), id, leaving.reason ? ": " + *leaving.reason : "");
+  logger_.info("group {}: member {} left the group{}", group.id(), id, leaving.reason ? ": " + *leaving.reason : "");
   Rebalancer::drop_member(group, id, operation);
   return ErrorCode::NONE;
 }

@@ -133,7 +133,7 @@ void Rebalancer::complete_join(Group& group, Operation& operation) {
     if (!member.awaiting_join && !member.is_static()) missing.push_back(id);
   }
   for (const std::string& id : missing) {
-    logger_.info("group {}: member {} did not rejoin in time and is removed", group.id(), id);
+    logger_.info("group {}: removed member {} because it did not rejoin in time", group.id(), id);
     drop_member(group, id, operation);
   }
   start_phase(group, operation);
@@ -160,7 +160,7 @@ void Rebalancer::write_empty_group(const Group& group, Operation& operation) {
   operation.write(store_, GroupRecordOf{group.id(), group.to_record()});
   operation.when_done([this, id = group.id()](ErrorCode error, Operation&) {
     if (error == ErrorCode::NONE) return;
-    logger_.warn("group {} became empty but that could not be written: {}", id, protocol::name_of(error));
+    logger_.warn("group {} became empty, but writing its new state failed with {}", id, protocol::name_of(error));
   });
 }
 
@@ -171,7 +171,7 @@ void Rebalancer::remove_unsynced_members(Group& group, Operation& operation) {
   }
   if (unsynced.empty()) return;
   for (const std::string& id : unsynced) {
-    logger_.info("group {}: member {} did not sync in time and is removed", group.id(), id);
+    logger_.info("group {}: removed member {} because it did not send SyncGroup in time", group.id(), id);
     drop_member(group, id, operation);
   }
   prepare_rebalance(group, operation);
@@ -257,7 +257,7 @@ void Rebalancer::expire_session(const std::string& group_id, const std::string& 
   if (!member->is_new && (member->awaiting_join || member->awaiting_sync)) {
     return restart_session(*group, *member, operation);
   }
-  logger_.info("group {}: member {} sent no heartbeat for {} ms and is removed", group_id, member_id,
+  logger_.info("group {}: removed member {} because it sent no heartbeat for {} ms", group_id, member_id,
                member->session_timeout);
   drop_member(*group, member_id, operation);
   members_left(*group, operation);

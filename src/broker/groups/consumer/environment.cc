@@ -7,15 +7,15 @@
 namespace cordwood::broker::groups::consumer {
 
 Environment Environment::of(Broker& broker) {
-  return {
-      broker.config(),
-      broker.clock(),
-      broker.random(),
-      broker.logger(),
-      [&broker] { return broker.image(); },
-      std::make_shared<RegexResolver>(broker.clock(), broker.timers(), broker.io_pool()),
-      broker.metrics_registry().add_counter(
-          {"cordwood_consumer_group_rebalances_total", "Times that the epoch of a consumer group was raised.", {}})};
+  return {broker.config(),
+          broker.clock(),
+          broker.random(),
+          broker.logger(),
+          [&broker] { return broker.image(); },
+          std::make_shared<RegexResolver>(broker.clock(), broker.timers(), broker.io_pool()),
+          broker.metrics_registry().add_counter({"cordwood_consumer_group_rebalances_total",
+                                                 "Number of times that a consumer group's epoch was increased.",
+                                                 {}})};
 }
 
 }  // namespace cordwood::broker::groups::consumer

@@ -188,7 +188,7 @@ void GroupUpdater::on_timeout(const Scope& scope, const std::string& member_id, 
   // A rollback leaves timers running, so the member or its reason to hurry may be gone.
   const Member* member = group(scope.group_id).find_member(member_id);
   if (member == nullptr || (kind == Timeout::revocation && !must_confirm_revocation(*member))) return;
-  environment_.logger.info("group {}: member {} {} and is removed", scope.group_id, member_id, failure_of(kind));
+  environment_.logger.info("group {}: removed member {} because it {}", scope.group_id, member_id, failure_of(kind));
   remove_members(scope, {member_id});
 }
 

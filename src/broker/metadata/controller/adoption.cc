@@ -42,8 +42,9 @@ Result<void> add_adopted_partition(io::FileSystem& fs, AdoptedTopic& topic, Part
                                    Uuid directory_id) {
   if (const std::optional<Uuid> id = TRY(empty_if_corrupt(storage::read_partition_metadata(fs, path)))) {
     if (!topic.id.is_zero() && topic.id != *id) {
-      return Error{Errc::invalid, fmt::format("{} belongs to topic id {}, another partition of {} to {}", path,
-                                              id->to_string(), topic.name, topic.id.to_string())};
+      return Error{Errc::invalid, fmt::format("{} has the topic id {}, but another partition of {} has {}. Move the "
+                                              "one that does not belong out of the log directory",
+                                              path, id->to_string(), topic.name, topic.id.to_string())};
     }
     topic.id = *id;
   }
@@ -56,7 +57,10 @@ Result<void> add_adopted_partition(io::FileSystem& fs, AdoptedTopic& topic, Part
       std::max(survey.highest_leader_epoch, epochs.empty() ? 0 : epochs.back().epoch.value);
   const auto [at, is_first] =
       topic.partitions.try_emplace(index.value, AdoptedPartition{path, directory_id, leader_epoch});
-  if (!is_first) return Error{Errc::invalid, fmt::format("{} and {} are the same partition", at->second.path, path)};
+  if (!is_first)
+    return Error{Errc::invalid,
+                 fmt::format("{} and {} are the same partition. Move one of them out of the log directory",
+                             at->second.path, path)};
   return {};
 }
 
@@ -74,9 +78,11 @@ Result<void> expect_any_segment(io::FileSystem& fs, const AdoptedTopic& topic) {
       if (storage::parse_segment_file_name(entry.name).kind == storage::SegmentFileKind::log) return {};
     }
   }
-  return Error{Errc::invalid, fmt::format("{} has no {}, so its topic has no id, and it has no segment either. Move it "
-                                          "out of the log directory.",
-                                          topic.partitions.begin()->second.path, storage::kPartitionMetadata)};
+  return Error{
+      Errc::invalid,
+      fmt::format(
+          "{} has neither a {} file nor a segment, so it may not be a partition. Move it out of the log directory.",
+          topic.partitions.begin()->second.path, storage::kPartitionMetadata)};
 }
 
 // Without `random`, a topic that has no id is an error.

@@ -209,7 +209,7 @@ TEST(Adoption, RefusesWhatCannotBeNamed) {
     Directories directories({"/a", "/b"});
     directories.add_partition("/a/orders-0", kOrders);
     directories.add_partition("/b/orders-0", kOrders);
-    EXPECT_EQ(directories.fault(), "/a/orders-0 and /b/orders-0 are the same partition");
+    EXPECT_EQ(directories.fault(), "/a/orders-0 and /b/orders-0 are the same partition. Move one of them out of the log directory");
   }
 }
 
@@ -222,7 +222,7 @@ TEST(Adoption, AStartOnSuchADirectoryLeadsThePartitions) {
     Result<void> started = node.start();
     ASSERT_TRUE(started) << started.error().message();
     EXPECT_EQ(node.controller().cluster_id(), "the-cluster-id-is-22-ch");
-    EXPECT_TRUE(node.logger.contains("topic orders with id " + kOrders.to_string() + " is taken over"));
+    EXPECT_TRUE(node.logger.contains("adopted topic orders with id " + kOrders.to_string()));
     EXPECT_EQ(node.image()->topic(std::string("orders"))->id, kOrders);
     EXPECT_EQ(node.partition("orders", 0).leader, NodeId{1});
     // Above every epoch that the files have, as after any other election.
@@ -233,7 +233,7 @@ TEST(Adoption, AStartOnSuchADirectoryLeadsThePartitions) {
   // From now on the metadata log says it; nothing is taken over twice.
   TestController again(directories.fs);
   ASSERT_TRUE(again.start());
-  EXPECT_FALSE(again.logger.contains("taken over"));
+  EXPECT_FALSE(again.logger.contains("adopt"));
   EXPECT_EQ(again.image()->topics.size(), 1u);
 }
 

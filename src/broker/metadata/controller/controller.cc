@@ -229,7 +229,7 @@ struct Controller::Impl {
   void fail(const Error& why) {
     if (ended) return;
     ended = Error{Errc::closed, fmt::format("the metadata log failed: {}", why.message())};
-    env.logger->error("The metadata log failed, nothing can be changed any more: {}", why.message());
+    env.logger->error("The metadata log failed, so no further metadata changes are possible: {}", why.message());
     log->close_abruptly();
     if (!identity.is_separate) return logs.mark_offline(identity.metadata_dir, why);
     if (options.on_directory_failure) options.on_directory_failure();
@@ -308,7 +308,7 @@ struct Controller::Impl {
 
   void report_rejection(const Error& why) {
     if (ended) return;
-    if (why.code != Errc::no_space) return env.logger->error("A metadata change was refused: {}", why.message());
+    if (why.code != Errc::no_space) return env.logger->error("A metadata change was rejected: {}", why.message());
     if (std::exchange(reported_full_disk, true)) return;
     env.logger->error("Metadata changes fail with KAFKA_STORAGE_ERROR: {}. Delete topics or records, or free some space",
                       why.message());
@@ -380,10 +380,10 @@ struct Controller::Impl {
     Result<void> written = log->write_snapshot(*logged);
     if (!written) {
       // The log is whole without it; the next change tries again.
-      env.logger->warn("No snapshot of the metadata could be written: {}", written.error().message());
+      env.logger->warn("Cannot write a metadata snapshot: {}", written.error().message());
       return;
     }
-    env.logger->info("Wrote a snapshot of the metadata up to offset {}", image()->next_offset);
+    env.logger->info("Wrote a metadata snapshot up to offset {}", image()->next_offset);
     apply_retention();
   }
 
@@ -413,7 +413,7 @@ struct Controller::Impl {
     executor.schedule(env.clock->monotonic() + to_ns(kDiskCheckInterval), [this] {
       // Appends to a deleted file would still succeed. LogManager makes the same check for the log directories.
       if (const Result<bool> exists = env.fs->exists(identity.metadata_dir); identity.is_separate && exists && !*exists) {
-        fail(Error{Errc::not_found, fmt::format("{} has vanished", identity.metadata_dir)});
+        fail(Error{Errc::not_found, fmt::format("{} no longer exists", identity.metadata_dir)});
       }
       complete_deferred_start();
       check_disk_every_second();
@@ -515,7 +515,8 @@ struct Controller::Impl {
     if (!flush()) return;
     if (written) {
       start_is_deferred = false;
-      env.logger->info("The metadata log has space again: this start is recorded and the leader epochs have advanced");
+      env.logger->info(
+          "The metadata log has free space again. This start has been recorded, and the leader epochs have advanced");
     }
     if (const Result<ImagePtr> next = image_to_publish()) publish(*next);
   }

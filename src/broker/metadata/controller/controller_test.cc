@@ -305,7 +305,7 @@ TEST(Controller, RetentionRemovesSnapshotsAndTheLogBelowThem) {
   auto before = node.image();
   std::vector<SnapshotId> left = snapshots_in(fs);
   ASSERT_FALSE(left.empty());
-  EXPECT_TRUE(node.logger.contains("Removing the metadata snapshot 00000000000000000000-0000000000.checkpoint"));
+  EXPECT_TRUE(node.logger.contains("Deleting the metadata snapshot 00000000000000000000-0000000000.checkpoint"));
   EXPECT_TRUE(node.logger.contains("metadata.max.retention.bytes is 40960"));
   EXPECT_EQ(text_of(fs, kLog), "absent");
   EXPECT_NE(text_of(fs, kLog + ".deleted"), "absent");
@@ -470,16 +470,18 @@ TEST(Controller, RefusesWhatWouldEndInDataBeingHidden) {
        "No `meta.properties` found in /data"},
       {"feature level above ours",
        [](auto& fs, auto&) { append(fs, {{FeatureLevelRecord{"metadata.version", 40}, 0}}); }, Errc::unsupported,
-       "needs metadata.version at level 40, where levels 7 to 33 are supported"},
+       "needs metadata.version at level 40 (supported levels: 7 to 33)"},
       {"damage in the middle",
        [](auto& fs, auto&) {
          auto file = fs.open(kLog, io::OpenMode::read_write);
          ASSERT_TRUE(file && (*file)->write_at({100}, as_bytes("x")));
        },
-       Errc::corrupt, "the metadata log is damaged: /data/__cluster_metadata-0/00000000000000000000.log at position"},
+       Errc::corrupt, "the metadata log is corrupt: /data/__cluster_metadata-0/00000000000000000000.log at position"},
       {"a partition without a topic",
-       [](auto& fs, auto&) { append(fs, {{PartitionRecord{0, Uuid{8, 8}, {1}, {1}, {}, {}, 1, 0, 0, 0, {}, {}, {}}, 0}}); },
-       Errc::corrupt, "a PartitionRecord for partition 0 of topic id"},
+       [](auto& fs, auto&) {
+         append(fs, {{PartitionRecord{0, Uuid{8, 8}, {1}, {1}, {}, {}, 1, 0, 0, 0, {}, {}, {}}, 0}});
+       },
+       Errc::corrupt, "a PartitionRecord refers to partition 0 of the unknown topic id"},
       {"a snapshot beyond the log",
        [](auto& fs, auto&) {
          Image image;
@@ -505,7 +507,7 @@ TEST(Controller, RefusesWhatWouldEndInDataBeingHidden) {
          ASSERT_TRUE(storage::write_partition_metadata(fs, "/data/orders-0", Uuid{8, 8}));
          ASSERT_TRUE(storage::write_partition_metadata(fs, "/data/orders-1", Uuid{9, 9}));
        },
-       Errc::invalid, "/data/orders-1 belongs to topic id"},
+       Errc::invalid, "/data/orders-1 has the topic id"},
       {"a quorum-state of a later version",
        [](auto& fs, auto&) { replace(fs, "/data/__cluster_metadata-0/quorum-state", "version\":1", "version\":2"); },
        Errc::unsupported, "/data/__cluster_metadata-0/quorum-state: data_version 2"},

@@ -180,10 +180,11 @@ Result<DirectoryIdentity> identify_directories(const storage::LogEnvironment& en
   }
 
   if (!without_meta.empty() && holds_anything) {
-    return refused(fmt::format("No `meta.properties` found in {}, while there are partitions or a metadata log. If a volume "
-                               "belongs there, mount it. If the file was lost, restore it from a backup. If the directory is "
-                               "new, run `cordwood storage format --ignore-formatted -t {} -c <server.properties>`",
-                               without_meta.front(), cluster_id.value_or("<cluster id>")));
+    return refused(
+        fmt::format("No `meta.properties` found in {}, although partitions or a metadata log exist. If a volume "
+                    "belongs there, mount it. If the file was lost, restore it from a backup. If the directory is new, "
+                    "run `cordwood storage format --ignore-formatted -t {} -c <server.properties>`",
+                    without_meta.front(), cluster_id.value_or("<cluster id>")));
   }
   if (!without_meta.empty()) {
     if (!cluster_id) cluster_id = Uuid::random(*environment.random).to_string();
@@ -205,13 +206,13 @@ Result<DirectoryIdentity> identify_directories(const storage::LogEnvironment& en
   if (!with_partitions.empty() && !TRY(has_records(fs, metadata_dir->path))) {
     adopted = TRY(adopted_records(environment, logs, options.node_id));
     environment.logger->warn(
-        "{} holds partitions, but there is no metadata log in {}. The partitions are taken over as topics of this broker, "
-        "which keep all their records until you set retention.ms, retention.bytes or cleanup.policy. If the metadata log "
-        "is in a separate directory, stop the broker and set metadata.log.dir",
+        "{} holds partitions, but there is no metadata log in {}. This broker adopts the partitions as topics, which "
+        "keep all their records until you set retention.ms, retention.bytes or cleanup.policy. If the metadata log is "
+        "in a separate directory, stop the broker and set metadata.log.dir",
         with_partitions, metadata_dir->path);
     for (const MetadataRecord& record : adopted) {
       if (const auto* topic = std::get_if<TopicRecord>(&record.body)) {
-        environment.logger->info("topic {} with id {} is taken over", topic->name, topic->topic_id.to_string());
+        environment.logger->info("adopted topic {} with id {}", topic->name, topic->topic_id.to_string());
       }
     }
   }

@@ -89,8 +89,8 @@ std::optional<std::string> check_feature_dependencies(const Image& image, const 
   const bool is_unserved = update.feature == kShareVersion || update.feature == kStreamsVersion;
   if (is_unserved && level > image.feature(update.feature) && named == updates.end()) {
     return fmt::format(
-        "Cordwood does not serve {} groups. To record this level for Apache Kafka, upgrade it together "
-        "with metadata.version, for example with --release-version.",
+        "Cordwood does not support {} groups. To record this level for Apache Kafka, upgrade it together with "
+        "metadata.version, for example with --release-version.",
         update.feature == kShareVersion ? "share" : "streams");
   }
   return std::nullopt;

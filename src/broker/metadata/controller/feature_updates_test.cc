@@ -53,8 +53,8 @@ TEST_F(FeatureUpdatesTest, OtherRegisteredNodesMustSupportTheLevel) {
 }
 
 TEST_F(FeatureUpdatesTest, UnservedGroupTypesAreRaisedOnlyWithARelease) {
-  EXPECT_THAT(update({.feature_updates = {{"share.version", 1}}}), HasSubstr("does not serve share groups"));
-  EXPECT_THAT(update({.feature_updates = {{"streams.version", 1}}}), HasSubstr("does not serve streams groups"));
+  EXPECT_THAT(update({.feature_updates = {{"share.version", 1}}}), HasSubstr("does not support share groups"));
+  EXPECT_THAT(update({.feature_updates = {{"streams.version", 1}}}), HasSubstr("does not support streams groups"));
   EXPECT_EQ(update({.feature_updates = {{"share.version", 1}, {"metadata.version", 28}}}), "updated");
   EXPECT_EQ(image_.feature("share.version"), 1);
   EXPECT_EQ(update({.feature_updates = {{"share.version", 1}}}), "updated");

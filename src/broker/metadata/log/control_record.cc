@@ -54,22 +54,25 @@ EncodedControlRecord encode_control_record(const ControlRecord& record) {
 
 Result<ControlRecord> decode_control_record(std::optional<BytesView> key, std::optional<BytesView> value,
                                             std::string_view where) {
-  if (!key || !value) return Error{Errc::corrupt, fmt::format("{}: a control record without key or value", where)};
+  if (!key || !value) return Error{Errc::corrupt, fmt::format("{}: a control record has no key or no value", where)};
   ByteReader key_reader(*key);
   key_reader.i16();
   std::int16_t type = key_reader.i16();
-  if (!key_reader.ok()) return Error{Errc::corrupt, fmt::format("{}: a control record key of {} bytes", where, key->size())};
+  if (!key_reader.ok())
+    return Error{Errc::corrupt,
+                 fmt::format("{}: a control record key has the invalid size of {} bytes", where, key->size())};
   const ControlKind* kind = find_control_kind(type, std::make_index_sequence<std::variant_size_v<ControlRecord>>{});
-  if (kind == nullptr) return Error{Errc::unsupported, fmt::format("{}: control record type {} is not known", where, type)};
+  if (kind == nullptr) return Error{Errc::unsupported, fmt::format("{}: unknown control record type {}", where, type)};
 
   std::int16_t version = ByteReader(*value).i16();
   if (version < 0 || version > kind->max_version) {
     return Error{Errc::unsupported,
-                 fmt::format("{}: {} version {}; versions up to {} are known", where, kind->name, version, kind->max_version)};
+                 fmt::format("{}: {} version {} is not supported (the highest supported version is {})", where,
+                             kind->name, version, kind->max_version)};
   }
   protocol::Decoder decoder(*value, protocol::Form::flexible);
   ControlRecord record = kind->decode(decoder, version);
-  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("{}: a {} that is cut short or malformed", where, kind->name)};
+  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("{}: a {} is truncated or malformed", where, kind->name)};
   return record;
 }
 

@@ -230,13 +230,13 @@ TEST(GoldenDirectories, OnlyTheirOwnVoterMayLead) {
     EXPECT_TRUE(check_sole_voter(*loaded, NodeId{1}, own));
     Result<void> foreign = check_sole_voter(*loaded, NodeId{2}, own);
     ASSERT_FALSE(foreign);
-    EXPECT_NE(foreign.error().what.find("node 2 must not lead it alone"), std::string::npos) << foreign.error().what;
+    EXPECT_NE(foreign.error().what.find("node 2 cannot run it alone"), std::string::npos) << foreign.error().what;
   }
   Result<LoadedMetadata> dynamic = load_metadata(fs, kGolden + "dynamic-mv33-snapshots", logger);
   ASSERT_TRUE(dynamic);
   Result<void> copied = check_sole_voter(*dynamic, NodeId{1}, Uuid{5, 5});
   ASSERT_FALSE(copied);
-  EXPECT_NE(copied.error().what.find("the voter is directory"), std::string::npos);
+  EXPECT_NE(copied.error().what.find("the quorum voter has the directory id"), std::string::npos);
 }
 
 }  // namespace

@@ -81,7 +81,7 @@ Result<std::optional<QuorumState>> read_quorum_state_if_intact(io::FileSystem& f
   if (state) return state;
   const Error& error = state.error();
   if (error.code != Errc::corrupt && error.code != Errc::limit && error.sys_errno != EACCES) return state;
-  logger.warn("{}; the file is treated as missing, and a start rewrites it from the metadata log", error.message());
+  logger.warn("{}; the file is ignored, and the broker rewrites it from the metadata log at startup", error.message());
   return std::optional<QuorumState>();
 }
 
@@ -92,9 +92,10 @@ std::string list_nodes(const std::vector<NodeId>& nodes) {
 }
 
 Error other_voters(const io::Path& directory, const std::vector<NodeId>& voters, NodeId us) {
-  return Error{Errc::invalid, fmt::format("{} belongs to a cluster whose metadata quorum has the voters {}; node {} must not "
-                                          "lead it alone",
-                                          directory, list_nodes(voters), us)};
+  return Error{
+      Errc::invalid,
+      fmt::format("{} belongs to a cluster whose metadata quorum has the voters {}, so node {} cannot run it alone",
+                  directory, list_nodes(voters), us)};
 }
 
 }  // namespace
@@ -116,14 +117,15 @@ Result<LoadedMetadata> load_metadata(io::FileSystem& fs, const io::Path& log_dir
     loaded.walk = TRY(walk_metadata_log(fs, loaded.directory, visit, from));
     replay.finish();
     if (loaded.walk.start > from) {
-      return Error{Errc::corrupt, fmt::format("{}: the log starts at offset {}, and no complete snapshot covers what is below",
-                                              loaded.directory, loaded.walk.start)};
+      return Error{Errc::corrupt,
+                   fmt::format("{}: the log starts at offset {}, and no complete snapshot covers the earlier offsets",
+                               loaded.directory, loaded.walk.start)};
     }
     if (loaded.snapshot && loaded.walk.has_files && loaded.walk.end < from) {
-      return Error{Errc::corrupt,
-                   fmt::format("{} is a snapshot up to offset {}, but the log ends at {}: it was left over or copied from "
-                               "elsewhere, or the log was cut",
-                               io::join(loaded.directory, snapshot_file_name(*loaded.snapshot)), from, loaded.walk.end)};
+      return Error{Errc::corrupt, fmt::format("{} is a snapshot up to offset {}, but the log ends at {}. Either the "
+                                              "snapshot belongs to another log, or the log was truncated",
+                                              io::join(loaded.directory, snapshot_file_name(*loaded.snapshot)), from,
+                                              loaded.walk.end)};
     }
     loaded.quorum_state = TRY(read_quorum_state_if_intact(fs, loaded.directory, logger));
   }
@@ -149,9 +151,9 @@ Result<void> check_sole_voter(const LoadedMetadata& loaded, NodeId us, Uuid meta
   if (voters != only_us) return other_voters(loaded.directory, voters, us);
   const Voter& voter = loaded.image.voters.front();
   if (voter.directory_id != metadata_directory_id) {
-    return Error{Errc::invalid, fmt::format("{}: the voter is directory {}, but meta.properties says that this is directory {}",
-                                            loaded.directory, voter.directory_id.to_string(),
-                                            metadata_directory_id.to_string())};
+    return Error{Errc::invalid,
+                 fmt::format("{}: the quorum voter has the directory id {}, but meta.properties has directory.id={}",
+                             loaded.directory, voter.directory_id.to_string(), metadata_directory_id.to_string())};
   }
   return {};
 }

@@ -55,20 +55,22 @@ struct Seen {
 Result<Seen> look(FileWindow& file, std::int64_t position) {
   std::int64_t left = file.size() - position;
   if (left < static_cast<std::int64_t>(record::kHeaderSize)) {
-    return Seen{.fault = fmt::format("only {} bytes, less than a batch header", left)};
+    return Seen{.fault = fmt::format("only {} bytes, too few for a batch header", left)};
   }
   BytesView head = TRY(file.bytes(position, record::kHeaderSize));
   record::BatchHeader header = TRY(record::read_header(head));
-  if (header.magic != 2) return Seen{.fault = fmt::format("magic {}", header.magic)};
+  if (header.magic != 2) return Seen{.fault = fmt::format("a batch with the unsupported magic {}", header.magic)};
   if (header.batch_length < static_cast<std::int32_t>(record::kHeaderSize - record::kLogOverhead)) {
-    return Seen{.fault = fmt::format("batch length {}", header.batch_length)};
+    return Seen{.fault = fmt::format("a batch with the invalid length {}", header.batch_length)};
   }
   if (header.total_size().value > left) {
-    return Seen{.fault = fmt::format("a batch of {} bytes where {} are left", header.total_size(), left)};
+    return Seen{.fault =
+                    fmt::format("a batch of {} bytes with only {} bytes left in the file", header.total_size(), left)};
   }
   record::BatchView batch(TRY(file.bytes(position, static_cast<std::size_t>(header.total_size().value))));
   if (!batch.crc_is_valid()) {
-    return Seen{.fault = fmt::format("CRC {:08x} stored, {:08x} computed", batch.stored_crc(), batch.computed_crc())};
+    return Seen{.fault = fmt::format("a batch with stored CRC {:08x} but computed CRC {:08x}", batch.stored_crc(),
+                                     batch.computed_crc())};
   }
   return Seen{.whole = true, .batch = batch, .fault = {}};
 }
@@ -111,10 +113,9 @@ std::string place(const io::Path& file, std::int64_t position) { return fmt::for
 
 Error damage(const io::Path& file, std::int64_t position, std::string_view fault, const io::Path& later_file,
              std::int64_t later_position) {
-  return Error{Errc::corrupt,
-               fmt::format("the metadata log is damaged: {} holds {}, and whole batches follow ({}). This is no torn tail of "
-                           "a crash; nothing was changed",
-                           place(file, position), fault, place(later_file, later_position))};
+  return Error{Errc::corrupt, fmt::format("the metadata log is corrupt: {} holds {}, and valid batches follow ({}). An "
+                                          "interrupted write cannot explain this, so nothing was changed",
+                                          place(file, position), fault, place(later_file, later_position))};
 }
 
 }  // namespace
@@ -150,12 +151,14 @@ Result<WalkReport> walk_metadata_log(io::FileSystem& fs, const io::Path& directo
       }
       record::BatchHeader header = seen.batch.header();
       if (header.base_offset != report.end || header.last_offset_delta < 0) {
-        return Error{Errc::corrupt, fmt::format("the metadata log is damaged: {} holds offsets {} to {} where {} is expected",
-                                                where, header.base_offset, header.last_offset(), report.end)};
+        return Error{Errc::corrupt,
+                     fmt::format("the metadata log is corrupt: {} holds offsets {} to {}, but offset {} was expected",
+                                 where, header.base_offset, header.last_offset(), report.end)};
       }
       if (header.partition_leader_epoch < report.last_epoch) {
-        return Error{Errc::corrupt, fmt::format("the metadata log is damaged: at {} the epoch falls from {} to {}", where,
-                                                report.last_epoch, header.partition_leader_epoch)};
+        return Error{Errc::corrupt,
+                     fmt::format("the metadata log is corrupt: at {} the leader epoch decreases from {} to {}", where,
+                                 report.last_epoch, header.partition_leader_epoch)};
       }
       TRY(visit(seen.batch, where));
       report.end = header.next_offset();

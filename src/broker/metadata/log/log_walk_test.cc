@@ -125,11 +125,13 @@ TEST_F(LogWalk, RefusesGapsAndEpochsThatFall) {
   put(kFirst, join({batch_at(0), batch_at(3)}));
   Result<WalkReport> report = walk();
   ASSERT_FALSE(report);
-  EXPECT_NE(report.error().what.find("holds offsets 3 to 4 where 2 is expected"), std::string::npos) << report.error().what;
+  EXPECT_NE(report.error().what.find("holds offsets 3 to 4, but offset 2 was expected"), std::string::npos)
+      << report.error().what;
   put(kFirst, join({batch_at(0, 5), batch_at(2, 4)}));
   report = walk();
   ASSERT_FALSE(report);
-  EXPECT_NE(report.error().what.find("the epoch falls from 5 to 4"), std::string::npos) << report.error().what;
+  EXPECT_NE(report.error().what.find("the leader epoch decreases from 5 to 4"), std::string::npos)
+      << report.error().what;
 }
 
 TEST_F(LogWalk, HandsOnTheVisitorsError) {

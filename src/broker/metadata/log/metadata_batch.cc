@@ -48,7 +48,7 @@ Result<void> decode_batch(const record::BatchView& batch, std::string_view where
       ControlRecord decoded = TRY(decode_control_record(record.key, record.value, place));
       return visitor.control(decoded, record.offset);
     }
-    if (!record.value) return Error{Errc::corrupt, fmt::format("{}: a metadata record without a value", place)};
+    if (!record.value) return Error{Errc::corrupt, fmt::format("{}: a metadata record has no value", place)};
     MetadataRecord decoded = TRY(decode_record(*record.value, place));
     Result<void> applied = visitor.metadata(decoded, record.offset);
     if (!applied) return Error{applied.error().code, fmt::format("{}: {}", place, applied.error().what)};

@@ -80,13 +80,14 @@ Result<std::unique_ptr<MetadataLog>> MetadataLog::open(storage::LogEnvironment e
   // Neither Kafka nor Cordwood needs partition.metadata in this directory.
   TRY(storage::found_room(log->set_topic_id(kMetadataTopicId)));
   if (log->log_end_offset() != loaded.end()) {
-    return Error{Errc::corrupt, fmt::format("{}: reading ended at offset {}, opening at {}", loaded.directory, loaded.end(),
-                                            log->log_end_offset())};
+    return Error{Errc::corrupt,
+                 fmt::format("{}: replaying the metadata log ended at offset {}, but after recovery the log ends at {}",
+                             loaded.directory, loaded.end(), log->log_end_offset())};
   }
   if (loaded.walk.torn_tail) {
     const TornTail& tail = *loaded.walk.torn_tail;
-    environment.logger->warn("{}: cut {} bytes at position {}, a write that a crash interrupted ({})", tail.file, tail.size,
-                             tail.position, tail.reason);
+    environment.logger->warn("{}: truncated {} bytes at position {}, left by a write that a crash interrupted ({})",
+                             tail.file, tail.size, tail.position, tail.reason);
   }
   std::unique_ptr<MetadataLog> opened(new MetadataLog(environment, std::move(log), settings.retention));
   opened->bytes_since_snapshot_ = loaded.bytes_since_snapshot;
@@ -100,7 +101,7 @@ Result<void> MetadataLog::write(BytesView batch) {
   storage::AppendResult appended = log_->append_as_follower(batch);
   if (appended.fault != storage::AppendFault::none) {
     if (appended.error) return *appended.error;
-    return Error{Errc::io, "the metadata log refused a batch of its own controller"};
+    return Error{Errc::io, "the metadata log rejected a batch from the controller"};
   }
   bytes_since_snapshot_ += ByteCount{static_cast<std::int64_t>(batch.size())};
   return {};
@@ -171,8 +172,8 @@ Result<void> MetadataLog::apply_retention() {
   TRY(log_->apply_retention(environment_.clock->now()));
   for (const SnapshotVerdict& verdict : gone) {
     std::string name = snapshot_file_name(verdict.id);
-    environment_.logger->info("Removing the metadata snapshot {}, and the log below offset {}: {}", name, verdict.log_start,
-                              verdict.reason);
+    environment_.logger->info("Deleting the metadata snapshot {} and the metadata log before offset {}: {}", name,
+                              verdict.log_start, verdict.reason);
     TRY(environment_.fs->remove_file(io::join(log_->directory(), name)));
     snapshots_.erase(snapshots_.begin());
   }

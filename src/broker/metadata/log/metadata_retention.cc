@@ -41,7 +41,8 @@ std::vector<SnapshotVerdict> snapshots_that_go(std::span<const SnapshotFacts> sn
       ByteCount total = log_size_from(segments, log_start) + snapshot_bytes;
       if (total <= retention.max_bytes) break;
       goes(*snapshot, SnapshotVerdict::Rule::size,
-           fmt::format("log and snapshots take {} bytes, metadata.max.retention.bytes is {}", total, retention.max_bytes));
+           fmt::format("the log and snapshots use {} bytes, and metadata.max.retention.bytes is {}", total,
+                       retention.max_bytes));
     }
   }
   if (retention.max_age_ms >= DurationMs{0}) {
@@ -50,7 +51,8 @@ std::vector<SnapshotVerdict> snapshots_that_go(std::span<const SnapshotFacts> sn
       DurationMs age = now - *snapshot->last_contained;
       if (age <= retention.max_age_ms) break;
       goes(*snapshot, SnapshotVerdict::Rule::age,
-           fmt::format("its newest record is {} ms old, metadata.max.retention.ms is {}", age, retention.max_age_ms));
+           fmt::format("its newest record is {} ms old, and metadata.max.retention.ms is {}", age,
+                       retention.max_age_ms));
     }
   }
   return gone;

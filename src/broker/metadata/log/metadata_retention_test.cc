@@ -85,9 +85,9 @@ TEST(MetadataRetention, TheLogStartNeverMovesBack) {
 TEST(MetadataRetention, SaysItsNumbers) {
   const std::vector<SnapshotFacts> two{snapshot(0, 10, 900), snapshot(150, 10, 100)};
   EXPECT_EQ(snapshots_that_go(two, four_segments(), {0}, {{4000}, {-1}}, kNow).at(0).reason,
-            "log and snapshots take 4020 bytes, metadata.max.retention.bytes is 4000");
+            "the log and snapshots use 4020 bytes, and metadata.max.retention.bytes is 4000");
   EXPECT_EQ(snapshots_that_go(two, four_segments(), {0}, {{-1}, {800}}, kNow).at(0).reason,
-            "its newest record is 900 ms old, metadata.max.retention.ms is 800");
+            "its newest record is 900 ms old, and metadata.max.retention.ms is 800");
 }
 
 }  // namespace

@@ -20,7 +20,7 @@ Result<std::int64_t> integer(const boost::json::object& object, const char* name
   if (field == nullptr) return absent;
   const std::int64_t* number = field->if_int64();
   if (number == nullptr || *number < low || *number > high) {
-    return malformed(where, fmt::format("\"{}\" is no number from {} to {}", name, low, high));
+    return malformed(where, fmt::format("\"{}\" must be a number from {} to {}", name, low, high));
   }
   return *number;
 }
@@ -59,7 +59,8 @@ Result<QuorumState> parse_quorum_state(std::string_view text, std::string_view w
   QuorumState state;
   std::int64_t version = TRY(integer(object, "data_version", 0, INT16_MIN, INT16_MAX, where));
   if (version != 0 && version != 1) {
-    return Error{Errc::unsupported, fmt::format("{}: data_version {}; versions 0 and 1 are known", where, version)};
+    return Error{Errc::unsupported,
+                 fmt::format("{}: data_version {} is not supported (only 0 and 1 are)", where, version)};
   }
   state.version = static_cast<int>(version);
   state.leader = TRY(node(object, "leaderId", where));
@@ -70,22 +71,22 @@ Result<QuorumState> parse_quorum_state(std::string_view text, std::string_view w
   if (version == 1) {
     if (const auto* directory = object.if_contains("votedDirectoryId")) {
       std::optional<Uuid> id = directory->is_string() ? Uuid::parse(std::string_view(directory->get_string())) : std::nullopt;
-      if (!id) return malformed(where, "\"votedDirectoryId\" is no id");
+      if (!id) return malformed(where, "\"votedDirectoryId\" is not a valid id");
       state.voted_directory = *id;
     }
     return state;
   }
   if (const auto* cluster = object.if_contains("clusterId")) {
-    if (!cluster->is_string()) return malformed(where, "\"clusterId\" is no text");
+    if (!cluster->is_string()) return malformed(where, "\"clusterId\" is not a string");
     state.cluster_id = std::string_view(cluster->get_string());
   }
   state.applied_offset = TRY(integer(object, "appliedOffset", 0, INT64_MIN, INT64_MAX, where));
   if (const auto* voters = object.if_contains("currentVoters"); voters != nullptr && !voters->is_null()) {
-    if (!voters->is_array()) return malformed(where, "\"currentVoters\" is no list");
+    if (!voters->is_array()) return malformed(where, "\"currentVoters\" is not a list");
     for (const auto& voter : voters->get_array()) {
-      if (!voter.is_object()) return malformed(where, "\"currentVoters\" holds something that is no voter");
+      if (!voter.is_object()) return malformed(where, "an entry of \"currentVoters\" is not an object");
       std::optional<NodeId> id = TRY(node(voter.get_object(), "voterId", where));
-      if (!id) return malformed(where, "a voter without \"voterId\"");
+      if (!id) return malformed(where, "a voter has no \"voterId\"");
       state.voters.push_back(*id);
     }
   }

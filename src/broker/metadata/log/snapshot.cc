@@ -212,9 +212,9 @@ Result<SnapshotContent> read_snapshot_file(io::FileSystem& fs, const io::Path& p
     return {};
   };
   auto visit = [&](const record::BatchView& batch, const std::string& where) -> Result<void> {
-    if (footer_seen) return Error{Errc::corrupt, fmt::format("{}: a batch behind the footer", where)};
+    if (footer_seen) return Error{Errc::corrupt, fmt::format("{}: a batch follows the snapshot footer", where)};
     TRY(decode_batch(batch, where, visitor));
-    if (!header_seen) return Error{Errc::corrupt, fmt::format("{}: the first record is no SNAPSHOT_HEADER", where)};
+    if (!header_seen) return Error{Errc::corrupt, fmt::format("{}: the first record is not a SNAPSHOT_HEADER", where)};
     return {};
   };
   TRY(walk_batch_file(fs, path, visit));
@@ -300,7 +300,7 @@ Result<std::optional<LoadedSnapshot>> load_newest_snapshot(io::FileSystem& fs, c
     Result<SnapshotContent> content = read_snapshot_file(fs, path);
     if (!content) {
       if (content.error().code != Errc::corrupt) return content.error();
-      logger.warn("The metadata snapshot is passed over: {}", content.error().message());
+      logger.warn("Skipping a metadata snapshot: {}", content.error().message());
       continue;
     }
     Result<Image> image = image_of(*content, *id);

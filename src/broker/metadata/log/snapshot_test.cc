@@ -108,7 +108,7 @@ TEST_F(Snapshot, IsPassedOverWhenIncomplete) {
     ASSERT_TRUE(loaded && *loaded) << by;
     EXPECT_EQ((*loaded)->id, older) << by;
   }
-  EXPECT_TRUE(logger.contains("The metadata snapshot is passed over"));
+  EXPECT_TRUE(logger.contains("Skipping a metadata snapshot"));
   truncate(older, 1);
   auto none = load_newest_snapshot(fs, "m", logger);
   ASSERT_TRUE(none);

@@ -52,7 +52,7 @@ Result<void> CleanerAccess::replace_segments(const CleaningView& view, const Seg
   {
     AppendLock lock(segments_.locks());
     if (context_.lifecycle().is_closed() || segments_.truncations() != view.truncations) {
-      return Error{Errc::closed, fmt::format("{} was changed while it was cleaned", context_.partition().to_string())};
+      return Error{Errc::closed, fmt::format("{} was changed during compaction", context_.partition().to_string())};
     }
   }
   Result<void> swapped = swap_files(view, old, fresh);
@@ -92,7 +92,7 @@ Result<std::vector<Offset>> CleanerAccess::swap_in_list(const CleaningView& view
   const bool are_in_place =
       list.end() - first > std::ssize(old) && std::ranges::equal(std::span(first, old.size()), old);
   if (segments_.truncations() != view.truncations || !are_in_place) {
-    return Error{Errc::closed, fmt::format("{} was truncated while it was cleaned", context_.partition().to_string())};
+    return Error{Errc::closed, fmt::format("{} was truncated during compaction", context_.partition().to_string())};
   }
   list.insert(list.erase(first, first + std::ssize(old)), fresh.begin(), fresh.end());
   segments_.publish(std::move(list));

@@ -24,7 +24,7 @@ Result<void> copy_bytes(const io::File& source, io::File& target, ByteCount from
     const ByteCount size = std::min(kLogCopyChunk, to - from);
     const MutableBytesView piece = MutableBytesView(chunk).first(static_cast<std::size_t>(size.value));
     if (TRY(source.read_at(FilePosition{from.value}, piece)) != piece.size()) {
-      return Error{Errc::io, fmt::format("{} ends before byte {}", source.path(), to)};
+      return Error{Errc::io, fmt::format("{} ends before position {}", source.path(), to)};
     }
     TRY(target.write_at(FilePosition{from.value}, piece));
     from += size;

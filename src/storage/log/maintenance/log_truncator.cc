@@ -9,13 +9,13 @@ namespace cordwood::storage {
 
 Result<void> LogTruncator::truncate_to(Offset offset) {
   TRY(context_.lifecycle().check_not_failed());
-  if (offset < Offset{0}) return Error{Errc::invalid, fmt::format("cannot truncate to {}", offset)};
+  if (offset < Offset{0}) return Error{Errc::invalid, fmt::format("cannot truncate to offset {}", offset)};
   return truncate(offset, Extent::from_offset);
 }
 
 Result<void> LogTruncator::truncate_fully_and_start_at(Offset offset) {
   TRY(context_.lifecycle().check_not_failed());
-  if (offset < Offset{0}) return Error{Errc::invalid, fmt::format("a log cannot start at {}", offset)};
+  if (offset < Offset{0}) return Error{Errc::invalid, fmt::format("a log cannot start at offset {}", offset)};
   return truncate(offset, Extent::whole_log);
 }
 
@@ -91,7 +91,7 @@ Result<void> LogTruncator::advance_log_start(Offset to) {
   TRY(context_.lifecycle().check_not_failed());
   AppendLock lock(segments_.locks());
   if (to > segments_.high_watermark()) {
-    return Error{Errc::out_of_range, fmt::format("{}: start {} lies above the high watermark {}",
+    return Error{Errc::out_of_range, fmt::format("{}: the log start offset {} would be above the high watermark {}",
                                                  context_.partition().to_string(), to, segments_.high_watermark())};
   }
   Result<void> moved = move_log_start(to);

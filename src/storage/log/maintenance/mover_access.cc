@@ -35,7 +35,7 @@ Result<void> MoverAccess::move_into(LogCopy& copy, const io::Path& directory, co
   AppendLock lock(segments_.locks(), LockHold::across_io);
   const LogCopySource log = TRY(source());
   if (!log_copy_has_caught_up(log, at_most, copy)) {
-    return Error{Errc::limit, fmt::format("{} has moved on; the copy in {} must follow first",
+    return Error{Errc::limit, fmt::format("{} has changed; the copy in {} must catch up first",
                                           context_.partition().to_string(), copy.directory)};
   }
   TRY(complete_log_copy(context_.fs(), log, ledger_.snapshots().offsets(), copy));

@@ -21,7 +21,8 @@ Result<ReadResult> RepairingReader::read_and_verify(const ReadOptions& options, 
   LogRead read;
   Result<void> found = reader.read(options, ReadMode::may_wait, trace, read);
   if (read.skipped_to) {
-    report_corruption(options.from, fmt::format("a wrong length; the read goes on at offset {}", *read.skipped_to));
+    report_corruption(options.from,
+                      fmt::format("a batch has an invalid length; reading continues at offset {}", *read.skipped_to));
   }
   TRY(std::move(found));
   while (read.unverified != nullptr) {
@@ -69,7 +70,8 @@ Result<std::optional<FoundRecord>> RepairingReader::find_max_timestamp(std::opti
 void RepairingReader::report_corruption(Offset from, std::string_view what) {
   if (reported_corruption_.exchange(true)) return;
   context_.logger().warn(
-      "{}: a read from offset {} meets damage ({}): cordwood verify says where, cordwood repair keeps what can be read",
+      "{}: a read from offset {} found corrupt data ({}). Run `cordwood verify` to locate it and `cordwood repair` to "
+      "keep the readable records",
       context_.directory(), from, what);
 }
 

@@ -7,7 +7,8 @@ namespace cordwood::storage {
 Error LogLifecycle::rejection() const {
   if (!has_failed()) return {Errc::closed, fmt::format("{} is closed", partition_.to_string())};
   MutexLock lock(mu_);
-  return {Errc::closed, fmt::format("{} failed before: {}", partition_.to_string(), failure_->message())};
+  return {Errc::closed,
+          fmt::format("{} is offline after an earlier error: {}", partition_.to_string(), failure_->message())};
 }
 
 void LogLifecycle::set_short_of_space(bool is_short) {

@@ -46,7 +46,7 @@ TEST_F(LogLifecycleTest, KeepsAndLogsOnlyTheFirstFailure) {
   lifecycle.fail({Errc::not_found, "first"});
   lifecycle.fail({Errc::not_found, "second"});
   EXPECT_EQ(lifecycle.check_not_failed().error().code, Errc::closed);
-  EXPECT_EQ(lifecycle.check_open().error().what, "t-0 failed before: first");
+  EXPECT_EQ(lifecycle.check_open().error().what, "t-0 is offline after an earlier error: first");
   EXPECT_EQ(logger.lines().size(), 1u);
 }
 

@@ -16,7 +16,7 @@ Result<void> SegmentRoller::roll(Offset new_base) {
   const Segment& old = segments_.active();
   const bool replaces_old = new_base == old.base_offset();
   if (new_base < old.base_offset() || (replaces_old && !old.empty())) {
-    return Error{Errc::invalid, fmt::format("{}: a segment cannot start at {} after the one at {}",
+    return Error{Errc::invalid, fmt::format("{}: a new segment cannot start at offset {} after the segment at {}",
                                             context_.partition().to_string(), new_base, old.base_offset())};
   }
   if (!replaces_old) {
@@ -88,7 +88,7 @@ Result<void> SegmentRoller::close_active_segment() {
   Segment& active = segments_.active();
   TRY(active.become_inactive());
   if (active.is_missing() || !active.has_lost_index()) return {};
-  context_.logger().warn("{}: an index of {} was truncated, removed or could not be written; it is rebuilt",
+  context_.logger().warn("{}: rebuilding an index of {} because it was truncated, removed or could not be written",
                          context_.directory(), segment_file_name(active.base_offset(), kLogSuffix));
   const Result<void> rebuilt = active.rebuild_indexes(false);
   // Without a rebuild the lost index stays empty, which is valid.

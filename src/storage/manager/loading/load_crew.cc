@@ -44,7 +44,7 @@ std::string LoadProgress::to_string() const {
   if (seconds < 0.1 || done <= 0) return text;
   text += fmt::format(", {}/s", with_unit(done / seconds));
   if (all_surveyed && logs_done < logs_total) {
-    text += fmt::format(", about {:.0f} s to go", std::max(0.0, total - done) / (done / seconds));
+    text += fmt::format(", about {:.0f} s remaining", std::max(0.0, total - done) / (done / seconds));
   }
   return text;
 }

@@ -120,8 +120,9 @@ Error LogLoadScheduler::interrupt() {
   const bool is_checkpointed = deps_.checkpoints.checkpoint_all(CheckpointFiles::all).has_value();
   const std::string reached = crew_->progress().to_string();
   env_.logger->info("loading stopped at {}; {}", reached,
-                    is_flushed && is_checkpointed ? "what was recovered is not checked again"
-                                                  : "the progress could not be saved, so some logs are checked again");
+                    is_flushed && is_checkpointed
+                        ? "the recovered data will not be checked again"
+                        : "the progress could not be saved, so some logs will be checked again");
   return Error{Errc::closed, fmt::format("stopped while the logs were loading ({})", reached)};
 }
 
@@ -206,7 +207,7 @@ bool LogLoadScheduler::commit(const PendingLogPtr& pending, const std::optional<
   bool is_registered = false;
   const bool was_removed = deps_.pending.end_attempt(pending, [&] { is_registered = deps_.registry.add(*entry); });
   if (is_registered) {
-    if (pending->was_postponed.load()) env_.logger->info("{} is open", entry->log->directory());
+    if (pending->was_postponed.load()) env_.logger->info("loaded {}", entry->log->directory());
     hooks_.after_registering(*entry);
   } else {
     // The log was removed, or its directory went offline, while it was being opened.
@@ -234,9 +235,8 @@ void LogLoadScheduler::give_up(PendingLog& pending, const Error& why) {
 void LogLoadScheduler::postpone(const PendingLogPtr& pending, const Error& why, DurationNs attempt_duration) {
   const bool needs_space = why.code == Errc::no_space;
   if (!pending->was_postponed.exchange(true)) {
-    env_.logger->error("{} cannot be opened yet and is not served: {}. It is tried again until it opens: {}",
-                       pending->path(), why.message(),
-                       needs_space ? "free some disk space" : "raise ulimit -n or vm.max_map_count");
+    env_.logger->error("{} cannot be opened yet and is not served: {}. The broker keeps retrying; {}", pending->path(),
+                       why.message(), needs_space ? "free some disk space" : "raise ulimit -n or vm.max_map_count");
   }
   // Attempts take at most a tenth of the background thread's time.
   constexpr std::int64_t kPausePerAttempt = 10;

@@ -65,7 +65,7 @@ Result<bool> is_half_created_log(io::FileSystem& fs, const PendingLog& log) {
 
 Result<void> set_aside_as_stray(const LogEnvironment& env, const PendingLog& log) {
   const io::Path stray = io::join(log.log_dir, stray_directory_name(log.partition, Uuid::random(*env.random)));
-  env.logger->warn("{} is not known to the cluster; it becomes {} and is not served", log.path(), stray);
+  env.logger->warn("{} is not in the cluster metadata; it is renamed to {} and not served", log.path(), stray);
   TRY(env.fs->rename(log.path(), stray));
   return env.fs->sync_directory(log.log_dir);
 }
@@ -77,7 +77,7 @@ Result<RegisteredLog> open_pending_log(const LogEnvironment& env, const PendingL
   options.last_stop = log.was_postponed.load() ? StopKind::unclean : log.last_stop;
   const std::shared_ptr<PartitionLog> opened = TRY(PartitionLog::open(env, log.path(), log.partition, options));
   if (const RecoveryReport& report = opened->recovery(); report.bytes_checked > ByteCount{0}) {
-    env.logger->info("{} recovered: {} segments checked, {} bytes cut, log end {}", log.path(),
+    env.logger->info("{} recovered: {} segments checked, {} bytes truncated, log end offset {}", log.path(),
                      report.segments_recovered, report.bytes_cut, opened->log_end_offset());
   }
   return RegisteredLog{opened, log.directory, inherited_start_of(log, *opened)};

@@ -61,7 +61,7 @@ class StartupScanner {
           scan_.deleted_directories.push_back(io::join(log_dir, entry.name));
           break;
         case PartitionDirectoryName::Kind::stray:
-          env_.logger->warn("{} is a stray log; it is kept and not served", io::join(log_dir, entry.name));
+          env_.logger->warn("{} is a stray log; it is kept but not served", io::join(log_dir, entry.name));
           break;
         case PartitionDirectoryName::Kind::future:
           copies_.push_back({name->partition, directory, io::join(log_dir, entry.name)});
@@ -90,7 +90,7 @@ class StartupScanner {
   Result<OffsetsByPartition> read_checkpoint(const io::Path& path) const {
     Result<OffsetsByPartition> offsets = read_offset_checkpoint(*env_.fs, path);
     if (offsets || (offsets.error().code != Errc::corrupt && offsets.error().code != Errc::limit)) return offsets;
-    env_.logger->warn("{}; every offset in it is taken to be 0", offsets.error().message());
+    env_.logger->warn("{}; using 0 for every offset in this file", offsets.error().message());
     return OffsetsByPartition();
   }
 
@@ -126,8 +126,8 @@ class StartupScanner {
     const PendingLogPtr earlier = it->second;
     if (!TRY(is_expendable(*earlier))) {
       // The operator has to decide which one counts.
-      return Error{Errc::invalid, fmt::format("{} is found in both {} and {}", log->partition.to_string(),
-                                              earlier->log_dir, log->log_dir)};
+      return Error{Errc::invalid, fmt::format("{} exists in both {} and {}. Move one copy out of the log directories",
+                                              log->partition.to_string(), earlier->log_dir, log->log_dir)};
     }
     it->second = log;
     std::erase(scan_.logs, earlier);
@@ -145,18 +145,18 @@ class StartupScanner {
     for (std::size_t i = 0; i < directories_.size(); ++i) all_online = all_online && !directories_.is_offline(i);
     for (LogManager::UnfinishedMove& copy : copies_) {
       if (by_partition_.contains(copy.partition)) {
-        env_.logger->info("{}: the move of {} begins anew", copy.future, copy.partition.to_string());
+        env_.logger->info("{}: restarting the interrupted move of {}", copy.future, copy.partition.to_string());
         scan_.unfinished_moves.push_back(std::move(copy));
       } else if (!all_online || !TRY(env_.fs->exists(io::join(copy.future, kPartitionMetadata)))) {
         // The log may be in an offline directory and be longer than this copy. If the copy is incomplete, the log may
         // also be in a directory that was dropped from log.dirs.
         env_.logger->warn(
-            "{} is a copy on its way between directories, of a log that is not here; it is kept and not served",
+            "{} is a copy from an unfinished move, and the original log was not found; the copy is kept but not served",
             copy.future);
       } else {
         // The old log has already been renamed for deletion, so the copy is complete.
         const PendingLogPtr log = make_pending(copy.to, copy.partition.to_string(), copy.partition);
-        env_.logger->info("{} becomes {}", copy.future, log->path());
+        env_.logger->info("completing an interrupted move: renaming {} to {}", copy.future, log->path());
         TRY(env_.fs->rename(copy.future, log->path()));
         TRY(env_.fs->sync_directory(log->log_dir));
         TRY(add(log));

@@ -39,11 +39,11 @@ void DiskSpaceMonitor::measure(std::size_t directory) {
   if (disk.is_short.exchange(is_short) == is_short) return;
   if (is_short) {
     env_.logger->error(
-        "log directory {}: the disk is nearly full, no records are taken until there is room again "
-        "(cordwood.min.free.bytes); reading, deleting and committing go on",
+        "log directory {}: the disk is nearly full (see cordwood.min.free.bytes), so Produce requests fail with "
+        "KAFKA_STORAGE_ERROR until you free some space. Reads, deletions and offset commits still work",
         path);
   } else {
-    env_.logger->info("log directory {}: there is room again, records are taken", path);
+    env_.logger->info("log directory {}: the disk has free space again, and writes are accepted", path);
   }
 }
 

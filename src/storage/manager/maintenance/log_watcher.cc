@@ -40,7 +40,7 @@ void LogWatcher::repair_indexes_later(std::weak_ptr<PartitionLog> log) {
       const Result<bool> has_changed = alive->check_files();
       if (has_changed && *has_changed) return repair_indexes_later(weak);
     }
-    logger_.warn("{}: an index cannot be made anew: {}", alive->directory(), repaired.error().message());
+    logger_.warn("{}: cannot rebuild an index: {}", alive->directory(), repaired.error().message());
   });
 }
 

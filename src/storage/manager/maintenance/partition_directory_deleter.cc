@@ -48,8 +48,9 @@ Result<void> PartitionDirectoryDeleter::delete_now(const io::Path& path) {
     if (!reason && is_out_of_descriptors(reason.error())) return reason.error();
     // The target is outside the log directory, so an error there says nothing about this disk.
     if (!reason || !reason->empty()) {
-      env_.logger->warn("{} is a symbolic link, and files stay in its target {}: {}. Delete those that you do not need",
-                        path, *target, reason ? *reason : reason.error().message());
+      env_.logger->warn(
+          "{} is a symbolic link, and files remain in its target {}: {}. Delete those that you do not need", path,
+          *target, reason ? *reason : reason.error().message());
     }
   }
   Result<void> deleted = env_.fs->remove_directory_tree(path);
