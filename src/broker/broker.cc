@@ -56,6 +56,7 @@ metadata::ControllerOptions controller_options(const Config& config) {
   metadata::ControllerOptions options;
   options.node_id = config.node_id;
   options.metadata_dir = metadata_dir(config);
+  options.cluster_id = config.cluster_id;
   const auto& listeners = config.advertised_listeners ? *config.advertised_listeners : config.listeners;
   for (const ListenerAddress& listener : listeners) options.listeners.push_back(endpoint(listener));
   options.controller_listener = endpoint(config.controller_listener);

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <set>
 
-#include "base/text/edit_distance.h"
 #include "base/text/properties.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/config_bindings.h"
 #include "broker/configs/consumer_group_settings.h"
 #include "broker/configs/listeners.h"
 #include "broker/configs/placeholders.h"
+#include "broker/configs/setting_messages.h"
 #include "broker/metadata/image.h"
 
 namespace cordwood::broker {
@@ -22,54 +22,23 @@ using configs::ConfigValue;
 using configs::Effect;
 using Given = std::map<std::string, std::string>;
 
-// A misspelling changes few letters of a name: at most this many, and never more than a third of it.
-constexpr std::size_t kMostWrongLetters = 3;
-
-// The known key that `name` most probably means; null when none is near.
-const BrokerKey* nearest_key(std::string_view name) {
-  const BrokerKey* nearest = nullptr;
-  std::size_t least = std::min(kMostWrongLetters, name.size() / 3) + 1;
-  for (const BrokerKey& key : configs::broker_keys()) {
-    std::size_t lengths_apart =
-        std::max(key.name.size(), name.size()) - std::min(key.name.size(), name.size());
-    if (lengths_apart >= least) continue;
-    std::size_t distance = edit_distance(name, key.name);
-    if (distance < least) {
-      least = distance;
-      nearest = &key;
-    }
-  }
-  return nearest;
-}
-
-// Settings that are handed to listeners and plug-ins under a prefix: their names are free.
-bool has_free_name(std::string_view key) {
-  for (std::string_view prefix : {"listener.name.", "rsm.config.", "rlmm.config.", "config.providers.", "confluent."}) {
-    if (key.starts_with(prefix)) return true;
-  }
-  return false;
-}
-
-std::string place_of(const Property& property, std::string_view file_name) {
-  return property.line == 0 ? std::string() : fmt::format(" in {} line {}", file_name, property.line);
-}
-
-Result<void> check_names(const std::vector<Property>& properties, std::string_view file_name, Logger& logger) {
+Result<void> check_names(const std::vector<Setting>& settings, Logger& logger) {
   std::set<std::string> told;
-  for (const Property& property : properties) {
-    const BrokerKey* key = configs::find_broker_key(property.key);
+  for (const Setting& setting : settings) {
+    const BrokerKey* key = configs::find_broker_key(setting.key);
     if (key != nullptr && key->effect != Effect::ignored) continue;
-    std::string place = place_of(property, file_name);
-    if (key == nullptr && !has_free_name(property.key)) {
-      if (const BrokerKey* near = nearest_key(property.key)) {
-        return Error{Errc::invalid, fmt::format("unknown key '{}'{}; did you mean '{}'?", property.key, place, near->name)};
+    if (setting.key.starts_with("config.providers")) continue;
+    std::string place = setting.origin.empty() ? "" : " in " + setting.origin;
+    if (key == nullptr && !configs::has_free_name(setting.key)) {
+      if (const BrokerKey* near = configs::nearest_broker_key(setting.key)) {
+        return Error{Errc::invalid, fmt::format("unknown key '{}'{}; did you mean '{}'?", setting.key, place, near->name)};
       }
     }
-    if (!told.insert(property.key).second) continue;
+    if (!told.insert(setting.key).second) continue;
     if (key == nullptr) {
-      logger.warn("unknown key '{}'{} is ignored", property.key, place);
+      logger.warn("unknown key '{}'{} is ignored", setting.key, place);
     } else {
-      logger.warn("key '{}'{} has no effect: Cordwood does not act on it", property.key, place);
+      logger.warn("key '{}'{} has no effect in Cordwood", setting.key, place);
     }
   }
   return {};
@@ -92,8 +61,9 @@ Result<void> join_node_id_and_broker_id(Given& given) {
 Result<void> check_values(const Given& given) {
   for (const BrokerKey& key : configs::broker_keys()) {
     auto at = given.find(std::string(key.name));
-    // Only keys without effect can still hold a placeholder here, and Kafka checks their values after resolving it.
-    if (at == given.end() || configs::has_placeholder(given, at->second)) continue;
+    if (at == given.end()) continue;
+    // A key without effect keeps a placeholder that could not be resolved, and Kafka checks only resolved values.
+    if (key.effect == Effect::ignored && configs::has_placeholder(given, at->second)) continue;
     TRY(configs::read_config_value(key, at->second));
   }
   return {};
@@ -110,13 +80,13 @@ std::optional<ConfigValue> value_of(const Given& given, const std::string& name)
 
 Result<void> check_that_it_stands_alone(const Given& given) {
   if (auto roles = value_of(given, "process.roles"); roles && roles->items.size() != 2) {
-    return Error{Errc::unsupported, fmt::format("process.roles={}: Cordwood is a broker and its own controller; it joins "
-                                                "no other cluster yet (process.roles=broker,controller)",
+    return Error{Errc::unsupported, fmt::format("process.roles={}: Cordwood runs as a single node that is also the "
+                                                "controller, so it needs process.roles=broker,controller",
                                                 roles->text)};
   }
   for (const char* name : {"controller.quorum.voters", "controller.quorum.bootstrap.servers"}) {
     if (auto servers = value_of(given, name); servers && servers->items.size() > 1) {
-      return Error{Errc::unsupported, fmt::format("{}={}: Cordwood is a cluster of one node and joins no quorum of {}", name,
+      return Error{Errc::unsupported, fmt::format("{}={}: Cordwood runs as a single node and cannot join a quorum of {}", name,
                                                   servers->text, servers->items.size())};
     }
   }
@@ -151,11 +121,15 @@ Result<void> check_together(const Config& config) {
   return {};
 }
 
-Result<Config> make_config(const std::vector<Property>& properties, std::string_view file_name, Logger& logger) {
-  TRY(check_names(properties, file_name, logger));
+Given last_values(const std::vector<Setting>& settings) {
+  Given given;
+  for (const Setting& setting : settings) given[setting.key] = setting.value;
+  return given;
+}
+
+Result<Config> make_config(const std::vector<Setting>& settings, Logger& logger) {
   Config config;
-  for (const Property& property : properties) config.given[property.key] = property.value;
-  TRY(configs::reject_placeholders(config.given));
+  config.given = last_values(settings);
   TRY(join_node_id_and_broker_id(config.given));
   TRY(check_values(config.given));
   TRY(check_that_it_stands_alone(config.given));
@@ -169,7 +143,7 @@ Result<Config> make_config(const std::vector<Property>& properties, std::string_
   }
   for (const std::string& directory : config.log_dirs) {
     if (!directory.starts_with('~')) continue;
-    logger.warn("log directory {}: '~' is taken as it is, for a directory of that name; only a shell makes a home of it", directory);
+    logger.warn("log directory {}: '~' is not expanded to the home directory; use an absolute path", directory);
   }
   for (const char* key : {"log.dirs", "log.dir", "metadata.log.dir"}) {
     const auto value = value_of(config.given, key);
@@ -183,21 +157,43 @@ Result<Config> make_config(const std::vector<Property>& properties, std::string_
   return config;
 }
 
+// For callers that give no access to files and variables.
+Result<Config> make_config_without_providers(std::vector<Setting> settings,
+                                             const std::vector<std::pair<std::string, std::string>>& overrides,
+                                             Logger& logger) {
+  for (const auto& [key, value] : overrides) settings.push_back({key, value});
+  TRY(configs::reject_placeholders(last_values(settings)));
+  return Config::from_settings(settings, logger);
+}
+
 }  // namespace
+
+Result<std::vector<Setting>> read_settings(std::string_view text, std::string_view file_name) {
+  auto properties = read_properties(text);
+  if (!properties) return Error{Errc::invalid, fmt::format("{} {}", file_name, properties.error().what)};
+  std::vector<Setting> settings;
+  for (Property& property : *properties) {
+    settings.push_back({std::move(property.key), std::move(property.value), fmt::format("{} line {}", file_name, property.line)});
+  }
+  return settings;
+}
+
+Result<Config> Config::from_settings(const std::vector<Setting>& settings, Logger& logger) {
+  TRY(check_names(settings, logger));
+  configs::RedactingLogger redacting(settings, logger);
+  Result<Config> config = make_config(settings, redacting);
+  if (config) return config;
+  return Error{config.error().code, configs::explain_setting_error(config.error().what, settings)};
+}
 
 Result<Config> Config::from_properties(const std::vector<std::pair<std::string, std::string>>& properties,
                                        Logger& logger) {
-  std::vector<Property> listed;
-  for (const auto& [key, value] : properties) listed.push_back({key, value, 0});
-  return make_config(listed, "", logger);
+  return make_config_without_providers({}, properties, logger);
 }
 
 Result<Config> Config::from_file(std::string_view text, std::string_view file_name,
                                  const std::vector<std::pair<std::string, std::string>>& overrides, Logger& logger) {
-  auto properties = read_properties(text);
-  if (!properties) return Error{Errc::invalid, fmt::format("{} {}", file_name, properties.error().what)};
-  for (const auto& [key, value] : overrides) properties->push_back({key, value, 0});
-  return make_config(*properties, file_name, logger);
+  return make_config_without_providers(TRY(read_settings(text, file_name)), overrides, logger);
 }
 
 void Config::set_bound_port(const std::string& listener_name, std::uint16_t port) {

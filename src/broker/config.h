@@ -32,6 +32,22 @@ struct ListenerAddress {
 // An upgrade turns a classic group into a consumer group, and a downgrade does the reverse.
 enum class MigrationPolicy : std::uint8_t { disabled, upgrade, downgrade, bidirectional };
 
+// One key and its value, with the place where the user wrote it.
+struct Setting {
+  // A placeholder of a config provider, and the text that replaced it. That text may be a secret.
+  struct Substitution {
+    std::string placeholder;
+    std::string text;
+  };
+  std::string key;
+  std::string value;
+  std::string origin;  // for messages: "server.properties line 3", "KAFKA_NODE_ID"; may be empty
+  std::vector<Substitution> substitutions;
+};
+
+// Returns the settings of a properties file in order. Fails with Errc::invalid, naming the file and the line.
+Result<std::vector<Setting>> read_settings(std::string_view text, std::string_view file_name);
+
 struct Config {
   NodeId node_id{1};
   std::vector<std::string> log_dirs{"./cordwood-data"};
@@ -122,6 +138,9 @@ struct Config {
   DurationMs transaction_remove_expired_transaction_cleanup_interval_ms{3'600'000};
   DurationMs add_partitions_to_txn_retry_backoff_max_ms{100};
 
+  // The id with which empty directories are formatted, and which formatted ones must have. Absent: a random or any id.
+  std::optional<std::string> cluster_id;
+
   // From "key=value" pairs in order, later ones winning. Bad values: Errc::invalid with Kafka's text. A key that only
   // resembles one of Kafka's: Errc::invalid naming both. Keys that nobody knows and keys without effect: one warning
   // each. Errc::unsupported for what would make this more than a single node that serves plain text.
@@ -131,6 +150,9 @@ struct Config {
   // after it.
   static Result<Config> from_file(std::string_view text, std::string_view file_name,
                                   const std::vector<std::pair<std::string, std::string>>& overrides, Logger& logger);
+  // The same from settings whose placeholders are already resolved (configs/config_providers.h). Errors and warnings name
+  // the origin of a setting, and show placeholders instead of the text that replaced them.
+  static Result<Config> from_settings(const std::vector<Setting>& settings, Logger& logger);
 
   // A listener that asks for port 0 has got this one: it is what clients and the metadata are told from now on.
   void set_bound_port(const std::string& listener_name, std::uint16_t port);

@@ -42,16 +42,17 @@ std::string help_text(const Command& command, std::size_t columns) {
   return text;
 }
 
+std::string option_suggestion(const Grammar& grammar, const ParseMistake& mistake) {
+  if (mistake.kind != ParseMistake::Kind::unrecognized) return {};
+  std::vector<std::string_view> names;
+  for (const OptionSpec& option : grammar.options) names.push_back(option.name);
+  const std::vector<std::string> near = nearest_names(mistake.option, names);
+  return near.empty() ? "" : fmt::format("; did you mean --{}?", fmt::join(near, " or --"));
+}
+
 void complain(const Command& command, const ParseMistake& mistake, Session& session) {
-  std::string hint;
-  if (mistake.kind == ParseMistake::Kind::unrecognized) {
-    std::vector<std::string_view> names;
-    for (const OptionSpec& option : command.grammar->options) names.push_back(option.name);
-    std::vector<std::string> near = nearest_names(mistake.option, names);
-    if (!near.empty()) hint = fmt::format("; did you mean --{}?", fmt::join(near, " or --"));
-  }
-  session.err.print("cordwood {}: {}{}\n", command.name, mistake.message, hint);
-  session.err.print("'cordwood {} --help' shows what there is\n", command.name);
+  session.err.print("cordwood {}: {}{}\n", command.name, mistake.message, option_suggestion(*command.grammar, mistake));
+  session.err.print("Run 'cordwood {} --help' for usage.\n", command.name);
 }
 
 void complain(const Command& command, const Error& error, Session& session) {

@@ -10,6 +10,9 @@ namespace cordwood::cli {
 // Name, summary, usage, options, sub-commands, details.
 std::string help_text(const Command& command, std::size_t columns);
 
+// "; did you mean --topic?" for a misspelled option, otherwise an empty string.
+std::string option_suggestion(const Grammar& grammar, const ParseMistake& mistake);
+
 // "cordwood find: unknown option '--tpoic'; did you mean --topic?" and where the help is, on session.err.
 void complain(const Command& command, const ParseMistake& mistake, Session& session);
 

@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "base/text/properties.h"
+#include "broker/configs/config_providers.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/log/metadata_log.h"
 #include "datadir/broker_directories.h"
@@ -22,7 +23,8 @@ namespace {
 
 // Of a server.properties that may name listeners, security and a cluster that we do not serve, what logs are governed by.
 bool concerns_logs(std::string_view key) {
-  for (std::string_view prefix : {"log.", "offsets.topic.", "message.", "metadata.", "producer.id.", "cordwood."}) {
+  for (std::string_view prefix : {"log.", "offsets.topic.", "message.", "metadata.", "producer.id.", "cordwood.",
+                                  "config.providers."}) {
     if (key.starts_with(prefix)) return true;
   }
   for (std::string_view name : {"node.id", "broker.id", "compression.type", "compression.gzip.level", "compression.lz4.level",
@@ -163,16 +165,16 @@ io::Path PartitionOnDisk::log_file(const SegmentOnDisk& segment) const {
 
 Result<broker::Config> read_log_settings(io::FileSystem& fs, const std::string& path) {
   const ByteVector bytes = TRY(io::read_file(fs, path));
-  std::vector<std::pair<std::string, std::string>> kept;
-  const auto properties = parse_properties(as_text(bytes));
-  if (!properties) return Error{Errc::invalid, fmt::format("{} {}", path, properties.error().what)};
-  for (const auto& [key, value] : *properties) {
+  std::vector<broker::Setting> kept;
+  for (broker::Setting& setting : TRY(broker::read_settings(as_text(bytes), path))) {
     // The command line names the log directories, so a placeholder in their place does no harm.
-    const bool is_replaced = (key == "log.dirs" || key == "log.dir") && value.contains("${");
-    if (concerns_logs(key) && !is_replaced) kept.emplace_back(key, value);
+    const bool is_replaced = (setting.key == "log.dirs" || setting.key == "log.dir") && setting.value.contains("${");
+    const bool is_secret = setting.key == "cordwood.inspector.token";
+    if (concerns_logs(setting.key) && !is_replaced && !is_secret) kept.push_back(std::move(setting));
   }
+  TRY(broker::configs::resolve_placeholders(kept, {fs, broker::configs::process_variable}));
   MemoryLogger quiet;
-  return broker::Config::from_properties(kept, quiet);
+  return broker::Config::from_settings(kept, quiet);
 }
 
 Result<storage::MetaProperties> read_zookeeper_meta_properties(io::FileSystem& fs, const io::Path& log_dir) {

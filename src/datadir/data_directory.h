@@ -86,7 +86,7 @@ Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view d
                                           const std::optional<std::string>& config_file = {});
 
 // Reads the settings that govern logs from a server.properties and drops the rest, such as listeners and security.
-// Errors: io, not_found; invalid for a bad value; unsupported for a placeholder of a config provider.
+// Errors: io, not_found; invalid for a bad value; those of resolve_placeholders(), which reads this process's environment.
 Result<broker::Config> read_log_settings(io::FileSystem& fs, const std::string& path);
 
 // meta.properties of a broker in ZooKeeper mode, which storage/directory_files.h refuses. Errors: corrupt, not_found, io.

@@ -10,7 +10,7 @@
 
 #include "base/text/properties.h"
 #include "base/text/text_encoding.h"
-#include "broker/configs/placeholders.h"
+#include "broker/configs/config_providers.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/log/snapshot.h"
 #include "command/argparse.h"
@@ -188,17 +188,18 @@ Result<StorageConfig> read_storage_config(const cli::Options& options, cli::Sess
   if (!bytes) return thrown("java.io.IOException: " + bytes.error().message());
   StorageConfig config;
   // The broker reads the file with the same function, so both find the same directories.
-  const auto properties = parse_properties(as_text(*bytes));
-  if (!properties) return Error{Errc::invalid, fmt::format("{} {}", path, properties.error().what)};
-  for (const auto& [key, value] : *properties) config.all[key] = trim_blanks(value);
-  // Unresolved, a placeholder would become the name of a directory or the address of a voter.
-  std::map<std::string, std::string> used = config.all;
-  std::erase_if(used, [](const auto& setting) {
-    const std::string& key = setting.first;
-    return key != "config.providers" && !key.contains("log.dir") && !key.contains("listener") &&
+  std::vector<broker::Setting> settings = TRY(broker::read_settings(as_text(*bytes), path));
+  for (const broker::Setting& setting : settings) config.all[setting.key] = trim_blanks(setting.value);
+  // Only the placeholders of the settings that this tool uses must be resolvable.
+  std::erase_if(settings, [](const broker::Setting& setting) {
+    const std::string& key = setting.key;
+    const bool is_identity = key == "node.id" || key == "broker.id" || key == "process.roles";
+    return !is_identity && !key.starts_with("config.providers") && !key.contains("log.dir") && !key.contains("listener") &&
            !key.starts_with("controller.quorum.");
   });
-  if (const Result<void> plain = broker::configs::reject_placeholders(used); !plain) return terse(plain.error().what);
+  const Result<void> resolved = broker::configs::resolve_placeholders(settings, {session.files, session.variable});
+  if (!resolved) return terse(resolved.error().what);
+  for (const broker::Setting& setting : settings) config.all[setting.key] = trim_blanks(setting.value);
   const std::string node = config.value("node.id").empty() ? config.value("broker.id") : config.value("node.id");
   const auto id = parse_java_long(node);
   if (node.empty()) {

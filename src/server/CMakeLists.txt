@@ -1,5 +1,5 @@
 # The broker's program. All but main.cc is a library, so that tests reach it.
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 set(tests ${sources})
 list(FILTER tests INCLUDE REGEX "_test\\.cc$")
 list(FILTER sources EXCLUDE REGEX "(_test|/main|/allocator_settings)\\.cc$")

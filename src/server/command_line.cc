@@ -2,76 +2,185 @@
 
 #include <fmt/ranges.h>
 
+#include <algorithm>
+
+#include "base/build_info.h"
+#include "base/text/strings.h"
+#include "broker/metadata/controller/topic_decisions.h"
+#include "broker/metadata/topic_name.h"
+#include "command/help.h"
 #include "server/run_command.h"
 
 namespace cordwood::server {
 namespace {
 
+constexpr std::string_view kLogFormats[] = {"text", "json"};
+constexpr cli::OptionSpec kBrokerOptions[] = {
+    {.name = "data-dir", .argument = "DIR", .help = "store the data in this directory", .default_text = "./cordwood-data"},
+    {.name = "port", .argument = "N", .help = "accept clients on this port; 0 picks a free port", .default_text = "9092"},
+    {.name = "topic",
+     .argument = "NAME[:PARTITIONS]",
+     .help = "create this topic unless it exists",
+     .repeatable = true},
+    {.name = "ephemeral",
+     .help = "for tests: use a temporary directory and free ports, print one JSON line when ready, and exit when the "
+             "parent process exits"},
+    {.name = "log-format",
+     .argument = "FORMAT",
+     .help = "the format of the log on standard error",
+     .default_text = "text",
+     .choices = kLogFormats},
+    {.name = "override",
+     .argument = "KEY=VALUE",
+     .help = "set a broker setting; takes precedence over the file and the environment",
+     .repeatable = true},
+    {.name = "version", .help = "print the version and the commit"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
+};
+constexpr cli::Positional kBrokerFile[] = {
+    {.name = "FILE", .help = "a Kafka server.properties file", .required = false}};
+constexpr cli::Grammar kBrokerGrammar{.options = kBrokerOptions, .positionals = kBrokerFile};
+// main() runs the broker, so `run` stays null.
+constexpr cli::Command kBroker{
+    .name = "broker",
+    .summary = "run a broker",
+    .details =
+        "The word 'broker' is optional. Without any settings, the broker listens on\n"
+        "127.0.0.1:9092 and serves the web inspector at http://127.0.0.1:9192/.\n"
+        "\n"
+        "Settings have Apache Kafka's names, such as listeners, advertised.listeners and\n"
+        "log.dirs. Without FILE, the broker reads KAFKA_* variables and CLUSTER_ID as the\n"
+        "apache/kafka container image does: KAFKA_NUM_PARTITIONS sets num.partitions.\n"
+        "Values may contain ${env:NAME} and ${file:PATH:KEY} placeholders.\n"
+        "\n"
+        "The inspector has three settings: cordwood.inspector.listener (HOST:PORT, or\n"
+        "empty to turn it off), cordwood.inspector.token and cordwood.inspector.actions\n"
+        "(true allows changes from the page).\n"
+        "\n"
+        "SIGTERM or SIGINT stops the broker cleanly. A second signal ends it immediately.\n"
+        "If NOTIFY_SOCKET is set, the broker reports its state to systemd.",
+    .grammar = &kBrokerGrammar,
+};
+
 Error usage(std::string what) {
-  return Error{Errc::invalid, std::move(what) + "; 'cordwood broker --help' shows what there is"};
+  return Error{Errc::invalid, std::move(what) + "; see 'cordwood broker --help'"};
+}
+
+Error usage_of(const cli::ParseMistake& mistake) {
+  if (mistake.kind == cli::ParseMistake::Kind::surplus_word) {
+    return usage(fmt::format("unexpected argument '{}': the broker takes one properties file", mistake.option));
+  }
+  const std::string suggestion = cli::option_suggestion(kBrokerGrammar, mistake);
+  return suggestion.empty() ? usage(mistake.message) : Error{Errc::invalid, mistake.message + suggestion};
 }
 
 Result<std::pair<std::string, std::string>> parse_override(const std::string& text) {
   auto equals = text.find('=');
-  if (equals == std::string::npos || equals == 0) return usage(fmt::format("'--override {}' is not key=value", text));
+  if (equals == std::string::npos || equals == 0) return usage(fmt::format("--override needs KEY=VALUE, not '{}'", text));
   return std::pair(text.substr(0, equals), text.substr(equals + 1));
 }
 
-Result<Command> parse_broker(const std::vector<std::string>& arguments, std::size_t at) {
-  RunBroker broker;
-  for (; at < arguments.size(); ++at) {
-    const std::string& argument = arguments[at];
-    constexpr std::string_view kOverride = "--override";
-    if (argument == kOverride) {
-      if (++at == arguments.size()) return usage("'--override' needs key=value behind it");
-      broker.overrides.push_back(TRY(parse_override(arguments[at])));
-    } else if (argument.starts_with(kOverride) && argument[kOverride.size()] == '=') {
-      broker.overrides.push_back(TRY(parse_override(argument.substr(kOverride.size() + 1))));
-    } else if (argument == "--help" || argument == "-h") {
-      return Command(ShowHelp{});
-    } else if (argument == "--version") {
-      return Command(ShowVersion{});
-    } else if (argument.starts_with("-")) {
-      return usage(fmt::format("unknown option '{}'", argument));
-    } else if (broker.properties_file.empty() && !argument.empty()) {
-      broker.properties_file = argument;
-    } else {
-      return usage(fmt::format("one properties file is enough, '{}' is one too many", argument));
+Result<StartupTopic> parse_topic(const std::string& text) {
+  const std::size_t colon = text.find(':');
+  StartupTopic topic{text.substr(0, colon), {}};
+  if (const auto problem = broker::metadata::topic_name_fault(topic.name)) {
+    return usage(fmt::format("--topic {}: {}", text, *problem));
+  }
+  if (broker::metadata::is_internal_topic(topic.name)) {
+    return Error{Errc::invalid, fmt::format("--topic {}: the broker creates its internal topics itself; remove this flag", text)};
+  }
+  if (colon == std::string::npos) return topic;
+  constexpr std::int64_t kMaxPartitions = broker::metadata::kMostPartitionsPerRequest;
+  topic.partitions = cli::parse_number<std::int32_t>(text.substr(colon + 1));
+  if (!topic.partitions || *topic.partitions < 1 || *topic.partitions > kMaxPartitions) {
+    return Error{Errc::invalid, fmt::format("--topic {}: the partition count must be a number from 1 to {}, as in --topic {}:3",
+                                            text, kMaxPartitions, topic.name)};
+  }
+  return topic;
+}
+
+Result<std::vector<StartupTopic>> parse_topics(const std::vector<std::string>& texts) {
+  std::vector<StartupTopic> topics;
+  for (const std::string& text : texts) {
+    StartupTopic topic = TRY(parse_topic(text));
+    const auto earlier = std::ranges::find(topics, topic.name, &StartupTopic::name);
+    if (earlier == topics.end()) {
+      topics.push_back(std::move(topic));
+    } else if (*earlier != topic) {
+      return Error{Errc::invalid, fmt::format("--topic {} is given twice with different partition counts; remove one", topic.name)};
     }
   }
+  return topics;
+}
+
+Result<std::string> parse_data_dir(const std::string& text, const RunBroker& broker) {
+  if (java_trimmed(text).empty() || text.starts_with("--")) return usage("--data-dir needs a directory");
+  // The value becomes log.dirs, which is a list with trimmed items.
+  if (text.contains(',') || java_trimmed(text) != text) {
+    return Error{Errc::invalid, fmt::format("--data-dir '{}': the path must not contain a comma, or start or end with a "
+                                            "space; for several directories use --override log.dirs=A,B",
+                                            text)};
+  }
+  for (const auto& [key, value] : broker.overrides) {
+    if (key == "log.dirs" || key == "log.dir") {
+      return Error{Errc::invalid, fmt::format("--data-dir and --override {} both set the data directory; remove one", key)};
+    }
+  }
+  return text;
+}
+
+Result<Command> parse_broker(const std::vector<std::string>& arguments, std::size_t at) {
+  const auto options = cli::parse_options(kBrokerGrammar, std::span(arguments).subspan(at));
+  if (!options) return usage_of(options.error());
+  if (options->has("help")) return Command(ShowHelp{});
+  if (options->has("version")) return Command(ShowVersion{});
+  RunBroker broker;
+  if (!options->words().empty()) {
+    broker.properties_file = options->words().front();
+    if (broker.properties_file.empty()) return usage("the name of the properties file is empty");
+  }
+  for (const std::string& text : options->values("override")) broker.overrides.push_back(TRY(parse_override(text)));
+  for (const std::string& text : options->values("data-dir")) broker.data_dir = TRY(parse_data_dir(text, broker));
+  for (const std::string& text : options->values("port")) broker.port = TRY(parse_port(text));
+  for (const std::string& text : options->values("log-format")) {
+    broker.log_format = text == "json" ? LogFormat::json : LogFormat::text;
+  }
+  broker.topics = TRY(parse_topics(options->values("topic")));
+  broker.ephemeral = options->has("ephemeral");
   return Command(std::move(broker));
 }
 
 }  // namespace
+
+Result<std::uint16_t> parse_port(std::string_view text) {
+  const std::optional<std::int32_t> port = cli::parse_number<std::int32_t>(text);
+  if (!port || *port < 0 || *port > UINT16_MAX) {
+    return Error{Errc::invalid, fmt::format("--port must be a number from 0 to {}, not '{}'", UINT16_MAX, text)};
+  }
+  return static_cast<std::uint16_t>(*port);
+}
 
 Result<Command> parse_command_line(const std::vector<std::string>& arguments) {
   if (arguments.empty()) return Command(RunBroker{});
   const std::string& first = arguments.front();
   if (first == "broker") return parse_broker(arguments, 1);
   if (first == "version") return Command(ShowVersion{});
-  if (first.starts_with("-")) return parse_broker(arguments, 0);
+  // No command has a dot or a slash in its name, so such a word is a properties file.
+  if (first.starts_with("-") || first.find_first_of("./") != std::string::npos) return parse_broker(arguments, 0);
   const std::vector<std::string> near = commands_near(first);
-  return Error{Errc::invalid, fmt::format("unknown command '{}'; {}'cordwood --help' shows what there is", first,
-                                          near.empty() ? "" : fmt::format("did you mean {}? ", fmt::join(near, " or ")))};
+  return Error{Errc::invalid, fmt::format("unknown command '{}'; {} 'cordwood --help' for the list of commands", first,
+                                          near.empty() ? "see" : fmt::format("did you mean {}? See", fmt::join(near, " or ")))};
 }
 
-std::string help_text() {
-  return R"(Cordwood, a broker for Apache Kafka's clients and data directories.
+const cli::Command& broker_command() { return kBroker; }
 
-usage:
-  cordwood                          a broker on ./cordwood-data, listening on 127.0.0.1:9092; its page is at 127.0.0.1:9192
-  cordwood broker [FILE] [OPTIONS]  a broker with the settings of a server.properties
-  cordwood --help                   the other commands
-
-options:
-  --override KEY=VALUE   sets one key of server.properties, after the file; may be repeated
-
-The keys are Apache Kafka's. Those mostly needed: listeners, advertised.listeners, log.dirs, node.id.
-The page's own: cordwood.inspector.listener (HOST:PORT, empty for none), .token, .actions (true lets it change things).
-SIGTERM and SIGINT stop the broker cleanly; a second one ends it at once.
-)";
-}
+std::string help_text() { return cli::help_text(kBroker, 80); }
 
 std::string version_text() { return CORDWOOD_VERSION; }
+
+std::string version_line() {
+  const std::string_view commit = build_commit();
+  return fmt::format("cordwood {} ({})\n", version_text(), commit.empty() ? "unknown commit" : commit);
+}
 
 }  // namespace cordwood::server

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/text/log_escape.h"
 #include "server/command_line.h"
 #include "server/run_broker.h"
 #include "server/run_command.h"
@@ -20,7 +21,7 @@ int print(const std::string& text) {
 }
 
 int complain(const cordwood::Error& error) {
-  std::fprintf(stderr, "cordwood: %s\n", error.message().c_str());
+  std::fprintf(stderr, "cordwood: %s\n", cordwood::escape_for_log(error.message()).c_str());
   return 1;
 }
 
@@ -45,7 +46,7 @@ int main(int argc, char** argv) {
   auto command = server::parse_command_line(words);
   if (!command) return complain(command.error());
   if (std::holds_alternative<server::ShowHelp>(*command)) return print(server::help_text());
-  if (std::holds_alternative<server::ShowVersion>(*command)) return print("cordwood " + server::version_text() + "\n");
+  if (std::holds_alternative<server::ShowVersion>(*command)) return print(server::version_line());
   auto ran = server::run_broker(std::get<server::RunBroker>(*command), clock, began);
   return ran ? *ran : complain(ran.error());
 }

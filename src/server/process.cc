@@ -1,8 +1,10 @@
 #include "server/process.h"
 
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <sys/resource.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -37,11 +39,25 @@ void take_over_signals() {
   ::signal(SIGPIPE, SIG_IGN);
 }
 
-int wait_for_stop_signal() {
+std::optional<int> wait_for_stop_signal(const ParentWatch* parent) {
   sigset_t set = stop_signals();
+  if (parent != nullptr) {
+    constexpr int kPollIntervalMs = 100;  // where a descriptor is not available
+    const net::UniqueFd signals(::signalfd(-1, &set, SFD_CLOEXEC));
+    pollfd events[] = {{signals.get(), POLLIN, 0}, {parent->descriptor(), POLLIN, 0}};
+    const int timeout_ms = signals.valid() && parent->descriptor() >= 0 ? -1 : kPollIntervalMs;
+    while (!stop_signal_is_pending()) {
+      if (parent->has_exited()) return std::nullopt;
+      ::poll(events, std::size(events), timeout_ms);
+    }
+  }
   int number = 0;
   CHECK(::sigwait(&set, &number) == 0, "sigwait");
+  return number;
+}
 
+void end_on_next_stop_signal() {
+  const sigset_t set = stop_signals();
   struct sigaction action{};
   action.sa_handler = end_at_once;
   sigset_t impatient;
@@ -52,7 +68,6 @@ int wait_for_stop_signal() {
     ::sigaddset(&impatient, second);
   }
   ::pthread_sigmask(SIG_UNBLOCK, &impatient, nullptr);
-  return number;
 }
 
 const char* signal_name(int number) { return number == SIGTERM ? "SIGTERM" : number == SIGINT ? "SIGINT" : "SIGHUP"; }

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 
 #include "base/result.h"
+#include "server/lifecycle/parent_watch.h"
 
 namespace cordwood::server {
 
@@ -12,9 +14,11 @@ namespace cordwood::server {
 // A stop signal that was inherited as ignored (SIGHUP under nohup) stays ignored.
 void take_over_signals();
 
-// Sleeps until SIGTERM, SIGINT or SIGHUP, and answers its number. From then on another SIGTERM or SIGINT ends the process
-// at once with exit code 130.
-int wait_for_stop_signal();
+// Sleeps until SIGTERM, SIGINT or SIGHUP arrives, and returns its number. If `parent` is not null, it also returns, with
+// nullopt, when the parent process has exited.
+std::optional<int> wait_for_stop_signal(const ParentWatch* parent);
+// From now on SIGTERM and SIGINT end the process at once with exit code 130.
+void end_on_next_stop_signal();
 const char* signal_name(int number);
 
 // Whether one of these signals waits; it is not taken.

@@ -2,8 +2,10 @@
 
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdio>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -13,99 +15,174 @@
 #include "broker/config.h"
 #include "inspector/broker_inspector.h"
 #include "io/file_system.h"
-#include "net/address.h"
 #include "node/node.h"
+#include "server/lifecycle/json_logger.h"
+#include "server/lifecycle/parent_watch.h"
+#include "server/lifecycle/ready_line.h"
+#include "server/lifecycle/service_notify.h"
+#include "server/lifecycle/start_errors.h"
+#include "server/lifecycle/startup_topics.h"
+#include "server/lifecycle/temporary_directory.h"
+#include "server/lifecycle/unsynced_file_system.h"
 #include "server/process.h"
+#include "server/settings/broker_settings.h"
+#include "server/settings/kafka_variables.h"
 #include "storage/manager/log_manager.h"
 
 namespace cordwood::server {
 namespace {
 
-constexpr ByteCount kLargestPropertiesFile{16 * MiB};
-
-Result<broker::Config> read_config(const RunBroker& command, io::FileSystem& fs, Logger& logger) {
-  ByteVector text;
-  if (!command.properties_file.empty()) text = TRY(io::read_file(fs, command.properties_file, kLargestPropertiesFile));
-  return broker::Config::from_file(as_text(text), command.properties_file, command.overrides, logger);
-}
-
 // A partition that recovers for longer than this no longer keeps the others waiting.
 constexpr DurationMs kLoadingGrace{2'000};
 
-broker::Broker::StartOptions start_options() {
-  broker::Broker::StartOptions options;
-  options.loading_grace = kLoadingGrace;
-  options.stop_requested = stop_signal_is_pending;
-  options.max_open_segments = segments_that_may_be_open();
-  if (::isatty(STDERR_FILENO) == 1) {
-    options.progress = [](const storage::LoadProgress& progress) {
-      // Nobody needs to see what is over in a moment. A line of its own comes over it when all is done.
-      if (progress.elapsed < to_ns({500})) return;
-      std::fprintf(stderr, "\r\x1b[Kloading %s\r", progress.to_string().c_str());
-      if (progress.logs_done == progress.logs_total) std::fputs("\x1b[K", stderr);
-    };
-  }
-  return options;
+void show_loading_progress(const storage::LoadProgress& progress) {
+  // Nobody needs to see what is over in a moment. A line of its own comes over it when all is done.
+  if (progress.elapsed < to_ns({500})) return;
+  std::fprintf(stderr, "\r\x1b[Kloading %s\r", progress.to_string().c_str());
+  if (progress.logs_done == progress.logs_total) std::fputs("\x1b[K", stderr);
 }
 
-std::string ready_line(DurationNs took, node::Node& node) {
-  std::string listeners;
-  for (const auto& bound : node.listeners()) {
-    listeners += fmt::format("{}{}://{}", listeners.empty() ? "" : ",", bound.name, net::to_text(bound.host, bound.port));
+// One run of a broker, from reading its settings to removing its temporary directory.
+class BrokerRun {
+ public:
+  BrokerRun(const RunBroker& command, Clock& clock, MonotonicNs began, Logger& logger)
+      : command_(command),
+        clock_(clock),
+        began_(began),
+        logger_(logger),
+        parent_(command.ephemeral ? std::make_unique<ParentWatch>() : nullptr) {}
+
+  Result<int> run() {
+    BrokerSettings settings = TRY(load_settings());
+    TRY(bind(std::move(settings)));
+    TRY(check_data_directories(node_->config()));
+    if (auto started = node_->start(start_options()); !started) {
+      if (started.error().code != Errc::closed || !is_stop_requested()) return explain_directory_error(started.error());
+      const std::optional<int> number = wait_for_stop_request();
+      logger_.info("{}: {}", stop_reason(number), started.error().message());
+      return number ? 128 + *number : 0;
+    }
+    // As Kafka: without an orderly stop, since there is nothing left that it could be written to.
+    node_->broker().on_fatal([this](const std::string& why) {
+      logger_.error("{}; the broker exits", why);
+      if (temporary_) temporary_->remove();
+      halt();
+    });
+    TRY(create_startup_topics(node_->broker(), command_.topics));
+
+    // An orphan cannot always be recognized by its parent, but then nobody reads its output.
+    const bool is_abandoned = !print_ready_line() && command_.ephemeral;
+    if (!is_abandoned) notify("READY=1");
+    logger_.info("{}: stopping", stop_reason(is_abandoned ? std::nullopt : wait_for_stop_request()));
+    notify("STOPPING=1");
+    TRY(node_->stop());
+    logger_.info("stopped");
+    return 0;
   }
-  std::string directories;
-  for (const auto& directory : node.config().log_dirs) directories += (directories.empty() ? "" : ",") + directory;
-  std::string loading;
-  if (const std::size_t count = node.broker().partitions().loading(); count > 0) {
-    loading = fmt::format("; {} partition{} still recover{}", count, count == 1 ? "" : "s", count == 1 ? "s" : "");
+
+ private:
+  Result<BrokerSettings> load_settings() {
+    std::optional<io::Path> directory;
+    if (needs_temporary_directory(command_)) {
+      const std::string parent = find_variable(variables_, "TMPDIR").value_or("");
+      temporary_ = TRY(TemporaryDirectory::create(parent.empty() ? "/tmp" : parent));
+      directory = temporary_->path();
+    }
+    BrokerSettings settings = TRY(load_broker_settings(command_, {disk_, variables_}, directory, logger_));
+    if (command_.properties_file.empty()) apply_log_level(variables_, logger_);
+    return settings;
   }
-  const std::string page = node.http() == nullptr ? std::string() : fmt::format("; inspector at {}", node.http()->url());
-  return fmt::format("Cordwood {} ready in {} ms: {}, cluster id {}, data in {}{}{}\n", version_text(),
-                     (took.value + 500'000) / 1'000'000, listeners, node.broker().controller().cluster_id(), directories, loading, page);
-}
+
+  // The ports before the data: a second broker started by mistake must not touch the first one's directories.
+  Result<void> bind(BrokerSettings settings) {
+    const bool is_disposable = temporary_ && settings.config.metadata_log_dir.empty();
+    io::FileSystem* files = is_disposable ? static_cast<io::FileSystem*>(&unsynced_disk_) : &disk_;
+    auto bound = node::Node::bind({files, &clock_, &random_, &logger_}, std::move(settings.config));
+    if (!bound) return explain_listener_error(bound.error());
+    node_ = *std::move(bound);
+
+    auto http = node::HttpEndpoint::open_configured(node_->config(), clock_, random_, logger_);
+    if (!http) {
+      const Error error = explain_inspector_error(http.error());
+      if (!settings.inspector_is_optional || error.code == Errc::invalid) return error;
+      logger_.warn("starting without the inspector: {}", error.message());
+    } else if (*http != nullptr) {
+      node::MonitoringOptions monitoring;
+      monitoring.version = version_text();
+      monitoring.started = clock_.now() - DurationMs{(clock_.monotonic() - began_).value / 1'000'000};
+      monitoring.make_service = [this](node::ServiceContext context) {
+        return inspector::make_broker_inspector(std::move(context), clock_, random_);
+      };
+      node_->serve_http(*std::move(http), std::move(monitoring));
+    }
+    return {};
+  }
+
+  broker::Broker::StartOptions start_options() const {
+    broker::Broker::StartOptions options;
+    options.loading_grace = kLoadingGrace;
+    options.stop_requested = [this] { return is_stop_requested(); };
+    options.max_open_segments = segments_that_may_be_open();
+    if (command_.log_format == LogFormat::text && ::isatty(STDERR_FILENO) == 1) options.progress = show_loading_progress;
+    return options;
+  }
+
+  // Returns false if standard output is a pipe without a reader.
+  bool print_ready_line() {
+    const bool is_for_programs = command_.ephemeral || command_.log_format == LogFormat::json;
+    const std::string line = is_for_programs ? json_ready_line(*node_) : ready_line(clock_.monotonic() - began_, *node_);
+    return (std::fputs(line.c_str(), stdout) != EOF && std::fflush(stdout) == 0) || errno != EPIPE;
+  }
+
+  void notify(std::string_view state) {
+    const std::string socket = find_variable(variables_, "NOTIFY_SOCKET").value_or("");
+    if (socket.empty()) return;
+    if (const Result<void> sent = notify_service_manager(socket, state); !sent) {
+      logger_.warn("the service manager was not notified of {}: {}", state, sent.error().message());
+    }
+  }
+
+  bool is_stop_requested() const { return stop_signal_is_pending() || (parent_ && parent_->has_exited()); }
+
+  // Returns the signal, or nullopt if the parent has exited.
+  std::optional<int> wait_for_stop_request() {
+    const std::optional<int> number = wait_for_stop_signal(parent_.get());
+    // Ctrl-C and a test fixture often both send a signal, and the second one must not leave the directory behind.
+    if (!temporary_ && number) end_on_next_stop_signal();
+    return number;
+  }
+
+  static const char* stop_reason(std::optional<int> number) {
+    return number ? signal_name(*number) : "the parent process has exited";
+  }
+
+  const RunBroker& command_;
+  Clock& clock_;
+  const MonotonicNs began_;
+  Logger& logger_;
+  const std::unique_ptr<ParentWatch> parent_;  // null unless ephemeral
+  const Variables variables_ = own_variables();
+  SystemRandom random_;
+  io::PosixFileSystem disk_;
+  UnsyncedFileSystem unsynced_disk_{disk_};
+  std::unique_ptr<TemporaryDirectory> temporary_;
+  std::unique_ptr<node::Node> node_;  // last, because it uses the members above until it is destroyed
+};
 
 }  // namespace
 
 Result<int> run_broker(const RunBroker& command, Clock& clock, MonotonicNs began) {
   take_over_signals();
   raise_open_files_limit();
-
-  SystemRandom random;
-  StderrLogger logger(clock);
-  io::PosixFileSystem fs;
-  broker::Config config = TRY(read_config(command, fs, logger));
-
-  // The ports before the data: a second broker started by mistake must not touch the first one's directories.
-  const auto node = TRY(node::Node::bind({&fs, &clock, &random, &logger}, std::move(config)));
-  if (auto http = TRY(node::HttpEndpoint::open_configured(node->config(), clock, random, logger))) {
-    node::MonitoringOptions monitoring;
-    monitoring.version = version_text();
-    monitoring.started = clock.now() - DurationMs{(clock.monotonic() - began).value / 1'000'000};
-    monitoring.make_service = [&](node::ServiceContext context) {
-      return inspector::make_broker_inspector(std::move(context), clock, random);
-    };
-    node->serve_http(std::move(http), std::move(monitoring));
+  if (command.log_format == LogFormat::text) {
+    StderrLogger logger(clock);
+    return BrokerRun(command, clock, began, logger).run();
   }
-  if (auto started = node->start(start_options()); !started) {
-    if (started.error().code != Errc::closed || !stop_signal_is_pending()) return started.error();
-    const int number = wait_for_stop_signal();
-    logger.info("{}: {}", signal_name(number), started.error().message());
-    return 128 + number;
-  }
-  // As Kafka: without an orderly stop, since there is nothing left that it could be written to.
-  node->broker().on_fatal([&logger](const std::string& why) {
-    logger.error("{}: the broker ends", why);
-    halt();
-  });
-
-  std::string line = ready_line(clock.monotonic() - began, *node);
-  std::fputs(line.c_str(), stdout);
-  std::fflush(stdout);
-
-  logger.info("{}: stopping", signal_name(wait_for_stop_signal()));
-  TRY(node->stop());
-  logger.info("stopped");
-  return 0;
+  JsonLogger logger(clock);
+  const Result<int> code = BrokerRun(command, clock, began, logger).run();
+  if (code) return *code;
+  logger.error("{}", code.error().message());
+  return 1;
 }
 
 }  // namespace cordwood::server

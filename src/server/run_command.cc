@@ -53,11 +53,11 @@ const cli::CommandList& all_commands() {
 // Takes the command's name off `words`. Null when they are the broker's.
 const cli::Command* take_command(std::string_view own_name, std::vector<std::string>& words) {
   if (own_name != "cordwood") {
-    if (const cli::Command* linked = all_commands().find(own_name)) return linked;
+    if (const cli::Command* linked = command_named(own_name)) return linked;
   }
   if (words.empty()) return nullptr;
   const std::string name = words.front() == "--help" || words.front() == "-h" ? "help" : words.front();
-  const cli::Command* command = all_commands().find(name);
+  const cli::Command* command = command_named(name);
   if (command != nullptr) words.erase(words.begin());
   return command;
 }
@@ -69,6 +69,11 @@ std::optional<std::string> environment_variable(std::string_view name) {
 }
 
 }  // namespace
+
+const cli::Command* command_named(std::string_view word) {
+  const cli::Command* command = all_commands().find(word);
+  return command == &broker_command() ? nullptr : command;
+}
 
 std::optional<int> run_command(const std::string& program, const std::vector<std::string>& words) {
   std::vector<std::string> rest = words;
@@ -97,7 +102,7 @@ std::optional<int> run_command(const std::string& program, const std::vector<std
 }
 
 std::vector<std::string> commands_near(std::string_view misspelt) {
-  std::vector<std::string_view> names = {"broker", "version"};
+  std::vector<std::string_view> names = {"version"};
   for (const cli::Command* command : all_commands().all()) names.push_back(command->name);
   return cli::nearest_names(misspelt, names);
 }

@@ -8,7 +8,9 @@
 #include "base/clock.h"
 #include "command/help.h"
 #include "server/command_line.h"
+#include "server/health.h"
 #include "server/run_broker.h"
+#include "server/run_command.h"
 #include "server/stop_brokers.h"
 
 namespace cordwood::server {
@@ -77,31 +79,31 @@ int stop_server(const cli::Command& self, const Words& words, Session& session) 
 }
 
 constexpr cli::OptionSpec kStartOptions[] = {
-    {.name = "daemon", .help = "in the background; written with one dash, and before the file"},
-    {.name = "override", .argument = "KEY=VALUE", .help = "sets one key of the file", .repeatable = true},
+    {.name = "daemon", .help = "run in the background; write it as -daemon, before the file"},
+    {.name = "override", .argument = "KEY=VALUE", .help = "set a broker setting; takes precedence over the file", .repeatable = true},
 };
-constexpr cli::Positional kStartFile[] = {{.name = "FILE", .help = "a server.properties"}};
+constexpr cli::Positional kStartFile[] = {{.name = "FILE", .help = "a Kafka server.properties file"}};
 constexpr cli::Grammar kStartGrammar{.usage = "[-daemon] FILE [--override KEY=VALUE]...", .options = kStartOptions, .positionals = kStartFile};
 constexpr cli::OptionSpec kStopOptions[] = {
     {.name = "node-id", .argument = "ID", .help = "stop only the broker with this node.id"},
     {.name = "process-role",
      .argument = "ROLES",
      .help = "stop only brokers with exactly these process.roles; Cordwood's are always broker,controller"},
-    {.name = "help", .help = "this text", .letter = 'h'},
+    {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Grammar kStopGrammar{.habit = cli::Habit::own, .options = kStopOptions};
 
 constexpr cli::Command kServerStart{
     .name = "server-start",
     .kafka_name = "kafka-server-start",
-    .summary = "run a broker with the settings of a server.properties",
+    .summary = "run a broker from a server.properties file, as Kafka's script does",
     .grammar = &kStartGrammar,
     .run = start_server,
 };
 constexpr cli::Command kServerStop{
     .name = "server-stop",
     .kafka_name = "kafka-server-stop",
-    .summary = "end the brokers of this user cleanly (SIGTERM)",
+    .summary = "stop the current user's brokers cleanly, with SIGTERM",
     .grammar = &kStopGrammar,
     .run = stop_server,
 };
@@ -109,7 +111,7 @@ constexpr cli::Command kServerStop{
 }  // namespace
 
 std::span<const cli::Command* const> server_commands() {
-  static constexpr const cli::Command* kAll[] = {&kServerStart, &kServerStop};
+  static const cli::Command* const kAll[] = {&broker_command(), &health_command(), &kServerStart, &kServerStop};
   return kAll;
 }
 
@@ -118,8 +120,11 @@ bool is_broker_command_line(const std::vector<std::string>& words) {
   std::string_view program = io::file_name(words.front());
   if (program == "kafka-server-start" || program == "kafka-server-start.sh") return true;
   if (program != "cordwood") return false;
-  // Without words it is a broker, too.
-  return words.size() == 1 || words[1] == "broker" || words[1] == "server-start" || words[1].starts_with("--override");
+  if (const cli::Command* command = words.size() > 1 ? command_named(words[1]) : nullptr) return command == &kServerStart;
+  const Result<Command> parsed = parse_command_line({words.begin() + 1, words.end()});
+  // Another version of the program may know options that this one does not.
+  if (!parsed) return words[1] == "broker";
+  return std::holds_alternative<RunBroker>(*parsed);
 }
 
 }  // namespace cordwood::server

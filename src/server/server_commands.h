@@ -1,4 +1,4 @@
-// server/server_commands.h — kafka-server-start and kafka-server-stop, which only the program itself can be.
+// server/server_commands.h — the commands that start, check and stop a broker.
 #pragma once
 
 #include <span>

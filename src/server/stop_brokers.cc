@@ -1,55 +1,29 @@
 #include "server/stop_brokers.h"
 
 #include <fmt/format.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <csignal>
 #include <cstdint>
-#include <fstream>
 #include <optional>
 #include <set>
 #include <utility>
-#include <variant>
 
-#include "base/bytes.h"
 #include "base/text/log_escape.h"
-#include "base/text/properties.h"
 #include "broker/config.h"
+#include "broker/configs/config_providers.h"
 #include "broker/configs/config_value.h"
-#include "server/command_line.h"
-#include "server/server_commands.h"
+#include "server/running_brokers.h"
+#include "server/settings/broker_settings.h"
 
 namespace cordwood::server {
 namespace {
-
-struct BrokerProcess {
-  pid_t pid = 0;
-  io::Path directory;  // in /proc
-  std::vector<std::string> command_line;
-};
 
 struct StopSelection {
   std::optional<NodeId> node_id;
   bool roles_match = true;
 };
-
-// Lists the brokers of this user, whichever copy of the program they run.
-Result<std::vector<BrokerProcess>> running_brokers(io::FileSystem& fs) {
-  std::vector<BrokerProcess> brokers;
-  for (const io::DirectoryEntry& entry : TRY(fs.list("/proc"))) {
-    const std::optional<std::int32_t> pid = cli::parse_number<std::int32_t>(entry.name);
-    if (!pid || *pid == ::getpid()) continue;
-    BrokerProcess process{*pid, io::join("/proc", entry.name), {}};
-    struct stat status{};
-    if (::stat(process.directory.c_str(), &status) != 0 || status.st_uid != ::getuid()) continue;
-    std::ifstream file(io::join(process.directory, "cmdline"), std::ios::binary);
-    for (std::string word; std::getline(file, word, '\0');) process.command_line.push_back(word);
-    if (is_broker_command_line(process.command_line)) brokers.push_back(std::move(process));
-  }
-  return brokers;
-}
 
 Result<NodeId> parse_node_id(std::string_view text, std::string_view source) {
   const std::optional<std::int32_t> id = cli::parse_number<std::int32_t>(broker::configs::trim(text));
@@ -90,48 +64,39 @@ Result<StopSelection> read_stop_selection(const cli::Options& options, cli::Sess
 
 // A broker whose id cannot be determined is reported and left running.
 bool has_node_id(const BrokerProcess& process, NodeId wanted, cli::Session& session) {
-  const Result<NodeId> id = node_id_of_process(session.files, process.directory, process.command_line);
+  const std::optional<Variables> variables = variables_of_process(process.directory);
+  const Result<NodeId> id = variables
+                                ? node_id_of_process(session.files, process.directory, process.command_line, *variables)
+                                : Error{Errc::io, "its environment cannot be read"};
   if (id) return *id == wanted;
   session.err.print("cannot determine the node.id of process {0} ({1}); if it is the one to stop, run: kill {0}\n",
                     process.pid, escape_for_log(id.error().message()));
   return false;
 }
 
-Result<std::vector<std::pair<std::string, std::string>>> properties_of_process(io::FileSystem& fs,
-                                                                               const io::Path& process,
-                                                                               const std::string& file) {
-  const io::Path path = file.starts_with('/') ? process + "/root" + file : process + "/cwd/" + file;
-  // A stream cannot be read a second time, and /dev/stdin would be this command's own input.
-  const bool is_descriptor = file == "/dev/stdin" || file.starts_with("/dev/fd/") || file.starts_with("/proc/self/");
-  if (is_descriptor || TRY(fs.status(path)).size == ByteCount{0}) {
-    return Error{Errc::invalid, fmt::format("{} is a stream or is empty", file)};
-  }
-  const ByteVector text = TRY(io::read_file(fs, path));
-  return parse_properties(as_text(text));
-}
-
 }  // namespace
 
 Result<NodeId> node_id_of_process(io::FileSystem& fs, const io::Path& process,
-                                  const std::vector<std::string>& command_line) {
-  std::vector<std::string> arguments{"broker"};
-  auto word = command_line.empty() ? command_line.end() : command_line.begin() + 1;
-  if (word != command_line.end() && (*word == "broker" || *word == "server-start")) ++word;
-  if (word != command_line.end() && *word == "-daemon") ++word;
-  arguments.insert(arguments.end(), word, command_line.end());
-  const Command command = TRY(parse_command_line(arguments));
-  const auto* run = std::get_if<RunBroker>(&command);
-  if (run == nullptr) return Error{Errc::invalid, "it does not run a broker"};
-
-  std::vector<std::pair<std::string, std::string>> properties;
-  if (!run->properties_file.empty()) properties = TRY(properties_of_process(fs, process, run->properties_file));
-  properties.insert(properties.end(), run->overrides.begin(), run->overrides.end());
-  // The last value counts. A broker does not start if node.id and broker.id differ.
-  for (auto property = properties.rbegin(); property != properties.rend(); ++property) {
-    const auto& [key, value] = *property;
-    if (key == "node.id" || key == "broker.id") return parse_node_id(value, key);
+                                  const std::vector<std::string>& command_line, const Variables& variables) {
+  const RunBroker command = TRY(broker_arguments_of(command_line));
+  const auto locate = [&](const io::Path& file) {
+    return file.starts_with('/') ? process + "/root" + file : process + "/cwd/" + file;
+  };
+  if (const std::string& file = command.properties_file; !file.empty()) {
+    // A stream cannot be read a second time, and /dev/stdin would be this command's own input.
+    const bool is_descriptor = file == "/dev/stdin" || file.starts_with("/dev/fd/") || file.starts_with("/proc/self/");
+    if (is_descriptor || TRY(fs.status(locate(file))).size == ByteCount{0}) {
+      return Error{Errc::invalid, fmt::format("{} is a stream or is empty", file)};
+    }
   }
-  return broker::Config().node_id;
+  MemoryLogger quiet;
+  std::vector<broker::Setting> settings = TRY(read_user_settings(command, {fs, variables, locate}, quiet));
+  std::erase_if(settings, [](const broker::Setting& each) {
+    return each.key != "node.id" && each.key != "broker.id" && !each.key.starts_with("config.providers");
+  });
+  TRY(broker::configs::resolve_placeholders(
+      settings, {fs, [&](std::string_view name) { return find_variable(variables, name); }, locate}));
+  return TRY(broker::Config::from_settings(settings, quiet)).node_id;
 }
 
 Result<int> stop_brokers(const cli::Options& options, cli::Session& session) {

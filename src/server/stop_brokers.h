@@ -9,6 +9,7 @@
 #include "command/options.h"
 #include "command/session.h"
 #include "io/file_system.h"
+#include "server/settings/variables.h"
 
 namespace cordwood::server {
 
@@ -18,8 +19,8 @@ Result<int> stop_brokers(const cli::Options& options, cli::Session& session);
 
 // Returns the node.id of the broker that was started with `command_line` (the program first). `process` is its
 // directory in /proc; the properties file is read through the links `cwd` and `root` there, as the broker would see it.
-// Fails if the properties file cannot be read or holds no valid id.
+// `variables` is its environment. Fails if the properties file cannot be read or holds no valid id.
 Result<NodeId> node_id_of_process(io::FileSystem& fs, const io::Path& process,
-                                  const std::vector<std::string>& command_line);
+                                  const std::vector<std::string>& command_line, const Variables& variables = {});
 
 }  // namespace cordwood::server

@@ -8,14 +8,33 @@
 
 namespace cordwood::broker::configs {
 
+std::vector<Placeholder> find_placeholders(const std::map<std::string, std::string>& given, std::string_view value) {
+  std::vector<Placeholder> found;
+  if (!value.contains("${")) return found;
+  const auto declared = given.find("config.providers");
+  std::vector<std::string> providers = split_list(declared == given.end() ? "" : declared->second);
+  providers.insert(providers.end(), {"env", "file"});
+  for (std::size_t start = value.find("${"); start != std::string_view::npos;) {
+    const std::size_t close = value.find('}', start);
+    if (close == std::string_view::npos) break;
+    const std::string_view inside = value.substr(start + 2, close - start - 2);
+    const std::size_t colon = inside.find(':');
+    if (colon != std::string_view::npos && std::ranges::count(providers, inside.substr(0, colon)) > 0) {
+      Placeholder placeholder{
+          start, value.substr(start, close + 1 - start), inside.substr(0, colon), {}, inside.substr(colon + 1)};
+      if (const std::size_t second = placeholder.key.find(':'); second != std::string_view::npos) {
+        placeholder.path = placeholder.key.substr(0, second);
+        placeholder.key.remove_prefix(second + 1);
+      }
+      found.push_back(placeholder);
+    }
+    start = value.find("${", close);
+  }
+  return found;
+}
+
 bool has_placeholder(const std::map<std::string, std::string>& given, std::string_view value) {
-  if (!value.contains("${")) return false;
-  const auto providers = given.find("config.providers");
-  if (providers == given.end()) return false;
-  return std::ranges::any_of(split_list(providers->second), [&](const std::string& provider) {
-    const std::size_t start = value.find("${" + provider + ":");
-    return start != std::string_view::npos && value.find('}', start) != std::string_view::npos;
-  });
+  return !find_placeholders(given, value).empty();
 }
 
 Result<void> reject_placeholders(const std::map<std::string, std::string>& given) {
@@ -23,9 +42,9 @@ Result<void> reject_placeholders(const std::map<std::string, std::string>& given
     const BrokerKey* key = find_broker_key(name);
     if (key == nullptr || key->effect == Effect::ignored || !has_placeholder(given, value)) continue;
     return Error{Errc::unsupported,
-                 fmt::format("{}={}: Cordwood does not resolve placeholders of config.providers. Write the value "
-                             "itself, or pass it to the broker with `--override {}=VALUE`.",
-                             name, value, name)};
+                 fmt::format("{}={}: this function does not resolve placeholders; write the value itself, or call "
+                             "resolve_placeholders() and Config::from_settings()",
+                             name, value)};
   }
   return {};
 }

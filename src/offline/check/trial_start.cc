@@ -6,6 +6,7 @@
 #include <set>
 
 #include "broker/broker.h"
+#include "broker/configs/config_providers.h"
 #include "broker/preflight/settings_check.h"
 
 namespace cordwood::offline {
@@ -26,7 +27,11 @@ Result<broker::preflight::Findings> check_config_file(io::FileSystem& fs, const 
   const ByteVector text = TRY(io::read_file(fs, path));
   broker::preflight::Findings findings;
   MemoryLogger logger;
-  const Result<broker::Config> config = broker::Config::from_file(as_text(text), path, {}, logger);
+  const Result<broker::Config> config = [&]() -> Result<broker::Config> {
+    std::vector<broker::Setting> settings = TRY(broker::read_settings(as_text(text), path));
+    TRY(broker::configs::resolve_placeholders(settings, {fs, broker::configs::process_variable}));
+    return broker::Config::from_settings(settings, logger);
+  }();
   if (!config) {
     findings.push_back(
         {Impact::stops_broker, "configuration", path, config.error().message(), {}, config.error().code});

@@ -1,0 +1,34 @@
+// Resolves placeholders as Kafka's EnvVarConfigProvider, FileConfigProvider and DirectoryConfigProvider do.
+//
+// There are two differences (docs/compat.md). The providers `env` and `file` need no declaration. And a placeholder
+// that cannot be resolved is an error, where Kafka would use its text as the value, for example as a directory name.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "broker/config.h"
+#include "io/file_system.h"
+
+namespace cordwood::broker::configs {
+
+struct ProviderSources {
+  io::FileSystem& files;
+  std::function<std::optional<std::string>(std::string_view name)> variable;
+  // Optional. Translates a path in the settings, for a caller that reads the settings of another process.
+  std::function<io::Path(const io::Path&)> locate;
+};
+
+// Looks up an environment variable of this process.
+std::optional<std::string> process_variable(std::string_view name);
+
+// Replaces the placeholders in the last setting of each key, and records them in Setting::substitutions. Replaced text
+// is not searched again. A key without effect in Cordwood keeps its value if a placeholder cannot be resolved.
+// Errors: invalid, with the key, its origin and the placeholder. A message never contains resolved text.
+Result<void> resolve_placeholders(std::vector<Setting>& settings, const ProviderSources& sources);
+
+}  // namespace cordwood::broker::configs

@@ -1,0 +1,73 @@
+#include "server/lifecycle/startup_topics.h"
+
+#include <fmt/format.h>
+
+#include <future>
+#include <memory>
+#include <utility>
+
+#include "broker/topic_creation.h"
+
+namespace cordwood::server {
+namespace {
+
+using broker::metadata::Controller;
+using broker::metadata::Image;
+
+// Returns no records if the topic exists.
+Result<std::vector<broker::metadata::MetadataRecord>> decide_startup_topic(broker::Broker& broker, const Image& image,
+                                                                           const StartupTopic& topic) {
+  if (const auto existing = image.topics.find(topic.name); existing != image.topics.end()) {
+    const std::size_t count = existing->second->partitions.size();
+    if (topic.partitions && std::cmp_not_equal(*topic.partitions, count)) {
+      broker.logger().warn(
+          "--topic {}:{}: the topic already exists with a partition count of {} and is left unchanged; "
+          "use 'cordwood topics --alter' to add partitions",
+          topic.name, *topic.partitions, count);
+    }
+    return std::vector<broker::metadata::MetadataRecord>();
+  }
+  auto request = broker::automatic_topic(broker.config(), topic.name);
+  if (topic.partitions) request.num_partitions = *topic.partitions;
+  request.replication_factor = 1;
+  auto created = broker::metadata::decide_create_topics(image, {request}, broker::topic_rules(broker));
+  const broker::metadata::Refusal& rejection = created.topics.front().refusal;
+  if (rejection.code == protocol::ErrorCode::NONE) return std::move(created.records);
+  return Error{Errc::invalid, rejection.message.value_or("the controller rejected it")};
+}
+
+Result<void> create_startup_topic(broker::Broker& broker, const StartupTopic& topic) {
+  // Shared, because the controller's thread may still be inside set_value() when this function returns.
+  const auto outcome = std::make_shared<std::promise<Result<void>>>();
+  std::future<Result<void>> future = outcome->get_future();
+  broker.controller().submit([&broker, topic, outcome](const Image& image) {
+    Controller::Decision decision;
+    auto records = decide_startup_topic(broker, image, topic);
+    if (!records) {
+      outcome->set_value(records.error());
+    } else if (records->empty()) {
+      outcome->set_value({});
+    } else {
+      decision.records = *std::move(records);
+      decision.done = [outcome](const Result<std::shared_ptr<const Image>>& written) {
+        outcome->set_value(written ? Result<void>() : Result<void>(written.error()));
+      };
+    }
+    return decision;
+  });
+  return future.get();
+}
+
+}  // namespace
+
+Result<void> create_startup_topics(broker::Broker& broker, const std::vector<StartupTopic>& topics) {
+  for (const StartupTopic& topic : topics) {
+    if (const Result<void> created = create_startup_topic(broker, topic); !created) {
+      return Error{created.error().code,
+                   fmt::format("cannot create the topic of --topic {}: {}", topic.name, created.error().message())};
+    }
+  }
+  return {};
+}
+
+}  // namespace cordwood::server

@@ -1,0 +1,199 @@
+#include "server/settings/broker_settings.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <initializer_list>
+#include <utility>
+
+#include "base/text/strings.h"
+#include "broker/configs/broker_configs.h"
+#include "broker/configs/config_providers.h"
+#include "server/settings/container_defaults.h"
+#include "server/settings/kafka_variables.h"
+#include "server/settings/setting_list.h"
+#include "storage/directory_files.h"
+
+namespace cordwood::server {
+namespace {
+
+using broker::Setting;
+
+constexpr ByteCount kMaxPropertiesFileSize{16 * MiB};
+
+io::Path locate_file(const SettingSources& sources, const io::Path& path) {
+  return sources.locate ? sources.locate(path) : path;
+}
+
+Result<SettingList> read_settings_file(const SettingSources& sources, const io::Path& path) {
+  const Result<ByteVector> text = io::read_file(sources.files, locate_file(sources, path), kMaxPropertiesFileSize);
+  if (!text) {
+    return Error{
+        text.error().code,
+        fmt::format("cannot read the properties file: {}; check the path and its permissions", text.error().message())};
+  }
+  return broker::read_settings(as_text(*text), path);
+}
+
+Result<SettingList> read_settings_file_if_present(const SettingSources& sources, const io::Path& path, Logger& logger) {
+  const Result<bool> exists = sources.files.exists(locate_file(sources, path));
+  if (exists && !*exists) return SettingList();
+  logger.info("using settings from {}", path);
+  return read_settings_file(sources, path);
+}
+
+Result<SettingList> read_environment(const SettingSources& sources, Logger& logger) {
+  const bool in_container = is_in_container(sources.variables);
+  SettingList settings;
+  if (in_container) settings = TRY(read_settings_file_if_present(sources, kMountedPropertiesFile, logger));
+  for (Setting& setting : TRY(settings_from_variables(sources.variables, logger))) {
+    // The image's scripts treat these two as unset if they are empty.
+    const bool is_address = setting.key == "listeners" || setting.key == "advertised.listeners";
+    if (!is_address || !setting.value.empty()) settings.push_back(std::move(setting));
+  }
+  if (in_container && settings.empty()) return read_settings_file_if_present(sources, kFallbackPropertiesFile, logger);
+  return settings;
+}
+
+// A file or a variable that was meant for a permanent broker must not make a test use its data or its ports.
+void apply_ephemeral(const RunBroker& command, const Variables& variables, SettingList& settings) {
+  const auto drop = [&](std::initializer_list<std::string_view> keys) {
+    std::erase_if(settings, [&](const Setting& each) {
+      return each.origin != kOverrideOrigin && std::ranges::count(keys, each.key) > 0;
+    });
+  };
+  drop({"log.dirs", "log.dir", "metadata.log.dir"});
+  // A container has its own ports, and a loopback listener could not be reached from outside.
+  if (!is_in_container(variables)) {
+    drop({"listeners", "advertised.listeners", "cordwood.inspector.listener"});
+    if (find_setting(settings, "listeners") == nullptr) drop({"listener.security.protocol.map"});
+    set_default(settings, "listeners", "PLAINTEXT://127.0.0.1:0");
+    set_default(settings, "cordwood.inspector.listener", "127.0.0.1:0");
+  }
+  set_default(settings, "group.initial.rebalance.delay.ms", "0");
+  if (needs_temporary_directory(command)) {
+    set_default(settings, "offsets.topic.num.partitions", "1");
+    set_default(settings, "transaction.state.log.num.partitions", "1");
+  }
+}
+
+void derive_listeners(SettingList& settings, Logger& logger) {
+  const Setting* advertised = find_setting(settings, "advertised.listeners");
+  if (advertised == nullptr || advertised->origin != "KAFKA_ADVERTISED_LISTENERS") return;
+  if (find_setting(settings, "listeners") != nullptr) return;
+  logger.info("KAFKA_LISTENERS is not set, so the ports of KAFKA_ADVERTISED_LISTENERS are opened on all interfaces");
+  Setting listeners = *advertised;
+  listeners.key = "listeners";
+  listeners.value = listeners_from_advertised(advertised->value);
+  settings.push_back(std::move(listeners));
+}
+
+// Changes the first client listener, and its advertised address if that had the same port.
+void apply_port(std::uint16_t port, SettingList& settings) {
+  set_default(settings, "listeners", "PLAINTEXT://127.0.0.1:9092");
+  const Setting* controller_names = find_setting(settings, "controller.listener.names");
+  const std::vector<std::string> controllers =
+      broker::configs::split_list(controller_names == nullptr ? "" : to_ascii_upper(controller_names->value));
+  const auto name_of = [](const std::string& address) {
+    return to_ascii_upper(address.substr(0, address.find("://")));
+  };
+  const auto port_of = [](const std::string& address) { return address.substr(address.rfind(':') + 1); };
+
+  std::optional<std::string> changed;
+  for (const std::string_view key : {"listeners", "advertised.listeners"}) {
+    Setting* setting = find_setting(settings, key);
+    if (setting == nullptr) return;
+    std::vector<std::string> addresses = broker::configs::split_list(setting->value);
+    const auto address = std::ranges::find_if(addresses, [&](const std::string& each) {
+      if (changed) return name_of(each) == name_of(*changed) && port_of(each) == port_of(*changed);
+      return each.contains("://") && std::ranges::count(controllers, name_of(each)) == 0;
+    });
+    if (address == addresses.end()) return;
+    changed = *address;
+    *address = fmt::format("{}{}", address->substr(0, address->rfind(':') + 1), port);
+    setting->value = fmt::format("{}", fmt::join(addresses, ","));
+  }
+}
+
+bool has_effect(const Setting& setting) {
+  const broker::configs::BrokerKey* key = broker::configs::find_broker_key(setting.key);
+  return key != nullptr && key->effect != broker::configs::Effect::ignored;
+}
+
+Result<void> choose_cluster_id(const SettingSources& sources, broker::Config& config, Logger& logger) {
+  const std::string wanted(java_trimmed(find_variable(sources.variables, "CLUSTER_ID").value_or("")));
+  bool is_formatted = false;
+  for (const io::Path& directory : config.log_dirs) {
+    // The start reports a directory that cannot be read.
+    const auto meta = storage::read_meta_properties(sources.files, directory);
+    if (meta && !meta->has_value()) continue;
+    is_formatted = true;
+    if (!meta || wanted.empty() || (*meta)->cluster_id == wanted) continue;
+    return Error{Errc::invalid, fmt::format("CLUSTER_ID is {0}, but the data in {1} belongs to cluster {2}; set "
+                                            "CLUSTER_ID={2}, unset it, or use another data directory",
+                                            wanted, directory, (*meta)->cluster_id)};
+  }
+  if (!wanted.empty()) {
+    logger.info("using the cluster id from CLUSTER_ID");
+    config.cluster_id = wanted;
+  } else if (!is_formatted && is_in_container(sources.variables)) {
+    config.cluster_id = kImageClusterId;
+  }
+  return {};
+}
+
+}  // namespace
+
+bool is_in_container(const Variables& variables) {
+  const std::string value = find_variable(variables, "CORDWOOD_CONTAINER").value_or("");
+  return !value.empty() && value != "0" && value != "false";
+}
+
+bool needs_temporary_directory(const RunBroker& command) {
+  return command.ephemeral && !command.data_dir && std::ranges::none_of(command.overrides, [](const auto& each) {
+           return each.first == "log.dirs" || each.first == "log.dir";
+         });
+}
+
+Result<std::vector<Setting>> read_user_settings(const RunBroker& command, const SettingSources& sources,
+                                                Logger& logger) {
+  SettingList settings = TRY(command.properties_file.empty() ? read_environment(sources, logger)
+                                                             : read_settings_file(sources, command.properties_file));
+  for (const auto& [key, value] : command.overrides) settings.push_back({key, value, std::string(kOverrideOrigin)});
+  return settings;
+}
+
+Result<BrokerSettings> load_broker_settings(const RunBroker& command, const SettingSources& sources,
+                                            const std::optional<io::Path>& temporary_directory, Logger& logger) {
+  const bool reads_environment = command.properties_file.empty();
+  const bool has_container_defaults = reads_environment && is_in_container(sources.variables);
+  SettingList settings = TRY(read_user_settings(command, sources, logger));
+  const bool has_no_settings =
+      reads_environment && command.overrides.empty() && std::ranges::none_of(settings, has_effect);
+  const bool chooses_inspector = find_setting(settings, "cordwood.inspector.listener") != nullptr;
+
+  if (command.ephemeral) apply_ephemeral(command, sources.variables, settings);
+  if (temporary_directory) settings.push_back({"log.dirs", *temporary_directory, "--ephemeral"});
+  if (command.data_dir) settings.push_back({"log.dirs", *command.data_dir, "--data-dir"});
+  const auto variable = [&](std::string_view name) { return find_variable(sources.variables, name); };
+  TRY(broker::configs::resolve_placeholders(settings, {sources.files, variable, sources.locate}));
+  derive_listeners(settings, logger);
+  if (has_container_defaults) add_container_defaults(sources.files, settings);
+  if (command.port) apply_port(*command.port, settings);
+
+  BrokerSettings result{TRY(broker::Config::from_settings(settings, logger)),
+                        has_container_defaults && !chooses_inspector};
+  // The everyday flags keep the broker on loopback, so the inspector behaves as it does without them.
+  if (has_no_settings && !has_container_defaults) result.config.inspector_actions = true;
+  if (reads_environment) TRY(choose_cluster_id(sources, result.config, logger));
+  return result;
+}
+
+std::string local_host_of(const broker::ListenerAddress& listener) {
+  const bool is_wildcard = listener.host.find_first_not_of("0.:") == std::string::npos;
+  if (!is_wildcard) return listener.host;
+  return listener.host.contains(':') ? "::1" : "127.0.0.1";
+}
+
+}  // namespace cordwood::server

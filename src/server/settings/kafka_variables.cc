@@ -1,0 +1,118 @@
+#include "server/settings/kafka_variables.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <boost/algorithm/string/replace.hpp>
+#include <utility>
+
+#include "base/text/strings.h"
+#include "broker/configs/broker_configs.h"
+#include "broker/configs/setting_messages.h"
+
+namespace cordwood::server {
+namespace {
+
+constexpr std::string_view kVariablePrefix = "KAFKA_";
+constexpr std::string_view kLogLevelVariable = "KAFKA_LOG4J_ROOT_LOGLEVEL";
+
+std::string variable_of_key(std::string_view key) {
+  std::string name = to_ascii_upper(key);
+  std::ranges::replace(name, '.', '_');
+  return std::string(kVariablePrefix) + name;
+}
+
+bool is_broker_key(std::string_view key) {
+  return broker::configs::find_broker_key(key) != nullptr || broker::configs::has_free_name(key);
+}
+
+// Clients share many keys with the broker, and their values need not suit it: KAFKA_REQUEST_TIMEOUT_MS=30s. An invalid
+// value may stop the start only if the broker would have used it.
+bool is_meant_for_another_program(const broker::Setting& setting) {
+  const broker::configs::BrokerKey* key = broker::configs::find_broker_key(setting.key);
+  if (key == nullptr || setting.value.contains("${")) return false;
+  if (broker::configs::read_config_value(*key, setting.value)) return false;
+  // A producer's "none" is "uncompressed" for a broker.
+  const bool is_producer_codec = setting.key == "compression.type" && equals_ignoring_case(setting.value, "none");
+  return key->effect == broker::configs::Effect::ignored || is_producer_codec;
+}
+
+}  // namespace
+
+std::string key_of_variable(std::string_view name) {
+  std::string key = to_ascii_lower(name.substr(kVariablePrefix.size()));
+  std::ranges::replace(key, '_', '.');
+  boost::replace_all(key, "...", "-");
+  boost::replace_all(key, "..", "_");
+  return key;
+}
+
+Result<std::vector<broker::Setting>> settings_from_variables(const Variables& variables, Logger& logger) {
+  std::vector<broker::Setting> settings;
+  std::vector<std::string_view> used;
+  std::vector<std::string_view> ignored;
+  for (const auto& [name, value] : variables) {
+    if (!name.starts_with(kVariablePrefix) || name == kLogLevelVariable) continue;
+    const std::string key = key_of_variable(name);
+    if (!is_broker_key(key)) {
+      if (const broker::configs::BrokerKey* near = broker::configs::nearest_broker_key(key)) {
+        logger.warn("{} is not a broker setting and is ignored; did you mean {}?", name, variable_of_key(near->name));
+      } else {
+        ignored.push_back(name);
+      }
+      continue;
+    }
+    // The image writes KEY=VALUE into a properties file, so escapes apply and a line break ends the value.
+    Result<std::vector<broker::Setting>> lines = broker::read_settings(fmt::format("{}={}", key, value), name);
+    if (!lines || lines->empty()) {
+      const broker::configs::BrokerKey* known = broker::configs::find_broker_key(key);
+      if (known == nullptr || known->effect == broker::configs::Effect::ignored) {
+        ignored.push_back(name);
+        continue;
+      }
+      return Error{Errc::invalid,
+                   fmt::format("{} is not a valid properties value; use UTF-8 and double each backslash", name)};
+    }
+    broker::Setting& setting = lines->front();
+    if (is_meant_for_another_program(setting)) {
+      logger.warn("{} is ignored, because its value is not valid for the broker setting {}", name, key);
+      continue;
+    }
+    if (lines->size() > 1)
+      logger.warn("{} has several lines, and only the first is used; write the value on one line", name);
+    setting.origin = name;
+    settings.push_back(std::move(setting));
+    used.push_back(name);
+  }
+  if (!used.empty()) logger.info("using settings from the environment: {}", fmt::join(used, ", "));
+  if (!ignored.empty()) logger.info("ignoring variables that are not broker settings: {}", fmt::join(ignored, ", "));
+  return settings;
+}
+
+std::string listeners_from_advertised(std::string_view advertised) {
+  std::vector<std::string> listeners = broker::configs::split_list(advertised);
+  for (std::string& listener : listeners) {
+    const std::size_t scheme = listener.find("://");
+    const std::size_t port = listener.rfind(':');
+    if (scheme != std::string::npos && port > scheme) listener.replace(scheme + 3, port - scheme - 3, "0.0.0.0");
+  }
+  return fmt::format("{}", fmt::join(listeners, ","));
+}
+
+void apply_log_level(const Variables& variables, Logger& logger) {
+  const std::string level = to_ascii_upper(java_trimmed(find_variable(variables, kLogLevelVariable).value_or("")));
+  if (level.empty()) return;
+  constexpr std::pair<std::string_view, Severity> kLevels[] = {
+      {"ALL", Severity::debug}, {"TRACE", Severity::debug}, {"DEBUG", Severity::debug}, {"INFO", Severity::info},
+      {"WARN", Severity::warn}, {"ERROR", Severity::error}, {"FATAL", Severity::error}, {"OFF", Severity::error}};
+  for (const auto& [name, severity] : kLevels) {
+    if (name != level) continue;
+    logger.info("using the log level {} from {}", level, kLogLevelVariable);
+    logger.set_minimum(severity);
+    return;
+  }
+  logger.warn("{} is ignored; use DEBUG, INFO, WARN or ERROR", kLogLevelVariable);
+}
+
+}  // namespace cordwood::server
