@@ -16,9 +16,9 @@ const storage::RetentionVerdict* verdict_of(const std::vector<storage::Retention
 }
 
 std::string jump(Offset from, Offset to) {
-  if (from == to) return fmt::format("stays at {}", to);
-  if (to > from) return fmt::format("goes on at {}: {} offsets are skipped", to, (to - from).value);
-  return fmt::format("goes back to {}: {} offsets are read again", to, (from - to).value);
+  if (from == to) return fmt::format("stays at offset {}", to);
+  if (to > from) return fmt::format("resumes at offset {}, skipping {} offsets", to, (to - from).value);
+  return fmt::format("goes back to offset {} and reads {} offsets again", to, (from - to).value);
 }
 
 }  // namespace
@@ -33,8 +33,8 @@ api::GroupOffset view_offset(const GroupCommit& commit, const PartitionBounds& b
   view.committed_ms = commit.committed_at.value;
   if (!bounds.log_start || !bounds.log_end) {
     view.standing = api::OffsetStanding::unknown;
-    view.says = "There is no such partition here (any more).";
-    view.earliest = view.latest = view.none = "nothing: there is no partition to read";
+    view.says = "This partition does not exist here. It may have been deleted.";
+    view.earliest = view.latest = view.none = "has no effect, because the partition does not exist";
     return view;
   }
   const Offset start = *bounds.log_start;
@@ -45,27 +45,31 @@ api::GroupOffset view_offset(const GroupCommit& commit, const PartitionBounds& b
   view.lag = std::max<std::int64_t>((end - commit.offset).value, 0);
   if (commit.offset < start) {
     view.standing = api::OffsetStanding::behind_start;
-    view.says = fmt::format("It wants offset {} next, but the log starts at {}: {} offsets were deleted before it read them.", commit.offset,
-                            start, (start - commit.offset).value);
-    view.none = "throws OffsetOutOfRangeException: somebody has to decide";
+    view.says = fmt::format(
+        "The group's next offset is {}, but the log starts at {}. {} offsets were deleted before the group read them.",
+        commit.offset, start, (start - commit.offset).value);
+    view.none = "throws OffsetOutOfRangeException, and the application must choose an offset";
   } else if (commit.offset > end) {
     view.standing = api::OffsetStanding::beyond_end;
-    view.says = fmt::format("It wants offset {} next, but the log ends at {}: the log was cut or made anew since.", commit.offset, end);
-    view.none = "throws OffsetOutOfRangeException: somebody has to decide";
+    view.says = fmt::format(
+        "The group's next offset is {}, but the log ends at {}. The log was truncated or recreated after the commit.",
+        commit.offset, end);
+    view.none = "throws OffsetOutOfRangeException, and the application must choose an offset";
   } else if (commit.offset == end) {
     view.standing = api::OffsetStanding::at_end;
-    view.says = "It has read everything.";
+    view.says = "The group has read every record.";
   } else {
     view.standing = api::OffsetStanding::within;
-    view.says = fmt::format("It has {} offsets still to read.", (end - commit.offset).value);
+    view.says = fmt::format("The group has {} offset{} left to read.", *view.lag, *view.lag == 1 ? "" : "s");
   }
   if (view.standing == api::OffsetStanding::behind_start) {
     view.warned = true;
-    view.warning = "retention has deleted what it wants next";
+    view.warning = "retention has deleted records that the group has not read";
   }
   const bool in_range = commit.offset >= start && commit.offset <= end;
   if (in_range) {
-    view.earliest = view.latest = view.none = fmt::format("nothing: the position {} is there, and is read on from", commit.offset);
+    view.earliest = view.latest = view.none =
+        fmt::format("has no effect, because offset {} is in range and the consumer resumes there", commit.offset);
   } else {
     view.earliest = jump(commit.offset, start);
     view.latest = jump(commit.offset, end);
@@ -74,25 +78,28 @@ api::GroupOffset view_offset(const GroupCommit& commit, const PartitionBounds& b
     if (const storage::RetentionVerdict* verdict = verdict_of(verdicts, commit.offset)) {
       if (verdict->goes) {
         view.warned = true;
-        view.warning = "the next check of retention deletes what it wants next";
+        view.warning = "the next retention check will delete records that the group has not read";
         view.overtaken_at_ms = now.value;
-        view.says += " The next check of retention deletes what it wants next.";
+        view.says += " The next retention check will delete its next record.";
       } else if (verdict->goes_at) {
         view.overtaken_at_ms = verdict->goes_at->value;
-        view.says += fmt::format(" Should it stand still, retention deletes what it wants next at {}.", storage::describe_time(*verdict->goes_at));
+        view.says += fmt::format(" If the group does not advance, retention will delete its next record at {}.",
+                                 storage::describe_time(*verdict->goes_at));
         const std::int64_t soon = std::max<std::int64_t>(verdict->limits.retention_ms.value, 0) / 10;
         if (verdict->goes_at->value - now.value <= soon) {
           view.warned = true;
-          view.warning = "less than a tenth of retention.ms is left before retention deletes what it wants next";
+          view.warning = "the group's next record will be deleted in less than a tenth of retention.ms";
         }
       }
       if (!verdict->goes && verdict->goes_after) {
-        view.says += fmt::format(" By size, what it wants next goes once {} bytes more are written.", *verdict->goes_after);
+        view.says += fmt::format(" retention.bytes will delete its next record once another {} bytes are written.",
+                                 *verdict->goes_after);
         if (!view.warned && verdict->goes_after->value <= verdict->limits.retention_bytes.value / 10) {
           view.warned = true;
           // That may be long before what the time rule says, and nobody knows when.
           view.overtaken_at_ms.reset();
-          view.warning = "retention deletes what it wants next once the log has grown by less than a tenth of retention.bytes";
+          view.warning =
+              "the group's next record will be deleted before the log grows by another tenth of retention.bytes";
         }
       }
     }

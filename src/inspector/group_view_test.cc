@@ -42,12 +42,13 @@ TEST(GroupView, KnowsEveryStanding) {
 TEST(GroupView, SaysWhatAResetWouldDo) {
   // The numbers of the demo: committed 3, the log holds 6 to 15.
   const api::GroupOffset view = view_offset(at(3), bounds(6, 16), {}, kNow);
-  EXPECT_EQ(view.earliest, "goes on at 6: 3 offsets are skipped");
-  EXPECT_EQ(view.latest, "goes on at 16: 13 offsets are skipped");
-  EXPECT_EQ(view.none, "throws OffsetOutOfRangeException: somebody has to decide");
+  EXPECT_EQ(view.earliest, "resumes at offset 6, skipping 3 offsets");
+  EXPECT_EQ(view.latest, "resumes at offset 16, skipping 13 offsets");
+  EXPECT_EQ(view.none, "throws OffsetOutOfRangeException, and the application must choose an offset");
   const api::GroupOffset beyond = view_offset(at(20), bounds(6, 16), {}, kNow);
-  EXPECT_EQ(beyond.earliest, "goes back to 6: 14 offsets are read again");
-  EXPECT_EQ(view_offset(at(8), bounds(6, 16), {}, kNow).earliest, "nothing: the position 8 is there, and is read on from");
+  EXPECT_EQ(beyond.earliest, "goes back to offset 6 and reads 14 offsets again");
+  EXPECT_EQ(view_offset(at(8), bounds(6, 16), {}, kNow).earliest,
+            "has no effect, because offset 8 is in range and the consumer resumes there");
 }
 
 TEST(GroupView, TellsWhenRetentionOvertakes) {

@@ -81,10 +81,11 @@ void drop_ended_transactions(Source& source, const KnownProducers& known, std::v
 
 std::string explain_effect(const broker::OpenTransaction& open) {
   if (open.partition.topic == broker::metadata::kConsumerOffsets) {
-    return "Its offsets are pending, and consumers that ask for stable offsets of those partitions wait.";
+    return "Its offset commits are pending. Consumers that request stable offsets for those partitions have to wait.";
   }
   if (!open.is_earliest) return "An earlier transaction holds back the last stable offset.";
-  return "It holds back the last stable offset: read_committed consumers get nothing from its first offset on.";
+  return "This transaction holds back the last stable offset, so read_committed consumers cannot read its first offset "
+         "or anything after it.";
 }
 
 std::string explain_standing(api::TransactionStanding standing, const KnownProducers& known, ProducerId producer) {
@@ -98,8 +99,8 @@ std::string explain_standing(api::TransactionStanding standing, const KnownProdu
                                        : "its producer has no open transaction that includes this partition");
   }
   if (view->transaction.is_completing())
-    return "Its result is decided, and the coordinator has yet to write the marker.";
-  return fmt::format("The coordinator aborts it unless its producer ends it within {} of its start.",
+    return "Its outcome is decided, but the coordinator has not written the marker yet.";
+  return fmt::format("The coordinator will abort it unless the producer ends it within {} of its start.",
                      duration_words(view->transaction.timeout));
 }
 
@@ -160,26 +161,25 @@ api::TransactionRow transaction_row(const TransactionView& view, TimestampMs now
 
 std::string explain_state(TransactionState state, const api::TransactionRow& row) {
   switch (state) {
-    case TransactionState::empty:
-      return "Its producer has not begun a transaction.";
+    case TransactionState::empty: return "The producer has not started a transaction.";
     case TransactionState::ongoing: {
       const std::int64_t age_ms = row.age_ms.value_or(0);
       if (age_ms > row.timeout_ms) {
-        return "Its transaction has exceeded its timeout. A running coordinator aborts it at its next check.";
+        return "The transaction has exceeded its timeout. A running coordinator will abort it at its next check.";
       }
-      return fmt::format("Its transaction is open. The coordinator aborts it unless its producer ends it within {}.",
-                         duration_words(DurationMs{row.timeout_ms - age_ms}));
+      return fmt::format(
+          "The transaction is open. The coordinator will abort it unless the producer ends it within {}.",
+          duration_words(DurationMs{row.timeout_ms - age_ms}));
     }
     case TransactionState::prepare_commit:
-      return "Its transaction is committed, and the coordinator has yet to write some of the markers.";
+      return "The transaction is committed, but the coordinator has not written all of its markers yet.";
     case TransactionState::prepare_abort:
-      return "Its transaction is aborted, and the coordinator has yet to write some of the markers.";
-    case TransactionState::complete_commit:
-      return "Its last transaction was committed.";
+      return "The transaction is aborted, but the coordinator has not written all of its markers yet.";
+    case TransactionState::complete_commit: return "The last transaction was committed.";
     case TransactionState::complete_abort:
       break;
   }
-  return "Its last transaction was aborted.";
+  return "The last transaction was aborted.";
 }
 
 }  // namespace

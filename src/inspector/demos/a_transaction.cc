@@ -89,17 +89,19 @@ Result<std::vector<api::Fact>> both_readers(const storage::PartitionLog& log) {
   }
   return std::vector<api::Fact>{
       fact("read_uncommitted gets", list_of_offsets(all.offsets), "a fetch up to the high watermark"),
-      fact("read_committed gets", list_of_offsets(committed.offsets), "a fetch up to the last stable offset, without what was aborted"),
-      fact("read_committed drops", list_of_offsets(committed.dropped), "records of the aborted list's transactions"),
+      fact("read_committed gets", list_of_offsets(committed.offsets),
+           "a fetch up to the last stable offset, without aborted records"),
+      fact("read_committed skips", list_of_offsets(committed.dropped),
+           "records of the transactions in the aborted list"),
       fact("aborted list", aborted.empty() ? std::string("empty") : fmt::format("{}", fmt::join(aborted, ", ")),
-           "the answer to a fetch; from the .txnindex"),
+           "the Fetch response, which takes the list from the .txnindex file"),
   };
 }
 
 }  // namespace
 
 Result<api::Demo> a_transaction() {
-  Stage stage("a_transaction", "A transaction", "How can records be written and yet not count?");
+  Stage stage("a_transaction", "A transaction", "How are uncommitted and aborted records hidden from consumers?");
   storage::OpenOptions options;
   options.last_stop = storage::StopKind::clean;
   options.config.segment_index_bytes = {1200};
@@ -115,55 +117,63 @@ Result<api::Demo> a_transaction() {
   stage.wait({1000});
   TRY(stage.append(*log, payments({"anna pays 10", "bert gets 10"}, kAnna, 0)));
   TRY(show("A transaction begins", fmt::format("producer {} appends 2 records in a transaction", kAnna),
-           fmt::format("The records are in the log at once, like any others. But the last stable offset stays at {}, the first offset of the open "
-                       "transaction: a read_committed consumer reads only below it. A read_uncommitted one gets both.",
+           fmt::format("The broker appends transactional records immediately, like any other records. The last stable "
+                       "offset stays at {}, the first offset of the open transaction. A read_committed consumer reads "
+                       "only below that offset, so it gets nothing yet. A read_uncommitted consumer gets both records.",
                        log->last_stable_offset())));
 
   stage.wait({1000});
   BatchToAppend plain;
   plain.records = {{std::nullopt, "a rate changes"}};
   TRY(stage.append(*log, plain));
-  TRY(show("Others wait", "another producer appends 1 record, without a transaction",
-           fmt::format("This record belongs to no transaction, and still a read_committed consumer has to wait for it: it lies behind an open one. The "
-                       "last stable offset is {}, the high watermark {}.",
+  TRY(show("Later records wait too", "another producer appends 1 record outside a transaction",
+           fmt::format("This record is not part of a transaction. A read_committed consumer still has to wait for it, "
+                       "because consumers read in order and an open transaction comes first. The last stable offset is "
+                       "{}, while the high watermark is {}.",
                        log->last_stable_offset(), log->high_watermark())));
 
   TRY(end(kAnna, record::ControlType::commit));
   TRY(show("Commit", fmt::format("the coordinator writes a commit marker for producer {}", kAnna),
-           fmt::format("The marker is a control record. It has offset {} of its own, which no consumer ever gets: offsets seen by a consumer may have "
-                       "gaps. The last stable offset jumps to {}.",
+           fmt::format("A commit does not change the records. It appends a control record, called a marker, at offset "
+                       "{}. Applications never see markers, so the offsets they receive can have gaps. The last stable "
+                       "offset jumps to {}, and a read_committed consumer gets all three records.",
                        log->log_end_offset().value - 1, log->last_stable_offset())));
 
   stage.wait({1000});
   TRY(stage.append(*log, payments({"cleo pays 99", "dora gets 99"}, kBert, 0)));
   TRY(show("A second transaction", fmt::format("producer {} appends 2 records in a transaction", kBert),
-           fmt::format("Open again: the last stable offset waits at {}.", log->last_stable_offset())));
+           fmt::format("Another transaction is open. The last stable offset stays at {}, its first offset, until the "
+                       "transaction ends.",
+                       log->last_stable_offset())));
 
   stage.wait({1000});
   TRY(stage.append(*log, payments({"anna pays 5"}, kAnna, 2)));
-  TRY(show("Two at a time", fmt::format("producer {} appends 1 record in a new transaction", kAnna),
-           fmt::format("Transactions of several producers lie between each other in the log. The earliest open one decides: the last stable offset is "
-                       "still {}.",
+  TRY(show("Two open transactions", fmt::format("producer {} appends 1 record in a new transaction", kAnna),
+           fmt::format("Transactions from different producers are interleaved in the log. The earliest open "
+                       "transaction determines the last stable offset, which is still {}.",
                        log->last_stable_offset())));
 
   TRY(end(kBert, record::ControlType::abort));
   TRY(show("Abort", fmt::format("the coordinator writes an abort marker for producer {}", kBert),
-           fmt::format("Nothing is deleted: the two records stay where they are. The .txnindex file gets an entry that says from where to where producer "
-                       "{} was aborted. The last stable offset moves on to {}, where the other transaction is still open.",
+           fmt::format("An abort deletes nothing: both records stay in the log. The broker adds an entry to the "
+                       ".txnindex file with the range of offsets that producer {} aborted. The last stable offset "
+                       "advances to {}, where the other open transaction starts.",
                        kBert, log->last_stable_offset())));
 
   TRY(end(kAnna, record::ControlType::commit));
   const Reading committed = TRY(read_from_start(*log, storage::ReadLimit::last_stable));
-  TRY(show("All are ended", fmt::format("the coordinator writes a commit marker for producer {}", kAnna),
-           fmt::format("No transaction is open: last stable offset, high watermark and log end are all {}. A read_committed consumer gets the bytes of "
-                       "everything, and beside them the list of what was aborted; it drops offsets {} itself.",
+  TRY(show("No open transactions", fmt::format("the coordinator writes a commit marker for producer {}", kAnna),
+           fmt::format("With no transaction open, the last stable offset, the high watermark and the log end offset "
+                       "are all {}. The broker sends a read_committed consumer every batch, along with a list of "
+                       "aborted transactions. The consumer uses that list to skip offsets {}.",
                        log->log_end_offset(), list_of_offsets(committed.dropped))));
 
   stage.wait({1000});
   TRY(log->roll());
-  TRY(show("On the disk", "roll the segment",
-           "What a broker knows of its producers is in files, too: the .snapshot beside the new segment has the last sequence number of each, and the "
-           ".txnindex stays with the segment in which the abort marker lies."));
+  TRY(show("Transaction state on disk", "roll the segment",
+           "Producer state is stored in files too, so it survives a restart. When the segment rolls, the broker writes "
+           "a .snapshot file with each producer's last sequence number. The .txnindex file stays with the segment that "
+           "contains the abort marker."));
   return std::move(stage.demo());
 }
 

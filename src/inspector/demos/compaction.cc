@@ -46,7 +46,7 @@ class HandCleaner {
   }
   // Errors: invalid when nothing was due; that of the run.
   Result<storage::PassStatistics> run() {
-    if (!cleaner_.clean_once()) return Error{Errc::invalid, "the cleaner had nothing to do"};
+    if (!cleaner_.clean_once()) return Error{Errc::invalid, "the cleaner found nothing to compact"};
     const std::optional<storage::CleanerStatus> status = cleaner_.status(log_->partition());
     if (!status || !status->last_run) return Error{Errc::invalid, "the cleaner has not run"};
     if (status->last_error) return *status->last_error;
@@ -90,19 +90,24 @@ std::vector<api::Fact> table_of(const api::DemoLog& log) {
     }
   }
   std::vector<api::Fact> facts;
-  for (const auto& [key, value] : table) facts.push_back(fact("table: " + key, value, "the whole log, read from its start"));
+  for (const auto& [key, value] : table)
+    facts.push_back(fact("table: " + key, value, "the result of reading the log from the start"));
   return facts;
 }
 
 void add_verdict(api::DemoStep& step, const storage::CleaningVerdict& verdict) {
-  step.facts.push_back(fact("dirty ratio", fmt::format("{:.2f}", verdict.dirty_ratio), "bytes above the cleaner's checkpoint, of closed segments"));
+  step.facts.push_back(fact("dirty ratio", fmt::format("{:.2f}", verdict.dirty_ratio),
+                            "the share of the bytes in closed segments that come after the cleaner's checkpoint"));
   step.facts.push_back(fact("decision", storage::explain(verdict), "min.cleanable.dirty.ratio"));
 }
 
 void add_run(api::DemoStep& step, const storage::PassStatistics& run) {
-  step.facts.push_back(fact("records", fmt::format("{} of {} kept", run.records_kept, run.records_read), "the cleaner's run"));
-  step.facts.push_back(fact("bytes", fmt::format("{} became {}", run.bytes_read, run.bytes_written), "the cleaner's run"));
-  step.facts.push_back(fact("segments", fmt::format("{} became {}", run.segments_before, run.segments_after), "the cleaner's run"));
+  step.facts.push_back(
+      fact("records", fmt::format("{} of {} kept", run.records_kept, run.records_read), "the cleaner's statistics"));
+  step.facts.push_back(
+      fact("bytes", fmt::format("{} before, {} after", run.bytes_read, run.bytes_written), "the cleaner's statistics"));
+  step.facts.push_back(fact("segments", fmt::format("{} before, {} after", run.segments_before, run.segments_after),
+                            "the cleaner's statistics"));
 }
 
 // The first record that is a tombstone, in its batch.
@@ -120,15 +125,17 @@ std::optional<std::pair<api::DemoBatch, api::DemoRecord>> find_tombstone(const a
 }  // namespace
 
 Result<api::Demo> compaction() {
-  Stage stage("compaction", "Compaction", "What is kept of a topic that is a table?");
+  Stage stage("compaction", "Compaction", "Which records does a compacted topic keep?");
   const storage::OpenOptions options = compacted_options();
   const storage::LogConfig& config = options.config;
   stage.demo().settings = {
-      setting("cleanup.policy", std::string("compact"), "Of each key the newest record is kept, whatever its age."),
-      setting("segment.bytes", config.segment_bytes.value, "A batch that would make the active segment longer starts a new one."),
+      setting("cleanup.policy", std::string("compact"), "Keeps the latest record for each key, however old it is."),
+      setting("segment.bytes", config.segment_bytes.value,
+              "The broker starts a new segment when a batch would make the active segment larger than this."),
       setting("min.cleanable.dirty.ratio", fmt::format("{}", config.min_cleanable_dirty_ratio),
-              "The cleaner runs once more than this part of the log was written since its last run."),
-      setting("delete.retention.ms", config.delete_retention_ms.value, "So long a tombstone is kept once the cleaner has seen it."),
+              "The cleaner runs when more than this share of the log has not been compacted yet."),
+      setting("delete.retention.ms", config.delete_retention_ms.value,
+              "How long a tombstone is kept after the first compaction that includes it."),
   };
   const auto log = TRY(stage.open(kAddresses, options));
   HandCleaner cleaner(stage, log);
@@ -150,34 +157,38 @@ Result<api::Demo> compaction() {
   TRY(put("bert", "Elm St"));
   TRY(put("anna", "Ash St"));
   TRY(put("cleo", "Low Rd"));
-  TRY(show("A topic that is a table", "append 4 records",
-           "Each record says where somebody lives now. Whoever reads the log from its start and keeps the last value of each key has the table. anna's "
-           "first address is of no use any more."));
+  TRY(show("A topic as a table", "append 4 records",
+           "Each record holds a person's current address, with the name as its key. A consumer can build a table of "
+           "addresses by reading the log from the start and keeping the last value for each key. The key anna already "
+           "has two records, so the first one is obsolete."));
 
   TRY(put("bert", "High Rd"));
   TRY(put("anna", "Fir St"));
   TRY(put("dora", "Bay 1"));
   TRY(put("bert", "Mill Ln"));
   TRY(put("anna", "Park 9"));
-  TRY(show("Dirty", "append 5 records", ""));
+  TRY(show("Dirty segments", "append 5 records", ""));
   storage::CleaningVerdict verdict = TRY(cleaner.verdict());
   add_verdict(stage.step(), verdict);
   stage.step().says = fmt::format(
-      "The closed segments were never cleaned: all their {} bytes are dirty, a ratio of {:.2f}. That is more than min.cleanable.dirty.ratio, "
-      "{}, so the cleaner is due. The active segment it never touches.",
+      "The log cleaner is the background task that removes obsolete records. Data that it has not compacted yet is "
+      "called dirty. All {} bytes in the closed segments are dirty, so the dirty ratio is {:.2f}. That exceeds "
+      "min.cleanable.dirty.ratio ({}), so a compaction is due. The cleaner never touches the active segment.",
       verdict.cleanable_bytes, verdict.dirty_ratio, verdict.wanted_ratio);
 
   storage::PassStatistics run = TRY(cleaner.run());
-  TRY(show("Compacted", "the cleaner runs", ""));
+  TRY(show("The first compaction", "run the cleaner", ""));
   add_run(stage.step(), run);
   stage.step().says = fmt::format(
-      "The cleaner noted the last offset of each of {} keys and wrote the segments anew with only these records: {} of {} are left. They keep "
-      "their offsets, so there are gaps now, and readers step over them. The table is the same as before.",
+      "The cleaner found the latest offset for each of the {} keys in the closed segments. It then rewrote those "
+      "segments with only these records, keeping {} of {}. Records keep their offsets, so the log has gaps, which "
+      "consumers skip. The table has not changed.",
       run.keys, run.records_kept, run.records_read);
 
   TRY(put("cleo", std::nullopt));
-  TRY(show("A tombstone", "append a record with key cleo and no value",
-           "A record without a value deletes its key: a tombstone. cleo is not in the table any more, but her old record still is in the log."));
+  TRY(show("A tombstone", "append a record with key cleo and a null value",
+           "A record with a null value is called a tombstone, and it marks its key as deleted. The table no longer has "
+           "a row for cleo, but the old record for that key is still in the log."));
 
   TRY(put("dora", "Bay 2"));
   TRY(put("emil", "Hill 3"));
@@ -186,20 +197,24 @@ Result<api::Demo> compaction() {
   verdict = TRY(cleaner.verdict());
   add_verdict(stage.step(), verdict);
   stage.step().says = fmt::format(
-      "{} bytes are clean, as the last run left them up to offset {}; {} bytes are dirty. The ratio is {:.2f}: the cleaner is due again.",
+      "The log has {} clean bytes below offset {}, where the last compaction stopped, and {} dirty bytes after it. The "
+      "dirty ratio is {:.2f}, so another compaction is due.",
       verdict.clean_bytes, cleaner.checkpoint().value_or(Offset{0}), verdict.cleanable_bytes, verdict.dirty_ratio);
 
   run = TRY(cleaner.run());
-  TRY(show("The tombstone stays at first", "the cleaner runs", ""));
+  TRY(show("The tombstone is kept for now", "run the cleaner", ""));
   add_run(stage.step(), run);
   if (const auto found = find_tombstone(stage.step().logs[0])) {
     const auto& [batch, record] = *found;
     stage.step().says = fmt::format(
-        "cleo's address is gone from the log. Her tombstone at offset {} is kept: a reader who is on the way must still learn that she was deleted. "
-        "The cleaner wrote into the batch until when: second {}, now and delete.retention.ms.",
+        "The cleaner removed cleo's address but kept the tombstone at offset {}. A consumer that has already read the "
+        "address still needs to see the deletion. The cleaner stored an expiry time in the tombstone's batch, called "
+        "the delete horizon. It is the current time plus delete.retention.ms: t = {} s.",
         record.offset, batch.delete_horizon_ms ? seconds_of({*batch.delete_horizon_ms}) : -1);
-    stage.step().facts.push_back(fact("delete horizon", fmt::format("second {}", batch.delete_horizon_ms ? seconds_of({*batch.delete_horizon_ms}) : -1),
-                                      "base timestamp of the tombstone's batch"));
+    stage.step().facts.push_back(
+        fact("delete horizon",
+             fmt::format("t = {} s", batch.delete_horizon_ms ? seconds_of({*batch.delete_horizon_ms}) : -1),
+             "base timestamp of the tombstone's batch"));
   }
 
   stage.wait(config.delete_retention_ms);
@@ -207,19 +222,22 @@ Result<api::Demo> compaction() {
   TRY(put("dora", "Bay 3"));
   TRY(put("emil", "Hill 5"));
   TRY(put("bert", "Dock 6"));
-  TRY(show("Its time is over", fmt::format("the clock moves {} s; append 4 records", config.delete_retention_ms.value / 1000), ""));
+  TRY(show("The tombstone expires",
+           fmt::format("advance the clock by {} s; append 4 records", config.delete_retention_ms.value / 1000), ""));
   verdict = TRY(cleaner.verdict());
   add_verdict(stage.step(), verdict);
   stage.step().says = fmt::format(
-      "The tombstone's time is over, but nothing removes it by itself: that needs another run, and one is due, for the ratio is {:.2f}.",
+      "The delete horizon has passed, but the tombstone is still there, because only a compaction can remove it. The "
+      "new records have raised the dirty ratio to {:.2f}, so a compaction is due.",
       verdict.dirty_ratio);
 
   run = TRY(cleaner.run());
-  TRY(show("Nothing is left of it", "the cleaner runs", ""));
+  TRY(show("The tombstone is removed", "run the cleaner", ""));
   add_run(stage.step(), run);
   stage.step().says = fmt::format(
-      "The tombstone went, and with it the last trace of cleo: {} of {} records are left. A reader who was away for longer than delete.retention.ms "
-      "and starts in the middle never hears that she was deleted.",
+      "The cleaner kept {} of {} records and removed the tombstone, the last trace of cleo. A consumer that read the "
+      "old address and then paused for longer than delete.retention.ms never sees the deletion. Set "
+      "delete.retention.ms higher than the longest time a consumer can fall behind.",
       run.records_kept, run.records_read);
   return std::move(stage.demo());
 }

@@ -64,7 +64,7 @@ Result<void> cut_power(Stage& stage, Offset log_end) {
     stage.disk = std::move(after);
     return {};
   }
-  return Error{Errc::invalid, "no power cut tore a batch"};
+  return Error{Errc::invalid, "none of the simulated power failures left a partly written batch"};
 }
 
 std::string list_of_files(const std::vector<std::string>& names) {
@@ -75,18 +75,19 @@ std::string list_of_files(const std::vector<std::string>& names) {
 
 std::vector<api::Fact> facts_of(const storage::RecoveryReport& report) {
   std::vector<api::Fact> facts{
-      fact("segments checked", report.segments_recovered, "the report of the recovery"),
-      fact("bytes cut", report.bytes_cut, "the report of the recovery"),
-      fact("files made anew", list_of_files(report.rebuilt_files), "the report of the recovery"),
+      fact("segments checked", report.segments_recovered, "the recovery report"),
+      fact("bytes truncated", report.bytes_cut, "the recovery report"),
+      fact("files rebuilt", list_of_files(report.rebuilt_files), "the recovery report"),
   };
-  for (const storage::RecoveryVerdict& verdict : report.verdicts) facts.push_back(fact("verdict", storage::describe(verdict), verdict.file));
+  for (const storage::RecoveryVerdict& verdict : report.verdicts)
+    facts.push_back(fact("finding", storage::describe(verdict), verdict.file));
   return facts;
 }
 
 }  // namespace
 
 Result<api::Demo> crash_and_recovery() {
-  Stage stage("crash_and_recovery", "Crash and recovery", "What is lost when a broker dies?");
+  Stage stage("crash_and_recovery", "Crash and recovery", "What is lost when a broker crashes or loses power?");
   stage.demo().settings = example_settings();
   LogPointer log = TRY(stage.open(kExamplePartition, example_options()));
   const auto show_disk = [&](std::string title, std::string does, std::string says) -> Result<void> {
@@ -97,81 +98,93 @@ Result<api::Demo> crash_and_recovery() {
   };
 
   TRY(append_example(stage, *log, 0, 6));
-  TRY(stage.show("Written", "append 6 records",
-                 fmt::format("All {} are acknowledged, but none of them is surely on the disk: they are in the operating system's page cache. The "
-                             "recovery point, below which everything is on the disk, is {}.",
-                             count_of(log->log_end_offset().value, "record"), log->recovery_point())));
+  TRY(stage.show(
+      "Acknowledged, not yet on disk", "append 6 records",
+      fmt::format("The broker has acknowledged all {}, but they may exist only in the page cache, the operating "
+                  "system's file cache in memory. By default, a broker does not wait for the disk. The recovery point "
+                  "is the offset below which every record is known to be on disk, and it is still {}.",
+                  count_of(log->log_end_offset().value, "record"), log->recovery_point())));
 
   TRY(flush_and_checkpoint(stage, *log));
   const Offset written = TRY(recovery_checkpoint(stage));
-  TRY(stage.show("Flushed", "flush; write the checkpoint",
-                 fmt::format("All {} are synced now, and for the next start {} says {}: the last one is left out, so that its segment, whose index "
-                             "files are not synced, is looked at again after a crash.",
-                             count_of(log->recovery_point().value, "record"), storage::kRecoveryPointCheckpoint, written),
-                 {fact("recovery point", log->recovery_point(), "the log"),
-                  fact("checkpoint", written, storage::kRecoveryPointCheckpoint)}));
+  TRY(stage.show(
+      "Flushed to disk", "flush; write the checkpoint",
+      fmt::format("A flush (fsync) has written all {} to disk. For the next startup, the broker updates {}, which now "
+                  "contains {}. That value is one less than the recovery point on purpose: the segment's index files "
+                  "are not flushed yet, so the segment must be checked again after a crash.",
+                  count_of(log->recovery_point().value, "record"), storage::kRecoveryPointCheckpoint, written),
+      {fact("recovery point", log->recovery_point(), "the log"),
+       fact("checkpoint", written, storage::kRecoveryPointCheckpoint)}));
 
   TRY(append_example(stage, *log, 6, 9));
-  TRY(stage.show("More, not flushed", "append 3 records",
-                 fmt::format("Offsets {} to {} went to a new segment. They are acknowledged as well, and they are above the recovery point {}.", 6,
-                             log->log_end_offset().value - 1, log->recovery_point())));
+  TRY(stage.show("More unflushed records", "append 3 records",
+                 fmt::format("Offsets {} to {} went into a new segment. They are acknowledged too, but they have not "
+                             "been flushed, so the recovery point is still {}.",
+                             6, log->log_end_offset().value - 1, log->recovery_point())));
 
   std::unique_ptr<io::MemFileSystem> after = stage.disk->process_crash_clone();
   end_process(stage, log);
   stage.disk = std::move(after);
-  TRY(show_disk("Killed", "kill -9", ""));
+  TRY(show_disk("The broker is killed", "kill -9", ""));
   stage.step().says = fmt::format(
-      "The process is gone, the operating system is not: what was in its page cache is still there, all {} records. The index files have not been "
-      "cut to their entries, and no mark of a clean stop was left.",
+      "The broker process is gone, but the operating system and its page cache are still running, so all {} records "
+      "survive. The broker had no chance to trim its index files or to write the file that marks a clean shutdown.",
       stage.step().logs[0].log_end);
 
   storage::RecoveryReport report;
   log = TRY(start_again(stage, report));
-  TRY(stage.show("The start after it", "open the log",
-                 fmt::format("Without the mark, the broker checks every batch of the segments that reach beyond the recovery point, here {}, and makes "
-                             "their indexes anew. Segments wholly below it are trusted. Nothing was lost: the log ends at {}.",
+  TRY(stage.show("Recovery after the kill", "open the log",
+                 fmt::format("The broker finds no clean shutdown marker, so it recovers the log. It verifies every "
+                             "batch in the {} with data beyond the checkpoint and rebuilds the indexes there. Any "
+                             "older segments are trusted without a check. Nothing was lost: the log end offset is {}.",
                              count_of(report.segments_recovered, "segment"), log->log_end_offset()),
                  facts_of(report)));
 
   TRY(flush_and_checkpoint(stage, *log));
   TRY(append_example(stage, *log, 9, 11));
-  TRY(stage.show("On it goes", "flush; append 2 records",
-                 fmt::format("Everything below offset {} is on the disk. Offsets {} and {} are acknowledged and in the page cache only.", log->recovery_point(),
-                             log->log_end_offset().value - 2, log->log_end_offset().value - 1)));
+  TRY(stage.show("Writing continues", "flush; append 2 records",
+                 fmt::format("Every record below offset {} is on disk. Offsets {} and {} are acknowledged, but they "
+                             "exist only in the page cache.",
+                             log->recovery_point(), log->log_end_offset().value - 2, log->log_end_offset().value - 1)));
 
   const Offset acknowledged = log->log_end_offset();
   end_process(stage, log);
   TRY(cut_power(stage, {acknowledged.value - 1}));
-  TRY(show_disk("The power fails", "a power cut", ""));
+  TRY(show_disk("The power fails", "cut the power", ""));
   {
     const api::DemoLog& disk = stage.step().logs[0];
     stage.step().says = fmt::format(
-        "The page cache is lost. The disk had taken some of it in an order of its own: one of the two records is whole, of the last one {} bytes are "
-        "there that are no batch. Its length or its checksum does not fit.",
+        "A power failure loses the page cache. The operating system had written only part of it to disk. The first of "
+        "the two records is complete, but the second is a torn write: {} bytes that fail the length or checksum test "
+        "for a batch.",
         disk.segments.back().torn_bytes);
   }
 
   report = {};
   log = TRY(start_again(stage, report));
-  TRY(stage.show("The torn tail is cut", "open the log",
-                 fmt::format("The check met the batch that does not fit, and nothing readable behind it: {} bytes were cut off. The log ends at {}, and "
-                             "{} that was acknowledged is lost.",
-                             report.bytes_cut, log->log_end_offset(), count_of(acknowledged.value - log->log_end_offset().value, "record")),
+  TRY(stage.show("The torn write is truncated", "open the log",
+                 fmt::format("Recovery finds the invalid batch and no readable data after it, so it truncates those {} "
+                             "bytes. The log end offset is now {}. The broker has lost {} that it had acknowledged.",
+                             report.bytes_cut, log->log_end_offset(),
+                             count_of(acknowledged.value - log->log_end_offset().value, "record")),
                  facts_of(report)));
 
   TRY(stage.append(*log, one_order(log->log_end_offset(), 650)));
-  TRY(stage.show("An offset is given again", "append 1 record",
-                 fmt::format("The new record got offset {}, which the lost one had. Kafka's answer to this are replicas on other machines and acks=all: "
-                             "the page caches of several machines are seldom lost at once.",
-                             log->log_end_offset().value - 1)));
+  TRY(stage.show(
+      "An offset is reused", "append 1 record",
+      fmt::format(
+          "The new record gets offset {}, the offset that the lost record had. Kafka's usual protection against this "
+          "loss is replication with acks=all, because several machines rarely lose their page caches at the same time.",
+          log->log_end_offset().value - 1)));
 
   storage::LogConfig careful = log->config();
   careful.flush_messages = 1;
   log->update_config(careful);
   TRY(stage.append(*log, one_order(log->log_end_offset(), 400)));
-  TRY(stage.show("Or the disk, each time", "set flush.messages to 1; append 1 record",
-                 fmt::format("With flush.messages=1 a record is acknowledged only once it is on the disk: the recovery point moved with it, to {}. That "
-                             "costs a sync for each append, or for several at once.",
+  TRY(stage.show("Flushing every record", "set flush.messages to 1; append 1 record",
+                 fmt::format("The other protection is flush.messages=1. The broker then acknowledges a record only "
+                             "after it is on disk, so the recovery point has advanced to {} with this append. The cost "
+                             "is one fsync per append, although concurrent appends can share one.",
                              log->recovery_point())));
 
   const Offset durable = log->log_end_offset();
@@ -181,9 +194,12 @@ Result<api::Demo> crash_and_recovery() {
   stage.disk = std::move(after);
   report = {};
   log = TRY(start_again(stage, report));
-  TRY(stage.show("Another power cut", "a power cut; open the log",
-                 fmt::format("The log ends at {}, as it did before: {} bytes were cut. What was on the disk is there.", durable, report.bytes_cut), facts_of(report)));
-  if (log->log_end_offset() != durable) return Error{Errc::corrupt, "a record that was synced is gone"};
+  TRY(stage.show("Another power failure", "cut the power; open the log",
+                 fmt::format("This time nothing is lost, because every acknowledged record was already on disk. The "
+                             "log end offset is still {}, and {} bytes were truncated.",
+                             durable, report.bytes_cut),
+                 facts_of(report)));
+  if (log->log_end_offset() != durable) return Error{Errc::corrupt, "a flushed record was lost"};
   return std::move(stage.demo());
 }
 

@@ -50,7 +50,7 @@ Result<api::Demo> Demos::run(std::string_view name) {
   for (std::size_t i = 0; i < std::size(kDemoScripts); ++i) {
     if (name == kDemoScripts[i].name) return *TRY(run_once(i));
   }
-  return Error{Errc::not_found, fmt::format("there is no demo {:?}", name)};
+  return Error{Errc::not_found, fmt::format("there is no demo named {:?}", name)};
 }
 
 }  // namespace cordwood::inspector

@@ -244,29 +244,29 @@ TEST(Demos, AppendAndRoll) {
   for (std::size_t i = 0; i < records.size(); ++i) EXPECT_EQ(second_of(demo, records[i]->timestamp_ms), 2 * (static_cast<std::int64_t>(i) + 1));
 
   // Relative 2 -> 1150, and second 18 -> 2.
-  const api::DemoStep& relative = step_of(demo, "Entries are relative");
+  const api::DemoStep& relative = step_of(demo, "Index entries are relative");
   EXPECT_THAT(offset_entries(segment_at(relative.logs[0], 6)), ElementsAre(Pair(8, 1150)));
   EXPECT_THAT(time_entries(demo, segment_at(relative.logs[0], 6)), ElementsAre(Pair(18, 8)));
   EXPECT_EQ(fact_of(relative, "offset index entry"), "2 -> 1150");
   EXPECT_EQ(fact_of(relative, "time index entry"), "t=18 -> 2");
 
-  EXPECT_EQ(segment_at(log_of(demo, "It would have room"), 17).size_bytes, 1400);
-  EXPECT_THAT(bases_of(log_of(demo, "Quiet")), ElementsAre(0, 6, 11, 17));
+  EXPECT_EQ(segment_at(log_of(demo, "Room to spare"), 17).size_bytes, 1400);
+  EXPECT_THAT(bases_of(log_of(demo, "An idle partition")), ElementsAre(0, 6, 11, 17));
   const api::DemoLog& rolled = log_of(demo, "A roll by time");
   EXPECT_THAT(bases_of(rolled), ElementsAre(0, 6, 11, 17, 20));
   EXPECT_EQ(segment_at(rolled, 17).size_bytes, 1400);
-  EXPECT_EQ(step_of(demo, "A roll by time").clock_ms - step_of(demo, "It would have room").clock_ms, 40'000);
+  EXPECT_EQ(step_of(demo, "A roll by time").clock_ms - step_of(demo, "Room to spare").clock_ms, 40'000);
 }
 
 TEST(Demos, FindAnOffset) {
   const api::Demo demo = run("find_an_offset");
   EXPECT_EQ(last_lookup_step(step_of(demo, "Which segment?"), api::LookupStepKind::segment)->segment, 6);
-  EXPECT_THAT(step_of(demo, "What the index knows").says, HasSubstr("2 -> 1150"));
-  const api::DemoStep& start = step_of(demo, "Start there");
+  EXPECT_THAT(step_of(demo, "Search the index").says, HasSubstr("2 -> 1150"));
+  const api::DemoStep& start = step_of(demo, "Jump to the position");
   EXPECT_EQ(last_lookup_step(start, api::LookupStepKind::start)->from_position, 1150);
   EXPECT_EQ(last_lookup_step(start, api::LookupStepKind::scan), nullptr) << "that is the next step";
-  const api::DemoStep& skip = step_of(demo, "Skip what comes before");
-  EXPECT_THAT(skip.says, HasSubstr("350 bytes are skipped, from 1150 to 1500"));
+  const api::DemoStep& skip = step_of(demo, "Scan the batch headers");
+  EXPECT_THAT(skip.says, HasSubstr("skips its 350 bytes, from 1150 to 1500"));
   EXPECT_EQ(last_lookup_step(skip, api::LookupStepKind::scan)->batches, 2);
   EXPECT_FALSE(skip.lookup->found);
   const api::Lookup& found = *step_of(demo, "Found").lookup;
@@ -275,49 +275,51 @@ TEST(Demos, FindAnOffset) {
   EXPECT_EQ(found.position, 1500);
   EXPECT_EQ(found.segment, 6);
   // The same place without the index.
-  const api::DemoStep& small = step_of(demo, "In a small file");
+  const api::DemoStep& small = step_of(demo, "A shortcut for small segments");
   EXPECT_EQ(small.lookup->position, 1500);
   EXPECT_EQ(last_lookup_step(small, api::LookupStepKind::offset_probe), nullptr);
   EXPECT_EQ(last_lookup_step(small, api::LookupStepKind::start)->from_position, 0);
   EXPECT_EQ(last_lookup_step(step_of(demo, "Before the first entry"), api::LookupStepKind::start)->from_position, 0);
   EXPECT_EQ(step_of(demo, "Inside a batch").lookup->found_offset, 19);
   EXPECT_EQ(step_of(demo, "Inside a batch").lookup->offset, 20);
-  EXPECT_FALSE(step_of(demo, "Outside").lookup->found);
+  EXPECT_FALSE(step_of(demo, "Out of range").lookup->found);
 }
 
 TEST(Demos, FindByTime) {
   const api::Demo demo = run("find_by_time");
   EXPECT_EQ(last_lookup_step(step_of(demo, "Which segment?"), api::LookupStepKind::segment)->segment, 11);
-  EXPECT_THAT(step_of(demo, "The time index").says, HasSubstr("second 30, offset 14 (in the file: 3, relative to the segment)"));
+  EXPECT_THAT(step_of(demo, "The time index").says,
+              HasSubstr("t = 30 s, offset 14 (stored as 3, relative to the base offset)"));
   EXPECT_THAT(step_of(demo, "The offset index").says, HasSubstr("byte 1400"));
-  EXPECT_EQ(last_lookup_step(step_of(demo, "Scan from there"), api::LookupStepKind::start)->from_position, 1400);
+  EXPECT_EQ(last_lookup_step(step_of(demo, "Scan the batch headers"), api::LookupStepKind::start)->from_position, 1400);
   const api::Lookup& found = *step_of(demo, "The record").lookup;
   EXPECT_EQ(second_of(demo, found.timestamp_ms.value_or(0)), 31);
   EXPECT_EQ(found.found_offset, 15);
   EXPECT_EQ(second_of(demo, found.found_timestamp_ms.value_or(0)), 32);
   EXPECT_EQ(found.position, 1900);
-  EXPECT_EQ(step_of(demo, "Before everything").lookup->found_offset, 0);
-  EXPECT_FALSE(step_of(demo, "After everything").lookup->found);
+  EXPECT_EQ(step_of(demo, "Before the first record").lookup->found_offset, 0);
+  EXPECT_FALSE(step_of(demo, "After the last record").lookup->found);
 }
 
 TEST(Demos, RetentionByTime) {
   using enum api::SegmentState;
   const api::Demo demo = run("retention_by_time");
-  EXPECT_THAT(bases_in_state(log_of(demo, "Exactly on the limit"), going), IsEmpty());
-  EXPECT_EQ(second_of(demo, step_of(demo, "Exactly on the limit").clock_ms), 42);
-  EXPECT_THAT(bases_in_state(log_of(demo, "Over the limit, and still there"), going), ElementsAre(0));
-  EXPECT_EQ(log_of(demo, "Over the limit, and still there").log_start, 0);
-  const api::DemoLog& checked = log_of(demo, "The check");
+  EXPECT_THAT(bases_in_state(log_of(demo, "Exactly at the limit"), going), IsEmpty());
+  EXPECT_EQ(second_of(demo, step_of(demo, "Exactly at the limit").clock_ms), 42);
+  EXPECT_THAT(bases_in_state(log_of(demo, "Expired, but still there"), going), ElementsAre(0));
+  EXPECT_EQ(log_of(demo, "Expired, but still there").log_start, 0);
+  const api::DemoLog& checked = log_of(demo, "The retention check");
   EXPECT_THAT(bases_in_state(checked, deleted), ElementsAre(0));
   EXPECT_EQ(checked.log_start, 6);
   EXPECT_THAT(segment_at(checked, 0).files, Not(IsEmpty()));
   for (const std::string& file : segment_at(checked, 0).files) EXPECT_TRUE(file.ends_with(".deleted")) << file;
-  EXPECT_THAT(bases_of(log_of(demo, "The files go")), ElementsAre(6, 11, 17));
+  EXPECT_THAT(bases_of(log_of(demo, "The files are removed")), ElementsAre(6, 11, 17));
   const api::DemoLog& newest = log_of(demo, "The newest record decides");
   EXPECT_EQ(newest.log_start, 17);
   EXPECT_THAT(bases_in_state(newest, active), ElementsAre(17));
-  EXPECT_THAT(step_of(demo, "The newest record decides").says, HasSubstr("Offset 17 in segment 17 is of second 36"));
-  EXPECT_THAT(bases_in_state(log_of(demo, "Even the active segment"), going), ElementsAre(17));
+  EXPECT_THAT(step_of(demo, "The newest record decides").says,
+              HasSubstr("Offset 17 in segment 17 was written at t = 36 s"));
+  EXPECT_THAT(bases_in_state(log_of(demo, "The active segment expires"), going), ElementsAre(17));
   const api::DemoLog& empty = log_of(demo, "An empty log");
   EXPECT_EQ(empty.log_start, 20);
   EXPECT_EQ(empty.log_end, 20);
@@ -330,27 +332,27 @@ TEST(Demos, RetentionBySize) {
   EXPECT_EQ(size_of(log_of(demo, "Without a limit")), 9500);
   EXPECT_THAT(bases_in_state(log_of(demo, "Without a limit"), going), IsEmpty());
   EXPECT_THAT(bases_in_state(log_of(demo, "A limit"), going), ElementsAre(0));
-  const api::DemoStep& check = step_of(demo, "The check");
+  const api::DemoStep& check = step_of(demo, "The retention check");
   EXPECT_EQ(size_of(check.logs[0]), 6800);
   EXPECT_EQ(check.logs[0].log_start, 6);
-  EXPECT_THAT(check.says, HasSubstr("9500 bytes shrank to 6800"));
-  EXPECT_THAT(bases_of(log_of(demo, "The files go")), ElementsAre(6, 11, 17));
-  EXPECT_EQ(log_of(demo, "The files go").verdicts.at(0).goes_after_bytes, 1950);
-  EXPECT_THAT(bases_in_state(log_of(demo, "Growing"), going), IsEmpty());
-  EXPECT_THAT(bases_in_state(log_of(demo, "Enough"), going), ElementsAre(6));
-  EXPECT_EQ(log_of(demo, "The check again").log_start, 11);
-  const api::DemoLog& last = log_of(demo, "Not the active segment");
+  EXPECT_THAT(check.says, HasSubstr("shrank from 9500 to 6800 bytes"));
+  EXPECT_THAT(bases_of(log_of(demo, "The files are removed")), ElementsAre(6, 11, 17));
+  EXPECT_EQ(log_of(demo, "The files are removed").verdicts.at(0).goes_after_bytes, 1950);
+  EXPECT_THAT(bases_in_state(log_of(demo, "The log grows"), going), IsEmpty());
+  EXPECT_THAT(bases_in_state(log_of(demo, "Large enough"), going), ElementsAre(6));
+  EXPECT_EQ(log_of(demo, "The next check").log_start, 11);
+  const api::DemoLog& last = log_of(demo, "The active segment is kept");
   EXPECT_THAT(bases_in_state(last, active), ElementsAre(22));
   EXPECT_EQ(size_of(last), 400);
 }
 
 TEST(Demos, LostPosition) {
   const api::Demo demo = run("lost_position");
-  for (const api::DemoGroup& group : step_of(demo, "Positions are committed").groups) EXPECT_EQ(group.committed, 3);
-  const api::DemoLog& deleted = log_of(demo, "Deleted");
+  for (const api::DemoGroup& group : step_of(demo, "Offsets are committed").groups) EXPECT_EQ(group.committed, 3);
+  const api::DemoLog& deleted = log_of(demo, "Unread records are deleted");
   EXPECT_EQ(deleted.log_start, 6);
   EXPECT_EQ(deleted.log_end, 16);
-  EXPECT_EQ(fact_of(step_of(demo, "Out of range"), "answer to the fetch"), "OFFSET_OUT_OF_RANGE");
+  EXPECT_EQ(fact_of(step_of(demo, "Out of range"), "fetch error"), "OFFSET_OUT_OF_RANGE");
   const std::vector<api::DemoGroup>& groups = step_of(demo, "none").groups;
   ASSERT_EQ(groups.size(), 3U);
   for (const api::DemoGroup& group : groups) EXPECT_EQ(group.committed, 3);
@@ -376,13 +378,14 @@ TEST(Demos, KeysAndPartitions) {
   }
   EXPECT_THAT(of_anna, ElementsAre("anna: ordered", "anna: paid", "anna: shipped"));
   // Not the order in which they were produced: anna's was the first of all.
-  EXPECT_THAT(fact_of(step_of(demo, "Order"), "records in the order of reading"), Not(testing::StartsWith("anna")));
+  EXPECT_THAT(fact_of(step_of(demo, "Order is per partition"), "records in the order read"),
+              Not(testing::StartsWith("anna")));
 
   const api::DemoStep& more = step_of(demo, "More partitions");
   ASSERT_EQ(more.logs.size(), 5U);
   EXPECT_THAT(records_of(more.logs[3]), IsEmpty());
   EXPECT_EQ(fact_of(more, "partition of anna"), "3");
-  EXPECT_EQ(fact_of(more, "keys that go elsewhere"), "anna, cleo, hugo");
+  EXPECT_EQ(fact_of(more, "keys that change partition"), "anna, cleo, hugo");
   EXPECT_EQ(fact_of(more, "keys that stay"), "tina");
   EXPECT_EQ(fact_of(step_of(demo, "Other keys"), "partition of anna"), "1");
   const api::DemoStep& moved = step_of(demo, "A key has moved");
@@ -392,9 +395,9 @@ TEST(Demos, KeysAndPartitions) {
 
 TEST(Demos, Compaction) {
   const api::Demo demo = run("compaction");
-  const api::DemoStep& dirty = step_of(demo, "Dirty");
+  const api::DemoStep& dirty = step_of(demo, "Dirty segments");
   EXPECT_EQ(fact_of(dirty, "dirty ratio"), "1.00");
-  const api::DemoStep& compacted = step_of(demo, "Compacted");
+  const api::DemoStep& compacted = step_of(demo, "The first compaction");
   EXPECT_EQ(table_of(compacted), table_of(dirty)) << "compaction keeps what a reader ends with";
   std::vector<std::pair<std::int64_t, std::string>> left;
   for (const api::DemoRecord* record : records_of(compacted.logs[0])) left.emplace_back(record->offset, record->key.value_or(""));
@@ -409,38 +412,39 @@ TEST(Demos, Compaction) {
     return kinds;
   };
   EXPECT_THAT(of_cleo("A tombstone"), ElementsAre(api::RecordKind::data, api::RecordKind::tombstone));
-  EXPECT_THAT(of_cleo("The tombstone stays at first"), ElementsAre(api::RecordKind::tombstone));
-  EXPECT_EQ(fact_of(step_of(demo, "The tombstone stays at first"), "delete horizon"), "second 73");
-  EXPECT_THAT(of_cleo("Its time is over"), ElementsAre(api::RecordKind::tombstone));
-  EXPECT_THAT(of_cleo("Nothing is left of it"), IsEmpty());
-  EXPECT_EQ(table_of(step_of(demo, "Nothing is left of it")), table_of(step_of(demo, "Its time is over")));
+  EXPECT_THAT(of_cleo("The tombstone is kept for now"), ElementsAre(api::RecordKind::tombstone));
+  EXPECT_EQ(fact_of(step_of(demo, "The tombstone is kept for now"), "delete horizon"), "t = 73 s");
+  EXPECT_THAT(of_cleo("The tombstone expires"), ElementsAre(api::RecordKind::tombstone));
+  EXPECT_THAT(of_cleo("The tombstone is removed"), IsEmpty());
+  EXPECT_EQ(table_of(step_of(demo, "The tombstone is removed")), table_of(step_of(demo, "The tombstone expires")));
 }
 
 TEST(Demos, CrashAndRecovery) {
   const api::Demo demo = run("crash_and_recovery");
-  EXPECT_EQ(log_of(demo, "Written").recovery_point, 0);
-  EXPECT_EQ(log_of(demo, "Flushed").recovery_point, 6);
-  EXPECT_EQ(log_of(demo, "More, not flushed").log_end, 9);
-  const api::DemoLog& killed = log_of(demo, "Killed");
+  EXPECT_EQ(log_of(demo, "Acknowledged, not yet on disk").recovery_point, 0);
+  EXPECT_EQ(log_of(demo, "Flushed to disk").recovery_point, 6);
+  EXPECT_EQ(log_of(demo, "More unflushed records").log_end, 9);
+  const api::DemoLog& killed = log_of(demo, "The broker is killed");
   EXPECT_FALSE(killed.open);
   EXPECT_EQ(killed.log_end, 9);
-  EXPECT_EQ(log_of(demo, "The start after it").log_end, 9);
-  EXPECT_EQ(fact_of(step_of(demo, "The start after it"), "bytes cut"), "0");
-  EXPECT_EQ(log_of(demo, "On it goes").log_end, 11);
+  EXPECT_EQ(log_of(demo, "Recovery after the kill").log_end, 9);
+  EXPECT_EQ(fact_of(step_of(demo, "Recovery after the kill"), "bytes truncated"), "0");
+  EXPECT_EQ(log_of(demo, "Writing continues").log_end, 11);
   const api::DemoLog& torn = log_of(demo, "The power fails");
   EXPECT_FALSE(torn.open);
   EXPECT_EQ(torn.log_end, 10);
   EXPECT_GT(torn.segments.back().torn_bytes, 0);
-  const api::DemoStep& recovered = step_of(demo, "The torn tail is cut");
+  const api::DemoStep& recovered = step_of(demo, "The torn write is truncated");
   EXPECT_TRUE(recovered.logs[0].open);
   EXPECT_EQ(recovered.logs[0].log_end, 10);
   EXPECT_EQ(recovered.logs[0].segments.back().torn_bytes, 0);
-  EXPECT_EQ(fact_of(recovered, "bytes cut"), std::to_string(torn.segments.back().torn_bytes));
-  EXPECT_THAT(fact_of(recovered, "files made anew"), HasSubstr("00000000000000000006.index, 00000000000000000006.timeindex"));
-  EXPECT_THAT(fact_of(recovered, "verdict"), HasSubstr("torn tail"));
-  EXPECT_EQ(records_of(log_of(demo, "An offset is given again")).back()->offset, 10);
-  EXPECT_EQ(log_of(demo, "Or the disk, each time").recovery_point, 12);
-  EXPECT_EQ(log_of(demo, "Another power cut").log_end, 12);
+  EXPECT_EQ(fact_of(recovered, "bytes truncated"), std::to_string(torn.segments.back().torn_bytes));
+  EXPECT_THAT(fact_of(recovered, "files rebuilt"),
+              HasSubstr("00000000000000000006.index, 00000000000000000006.timeindex"));
+  EXPECT_THAT(fact_of(recovered, "finding"), HasSubstr("torn tail"));
+  EXPECT_EQ(records_of(log_of(demo, "An offset is reused")).back()->offset, 10);
+  EXPECT_EQ(log_of(demo, "Flushing every record").recovery_point, 12);
+  EXPECT_EQ(log_of(demo, "Another power failure").log_end, 12);
 }
 
 TEST(Demos, ATransaction) {
@@ -451,11 +455,11 @@ TEST(Demos, ATransaction) {
   };
   EXPECT_EQ(log_of(demo, "A transaction begins").last_stable, 0);
   EXPECT_THAT(both("A transaction begins"), Pair("0, 1", "none"));
-  EXPECT_THAT(both("Others wait"), Pair("0, 1, 2", "none"));
+  EXPECT_THAT(both("Later records wait too"), Pair("0, 1, 2", "none"));
   EXPECT_EQ(log_of(demo, "Commit").last_stable, 4);
   EXPECT_THAT(both("Commit"), Pair("0, 1, 2", "0, 1, 2"));
   EXPECT_EQ(records_of(log_of(demo, "Commit")).back()->kind, api::RecordKind::commit);
-  EXPECT_EQ(log_of(demo, "Two at a time").last_stable, 4);
+  EXPECT_EQ(log_of(demo, "Two open transactions").last_stable, 4);
   const api::DemoStep& abort = step_of(demo, "Abort");
   EXPECT_EQ(abort.logs[0].last_stable, 6);
   EXPECT_EQ(fact_of(abort, "aborted list"), "producer 8 from offset 4");
@@ -465,9 +469,10 @@ TEST(Demos, ATransaction) {
   }
   EXPECT_THAT(aborted, ElementsAre(4, 5));
   EXPECT_THAT(abort.logs[0].segments.back().files, testing::Contains(HasSubstr(".txnindex")));
-  EXPECT_EQ(log_of(demo, "All are ended").last_stable, 9);
-  EXPECT_THAT(both("All are ended"), Pair("0, 1, 2, 4, 5, 6", "0, 1, 2, 6"));
-  EXPECT_THAT(log_of(demo, "On the disk").other_files, testing::Contains("00000000000000000009.snapshot"));
+  EXPECT_EQ(log_of(demo, "No open transactions").last_stable, 9);
+  EXPECT_THAT(both("No open transactions"), Pair("0, 1, 2, 4, 5, 6", "0, 1, 2, 6"));
+  EXPECT_THAT(log_of(demo, "Transaction state on disk").other_files,
+              testing::Contains("00000000000000000009.snapshot"));
 }
 
 }  // namespace

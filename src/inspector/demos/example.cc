@@ -20,10 +20,13 @@ storage::OpenOptions example_options() {
 std::vector<api::Setting> example_settings() {
   const storage::LogConfig config = example_options().config;
   return {
-      setting("segment.bytes", config.segment_bytes.value, "A batch that would make the active segment longer starts a new one."),
-      setting("segment.ms", config.segment_ms.value, "So old may the active segment's first record be when another one comes."),
+      setting("segment.bytes", config.segment_bytes.value,
+              "The broker starts a new segment when a batch would make the active segment larger than this."),
+      setting("segment.ms", config.segment_ms.value,
+              "The broker starts a new segment when a new record is this much newer than the active segment's first "
+              "record."),
       setting("index.interval.bytes", config.index_interval_bytes.value,
-              "Once more bytes than that were written, the next batch gets an entry in both indexes."),
+              "After more than this many bytes have been appended, the next batch gets an entry in both indexes."),
   };
 }
 

@@ -39,8 +39,10 @@ class Topic {
     std::vector<api::Fact> facts;
     for (const std::string& key : keys) {
       const std::int32_t hash = client::murmur2(as_bytes(key));
-      facts.push_back(fact(fmt::format("partition of {}", key), fmt::format("{}", partition_of(key)),
-                           fmt::format("murmur2 {} without its sign bit is {}, modulo {} partitions", hash, hash & 0x7fffffff, count())));
+      facts.push_back(
+          fact(fmt::format("partition of {}", key), fmt::format("{}", partition_of(key)),
+               fmt::format("the murmur2 hash is {}, or {} without its sign bit; the partition is that number modulo {}",
+                           hash, hash & 0x7fffffff, count())));
     }
     return facts;
   }
@@ -72,38 +74,46 @@ std::string reading_order(const api::DemoStep& step) {
 }  // namespace
 
 Result<api::Demo> keys_and_partitions() {
-  Stage stage("keys_and_partitions", "Keys and partitions", "Where does a key go, and what is in order?");
+  Stage stage("keys_and_partitions", "Keys and partitions",
+              "Which partition does a key go to, and which records stay in order?");
   Topic topic(stage);
   const std::vector<std::string> keys{"anna", "cleo", "hugo", "tina"};
   TRY(topic.grow_to(3));
   TRY(stage.show("Three partitions", "create a topic with 3 partitions",
-                 "A topic is a name; its records are in its partitions. Each one is a log of its own, with offsets from 0 on.",
+                 "A topic is split into partitions, which hold its records. Each partition is a separate log with its "
+                 "own offsets, starting at 0.",
                  topic.places(keys)));
 
   TRY(topic.produce("anna", "anna: ordered"));
-  TRY(stage.show("A key chooses", "produce a record with key anna",
-                 fmt::format("The producer, not the broker, hashes the key with murmur2 and takes the rest of the division by 3: partition {}.",
-                             topic.partition_of("anna")),
-                 topic.places({"anna"})));
+  TRY(stage.show(
+      "The key selects the partition", "produce a record with key anna",
+      fmt::format("The producer chooses the partition, not the broker. It hashes the key with murmur2 and takes the "
+                  "result modulo 3, the number of partitions. For the key anna, that gives partition {}.",
+                  topic.partition_of("anna")),
+      topic.places({"anna"})));
 
   TRY(topic.produce("cleo", "cleo: ordered"));
   TRY(topic.produce("hugo", "hugo: ordered"));
   TRY(topic.produce("tina", "tina: ordered"));
   TRY(stage.show("Other keys", "produce records with keys cleo, hugo and tina",
-                 "Different keys may share a partition. A partition has many keys; a key has one partition.", topic.places(keys)));
+                 "Different keys can hash to the same partition. A partition holds many keys, but each key always goes "
+                 "to the same partition as long as the number of partitions stays the same.",
+                 topic.places(keys)));
 
   TRY(topic.produce("anna", "anna: paid"));
   TRY(topic.produce("cleo", "cleo: cancelled"));
   TRY(topic.produce("anna", "anna: shipped"));
-  TRY(stage.show("The same key again", "produce 3 records more",
-                 fmt::format("All records of anna are in partition {}, in the order in which they were produced: ordered, paid, shipped.",
+  TRY(stage.show("The same key again", "produce 3 more records",
+                 fmt::format("All records with the key anna are in partition {}, in the order they were produced: "
+                             "ordered, paid, shipped. Give related records the same key when their order matters.",
                              topic.partition_of("anna"))));
 
   const std::string read = reading_order(stage.step());
-  TRY(stage.show("Order", "read the topic, partition by partition",
-                 "A consumer gets each partition's records in order, and the partitions as they come. Between two partitions there is no order: "
-                 "read in this way, the records are not in the order in which they were produced. Each key's are.",
-                 {fact("records in the order of reading", read, "the .log files")}));
+  TRY(stage.show(
+      "Order is per partition", "read the topic, partition by partition",
+      "A consumer receives the records of each partition in order, but there is no order between partitions. Read this "
+      "way, the topic's records are not in the order they were produced. The records of any one key still are.",
+      {fact("records in the order read", read, "the .log files")}));
 
   std::vector<std::int32_t> before;
   for (const std::string& key : keys) before.push_back(topic.partition_of(key));
@@ -113,11 +123,12 @@ Result<api::Demo> keys_and_partitions() {
   for (std::size_t i = 0; i < keys.size(); ++i) {
     (topic.partition_of(keys[i]) == before[i] ? kept : moved).push_back(keys[i]);
   }
-  TRY(stage.show("More partitions", "add partitions: 5 instead of 3",
-                 fmt::format("The two new ones are empty: no record moves. But the division is by 5 from now on, and its rest is another one for {}.",
+  TRY(stage.show("More partitions", "increase the number of partitions from 3 to 5",
+                 fmt::format("The two new partitions are empty, because existing records never move. But producers now "
+                             "take the hash modulo 5, which gives a different partition for these keys: {}.",
                              list_of(moved)),
                  topic.places(keys)));
-  stage.step().facts.push_back(fact("keys that go elsewhere", list_of(moved), "murmur2 modulo 3 and modulo 5"));
+  stage.step().facts.push_back(fact("keys that change partition", list_of(moved), "murmur2 modulo 3 and modulo 5"));
   stage.step().facts.push_back(fact("keys that stay", kept.empty() ? std::string("none") : list_of(kept), "murmur2 modulo 3 and modulo 5"));
 
   const std::string traveller = moved.empty() ? keys.front() : moved.front();
@@ -126,8 +137,9 @@ Result<api::Demo> keys_and_partitions() {
   for (std::size_t i = 0; i < keys.size(); ++i) {
     if (keys[i] != traveller) continue;
     stage.step().says = fmt::format(
-        "The newest record of {} is in partition {}, its older ones are in partition {}. A consumer may see the new one first: with more "
-        "partitions, the order of a key holds before and after, not across. Choose the number of partitions at the start.",
+        "The newest record for {} is in partition {}, while the older ones are in partition {}. A consumer may now "
+        "read the newest record first. Adding partitions breaks the order between a key's old and new records, so "
+        "choose the number of partitions when you create the topic.",
         traveller, topic.partition_of(traveller), before[i]);
   }
   return std::move(stage.demo());

@@ -60,7 +60,8 @@ Result<OffsetSearch> search_offset(const storage::PartitionLog& log, Offset targ
   const std::size_t at = storage::floor_segment(*view.segments, target);
   storage::LookupTrace within;
   const std::optional<storage::BatchInfo> found = TRY((*view.segments)[at]->find_batch(target, kAsInALargeSegment, &within));
-  if (!found || found->position != read.range.position) return Error{Errc::invalid, "the index leads to another batch than the scan"};
+  if (!found || found->position != read.range.position)
+    return Error{Errc::invalid, "the index lookup and the scan found different batches"};
   search.batch = *found;
   search.by_index = up_to(search.as_taken, storage::LookupStepKind::segment);
   search.by_index.insert(search.by_index.end(), within.steps().begin(), within.steps().end());
@@ -84,7 +85,7 @@ Result<TimeSearch> search_time(const storage::PartitionLog& log, TimestampMs tar
 }  // namespace
 
 Result<api::Demo> find_an_offset() {
-  Stage stage("find_an_offset", "Find an offset", "How is one record found among many?");
+  Stage stage("find_an_offset", "Find an offset", "How does the broker find an offset without reading the whole log?");
   stage.demo().settings = example_settings();
   const auto log = TRY(stage.open(kExamplePartition, example_options()));
   Offset wanted{9};
@@ -98,13 +99,15 @@ Result<api::Demo> find_an_offset() {
 
   TRY(append_example(stage, *log, 0, kExampleSizes.size()));
   TRY(stage.show("The question", fmt::format("append {} records", kExampleSizes.size()),
-                 fmt::format("A consumer wants to read from offset {}. The log has {} bytes in {} files, and nowhere is a table of all offsets.", wanted,
-                             log->size(), log->segments().size())));
+                 fmt::format("A consumer wants to read from offset {}. The log holds {} bytes in {} segments. Batches "
+                             "vary in size, and no table lists every offset, so the broker has to search.",
+                             wanted, log->size(), log->segments().size())));
 
   OffsetSearch search = TRY(search_offset(*log, wanted));
-  TRY(show("Which segment?", "compare with the segments' names",
-           fmt::format("Each file is named after its first offset. The largest name that is not above {} is {}: the record can only be in there.", wanted,
-                       *search.by_index[1].segment),
+  TRY(show("Which segment?", "compare the offset with the base offsets",
+           fmt::format("Each segment is named after its base offset. The broker picks the largest base offset that is "
+                       "not greater than {}, which is {}. Only that segment can hold the record.",
+                       wanted, *search.by_index[1].segment),
            up_to(search.by_index, Kind::segment)));
 
   const storage::LookupStep* start = last_of(search.by_index, Kind::start);
@@ -115,41 +118,48 @@ Result<api::Demo> find_an_offset() {
   }
   if (start == nullptr || scan == nullptr || probe == nullptr) return Error{Errc::invalid, "the search did not use the index"};
 
-  TRY(show("What the index knows", "search the offset index",
-           fmt::format("A binary search finds the last entry that is not above {}: offset {}, in the batch at byte {}. It stands in the file as {} -> {}, "
-                       "relative to the segment.",
-                       wanted, *probe->offset, *probe->from, probe->offset->value - search.by_index[1].segment->value, *probe->from),
-           up_to(search.by_index, Kind::offset_probe)));
+  TRY(show(
+      "Search the index", "search the offset index",
+      fmt::format(
+          "A binary search finds the last index entry at or below offset {}. That entry says that offset {} is in the "
+          "batch at byte {}. The file stores it as {} -> {}, because index offsets are relative to the base offset.",
+          wanted, *probe->offset, *probe->from, probe->offset->value - search.by_index[1].segment->value, *probe->from),
+      up_to(search.by_index, Kind::offset_probe)));
 
-  TRY(show("Start there", fmt::format("read from byte {}", *start->from),
-           fmt::format("{} bytes of the segment need not be looked at. The index does not know offset {} itself: it has an entry only every "
-                       "index.interval.bytes.",
-                       *start->from, wanted),
+  TRY(show("Jump to the position", fmt::format("read from byte {}", *start->from),
+           fmt::format(
+               "The index lets the broker skip the first {} bytes of the segment. Offset {} has no entry of its own, "
+               "because the index has only one entry per index.interval.bytes. The broker scans forward from here.",
+               *start->from, wanted),
            up_to(search.by_index, Kind::start)));
 
-  TRY(show("Skip what comes before", "read batch headers",
-           fmt::format("The header of the batch at byte {} says that it ends before offset {}, and how long it is. So {} bytes are skipped, from {} to {}, "
-                       "without reading a record.",
-                       *start->from, wanted, (search.batch.position - *start->from), *start->from, search.batch.position),
-           up_to(search.by_index, Kind::scan)));
+  TRY(show(
+      "Scan the batch headers", "read batch headers",
+      fmt::format("Each batch header gives the batch's last offset and its length. The batch at byte {} ends before "
+                  "offset {}, so the broker skips its {} bytes, from {} to {}, without reading its records.",
+                  *start->from, wanted, (search.batch.position - *start->from), *start->from, search.batch.position),
+      up_to(search.by_index, Kind::scan)));
 
-  TRY(show("Found", fmt::format("answer from byte {}", search.batch.position),
-           fmt::format("The batch at byte {} holds offset {}. The broker sends the file's bytes from there on, as they are: it looks at no record.",
+  TRY(show("Found", fmt::format("send the data from byte {}", search.batch.position),
+           fmt::format("The batch at byte {} contains offset {}. The broker sends the file's bytes from that position "
+                       "to the consumer unchanged. It does not decode any records.",
                        search.batch.position, wanted),
            search.by_index));
 
-  TRY(show("In a small file", "the same look-up as the engine takes it here",
-           "That was the way in a segment of real size. This one is so short that a single read holds all of it, and then the engine does not ask the "
-           "index: it starts at the first batch. The answer is the same.",
+  TRY(show("A shortcut for small segments", "repeat the lookup as Cordwood runs it on this log",
+           "The previous steps show the lookup in a segment of realistic size. This segment is small enough for a "
+           "single read, so Cordwood skips the index and scans from the first batch. It finds the same batch.",
            search.as_taken));
 
   wanted = {7};
   search = TRY(search_offset(*log, wanted));
   start = last_of(search.by_index, Kind::start);
-  TRY(show("Before the first entry", "look up offset 7",
-           fmt::format("No entry of the index is at or below offset {}. The search starts at byte {} of the segment.", wanted,
-                       start == nullptr ? FilePosition{0} : *start->from),
-           search.by_index));
+  TRY(show(
+      "Before the first entry", "look up offset 7",
+      fmt::format(
+          "The index has no entry at or below offset {}, so the scan starts at byte {}, the beginning of the segment.",
+          wanted, start == nullptr ? FilePosition{0} : *start->from),
+      search.by_index));
 
   BatchToAppend three;
   for (std::int64_t i = 0; i < 3; ++i) three.records.push_back(an_order(log->log_end_offset() + OffsetDelta{i}));
@@ -158,8 +168,9 @@ Result<api::Demo> find_an_offset() {
   wanted = next(appended.base_offset);
   search = TRY(search_offset(*log, wanted));
   TRY(show("Inside a batch", fmt::format("append 1 batch of 3 records; look up offset {}", wanted),
-           fmt::format("Offset {} is the second record of the batch at byte {}. A batch is never cut (it may be compressed): the broker sends it from its "
-                       "first record on, offset {}, and the client drops what is too early.",
+           fmt::format("Offset {} is the second record of the batch at byte {}. The broker never splits a batch, which "
+                       "may be compressed. It sends the whole batch, starting at offset {}, and the client discards "
+                       "the records before the offset it requested.",
                        wanted, search.batch.position, search.batch.base_offset),
            search.by_index));
 
@@ -167,16 +178,17 @@ Result<api::Demo> find_an_offset() {
   storage::LookupTrace trace;
   const auto outside = log->read({wanted, kFetch, true, storage::ReadLimit::log_end}, &trace);
   if (outside) return Error{Errc::invalid, "an offset beyond the log end was found"};
-  TRY(show("Outside", fmt::format("look up offset {}", wanted),
-           fmt::format("The first step fails: offset {} is not between the log start {} and the log end {}. The client gets OFFSET_OUT_OF_RANGE. Exactly at "
-                       "the log end it would be told to wait.",
+  TRY(show("Out of range", fmt::format("look up offset {}", wanted),
+           fmt::format("The lookup fails at its first check: offset {} is not between the log start offset ({}) and "
+                       "the log end offset ({}). The client gets OFFSET_OUT_OF_RANGE. A fetch at exactly the log end "
+                       "offset is valid, and waits for new records.",
                        wanted, log->log_start_offset(), log->log_end_offset()),
            trace.steps()));
   return std::move(stage.demo());
 }
 
 Result<api::Demo> find_by_time() {
-  Stage stage("find_by_time", "Find by time", "Which record was the first at or after an instant?");
+  Stage stage("find_by_time", "Find by time", "How does the broker find the first record at or after a given time?");
   stage.demo().settings = example_settings();
   const auto log = TRY(stage.open(kExamplePartition, example_options()));
   TimestampMs wanted = at_second(31);
@@ -189,8 +201,9 @@ Result<api::Demo> find_by_time() {
   using Kind = storage::LookupStepKind;
 
   TRY(append_example(stage, *log, 0, kExampleSizes.size()));
-  TRY(stage.show("The question", fmt::format("append {} records, one each 2 s", kExampleSizes.size()),
-                 fmt::format("Somebody wants everything from second {} on, and no record is of just that second. What is wanted is the first offset to read.",
+  TRY(stage.show("The question", fmt::format("append {} records, one every 2 s", kExampleSizes.size()),
+                 fmt::format("A consumer wants every record from t = {} s onward. No record has exactly that "
+                             "timestamp. The broker has to find the offset of the first record at or after that time.",
                              seconds_of(wanted))));
 
   TimeSearch search = TRY(search_time(*log, wanted));
@@ -207,42 +220,52 @@ Result<api::Demo> find_by_time() {
     return Error{Errc::invalid, "the search did not use the indexes"};
   }
 
-  TRY(show("Which segment?", "compare with each segment's largest time",
-           fmt::format("From the oldest on: the first segment whose newest record is not before second {} is {}, with second {}. Everything in the older "
-                       "ones is too early.",
+  TRY(show("Which segment?", "compare the time with each segment's largest timestamp",
+           fmt::format("The broker checks the segments from oldest to newest and stops at the first one with a record "
+                       "at or after t = {} s. That is segment {}, whose largest timestamp is t = {} s. Every record in "
+                       "the older segments is too early.",
                        seconds_of(wanted), *segment->segment, seconds_of(*segment->timestamp)),
            up_to(search.steps, Kind::segment)));
 
   TRY(show("The time index", "search the time index",
-           fmt::format("The last entry that is not after second {} says: second {}, offset {} (in the file: {}, relative to the segment). Up to that offset "
-                       "no record is later than that, so the answer comes behind it.",
-                       seconds_of(wanted), seconds_of(*time_entry->timestamp), *time_entry->offset, time_entry->offset->value - segment->segment->value),
+           fmt::format("The time index maps timestamps to offsets. Its last entry at or before t = {} s is t = {} s, "
+                       "offset {} (stored as {}, relative to the base offset). No record up to that offset has a later "
+                       "timestamp, so the record we want comes after it.",
+                       seconds_of(wanted), seconds_of(*time_entry->timestamp), *time_entry->offset,
+                       time_entry->offset->value - segment->segment->value),
            up_to(search.steps, Kind::time_probe)));
 
   TRY(show("The offset index", "search the offset index",
-           fmt::format("A time index knows offsets, not places. Where offset {} lies tells the offset index: byte {}.", *time_entry->offset,
-                       *offset_entry->from),
+           fmt::format("The time index gives an offset, not a position in the file. The broker looks up offset {} in "
+                       "the offset index, which points to byte {}.",
+                       *time_entry->offset, *offset_entry->from),
            up_to(search.steps, Kind::offset_probe)));
 
-  TRY(show("Scan from there", fmt::format("read batch headers from byte {}", *start->from),
-           fmt::format("{} headers are read: each has the largest time of its batch. The last one is the first that is late enough.", scan->batches),
+  TRY(show("Scan the batch headers", fmt::format("read batch headers from byte {}", *start->from),
+           fmt::format("Each batch header contains the batch's largest timestamp. The broker reads {} headers and "
+                       "stops at the first batch with a timestamp at or after the requested time.",
+                       scan->batches),
            up_to(search.steps, Kind::scan)));
 
-  TRY(show("The record", "look at the batch's records",
-           fmt::format("In that batch the records themselves are looked at, for several may be in it. Offset {} of second {} is the answer: the first one "
-                       "not before second {}.",
+  TRY(show("The record", "read the records in the batch",
+           fmt::format("A batch can hold several records, so the broker checks their timestamps one by one. The result "
+                       "is offset {}, with timestamp t = {} s. It is the first record at or after t = {} s.",
                        search.found->offset, seconds_of(search.found->timestamp), seconds_of(wanted)),
            search.steps));
 
   wanted = at_second(0);
   search = TRY(search_time(*log, wanted));
-  TRY(show("Before everything", fmt::format("look up second {}", seconds_of(wanted)),
-           fmt::format("Every record is later: the answer is the first one, offset {}.", search.found ? search.found->offset : Offset{-1}), search.steps));
+  TRY(show("Before the first record", fmt::format("look up t = {} s", seconds_of(wanted)),
+           fmt::format("Every record is later than this time, so the result is the first record in the log, offset {}.",
+                       search.found ? search.found->offset : Offset{-1}),
+           search.steps));
 
   wanted = at_second(60);
   search = TRY(search_time(*log, wanted));
-  TRY(show("After everything", fmt::format("look up second {}", seconds_of(wanted)),
-           "No segment has a record so late: there is no answer. A client is told offset -1, which means none.", search.steps));
+  TRY(show("After the last record", fmt::format("look up t = {} s", seconds_of(wanted)),
+           "No segment has a record at or after this time. The broker responds with offset -1, which means that no "
+           "record was found.",
+           search.steps));
   return std::move(stage.demo());
 }
 

@@ -35,7 +35,7 @@ constexpr std::int64_t kLatestTimestamp = -1;    // and for the end
 // Errors: invalid for any other code than NONE.
 Result<void> expect_none(protocol::ErrorCode code, std::string_view what) {
   if (code == protocol::ErrorCode::NONE) return {};
-  return Error{Errc::invalid, fmt::format("{} answered {}", what, protocol::name_of(code))};
+  return Error{Errc::invalid, fmt::format("{} failed with {}", what, protocol::name_of(code))};
 }
 
 // What clients do, request by request.
@@ -153,11 +153,14 @@ class Client {
 }  // namespace
 
 Result<api::Demo> lost_position() {
-  Stage stage("lost_position", "A consumer whose offset was deleted", "What happens to a consumer that comes back too late?");
+  Stage stage("lost_position", "A consumer whose offset was deleted",
+              "What happens when retention deletes records that a consumer has not read?");
   constexpr std::int64_t kRetentionSeconds = 20;
   stage.demo().settings = {
-      setting("internal.segment.bytes", 3000, "A batch that would make the active segment longer starts a new one."),
-      setting("retention.ms", kRetentionSeconds * 1000, "A segment goes when its newest record is older."),
+      setting("internal.segment.bytes", 3000,
+              "The broker starts a new segment when a batch would make the active segment larger than this."),
+      setting("retention.ms", kRetentionSeconds * 1000,
+              "A segment is deleted when its newest record is older than this."),
   };
   const auto broker = TRY(DemoBroker::start(stage));
   Client client(*broker, stage);
@@ -188,9 +191,10 @@ Result<api::Demo> lost_position() {
 
   TRY(produce_up_to(6));
   TRY(show("Records to read", "produce 6 records",
-           fmt::format("A topic with retention.ms of {} s. Three consumer groups begin to read it; they differ in one setting, auto.offset.reset: "
-                       "earliest, latest, none.",
-                       kRetentionSeconds)));
+           fmt::format(
+               "This topic keeps records for {} s (retention.ms). Three consumer groups start reading it. They differ "
+               "only in auto.offset.reset, and each group is named after its value: earliest, latest and none.",
+               kRetentionSeconds)));
 
   const Offset position{3};
   for (const std::string& group : kGroups) {
@@ -199,71 +203,85 @@ Result<api::Demo> lost_position() {
     groups.push_back({group, kExamplePartition.topic, 0, TRY(client.committed(group)).value, position.value,
                       fmt::format("has read offsets 0 to {}", position.value - 1)});
   }
-  TRY(show("Positions are committed", fmt::format("each group commits {}", position),
-           fmt::format("Each has read offsets 0 to {} and commits {}, the next one that it wants. The broker keeps these positions in the topic "
-                       "__consumer_offsets; they say nothing to the log and hold no record back.",
-                       position.value - 1, groups.front().committed)));
+  TRY(show(
+      "Offsets are committed", fmt::format("each group commits offset {}", position),
+      fmt::format("Each group has read offsets 0 to {} and commits {}, the next offset it wants to read. The broker "
+                  "stores committed offsets in a separate topic, __consumer_offsets. They have no effect on retention.",
+                  position.value - 1, groups.front().committed)));
 
   TRY(produce_up_to(16));
-  for (api::DemoGroup& group : groups) group.says = "is stopped";
-  TRY(show("The consumers stop, the producer does not", "produce 10 records",
-           fmt::format("Nobody reads any more. The log end is {}, so each group lags by {}. As long as the records are there, nothing is lost.",
+  for (api::DemoGroup& group : groups) group.says = "its consumer has stopped";
+  TRY(show("The consumers stop", "produce 10 records",
+           fmt::format("The consumers stop, but the producer keeps writing. The log end offset is {}, so each group "
+                       "has a lag of {} records. Lag alone loses nothing, as long as the records are still in the log.",
                        log->log_end_offset(), log->log_end_offset().value - position.value)));
 
   stage.wait({1000});
-  TRY(show("Time runs out", "the clock moves 1 s",
-           fmt::format("The newest record of segment {} is older than {} s now: the next check of retention takes the segment, and with it offsets {} "
-                       "to {}, which no group has read.",
-                       log->segments().front().base_offset, kRetentionSeconds, position, log->segments().front().next_offset.value - 1)));
+  TRY(show("The oldest segment expires", "advance the clock by 1 s",
+           fmt::format("The newest record in segment {} is now more than {} s old. The next retention check will "
+                       "delete the segment, including offsets {} to {}, which no group has read.",
+                       log->segments().front().base_offset, kRetentionSeconds, position,
+                       log->segments().front().next_offset.value - 1)));
 
   broker->check_retention();
   const Offset log_start = log->log_start_offset();
-  TRY(show("Deleted", "check retention",
-           fmt::format("The log start is {} now. Retention does not ask who has read what: committed positions below it now point at nothing.", log_start)));
+  TRY(show("Unread records are deleted", "run the retention check",
+           fmt::format("Retention deletes a segment whether or not anyone has read it. The log start offset is now {}, "
+                       "so all three committed offsets point to a record that no longer exists.",
+                       log_start)));
 
   for (api::DemoGroup& group : groups) {
     group.committed = TRY(client.committed(group.name)).value;
-    group.says = fmt::format("comes back and asks for its position: {}", group.committed);
+    group.says = fmt::format("its consumer restarts at offset {}", group.committed);
   }
   TRY(show("The consumers come back", "each group fetches its committed offset",
-           fmt::format("The committed offset is still {}: it outlives the records. Each consumer sets out to read from there.", groups.front().committed)));
+           fmt::format("The committed offset is still {}, even though that record has been deleted. Each consumer "
+                       "tries to resume from there.",
+                       groups.front().committed)));
 
   const Client::Fetched refused = TRY(client.fetch(position));
-  if (refused.code != protocol::ErrorCode::OFFSET_OUT_OF_RANGE) return Error{Errc::invalid, "a deleted offset could be read"};
+  if (refused.code != protocol::ErrorCode::OFFSET_OUT_OF_RANGE)
+    return Error{Errc::invalid, "a fetch of a deleted offset did not fail with OFFSET_OUT_OF_RANGE"};
   for (api::DemoGroup& group : groups) {
     group.reads_next.reset();
-    group.says = fmt::format("its fetch from {} is refused", group.committed);
+    group.says = fmt::format("its fetch from offset {} is rejected", group.committed);
   }
   TRY(show("Out of range", fmt::format("fetch from offset {}", position),
-           fmt::format("The broker refuses: {} is below the log start {}. From here on it is the client that decides, by auto.offset.reset.", position,
-                       log_start),
-           {fact("answer to the fetch", std::string(protocol::name_of(refused.code)), "Fetch")}));
+           fmt::format("The broker rejects the fetch with OFFSET_OUT_OF_RANGE, because offset {} is below the log "
+                       "start offset, {}. What happens next is up to the client and its auto.offset.reset setting.",
+                       position, log_start),
+           {fact("fetch error", std::string(protocol::name_of(refused.code)), "Fetch")}));
 
   const Offset earliest = TRY(client.list_offset(kEarliestTimestamp));
   const Client::Fetched from_start = TRY(client.fetch(earliest));
   groups[0].reads_next = earliest.value;
-  groups[0].says = fmt::format("goes on at {}: offsets {} to {} are lost to it", earliest, position, earliest.value - 1);
-  TRY(show("earliest", "ask for the earliest offset; fetch from there",
-           fmt::format("It goes to the log start, {}, and reads all that is still there. It never sees offsets {} to {}, and nothing tells the program so.",
+  groups[0].says =
+      fmt::format("resumes at offset {} and misses offsets {} to {}", earliest, position, earliest.value - 1);
+  TRY(show("earliest", "request the earliest offset; fetch from there",
+           fmt::format("With auto.offset.reset=earliest, the consumer moves to the log start offset, {}, and reads "
+                       "every record that is left. It never sees offsets {} to {}, and the application gets no error.",
                        earliest, position, earliest.value - 1),
            {fact("earliest offset", earliest, "ListOffsets"),
-            fact("records that came", fmt::format("offsets {} to {}", from_start.offsets.front(), from_start.offsets.back()), "Fetch")}));
+            fact("records fetched",
+                 fmt::format("offsets {} to {}", from_start.offsets.front(), from_start.offsets.back()), "Fetch")}));
 
   const Offset latest = TRY(client.list_offset(kLatestTimestamp));
   const Client::Fetched from_end = TRY(client.fetch(latest));
   groups[1].reads_next = latest.value;
-  groups[1].says = fmt::format("goes on at {}: offsets {} to {} are lost to it", latest, position, latest.value - 1);
-  TRY(show("latest", "ask for the latest offset; fetch from there",
-           fmt::format("It goes to the log end, {}, and waits for what comes next. It skips {} records, though {} of them are still in the log. This is the "
-                       "default.",
-                       latest, latest.value - position.value, latest.value - log_start.value),
-           {fact("latest offset", latest, "ListOffsets"), fact("records that came", from_end.offsets.size(), "Fetch")}));
+  groups[1].says = fmt::format("resumes at offset {} and misses offsets {} to {}", latest, position, latest.value - 1);
+  TRY(show(
+      "latest", "request the latest offset; fetch from there",
+      fmt::format("With auto.offset.reset=latest, which is the default, the consumer moves to the log end offset, {}, "
+                  "and waits for new records. It skips {} records, even though {} of them are still in the log.",
+                  latest, latest.value - position.value, latest.value - log_start.value),
+      {fact("latest offset", latest, "ListOffsets"), fact("records fetched", from_end.offsets.size(), "Fetch")}));
 
-  groups[2].says = "gets an exception, and its position stays";
+  groups[2].says = "gets an exception and keeps its committed offset";
   const Offset still_committed = TRY(client.committed(kGroups[2]));
-  TRY(show("none", "nothing more is asked",
-           fmt::format("The consumer throws an exception, and the program has to decide: its committed offset is still {}. Whoever must not lose records "
-                       "unseen takes this one, and watches the distance between committed offsets and log start.",
+  TRY(show("none", "send no further requests",
+           fmt::format("With auto.offset.reset=none, the consumer throws an exception and the application decides what "
+                       "to do. The committed offset is still {}. Use this setting if records must never be skipped "
+                       "silently, and monitor how close committed offsets are to the log start offset.",
                        still_committed)));
   return std::move(stage.demo());
 }

@@ -350,7 +350,7 @@ Result<storage::AppendResult> Stage::append(storage::PartitionLog& log, const Ba
 Result<storage::AppendResult> Stage::append_bytes(storage::PartitionLog& log, ByteVector batch, storage::AppendOrigin origin) {
   storage::AppendResult result = log.append_as_leader(batch, {0}, origin);
   if (result.fault != storage::AppendFault::none) {
-    return result.error.value_or(Error{Errc::invalid, fmt::format("demo {}: a batch was refused", demo_.name)});
+    return result.error.value_or(Error{Errc::invalid, fmt::format("demo {}: the log rejected a batch", demo_.name)});
   }
   log.set_high_watermark(log.settled_end());
   return result;

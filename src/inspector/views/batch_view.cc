@@ -37,21 +37,22 @@ std::string attribute_bits(const record::BatchHeader& header) {
   const std::optional<record::Codec> codec = record::codec_from_bits(header.codec_bits());
   std::string text = fmt::format("bits 0-2 = {}: ", header.codec_bits());
   if (!codec) {
-    text += "no codec that exists";
+    text += "unknown compression codec";
   } else if (*codec == record::Codec::none) {
     text += "the records are not compressed";
   } else {
     text += fmt::format("the records are compressed together with {}", record::to_string(*codec));
   }
   text += header.timestamp_type() == record::TimestampType::create_time
-              ? "; bit 3 = 0: records have the time that the producer gave them (CreateTime)"
-              : "; bit 3 = 1: all records have the time at which the broker appended them (LogAppendTime), which is the max timestamp";
-  text += header.is_transactional() ? "; bit 4 = 1: part of a transaction" : "; bit 4 = 0: part of no transaction";
-  text += header.is_control() ? "; bit 5 = 1: a control batch: it speaks to readers and brokers, no consumer is given its record"
-                              : "; bit 5 = 0: it carries data";
-  text += header.has_delete_horizon() ? "; bit 6 = 1: the base timestamp is a delete horizon: the time from which on compaction drops its tombstones"
+              ? "; bit 3 = 0: the producer set the timestamps (CreateTime)"
+              : "; bit 3 = 1: the broker set the timestamp (LogAppendTime), and every record uses maxTimestamp";
+  text += header.is_transactional() ? "; bit 4 = 1: part of a transaction" : "; bit 4 = 0: not part of a transaction";
+  text += header.is_control() ? "; bit 5 = 1: a control batch, whose record is never returned to applications"
+                              : "; bit 5 = 0: a data batch";
+  text += header.has_delete_horizon() ? "; bit 6 = 1: baseTimestamp is a delete horizon, the time after which "
+                                        "compaction removes the batch's tombstones"
                                       : "; bit 6 = 0: no delete horizon";
-  if ((header.attributes & ~0x7f) != 0) text += "; bits 7-15 are set, which nothing uses";
+  if ((header.attributes & ~0x7f) != 0) text += "; some of the unused bits 7-15 are set";
   return text + ".";
 }
 
@@ -62,58 +63,80 @@ std::string time_value(TimestampMs time) {
 std::vector<api::Field> batch_fields(BytesView bytes, const record::BatchHeader& header, const api::Batch& batch, std::optional<std::uint32_t> computed) {
   FieldList list(bytes);
   list.add("baseOffset", record::kBaseOffset, 8, fmt::format("{}", header.base_offset),
-           "The offset of the first record. The broker writes it when it appends; the producer sent 0.");
+           "The offset of the first record. The producer sends 0, and the broker sets the real offset when it appends "
+           "the batch.");
   list.add("batchLength", record::kBatchLength, 4, fmt::format("{}", header.batch_length),
-           fmt::format("So many bytes follow this field: with the 12 before them the batch takes {}.", batch.size_bytes));
+           fmt::format("The number of bytes after this field. With the first 12 bytes, the batch takes {} bytes.",
+                       batch.size_bytes));
   list.add("partitionLeaderEpoch", record::kPartitionLeaderEpoch, 4, fmt::format("{}", header.partition_leader_epoch),
-           header.partition_leader_epoch < 0 ? "No leader epoch." : "Which leadership of the partition wrote it; the broker sets it, outside of the checksum.");
-  list.add("magic", record::kMagic, 1, fmt::format("{}", header.magic), "The version of the format: 2, in use since Kafka 0.11.");
-  std::string crc = "CRC-32C of everything from the attributes to the end.";
+           header.partition_leader_epoch < 0 ? "No leader epoch."
+                                             : "The leader epoch in which the batch was appended. The broker sets it, "
+                                               "and the checksum does not cover it.");
+  list.add("magic", record::kMagic, 1, fmt::format("{}", header.magic),
+           "The format version. Version 2 has been in use since Kafka 0.11.");
+  std::string crc = "The CRC-32C checksum of everything from the attributes to the end of the batch.";
   if (computed) {
-    crc += *computed == header.crc ? fmt::format(" Computed over these bytes it is 0x{:08x} as well: they are what was written.", *computed)
-                                   : fmt::format(" Computed over these bytes it is 0x{:08x}: they are not what was written.", *computed);
+    crc += *computed == header.crc
+               ? fmt::format(" The computed checksum is also 0x{:08x}, so the batch is intact.", *computed)
+               : fmt::format(" The computed checksum is 0x{:08x}, so the batch is corrupt.", *computed);
   }
   list.add("crc", record::kCrc, 4, fmt::format("0x{:08x}", header.crc), std::move(crc));
   list.add("attributes", record::kAttributes, 2, fmt::format("0x{:04x}", static_cast<std::uint16_t>(header.attributes)), attribute_bits(header));
   list.add("lastOffsetDelta", record::kLastOffsetDelta, 4, fmt::format("{}", header.last_offset_delta),
-           fmt::format("The last offset is the base offset and this: {}. Compaction keeps it even when that record goes.", header.last_offset()));
-  list.add("baseTimestamp", record::kBaseTimestamp, 8, time_value(header.base_timestamp),
-           header.has_delete_horizon() ? "The delete horizon (attribute bit 6): tombstones in the batch go in the first compaction behind this time."
-                                       : "The time of the first record; each record stores its distance from it.");
+           fmt::format("The last offset is baseOffset plus this value: {}. The value stays the same even if compaction "
+                       "removes that record.",
+                       header.last_offset()));
+  list.add(
+      "baseTimestamp", record::kBaseTimestamp, 8, time_value(header.base_timestamp),
+      header.has_delete_horizon()
+          ? "The delete horizon (attribute bit 6). The first compaction after this time removes the batch's tombstones."
+          : "The timestamp of the first record. Each record stores its timestamp as a difference from this value.");
   list.add("maxTimestamp", record::kMaxTimestamp, 8, time_value(header.max_timestamp),
-           "The latest time of its records: what the time index and retention.ms go by.");
+           "The largest timestamp in the batch. The time index and retention.ms use this value.");
   list.add("producerId", record::kProducerId, 8, fmt::format("{}", header.producer_id),
-           header.producer_id < 0 ? "None: the producer is not idempotent, so a batch sent twice would be here twice."
-                                  : "The idempotent producer that sent it; the broker knows its last batches and drops repeated ones.");
+           header.producer_id < 0
+               ? "Not set. The producer is not idempotent, so a batch that it sends twice is stored twice."
+               : "The idempotent producer that sent the batch. The broker remembers its latest batches and discards "
+                 "duplicates.");
   list.add("producerEpoch", record::kProducerEpoch, 2, fmt::format("{}", header.producer_epoch),
-           header.producer_epoch < 0 ? "None." : "Which life of that producer: batches of an older epoch are refused.");
+           header.producer_epoch < 0
+               ? "Not set."
+               : "The producer's epoch. The broker rejects batches from an older epoch of the same producer.");
   list.add("baseSequence", record::kBaseSequence, 4, fmt::format("{}", header.base_sequence),
-           header.base_sequence < 0 ? "None."
-                                    : fmt::format("The producer's number for the first record; the last one has {}, and its next batch must go on behind that.",
-                                                  header.last_sequence()));
+           header.base_sequence < 0
+               ? "Not set."
+               : fmt::format("The producer's sequence number for the first record. The last record has {}, and the "
+                             "producer's next batch must continue from there.",
+                             header.last_sequence()));
   list.add("recordsCount", record::kRecordCount, 4, fmt::format("{}", header.record_count),
-           header.record_count == 0 ? "No record is left: compaction keeps the header alone, for the producer's sequence or the log end."
-           : header.record_count < 0 ? "A negative count: no writer does that."
-                                     : "How many records follow.");
+           header.record_count == 0  ? "Compaction removed every record. It kept the header to preserve the producer's "
+                                       "sequence number or the log end offset."
+           : header.record_count < 0 ? "The count is negative, which is invalid."
+                                     : "The number of records in the batch.");
   return list.fields;
 }
 
 std::vector<api::Field> legacy_fields(BytesView bytes, const record::LegacyMessage& message, std::int64_t size) {
   FieldList list(bytes);
-  list.add("offset", 0, 8, fmt::format("{}", message.offset), "The offset of the message; of a compressed set, of the last one inside.");
-  list.add("messageSize", 8, 4, fmt::format("{}", size - 12), "So many bytes follow this field.");
-  list.add("crc", record::kLegacyCrc, 4, fmt::format("0x{:08x}", message.crc), "CRC-32 of everything from the magic to the end.");
-  list.add("magic", record::kMagic, 1, fmt::format("{}", message.magic), "An old version of the format, before record batches: one message an entry.");
+  list.add("offset", 0, 8, fmt::format("{}", message.offset),
+           "The offset of the message. In a compressed message set, this is the offset of the last message.");
+  list.add("messageSize", 8, 4, fmt::format("{}", size - 12), "The number of bytes after this field.");
+  list.add("crc", record::kLegacyCrc, 4, fmt::format("0x{:08x}", message.crc),
+           "The CRC-32 checksum of everything from the magic byte to the end of the message.");
+  list.add("magic", record::kMagic, 1, fmt::format("{}", message.magic),
+           "The format version. Versions 0 and 1 predate record batches and store one message per entry.");
   const std::optional<record::Codec> codec = record::codec_from_bits(message.codec_bits());
   list.add("attributes", record::kLegacyAttributes, 1, fmt::format("0x{:02x}", message.attributes),
-           fmt::format("bits 0-2: {}.", codec ? record::to_string(*codec) : "no codec that exists"));
+           fmt::format("bits 0-2: {}.", codec ? record::to_string(*codec) : "unknown compression codec"));
   std::size_t at = record::kLegacyBodyV0;
   if (message.magic == 1) {
-    list.add("timestamp", record::kLegacyTimestamp, 8, time_value(message.timestamp), "The time of the message, or the latest of a compressed set.");
+    list.add("timestamp", record::kLegacyTimestamp, 8, time_value(message.timestamp),
+             "The timestamp of the message, or the largest timestamp in a compressed message set.");
     at = record::kLegacyBodyV1;
   }
   if (at + 4 <= bytes.size()) {
-    list.add("keyLength", at, 4, fmt::format("{}", load_be<std::int32_t>(bytes, at)), "The key and then the value follow, each behind its length; -1 is null.");
+    list.add("keyLength", at, 4, fmt::format("{}", load_be<std::int32_t>(bytes, at)),
+             "The length of the key, or -1 for null. The key follows, then the length of the value and the value.");
   }
   return list.fields;
 }
@@ -132,16 +155,20 @@ std::string batch_sentence(const record::BatchHeader& header, const api::Batch& 
                                                                 : fmt::format("Offsets {} to {}", header.base_offset, header.last_offset());
   text += fmt::format(", {} in {} bytes", records_words(std::max(header.record_count, 0)), batch.size_bytes);
   if (header.is_control()) {
-    text += ": a control batch";
-    if (!batch.records.empty() && batch.records.front().kind == api::RecordKind::commit) text += ", the marker that commits a transaction";
-    if (!batch.records.empty() && batch.records.front().kind == api::RecordKind::abort) text += ", the marker that aborts a transaction";
-    text += fmt::format(" of producer {}", header.producer_id);
+    text += ". This is a control batch";
+    if (!batch.records.empty() && batch.records.front().kind == api::RecordKind::commit)
+      text += " with the commit marker";
+    if (!batch.records.empty() && batch.records.front().kind == api::RecordKind::abort)
+      text += " with the abort marker";
+    text += fmt::format(" for producer {}", header.producer_id);
   } else if (header.is_transactional()) {
-    text += fmt::format(", of a transaction of producer {}{}", header.producer_id, batch.aborted ? " that was aborted: read_committed consumers pass over it" : "");
+    text +=
+        fmt::format(", in a transaction of producer {}{}", header.producer_id,
+                    batch.aborted ? ". The transaction was aborted, so read_committed consumers skip this batch" : "");
   } else if (header.has_producer_id()) {
-    text += fmt::format(", of the idempotent producer {}", header.producer_id);
+    text += fmt::format(", from idempotent producer {}", header.producer_id);
   }
-  if (!batch.checksum_ok) text += "; its checksum is wrong";
+  if (!batch.checksum_ok) text += ". The checksum does not match";
   return text + ".";
 }
 
@@ -176,7 +203,7 @@ Result<api::Batch> withhold_unverified(api::Batch batch, const OpenSegment& open
     return Error{Errc::not_found, fmt::format("{}: there is no batch at position {}", open.name, batch.position)};
   }
   batch.withheld = true;
-  batch.problem = "its checksum is wrong or could not be verified";
+  batch.problem = "The checksum does not match or could not be verified.";
   batch.says = "This part of the metadata log is not shown, because corrupt bytes may include passwords. "
                "Use cordwood dump-log to read the file.";
   return batch;
@@ -210,9 +237,11 @@ Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& quer
     return withhold_unverified(std::move(batch), open);
   }
   batch.hex = hex_of(bytes, kShownHex);
-  if (!is_whole) batch.problem = fmt::format("it is longer than {}: its records are not looked at", offline::human_size(kLargestShownBatch));
+  if (!is_whole)
+    batch.problem = fmt::format("The batch is larger than {}, so its records are not shown.",
+                                offline::human_size(kLargestShownBatch));
   if (is_whole && static_cast<std::int64_t>(bytes.size()) < info.size.value) {
-    return Error{Errc::not_found, fmt::format("{} became shorter while it was read", open.name)};
+    return Error{Errc::not_found, fmt::format("{} was truncated while it was being read", open.name)};
   }
 
   RecordPlace place{open.at.base, info.position, false, false};
@@ -240,7 +269,10 @@ Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& quer
       }
     }
     if (is_whole && !batch.checksum_ok) {
-      batch.problem = fmt::format("its checksum is 0x{:08x}, computed 0x{:08x}: some of its bytes changed after they were written", header.crc, *computed);
+      batch.problem = fmt::format(
+          "The stored checksum is 0x{:08x}, but the computed checksum is 0x{:08x}. The batch changed after it was "
+          "written.",
+          header.crc, *computed);
     }
   } else if (is_whole) {
     const auto checked = record::check_entry(bytes);
@@ -273,8 +305,8 @@ Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& quer
     if (!walked && !batch.problem) batch.problem = walked.error().message();
   }
   batch.says = info.magic >= 2 ? batch_sentence(header, batch)
-                               : fmt::format("An entry of the old format {} with {}, offsets {} to {}.", info.magic, records_words(batch.records_total),
-                                             batch.base, batch.last);
+                               : fmt::format("A message set in the old format (magic {}) with {}, offsets {} to {}.",
+                                             info.magic, records_words(batch.records_total), batch.base, batch.last);
   if (is_metadata_log(at) && has_withheld_record(at, bytes, info.magic)) withhold_bytes(batch);
   return batch;
 }

@@ -42,30 +42,37 @@ Result<storage::CleanableFacts> facts_of_files(const PartitionAt& at, const Exte
 
 std::string compaction_sentence(const PartitionAt& at, const storage::CleaningVerdict& verdict) {
   std::string text;
-  const std::string ratio = fmt::format("{:.0f} % of {} is dirty", verdict.dirty_ratio * 100,
+  const std::string ratio = fmt::format("{:.0f}% of {} is dirty", verdict.dirty_ratio * 100,
                                         offline::human_size(verdict.clean_bytes + verdict.cleanable_bytes));
   switch (verdict.decision) {
-    case storage::CleaningDecision::not_compacted: return "This log is not compacted: its cleanup.policy has no compact.";
+    case storage::CleaningDecision::not_compacted:
+      return "This log is not compacted, because its cleanup.policy does not include compact.";
     case storage::CleaningDecision::due_by_ratio:
-      text = fmt::format("A compaction is due: {}, more than min.cleanable.dirty.ratio ({:.0f} %).", ratio, verdict.wanted_ratio * 100);
+      text = fmt::format("A compaction is due: {}, which exceeds min.cleanable.dirty.ratio ({:.0f}%).", ratio,
+                         verdict.wanted_ratio * 100);
       break;
     case storage::CleaningDecision::due_by_lag:
-      text = fmt::format("A compaction is due: a record waits {} longer than max.compaction.lag.ms allows.", duration_words(verdict.overdue));
+      text = fmt::format("A compaction is due: a record has waited {} longer than max.compaction.lag.ms allows.",
+                         duration_words(verdict.overdue));
       break;
     case storage::CleaningDecision::empty:
-      text = "Nothing can be compacted yet: the active segment never is, nor what lies behind an open transaction.";
+      text =
+          "There is nothing to compact yet. The cleaner skips the active segment and everything from the first open "
+          "transaction onward.";
       break;
     case storage::CleaningDecision::nothing_dirty:
-      text = fmt::format("Everything below offset {} is clean.", verdict.first_uncleanable);
+      text = fmt::format("Everything below offset {} has already been compacted.", verdict.first_uncleanable);
       break;
     case storage::CleaningDecision::not_dirty_enough:
-      text = fmt::format("No compaction is due: {}, not more than min.cleanable.dirty.ratio ({:.0f} %).", ratio, verdict.wanted_ratio * 100);
+      text = fmt::format("No compaction is due: {}, which does not exceed min.cleanable.dirty.ratio ({:.0f}%).", ratio,
+                         verdict.wanted_ratio * 100);
       break;
     case storage::CleaningDecision::waits_after_fault:
-      text = fmt::format("The last run failed; the next one is at {}.", storage::describe_time(verdict.retry_at));
+      text = fmt::format("The last compaction failed. The cleaner will try again at {}.",
+                         storage::describe_time(verdict.retry_at));
       break;
   }
-  if (!at.is_live) text += " No broker runs, so nothing is compacted now.";
+  if (!at.is_live) text += " No broker is running here, so no compaction will start.";
   return text;
 }
 
@@ -76,7 +83,7 @@ Result<api::Compaction> view_compaction(const PartitionAt& at, const api::Compac
   api::Compaction answer;
   if (extent.segments.empty()) {
     answer.decision = storage::to_string(storage::CleaningDecision::empty);
-    answer.says = "There is no segment here.";
+    answer.says = "This partition has no segments.";
     return answer;
   }
   const storage::CleanableFacts facts = TRY(facts_of_files(at, extent));
@@ -105,9 +112,12 @@ Result<api::Compaction> view_compaction(const PartitionAt& at, const api::Compac
       shown.records_before = pass.records_read;
       shown.records_after = pass.records_kept;
       shown.tombstones_removed = pass.tombstones_removed;
-      shown.says = fmt::format("Cleaned offsets {} to {} in {}: {} of {} records stay, {} became {}, {} segments became {}.", run.from, run.to,
-                               duration_words(run.took), pass.records_kept, pass.records_read, offline::human_size(pass.bytes_read),
-                               offline::human_size(pass.bytes_written), pass.segments_before, pass.segments_after);
+      shown.says = fmt::format(
+          "Compacted offsets {} to {} in {} and kept {} of {} records. The size went from {} to {}, and the number of "
+          "segments from {} to {}.",
+          run.from, run.to, duration_words(run.took), pass.records_kept, pass.records_read,
+          offline::human_size(pass.bytes_read), offline::human_size(pass.bytes_written), pass.segments_before,
+          pass.segments_after);
       answer.last_run = std::move(shown);
     }
   }
@@ -160,7 +170,7 @@ Result<api::CompactionPreview> view_compaction_keys(const PartitionAt& at, const
   api::CompactionPreview answer;
   answer.complete = true;
   if (extent.segments.empty()) {
-    answer.says = "There is no segment here.";
+    answer.says = "This partition has no segments.";
     return answer;
   }
   std::unordered_map<std::string, KeySeen> keys;
@@ -261,15 +271,19 @@ Result<api::CompactionPreview> view_compaction_keys(const PartitionAt& at, const
   }
   const double part = all == 0 ? 0 : static_cast<double>(kept) / static_cast<double>(all);
   answer.bytes_after = control_bytes + static_cast<std::int64_t>(static_cast<double>(answer.bytes_before - control_bytes - unread) * part) + unread;
-  answer.says = fmt::format("{} keys in {}: one record of each stays, {} of {} bytes.", answer.keys_total, records_words(answer.records_before),
-                            answer.bytes_after, answer.bytes_before);
-  if (keyless > 0) answer.says += fmt::format(" {} without a key would be dropped.", records_words(keyless));
-  if (aborted_records > 0) answer.says += fmt::format(" {} of aborted transactions go.", records_words(aborted_records));
-  if (!walk.complete || is_full) answer.says += " Only the beginning of the log was looked at.";
-  if (unread > 0) answer.says += fmt::format(" {} of batches that cannot be read are left out.", offline::human_size(ByteCount{unread}));
+  answer.says =
+      fmt::format("Found {} keys in {}. Compaction would keep the latest record for each key, about {} of {} bytes.",
+                  answer.keys_total, records_words(answer.records_before), answer.bytes_after, answer.bytes_before);
+  if (keyless > 0) answer.says += fmt::format(" It would remove {} without a key.", records_words(keyless));
+  if (aborted_records > 0)
+    answer.says += fmt::format(" It would remove {} from aborted transactions.", records_words(aborted_records));
+  if (!walk.complete || is_full) answer.says += " Only the beginning of the log was scanned.";
+  if (unread > 0)
+    answer.says += fmt::format(" {} of unreadable batches were skipped.", offline::human_size(ByteCount{unread}));
   if (!walk.problem.empty()) answer.says += fmt::format(" {}.", walk.problem);
-  if (!at.config.cleanup_compact) answer.says += " This is what compaction would do: the topic's cleanup.policy has no compact.";
-  answer.says += " The active segment counts too, though the cleaner leaves it alone until it is closed; bytes are an estimate.";
+  if (!at.config.cleanup_compact)
+    answer.says += " This is only a preview, because the topic's cleanup.policy does not include compact.";
+  answer.says += " The estimate includes the active segment, which the cleaner skips until it is closed.";
   return answer;
 }
 

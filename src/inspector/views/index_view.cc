@@ -17,27 +17,29 @@ api::IndexEntry offset_row(const OpenSegment& open, const storage::IndexEntry& e
   row.offset = entry.offset.value;
   row.position = entry.position.value;
   if (previous && (entry.offset <= previous->offset || entry.position <= previous->position)) {
-    row.says = "It does not lie above the entry before it: the file is damaged.";
+    row.says = "This entry is out of order, so the index file is corrupt.";
     return row;
   }
   if (entry.position < FilePosition{0} || entry.position >= open.end) {
-    row.says = fmt::format("It points behind the end of {}, which has {} bytes.", open.name, open.end);
+    row.says = fmt::format("This entry points beyond the end of {}, which has {} bytes.", open.name, open.end);
     return row;
   }
   storage::BatchScan scan(*open.file, entry.position, open.end);
   const auto batch = scan.next();
   if (!batch || !*batch || !is_plausible(**batch, open.at.base, {})) {
-    row.says = fmt::format("No batch begins at position {}.", entry.position);
+    row.says = fmt::format("No batch starts at position {}.", entry.position);
     return row;
   }
   row.fits = storage::fits(entry, **batch, open.at.base);
   if (!row.fits) {
-    row.says = fmt::format("The batch at position {} ends with offset {}, behind what the entry says.", entry.position, (*batch)->last_offset);
+    row.says = fmt::format("The batch at position {} ends at offset {}, which is beyond the offset in this entry.",
+                           entry.position, (*batch)->last_offset);
   } else if ((*batch)->last_offset == entry.offset) {
-    row.says = fmt::format("The batch of offsets {} to {} begins at position {}.", (*batch)->base_offset, entry.offset, entry.position);
+    row.says = fmt::format("The batch with offsets {} to {} starts at position {}.", (*batch)->base_offset,
+                           entry.offset, entry.position);
   } else {
-    row.says = fmt::format("A search for an offset from {} on may begin at position {}, where the batch of offset {} lies.", entry.offset,
-                           entry.position, (*batch)->base_offset);
+    row.says = fmt::format("A lookup of offset {} or later can start at position {}, at the batch with base offset {}.",
+                           entry.offset, entry.position, (*batch)->base_offset);
   }
   return row;
 }
@@ -48,11 +50,11 @@ api::IndexEntry time_row(const PartitionAt& at, const OpenSegment& open, const s
   row.offset = entry.offset.value;
   row.timestamp_ms = entry.timestamp.value;
   if (previous && (entry.offset <= previous->offset || entry.timestamp <= previous->timestamp)) {
-    row.says = "It does not lie above the entry before it: the file is damaged.";
+    row.says = "This entry is out of order, so the index file is corrupt.";
     return row;
   }
   if (entry.offset < open.at.base) {
-    row.says = "Its offset lies below the segment.";
+    row.says = "This entry's offset is below the segment's base offset.";
     return row;
   }
   const auto found = batch_reaching(at, open, entry.offset);
@@ -62,10 +64,11 @@ api::IndexEntry time_row(const PartitionAt& at, const OpenSegment& open, const s
   }
   row.position = found->info.position.value;
   row.fits = storage::fits(entry, found->info);
-  row.says = row.fits ? fmt::format("Up to offset {} no record is later than {}; the batch that reaches it lies at position {}.", entry.offset,
-                                    storage::describe_time(entry.timestamp), found->info.position)
-                      : fmt::format("The batch that reaches offset {} has the largest time {}, and not what the entry says.", entry.offset,
-                                    storage::describe_time(found->info.max_timestamp));
+  row.says =
+      row.fits ? fmt::format("No record up to offset {} is later than {}. The batch for that offset is at position {}.",
+                             entry.offset, storage::describe_time(entry.timestamp), found->info.position)
+               : fmt::format("The largest timestamp in the batch for offset {} is {}, which does not match this entry.",
+                             entry.offset, storage::describe_time(found->info.max_timestamp));
   return row;
 }
 
@@ -85,13 +88,14 @@ Result<api::IndexPage> view_index(const PartitionAt& at, const api::IndexQuery& 
   page.file = storage::segment_file_name(base, by_time ? storage::kTimeIndexSuffix : storage::kOffsetIndexSuffix);
   const std::optional<IndexOnDisk> index = TRY(by_time ? open_time_index(at, open.at) : open_offset_index(at, open.at));
   if (!index) {
-    page.problem = "There is no such file: a look-up reads the segment from its first batch on.";
+    page.problem = "This index file does not exist, so lookups scan the segment from its first batch.";
     return page;
   }
   page.file_bytes = index->file_size().value;
   page.entries_total = index->entries();
   if (page.file_bytes % entry_size != 0) {
-    page.problem = fmt::format("{} bytes are not a whole number of entries of {}.", page.file_bytes, entry_size);
+    page.problem = fmt::format("The file size, {} bytes, is not a multiple of the entry size, {} bytes.",
+                               page.file_bytes, entry_size);
   }
   // With the one before, to see whether they ascend.
   const std::int64_t first = std::max<std::int64_t>(std::min(from, index->entries()) - 1, 0);

@@ -46,10 +46,11 @@ void add_choice(const PartitionAt& at, const FoundLogRecord& found, Steps& steps
     return;
   }
   if (!found.key) {
-    api::LifeStep& step = steps.add(api::LifeStage::partition_choice, true,
-                                    fmt::format("The record has no key: its producer chose partition {} itself, or its sticky partitioner filled one batch "
-                                                "after the other.",
-                                                partition));
+    api::LifeStep& step =
+        steps.add(api::LifeStage::partition_choice, true,
+                  fmt::format("The record has no key. The producer either named partition {} explicitly or used the "
+                              "sticky partitioner, which fills a batch for one partition at a time.",
+                              partition));
     fact(step, "key", "none", "record");
     return;
   }
@@ -60,25 +61,36 @@ void add_choice(const PartitionAt& at, const FoundLogRecord& found, Steps& steps
   const uLong crc = ::crc32_z(0, static_cast<const Bytef*>(static_cast<const void*>(found.key->data())), found.key->size());
   const bool is_by_crc = chosen != partition && crc % static_cast<uLong>(count) == static_cast<uLong>(partition);
   // No log tells how a producer chose, only which rule fits.
-  std::string says = fmt::format("Kafka's partitioner hashes the key with murmur2 and drops the sign bit; what is left modulo {} is {}", count, chosen);
+  std::string says = fmt::format(
+      "Kafka's default partitioner hashes the key with murmur2, clears the sign bit and takes the result modulo {}, "
+      "which gives partition {}",
+      count, chosen);
   if (chosen == partition) {
-    says += ": this partition.";
+    says += ". That is this partition.";
   } else if (is_by_crc) {
-    says += fmt::format(". Clients built on librdkafka take the key's CRC-32 instead, which gives {}, where the record is.", partition);
+    says += fmt::format(
+        ". Clients based on librdkafka use the key's CRC-32 instead. That gives partition {}, where the record is.",
+        partition);
   } else {
-    says += ". So the producer named the partition itself or uses another partitioner, or the topic had fewer partitions then.";
+    says +=
+        ". The record is in a different partition, so the producer named the partition explicitly or used another "
+        "partitioner, or the topic had fewer partitions at the time.";
   }
   api::LifeStep& step = steps.add(api::LifeStage::partition_choice, true, std::move(says));
   fact(step, "murmur2(key)", fmt::format("0x{:08x}, as a signed number {}", bits, hash), "record key");
-  fact(step, "without its sign", fmt::format("{}", bits & 0x7fffffffU), "murmur2 & 0x7fffffff, as Kafka's toPositive");
+  fact(step, "without the sign bit", fmt::format("{}", bits & 0x7fffffffU),
+       "murmur2 & 0x7fffffff, as Kafka's toPositive");
   fact(step, "partitions", fmt::format("{}", count), "topic");
   fact(step, "partition by key", fmt::format("{}", chosen), "(murmur2 & 0x7fffffff) mod partitions");
-  if (is_by_crc) fact(step, "CRC-32(key)", fmt::format("{}", crc), "record key, as librdkafka's partitioner consistent_random hashes it");
+  if (is_by_crc)
+    fact(step, "CRC-32(key)", fmt::format("{}", crc),
+         "record key, hashed as librdkafka's consistent_random partitioner does");
 }
 
 void add_batch(const FoundLogRecord& found, Steps& steps) {
   const storage::BatchInfo& batch = found.batch;
-  std::string says = fmt::format("It was sent in a batch of {} with offsets {} to {}", offline::human_size(batch.size), batch.base_offset, batch.last_offset);
+  std::string says = fmt::format("The record was sent in a batch of {} with offsets {} to {}",
+                                 offline::human_size(batch.size), batch.base_offset, batch.last_offset);
   if (found.header) {
     const auto codec = record::codec_from_bits(found.header->codec_bits());
     if (codec && *codec != record::Codec::none) says += fmt::format(", compressed with {}", record::to_string(*codec));
@@ -86,7 +98,7 @@ void add_batch(const FoundLogRecord& found, Steps& steps) {
   }
   api::LifeStep& step = steps.add(api::LifeStage::batch, true, says + "." + (found.problem.empty() ? "" : " " + found.problem + "."), known_time(TimestampMs{found.record.timestamp_ms}));
   const std::string log = storage::segment_file_name(found.segment.base, storage::kLogSuffix);
-  fact(step, "place in the batch", fmt::format("{}", found.record.index_in_batch), log);
+  fact(step, "index in the batch", fmt::format("{}", found.record.index_in_batch), log);
   if (!found.header) {
     fact(step, "magic", fmt::format("{}", batch.magic), log);
     return;
@@ -100,14 +112,16 @@ Result<void> add_index(const PartitionAt& at, const FoundLogRecord& found, Steps
   const std::string file = storage::segment_file_name(found.segment.base, storage::kOffsetIndexSuffix);
   const std::optional<IndexOnDisk> index = TRY(open_offset_index(at, found.segment));
   if (!index) {
-    steps.add(api::LifeStage::index, false, fmt::format("There is no {}: look-ups read the segment from its first batch on.", file));
+    steps.add(api::LifeStage::index, false,
+              fmt::format("{} does not exist, so lookups scan the segment from its first batch.", file));
     return {};
   }
   const std::int64_t count =
       TRY(index->count_before([&](BytesView entry) { return load_be<std::int32_t>(entry, 4) <= found.batch.position.value; }));
   if (count == 0) {
-    api::LifeStep& step = steps.add(api::LifeStage::index, true,
-                                    "No entry of the index lies at or before its batch: a look-up starts at the first batch of the segment.");
+    api::LifeStep& step = steps.add(
+        api::LifeStage::index, true,
+        "The offset index has no entry at or before this batch, so a lookup starts at the first batch of the segment.");
     fact(step, "entries", fmt::format("{}", index->entries()), file);
     return {};
   }
@@ -115,11 +129,11 @@ Result<void> add_index(const PartitionAt& at, const FoundLogRecord& found, Steps
   if (raw.empty()) return {};
   const storage::IndexEntry entry = offset_entry_of(raw, found.segment.base);
   const bool is_own = entry.position == found.batch.position;
-  api::LifeStep& step = steps.add(
-      api::LifeStage::index, true,
-      is_own ? fmt::format("Entry {} of {} points at its batch.", count - 1, file)
-             : fmt::format("The index is sparse: entry {} of {} is the nearest before its batch, and a look-up reads on from there for {} bytes.", count - 1,
-                           file, (found.batch.position - entry.position).value));
+  api::LifeStep& step = steps.add(api::LifeStage::index, true,
+                                  is_own ? fmt::format("Entry {} of {} points to the record's batch.", count - 1, file)
+                                         : fmt::format("The index is sparse and has no entry for this batch. A lookup "
+                                                       "starts at entry {} of {} and scans forward {} bytes.",
+                                                       count - 1, file, (found.batch.position - entry.position).value));
   fact(step, "entry", fmt::format("{}", count - 1), file);
   fact(step, "offset", fmt::format("{}", entry.offset), file);
   fact(step, "position", fmt::format("{}", entry.position), file);
@@ -129,17 +143,21 @@ Result<void> add_index(const PartitionAt& at, const FoundLogRecord& found, Steps
 
 void add_durable(const PartitionAt& at, const ExtentAt& extent, const FoundLogRecord& found, Steps& steps) {
   if (!extent.has_log) {
-    steps.add(api::LifeStage::durable, true, "It lies in a file; up to where the files were synced the checkpoints say.");
+    steps.add(api::LifeStage::durable, true,
+              "The record is in a segment file. The checkpoint files show how much of the log was flushed to disk.");
     return;
   }
   const Offset point = at.log->recovery_point();
   const bool is_durable = found.batch.last_offset < point;
   api::LifeStep& step = steps.add(
       api::LifeStage::durable, is_durable,
-      is_durable ? fmt::format("It lies below the recovery point {}: an fsync has put it on the disk.", point)
-                 : fmt::format("It lies at or above the recovery point {}: it is in the page cache, and the operating system writes it when it likes, "
-                               "at the latest when the segment is closed. A power cut now could lose it here; replicas are there for that.",
-                               point));
+      is_durable
+          ? fmt::format("The record is below the recovery point ({}), so it has been flushed to disk.", point)
+          : fmt::format(
+                "The record is at or above the recovery point ({}), so it may exist only in the page cache. The "
+                "operating system writes it to disk in the background, and the broker flushes it when the segment is "
+                "closed. Until then, a power failure could lose this copy; replication protects against that.",
+                point));
   fact(step, "recovery point", fmt::format("{}", point), "memory");
   fact(step, "flush.messages", at.config.flush_messages == INT64_MAX ? "no limit" : fmt::format("{}", at.config.flush_messages), "topic configuration");
   fact(step, "flush.ms", at.config.flush_ms.value == INT64_MAX ? "no limit" : fmt::format("{}", at.config.flush_ms), "topic configuration");
@@ -149,13 +167,20 @@ void add_watermark(const ExtentAt& extent, const FoundLogRecord& found, Steps& s
   const Offset offset{found.record.offset};
   const bool is_seen = offset < extent.high_watermark;
   const bool is_stable = offset < extent.last_stable;
-  std::string says = is_seen ? fmt::format("It lies below the high watermark {}: consumers may read it.", extent.high_watermark)
-                             : fmt::format("It lies at or above the high watermark {}: no consumer sees it until all in-sync replicas have it.",
-                                           extent.high_watermark);
+  std::string says = is_seen ? fmt::format("The record is below the high watermark ({}), so consumers can read it.",
+                                           extent.high_watermark)
+                             : fmt::format(
+                                   "The record is at or above the high watermark ({}). Consumers cannot read it until "
+                                   "all in-sync replicas have it.",
+                                   extent.high_watermark);
   if (is_seen && !is_stable) {
-    says += fmt::format(" Consumers with isolation.level=read_committed wait: a transaction is open from {} on.", extent.last_stable);
+    says += fmt::format(
+        " Consumers with isolation.level=read_committed have to wait, because a transaction that starts at offset {} "
+        "is still open.",
+        extent.last_stable);
   }
-  if (found.aborted) says += " Consumers with isolation.level=read_committed pass over it: its transaction was aborted.";
+  if (found.aborted)
+    says += " Consumers with isolation.level=read_committed skip it, because its transaction was aborted.";
   api::LifeStep& step = steps.add(api::LifeStage::high_watermark, is_seen, std::move(says));
   fact(step, "high watermark", fmt::format("{}", extent.high_watermark), extent.has_log ? "memory" : "files");
   fact(step, "last stable offset", fmt::format("{}", extent.last_stable), extent.has_log ? "memory" : "files");
@@ -167,11 +192,13 @@ void add_reads(const PartitionAt& at, const FoundLogRecord& found, Steps& steps)
   for (const CommittedAt& group : at.groups) {
     if (++shown > kMostGroups) break;
     const bool done = group.offset > Offset{found.record.offset};
-    api::LifeStep& step = steps.add(api::LifeStage::read, done,
-                                    done ? fmt::format("Group {} has committed {}: it is through with this record.", group.group, group.offset)
-                                         : fmt::format("Group {} stands at {}: this record is {} offsets ahead of it.", group.group, group.offset,
-                                                       record::subtract_wrapping(found.record.offset, group.offset.value)),
-                                    done ? known_time(group.committed) : std::nullopt);
+    api::LifeStep& step = steps.add(
+        api::LifeStage::read, done,
+        done ? fmt::format("Group {} has committed offset {}, so it is past this record.", group.group, group.offset)
+             : fmt::format("Group {} has committed offset {} and has {} offsets to read before this record.",
+                           group.group, group.offset,
+                           record::subtract_wrapping(found.record.offset, group.offset.value)),
+        done ? known_time(group.committed) : std::nullopt);
     fact(step, "committed offset", fmt::format("{}", group.offset), std::string(broker::metadata::kConsumerOffsets));
   }
 }
@@ -186,16 +213,18 @@ void add_end(const PartitionAt& at, const ExtentAt& extent, const FoundLogRecord
     std::optional<std::int64_t> at_ms;
     if (verdict.goes) at_ms = now.value;
     if (verdict.goes_at) at_ms = verdict.goes_at->value;
-    api::LifeStep& step = steps.add(api::LifeStage::end, false, "It goes with its segment. " + judged.says(verdict, now), at_ms);
+    api::LifeStep& step =
+        steps.add(api::LifeStage::end, false,
+                  "Retention deletes the record together with its segment. " + judged.says(verdict, now), at_ms);
     fact(step, "rule", storage::to_string(verdict.rule), "retention");
     fact(step, "retention.ms", fmt::format("{}", at.config.retention_ms), source_words(at.config.retention_ms_source));
     fact(step, "retention.bytes", fmt::format("{}", at.config.retention_bytes), source_words(at.config.retention_bytes_source));
     fact(step, "cleanup.policy", cleanup_policy_of(at.config), source_words(at.config.cleanup_policy_source));
-    fact(step, "check every", duration_words(at.retention_check_interval), "log.retention.check.interval.ms");
+    fact(step, "checked every", duration_words(at.retention_check_interval), "log.retention.check.interval.ms");
   }
   if (!at.config.cleanup_compact) return;
   if (!found.key) {
-    steps.add(api::LifeStage::end, false, "Compaction drops it: it has no key.");
+    steps.add(api::LifeStage::end, false, "Compaction will remove the record, because it has no key.");
     return;
   }
   // A later record of the key, as far as one look may read.
@@ -215,16 +244,19 @@ void add_end(const PartitionAt& at, const ExtentAt& extent, const FoundLogRecord
   if (walk) complete = walk->complete;
   std::string says;
   if (later) {
-    says = fmt::format("Compaction drops it: offset {} has the same key.", *later);
+    says = fmt::format("Compaction will remove the record, because the later record at offset {} has the same key.",
+                       *later);
   } else if (!found.has_value) {
-    says = "It is a tombstone: compaction keeps it until its time is over";
+    says = "The record is a tombstone. Compaction keeps it until";
     if (found.header && found.header->has_delete_horizon()) {
-      says += fmt::format(", {}.", time_words(found.header->base_timestamp, now));
+      says += fmt::format(" {}.", time_words(found.header->base_timestamp, now));
     } else {
-      says += fmt::format(", {} after the compaction that first meets it.", duration_words(at.config.delete_retention_ms));
+      says += fmt::format(" {} after the first compaction that includes it.",
+                          duration_words(at.config.delete_retention_ms));
     }
   } else {
-    says = complete ? "Compaction keeps it: no later record has its key." : "No later record with its key was found in what one look may read.";
+    says = complete ? "Compaction keeps the record, because no later record has the same key."
+                    : "No later record with the same key was found, but only part of the log was scanned.";
   }
   api::LifeStep& step = steps.add(api::LifeStage::end, false, std::move(says));
   if (later) fact(step, "superseded by", fmt::format("{}", *later), "the log");
@@ -242,12 +274,13 @@ Result<api::Life> view_life(const PartitionAt& at, const api::LifeQuery& query, 
   add_choice(at, found, steps);
   add_batch(found, steps);
   const std::string log = storage::segment_file_name(found.segment.base, storage::kLogSuffix);
-  api::LifeStep& append = steps.add(api::LifeStage::append, true,
-                                    fmt::format("The broker gave it offset {} and appended its batch to {}, at position {}.", query.offset, log,
-                                                found.batch.position),
-                                    found.header && found.header->timestamp_type() == record::TimestampType::log_append_time
-                                        ? known_time(found.header->max_timestamp)
-                                        : std::nullopt);
+  api::LifeStep& append =
+      steps.add(api::LifeStage::append, true,
+                fmt::format("The broker assigned offset {} and appended the batch to {} at position {}.", query.offset,
+                            log, found.batch.position),
+                found.header && found.header->timestamp_type() == record::TimestampType::log_append_time
+                    ? known_time(found.header->max_timestamp)
+                    : std::nullopt);
   fact(append, "segment", fmt::format("{}", found.segment.base), log);
   fact(append, "position", fmt::format("{}", found.batch.position), log);
   fact(append, "leader epoch", fmt::format("{}", found.batch.leader_epoch), "partitionLeaderEpoch");

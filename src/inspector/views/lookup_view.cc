@@ -21,11 +21,12 @@ std::optional<std::int64_t> page_faults() {
 
 Result<api::Lookup> view_lookup(const PartitionAt& at, const api::LookupQuery& query, const Clock& clock) {
   if (query.offset.has_value() == query.timestamp_ms.has_value()) {
-    return Error{Errc::invalid, "offset: one of offset and timestamp_ms is needed, and not both"};
+    return Error{Errc::invalid, "offset: specify either offset or timestamp_ms, but not both"};
   }
   if (!at.log) {
-    return Error{Errc::not_found, fmt::format("{} could not be opened as a log{}{}: there is no look-up to be shown", at.partition.to_string(),
-                                              at.why_no_log.empty() ? "" : ": ", at.why_no_log)};
+    return Error{Errc::not_found,
+                 fmt::format("lookups are not available, because {} could not be opened as a log{}{}",
+                             at.partition.to_string(), at.why_no_log.empty() ? "" : ": ", at.why_no_log)};
   }
   api::Lookup answer;
   answer.offset = query.offset;
@@ -59,23 +60,29 @@ Result<api::Lookup> view_lookup(const PartitionAt& at, const api::LookupQuery& q
     return answer;
   }
   if (!answer.found) {
-    answer.says = query.offset ? fmt::format("No batch reaches offset {}: the next record will get it, or a later one.", *query.offset)
-                               : fmt::format("No record is as late as {}: a consumer that asks for this time starts at the end.",
-                                             storage::describe_time(TimestampMs{*query.timestamp_ms}));
+    answer.says = query.offset ? fmt::format("The log has no record at or after offset {} yet.", *query.offset)
+                               : fmt::format(
+                                     "No record has a timestamp at or after {}. A consumer that seeks to this time "
+                                     "starts at the end of the log.",
+                                     storage::describe_time(TimestampMs{*query.timestamp_ms}));
     return answer;
   }
   if (found_record) {
     answer.found_offset = found_record->offset.value;
     answer.found_timestamp_ms = found_record->timestamp.value;
-    answer.says = fmt::format("Offset {} is the first record that is not earlier than {}: it has {}.", found_record->offset,
-                              storage::describe_time(TimestampMs{*query.timestamp_ms}), storage::describe_time(found_record->timestamp));
+    answer.says = fmt::format("Offset {} is the first record at or after {}. Its timestamp is {}.",
+                              found_record->offset, storage::describe_time(TimestampMs{*query.timestamp_ms}),
+                              storage::describe_time(found_record->timestamp));
   } else {
     answer.found_offset = std::max(*query.offset, answer.batch_base.value_or(*query.offset));
-    answer.says = fmt::format("Offset {} lies in the batch of offsets {} to {}, at position {} of segment {}.", *query.offset,
-                              answer.batch_base.value_or(-1), answer.batch_last.value_or(-1), answer.position.value_or(-1), answer.segment.value_or(-1));
+    answer.says = fmt::format("Offset {} is in the batch with offsets {} to {}, at position {} of segment {}.",
+                              *query.offset, answer.batch_base.value_or(-1), answer.batch_last.value_or(-1),
+                              answer.position.value_or(-1), answer.segment.value_or(-1));
     if (answer.batch_base && *answer.batch_base > *query.offset) {
-      answer.says = fmt::format("Offset {} is not there any more; the next batch holds offsets {} to {}, at position {} of segment {}.", *query.offset,
-                                *answer.batch_base, answer.batch_last.value_or(-1), answer.position.value_or(-1), answer.segment.value_or(-1));
+      answer.says = fmt::format(
+          "Offset {} no longer exists. The next batch has offsets {} to {} and is at position {} of segment {}.",
+          *query.offset, *answer.batch_base, answer.batch_last.value_or(-1), answer.position.value_or(-1),
+          answer.segment.value_or(-1));
     }
   }
   return answer;

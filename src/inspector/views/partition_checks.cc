@@ -16,7 +16,7 @@ Result<std::shared_ptr<const storage::PartitionCheck>> PartitionChecks::check(io
   std::string files = fmt::format("{}/{}/{}/{}/", context.recovery_point, context.log_start, static_cast<int>(context.last_stop), context.is_in_use);
   ByteCount size{0};
   std::size_t segments = 0;
-  if (names.size() > kMostSegments * 8) return Error{Errc::limit, "it has too many files to be checked whole"};
+  if (names.size() > kMostSegments * 8) return Error{Errc::limit, "the partition has too many files for a full check"};
   for (const io::DirectoryEntry& entry : names) {
     const auto status = fs.status(io::join(directory, entry.name));
     if (!status) continue;
@@ -27,7 +27,8 @@ Result<std::shared_ptr<const storage::PartitionCheck>> PartitionChecks::check(io
     size += status->size;
   }
   if (size > kLargest || segments > kMostSegments) {
-    return Error{Errc::limit, fmt::format("it is too large to be checked whole: {} bytes in {} segments", size, segments)};
+    return Error{Errc::limit,
+                 fmt::format("the partition is too large for a full check ({} bytes in {} segments)", size, segments)};
   }
   MutexLock lock(mu_);
   const auto known = std::ranges::find(kept_, directory, &Kept::directory);

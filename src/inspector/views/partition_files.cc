@@ -32,12 +32,13 @@ Result<FoundBatch> walk_to(const OpenSegment& open, FilePosition from, Reaches r
   for (std::int64_t i = 0;; ++i) {
     const FilePosition position = scan.position();
     if (i > kMostWalked || ((position - from).value > kLongestWalk && i > kMostWalked / 4)) {
-      return Error{Errc::limit, fmt::format("{}: no batch was found within {} batches behind position {}", open.name, i, from)};
+      return Error{Errc::limit, fmt::format("{}: stopped searching after {} batches, starting from position {}",
+                                            open.name, i, from)};
     }
     const Result<std::optional<storage::BatchInfo>> batch = scan.next();
     if (!batch && batch.error().code != Errc::corrupt) return batch.error();
     if (!batch || !*batch || !is_plausible(**batch, open.at.base, {})) {
-      return Error{Errc::not_found, fmt::format("{}: there is no batch to be read at position {}", open.name, position)};
+      return Error{Errc::not_found, fmt::format("{}: there is no readable batch at position {}", open.name, position)};
     }
     found.info = **batch;
     if (reaches(found.info)) return found;
@@ -269,7 +270,8 @@ Result<FilePosition> walk_start_for(const PartitionAt& at, const OpenSegment& op
 
 Result<FoundBatch> batch_holding(const PartitionAt& at, const OpenSegment& open, FilePosition position) {
   if (position < FilePosition{0} || position >= open.end) {
-    return Error{Errc::not_found, fmt::format("{} has {} bytes: there is nothing at position {}", open.name, open.end, position)};
+    return Error{Errc::not_found, fmt::format("{} has only {} bytes, so there is no batch at position {}", open.name,
+                                              open.end, position)};
   }
   // One byte earlier, so that the batch before an indexed one is met as well.
   const FilePosition before = position > FilePosition{0} ? position - ByteCount{1} : position;
@@ -478,7 +480,7 @@ std::string duration_words(DurationMs duration) {
 }
 
 std::string time_words(TimestampMs time, TimestampMs now) {
-  if (time < TimestampMs{0}) return "no time";
+  if (time < TimestampMs{0}) return "no timestamp";
   std::string text = storage::describe_time(time);
   const std::int64_t ago = record::subtract_wrapping(now.value, time.value);
   if (ago >= 0) return text + fmt::format(", {} ago", duration_words({ago}));

@@ -70,39 +70,51 @@ std::string what_it_is(const PartitionAt& at, const NamedFile& file, api::FileKi
   const bool active = segment != nullptr && segment->active;
   switch (kind) {
     case api::FileKind::log: {
-      if (segment == nullptr) return "Batches of records that are no part of the log.";
-      if (segment->next <= base) return "The active segment, still empty: the next records are appended here.";
-      const std::string range = fmt::format("The records of offsets {} to {}, batch behind batch", base, segment->next.value - 1);
-      return range + (active ? "; the active segment, where new records are appended." : "; closed, never appended to again.");
+      if (segment == nullptr) return "Record batches that are not part of the log.";
+      if (segment->next <= base) return "The active segment. It is empty, and the next records will be appended here.";
+      const std::string range = fmt::format("The record batches for offsets {} to {}", base, segment->next.value - 1);
+      return range +
+             (active ? ". This is the active segment, where new records are appended." : ". This segment is closed.");
     }
     case api::FileKind::offset_index:
-      return fmt::format("For every few KiB of {} an offset and the position of its batch, 8 bytes each, so that a reader need not scan "
-                         "from the front{}.",
-                         storage::segment_file_name(base, storage::kLogSuffix),
-                         active ? "; at full length while the segment grows, most of it a hole" : "");
+      return fmt::format(
+          "Maps offsets to positions in {}, with one 8-byte entry for every few KiB, so that a read does not have to "
+          "scan from the start{}.",
+          storage::segment_file_name(base, storage::kLogSuffix),
+          active ? ". While the segment is active, this is a preallocated sparse file" : "");
     case api::FileKind::time_index:
-      return fmt::format("For times, the offset up to which no record is later, 12 bytes each: from a time to an offset{}.",
-                         active ? "; at full length while the segment grows, most of it a hole" : "");
+      return fmt::format(
+          "Maps timestamps to offsets. Each 12-byte entry holds the largest timestamp so far and its offset{}.",
+          active ? ". While the segment is active, this is a preallocated sparse file" : "");
     case api::FileKind::txn_index:
-      return fmt::format("{} aborted transaction{} ended in this segment, 34 bytes each: what a read_committed consumer leaves out.",
-                         size.value / storage::TxnIndex::kEntrySize, size.value == storage::TxnIndex::kEntrySize ? "" : "s");
+      return fmt::format(
+          "Lists the {} aborted transaction{} that ended in this segment, 34 bytes each. read_committed consumers skip "
+          "those records.",
+          size.value / storage::TxnIndex::kEntrySize, size.value == storage::TxnIndex::kEntrySize ? "" : "s");
     case api::FileKind::producer_snapshot:
-      return fmt::format("What the broker knew of producers when the log ended at offset {}: ids, epochs, last sequences, so that a start "
-                         "need not read everything again.",
-                         base);
-    case api::FileKind::leader_epochs: return "From which offset on each leader epoch wrote: how replicas find where their logs part.";
-    case api::FileKind::partition_metadata: return "The topic id, so that a topic made anew under the same name is not taken for the old one.";
-    case api::FileKind::deleted: return "No part of the log any more: it waits for file.delete.delay.ms, then it is removed.";
+      return fmt::format(
+          "Producer ids, epochs and last sequence numbers as of offset {}, so that the broker does not have to reread "
+          "the whole log at startup.",
+          base);
+    case api::FileKind::leader_epochs:
+      return "The first offset of each leader epoch. Replicas use it to find where their logs diverge.";
+    case api::FileKind::partition_metadata:
+      return "The topic id, which distinguishes this topic from an earlier topic with the same name.";
+    case api::FileKind::deleted: return "No longer part of the log. The file is removed after file.delete.delay.ms.";
     case api::FileKind::cleaned:
-      if (!file.name.ends_with(storage::kSwapSuffix)) return "The cleaner's output, not finished yet; a start removes it.";
-      if (at.disk != nullptr) return "The cleaner's output, whole: the next start puts it in the place of what it replaces. The looks show it so already.";
-      return is_written(at) ? "The cleaner's output on its way to the place of what it replaces."
-                            : "The cleaner's output, of which a part is not finished; a start removes it.";
-    case api::FileKind::damaged: return "What a recovery took out of the log and kept.";
+      if (!file.name.ends_with(storage::kSwapSuffix))
+        return "Unfinished compaction output. The broker removes it at startup.";
+      if (at.disk != nullptr)
+        return "Finished compaction output. The next startup will swap it in for the old segments, and the inspector "
+               "already shows the result.";
+      return is_written(at) ? "Compaction output that is being swapped in for the old segments."
+                            : "Output of a compaction that did not finish. The broker removes it at startup.";
+    case api::FileKind::damaged: return "Data that recovery removed from the log and saved.";
     case api::FileKind::other: break;
   }
-  if (storage::is_odd(file.parsed)) return "Looks like a file of a log, and its name is none: it is passed over.";
-  return "Not a file of the log: nobody reads it.";
+  if (storage::is_odd(file.parsed))
+    return "This looks like a segment file, but its name is not valid, so the broker ignores it.";
+  return "Not part of the log. The broker ignores this file.";
 }
 
 // The newest segments' files first, the small files of the partition before all.
@@ -144,10 +156,12 @@ void add_files(const PartitionAt& at, const ExtentAt& extent, const std::vector<
     const bool is_index = row.kind == api::FileKind::offset_index || row.kind == api::FileKind::time_index;
     const std::int64_t entry = row.kind == api::FileKind::offset_index ? 8 : row.kind == api::FileKind::time_index ? 12 : 34;
     if ((is_index || row.kind == api::FileKind::txn_index) && row.size_bytes % entry != 0) {
-      row.problem = fmt::format("{} bytes are not a whole number of entries of {}", row.size_bytes, entry);
+      row.problem =
+          fmt::format("the size, {} bytes, is not a multiple of the entry size, {} bytes", row.size_bytes, entry);
     }
     // Where a broker writes the log may have changed since the names were read.
-    if (is_index && !is_written(at) && at.disk == nullptr && extent.find(*file.parsed.offset) == nullptr) row.problem = "there is no .log file beside it";
+    if (is_index && !is_written(at) && at.disk == nullptr && extent.find(*file.parsed.offset) == nullptr)
+      row.problem = "the matching .log file is missing";
     answer.files.push_back(std::move(row));
   }
 }
@@ -186,7 +200,8 @@ api::Segment segment_row(const PartitionAt& at, const SegmentAt& segment, const 
   if (verdict.goes_at) row.goes_at_ms = verdict.goes_at->value;
   row.says = judged.says(verdict, now);
   if (segment.segment && segment.segment->index_is_suspect()) {
-    row.problem = "a look-up met an index that does not fit the batches: it is made anew, and look-ups are slower until then";
+    row.problem =
+        "A lookup found that an index does not match the batches. Lookups are slower until the index has been rebuilt.";
   }
   return row;
 }
@@ -224,7 +239,8 @@ void add_all_producers(const PartitionAt& at, const ExtentAt& extent, const std:
     if (!bytes && bytes.error().code == Errc::not_found) continue;
     const auto entries = bytes ? storage::decode_producer_snapshot(*bytes, file.name) : Result<std::vector<storage::ProducerEntry>>(bytes.error());
     if (!entries) {
-      answer.damage.push_back({file.name, {}, {}, {}, {}, entries.error().message() + "; the one before it is read instead"});
+      answer.damage.push_back(
+          {file.name, {}, {}, {}, {}, entries.error().message() + "; the previous snapshot is used instead"});
       continue;
     }
     add_producers(*entries, file.name, answer);
@@ -297,10 +313,14 @@ void add_checkpoints(const PartitionAt& at, api::Partition& answer) {
     const char* says;
   };
   constexpr Known kFiles[] = {
-      {storage::kRecoveryPointCheckpoint, "All records below were on the disk when this was written: a start after a crash checks what lies above."},
-      {storage::kLogStartCheckpoint, "Where the log starts, when that is not the first segment's base: after DeleteRecords, for instance."},
-      {storage::kReplicationCheckpoint, "The high watermark when this was written: consumers see what lies below."},
-      {storage::kCleanerCheckpoint, "Up to here the cleaner has compacted the log."},
+      {storage::kRecoveryPointCheckpoint,
+       "Every record below this offset had been flushed to disk. After a crash, the broker checks the log from here "
+       "onward."},
+      {storage::kLogStartCheckpoint,
+       "The log start offset, if it differs from the first segment's base offset (after DeleteRecords, for example)."},
+      {storage::kReplicationCheckpoint,
+       "The high watermark when the file was written. Consumers can read the records below it."},
+      {storage::kCleanerCheckpoint, "The cleaner has compacted the log up to this offset."},
   };
   for (const Known& known : kFiles) {
     api::Checkpoint row;
@@ -313,7 +333,7 @@ void add_checkpoints(const PartitionAt& at, api::Partition& answer) {
     } else if (const auto line = offsets->find(at.partition); line != offsets->end()) {
       row.value = line->second.value;
     } else {
-      row.says += " It has no line for this partition.";
+      row.says += " The file has no entry for this partition.";
     }
     answer.checkpoints.push_back(std::move(row));
   }
@@ -322,15 +342,15 @@ void add_checkpoints(const PartitionAt& at, api::Partition& answer) {
 const char* what_is_wrong(const storage::CheckFinding& finding) {
   using storage::RecoveryFinding;
   switch (finding.finding) {
-    case RecoveryFinding::torn_tail: return "From here to the end nothing can be read";
-    case RecoveryFinding::hole: return "These bytes are damaged, and good batches follow";
-    case RecoveryFinding::behind_hole: return "It lies behind damage";
-    case RecoveryFinding::below_log_start: return "The log ends below its start";
-    case RecoveryFinding::offset_overflow: return "Its offsets lie too far above its base";
+    case RecoveryFinding::torn_tail: return "Nothing is readable from here to the end of the file";
+    case RecoveryFinding::hole: return "These bytes are corrupt, but valid batches follow them";
+    case RecoveryFinding::behind_hole: return "This data comes after a corrupt range";
+    case RecoveryFinding::below_log_start: return "The log end offset is below the log start offset";
+    case RecoveryFinding::offset_overflow: return "The segment has offsets too far above its base offset";
     case RecoveryFinding::unreadable: return "This file cannot be read";
     case RecoveryFinding::missing: return "This file is missing";
-    case RecoveryFinding::wrong_entries: return "What it says does not fit the log";
-    case RecoveryFinding::odd_name: return "Its name is odd";
+    case RecoveryFinding::wrong_entries: return "The contents of this file do not match the log";
+    case RecoveryFinding::odd_name: return "The file name is not valid";
   }
   return "";
 }
@@ -338,13 +358,13 @@ const char* what_is_wrong(const storage::CheckFinding& finding) {
 const char* what_a_start_does(storage::RecoveryAction action) {
   using storage::RecoveryAction;
   switch (action) {
-    case RecoveryAction::cut: return "cuts it off";
-    case RecoveryAction::kept: return "takes it out of the log and keeps what can be read below damaged/";
-    case RecoveryAction::rebuilt: return "makes it anew";
-    case RecoveryAction::split: return "makes several segments of it";
-    case RecoveryAction::removed: return "removes it";
-    case RecoveryAction::passed_over: return "leaves it as it is";
-    case RecoveryAction::refused: return "ends with a message about it";
+    case RecoveryAction::cut: return "truncate it";
+    case RecoveryAction::kept: return "remove it from the log and save the readable data in damaged/";
+    case RecoveryAction::rebuilt: return "rebuild it";
+    case RecoveryAction::split: return "split it into several segments";
+    case RecoveryAction::removed: return "delete it";
+    case RecoveryAction::passed_over: return "leave it unchanged";
+    case RecoveryAction::refused: return "report it and exit";
   }
   return "";
 }
@@ -353,7 +373,7 @@ const char* what_a_start_does(storage::RecoveryAction action) {
 std::string damage_words(const storage::CheckFinding& finding) {
   std::string text = what_is_wrong(finding);
   if (!finding.why.empty()) text += fmt::format(": {}", finding.why);
-  text += fmt::format(". The next start {}.", what_a_start_does(finding.at_next_start));
+  text += fmt::format(". At the next startup, the broker will {}.", what_a_start_does(finding.at_next_start));
   if (!finding.kafka.empty()) text += fmt::format(" Kafka {}.", finding.kafka);
   return text;
 }
@@ -368,7 +388,8 @@ void add_damage(const PartitionAt& at, const ExtentAt& extent, const std::vector
     answer.damage.push_back(std::move(row));
   };
   for (const api::Damage& row : answer.damage) told.emplace(row.file, row.position.value_or(-1));
-  std::string why_not = is_written(at) ? "a broker writes here" : "there is no segment";
+  std::string why_not =
+      is_written(at) ? "a running broker is writing to this directory" : "the partition has no segments";
   bool is_checked = false;
   if (!is_written(at) && !extent.segments.empty()) {
     const auto check = look.checks.check(*at.fs, at.directory, entries, at.next_start);
@@ -397,7 +418,8 @@ void add_damage(const PartitionAt& at, const ExtentAt& extent, const std::vector
       if (verdict.position) row.position = verdict.position->value;
       if (verdict.bytes > ByteCount{0}) row.size_bytes = verdict.bytes.value;
       if (verdict.offset) row.first_offset = verdict.offset->value;
-      row.says = fmt::format("{} {}", at.is_live ? "When the broker started:" : "A start would find:", storage::describe(verdict));
+      row.says = fmt::format(
+          "{} {}", at.is_live ? "Found at startup:" : "The next startup would find:", storage::describe(verdict));
       add(std::move(row));
     }
   }
@@ -408,10 +430,12 @@ void add_damage(const PartitionAt& at, const ExtentAt& extent, const std::vector
   if (is_checked) {
     answer.damage_checked = "Every batch, index and snapshot was checked.";
   } else {
-    answer.damage_checked = fmt::format("Not every batch was checked: {}. Told is what {}, and what the maps of the segments have met so far.", why_not,
-                                        at.is_live                                 ? "the broker found when it started"
-                                        : !at.log || at.next_start.is_in_use ? "its names and sizes show"
-                                                                             : "a start would find");
+    answer.damage_checked = fmt::format(
+        "Not every batch was checked, because {}. The result covers corruption {} and in the segments you have opened.",
+        why_not,
+        at.is_live                           ? "found at startup"
+        : !at.log || at.next_start.is_in_use ? "evident from file names and sizes"
+                                             : "that a startup would find");
   }
 }
 
@@ -422,13 +446,14 @@ void add_groups(const PartitionAt& at, const ExtentAt& extent, api::Partition& a
     row.committed = group.offset.value;
     row.lag = std::max<std::int64_t>(record::subtract_wrapping(extent.high_watermark.value, group.offset.value), 0);
     if (group.offset < extent.log_start) {
-      row.says = fmt::format("What it wants next, offset {}, was deleted: the log starts at {}.", group.offset, extent.log_start);
+      row.says = fmt::format("The group's next offset, {}, has been deleted. The log starts at {}.", group.offset,
+                             extent.log_start);
     } else if (group.offset > extent.log_end) {
-      row.says = fmt::format("Its position lies beyond the log end {}.", extent.log_end);
+      row.says = fmt::format("The group's committed offset is beyond the log end offset ({}).", extent.log_end);
     } else if (group.offset >= extent.high_watermark) {
-      row.says = "It has read everything.";
+      row.says = "The group has read every record.";
     } else {
-      row.says = fmt::format("It has {} still to read.", records_words(row.lag));
+      row.says = fmt::format("The group has {} left to read.", records_words(row.lag));
     }
     answer.groups.push_back(std::move(row));
   }
@@ -440,16 +465,19 @@ std::string sentence(const PartitionAt& at, const ExtentAt& extent, const api::P
                                  extent.log_end.value - 1, offline::human_size({answer.size_bytes}), answer.segments_total,
                                  answer.segments_total == 1 ? "" : "s");
   if (records == 0) {
-    text = fmt::format("Empty: the next record gets offset {}", extent.log_end);
+    text = fmt::format("The log is empty. The next record will get offset {}", extent.log_end);
   } else if (extent.high_watermark < extent.log_end) {
-    text += fmt::format("; consumers see what lies below {}", extent.high_watermark);
+    text += fmt::format(". Consumers can read below offset {}", extent.high_watermark);
   }
   if (extent.last_stable < extent.high_watermark) {
-    text += fmt::format("; a transaction is open from {} on", extent.last_stable);
+    text += fmt::format(". A transaction that starts at offset {} is still open", extent.last_stable);
   }
   text += '.';
   if (!extent.has_log) {
-    text += at.why_no_log.empty() ? " It is shown from its files alone." : fmt::format(" It is shown from its files alone: {}.", at.why_no_log);
+    text += at.why_no_log.empty()
+                ? " The log is not open, so this view is based on its files alone."
+                : fmt::format(" The log could not be opened ({}), so this view is based on its files alone.",
+                              at.why_no_log);
   }
   return text;
 }

@@ -39,7 +39,8 @@ Result<EntryWalk> walk_log(const PartitionAt& at, const ExtentAt& extent, Offset
       if (!next_batch && next_batch.error().code != Errc::corrupt) return next_batch.error();
       if (next_batch && !*next_batch) break;
       if (!next_batch || !is_plausible(**next_batch, segment->base, {})) {
-        note(fmt::format("{}: nothing can be read from position {} on: the rest of the segment is passed over", open->name, counted));
+        note(fmt::format("{}: the data at position {} is unreadable, so the rest of the segment was skipped",
+                         open->name, counted));
         break;
       }
       const storage::BatchInfo& info = **next_batch;
@@ -52,7 +53,8 @@ Result<EntryWalk> walk_log(const PartitionAt& at, const ExtentAt& extent, Offset
       }
       if (info.last_offset < walk.next) continue;
       if (info.size > kLargestShownBatch) {
-        note(fmt::format("{}: the batch at position {} is longer than {} bytes and is passed over", open->name, info.position, kLargestShownBatch));
+        note(fmt::format("{}: the batch at position {} was skipped because it is larger than {} bytes", open->name,
+                         info.position, kLargestShownBatch));
       } else {
         bytes.resize(static_cast<std::size_t>(info.size.value));
         bytes.resize(TRY(open->file->read_at(info.position, bytes)));
@@ -61,8 +63,9 @@ Result<EntryWalk> walk_log(const PartitionAt& at, const ExtentAt& extent, Offset
         EntryAt entry{*open, info, bytes, {}};
         if (info.magic >= 2) entry.header = TRY(record::read_header(bytes));
         if (entry.header && !record::BatchView(bytes).crc_is_valid()) {
-          note(fmt::format("{}: the batch at position {} (offsets {} to {}) has a wrong checksum: its records may not be what was written", open->name,
-                           info.position, info.base_offset, info.last_offset));
+          note(fmt::format(
+              "{}: the batch at position {} (offsets {} to {}) has a checksum mismatch, so its records may be corrupt",
+              open->name, info.position, info.base_offset, info.last_offset));
         }
         if (visit(entry) == record::Walk::stop) return walk;
       }
@@ -85,7 +88,8 @@ Result<api::RecordPage> view_records(const PartitionAt& at, const api::RecordsQu
     return Error{Errc::out_of_range, fmt::format("offset {} is not in the log, which ends at {}", from, extent.log_end)};
   }
   api::RecordPage page;
-  if (from < extent.log_start) page.says = fmt::format("What lay below the log start {} is gone.", extent.log_start);
+  if (from < extent.log_start)
+    page.says = fmt::format("Records below the log start offset ({}) have been deleted.", extent.log_start);
   const Offset first = std::max(from, extent.log_start);
   const AbortedTransactions aborted = AbortedTransactions::around(at, extent, first, extent.log_end);
   std::optional<Offset> last_seen;
@@ -113,13 +117,14 @@ Result<api::RecordPage> view_records(const PartitionAt& at, const api::RecordsQu
     page.next = next(*last_seen).value;
   } else if (!walk.complete && walk.next < extent.log_end) {
     page.next = std::max(walk.next, first).value;
-    page.says = fmt::format("So far {} bytes were read; ask again from offset {} on.", walk.scanned, *page.next);
+    page.says = fmt::format("The scan stopped after {} bytes. Continue from offset {}.", walk.scanned, *page.next);
   }
   if (problem.empty()) problem = walk.problem;
   if (!problem.empty()) page.says = (page.says ? *page.says + " " : std::string()) + problem + ".";
   if (page.rows.empty() && !page.says) {
-    page.says = from == extent.log_end ? fmt::format("The log ends here: the next record gets offset {}.", extent.log_end)
-                                       : std::string("No record is left from here on: compaction removed them.");
+    page.says = from == extent.log_end
+                    ? fmt::format("This is the end of the log. The next record will get offset {}.", extent.log_end)
+                    : std::string("There are no records from this offset onward, because compaction removed them.");
   }
   return page;
 }
@@ -127,11 +132,13 @@ Result<api::RecordPage> view_records(const PartitionAt& at, const api::RecordsQu
 Result<FoundLogRecord> find_log_record(const PartitionAt& at, const ExtentAt& extent, Offset offset) {
   if (offset < Offset{0}) return Error{Errc::invalid, "offset: must be 0 or more"};
   if (offset < extent.log_start) {
-    return Error{Errc::not_found, fmt::format("Offset {} is gone: the log starts at {}, what lay below was deleted by retention or by DeleteRecords.",
-                                              offset, extent.log_start)};
+    return Error{Errc::not_found,
+                 fmt::format("Offset {} was deleted by retention or by DeleteRecords. The log starts at {}.", offset,
+                             extent.log_start)};
   }
   if (offset >= extent.log_end) {
-    return Error{Errc::not_found, fmt::format("Offset {} is not written yet: the log ends at {}.", offset, extent.log_end)};
+    return Error{Errc::not_found,
+                 fmt::format("Offset {} has not been written yet. The log ends at {}.", offset, extent.log_end)};
   }
   std::optional<FoundLogRecord> found;
   std::string why;
@@ -163,8 +170,8 @@ Result<FoundLogRecord> find_log_record(const PartitionAt& at, const ExtentAt& ex
   if (why.empty()) why = walk.problem;
   if (!why.empty()) return Error{Errc::not_found, fmt::format("Offset {} cannot be read: {}.", offset, why)};
   return Error{Errc::not_found,
-               fmt::format("Offset {} is gone: it lies between log start {} and log end {}, and no batch holds it any more: compaction removed it, "
-                           "because a later record has its key or its tombstone's time was over.",
+               fmt::format("Offset {} is between the log start offset ({}) and the log end offset ({}), but compaction "
+                           "removed it. Either a later record has the same key, or it was a tombstone that expired.",
                            offset, extent.log_start, extent.log_end)};
 }
 

@@ -36,28 +36,31 @@ Result<std::pair<bool, bool>> parse_policy(std::string_view text) {
   return std::pair(deletes, compacts);
 }
 
+const char* origin_words(storage::SettingSource source, bool is_asked) {
+  if (is_asked) return "what-if value";
+  switch (source) {
+    case storage::SettingSource::default_value: return "the default";
+    case storage::SettingSource::static_broker: return "set in the broker configuration";
+    case storage::SettingSource::dynamic_cluster: return "set dynamically for all brokers";
+    case storage::SettingSource::dynamic_broker: return "set dynamically for this broker";
+    case storage::SettingSource::topic: return "set on the topic";
+  }
+  return "";
+}
+
 std::string limit_words(const char* name, const std::string& value, storage::SettingSource source, bool is_asked) {
-  const auto from = [&]() -> const char* {
-    if (is_asked) return "as you ask";
-    switch (source) {
-      case storage::SettingSource::default_value: return "by default";
-      case storage::SettingSource::static_broker: return "from server.properties";
-      case storage::SettingSource::dynamic_cluster: return "from the dynamic setting of all brokers";
-      case storage::SettingSource::dynamic_broker: return "from the dynamic setting of this broker";
-      case storage::SettingSource::topic: return "from the topic";
-    }
-    return "";
-  };
-  return fmt::format("{} is {}, {}", name, value, from());
+  return fmt::format("{} is {} ({})", name, value, origin_words(source, is_asked));
 }
 
 std::string time_limit_words(const storage::RetentionLimits& limits, const WhatIf& what_if) {
-  if (limits.retention_ms < DurationMs{0}) return limit_words("retention.ms", "no limit", limits.retention_ms_source, what_if.retention_ms);
+  if (limits.retention_ms < DurationMs{0})
+    return limit_words("retention.ms", "unlimited", limits.retention_ms_source, what_if.retention_ms);
   return limit_words("retention.ms", duration_words(limits.retention_ms), limits.retention_ms_source, what_if.retention_ms);
 }
 
 std::string size_limit_words(const storage::RetentionLimits& limits, const WhatIf& what_if) {
-  if (limits.retention_bytes < ByteCount{0}) return limit_words("retention.bytes", "no limit", limits.retention_bytes_source, what_if.retention_bytes);
+  if (limits.retention_bytes < ByteCount{0})
+    return limit_words("retention.bytes", "unlimited", limits.retention_bytes_source, what_if.retention_bytes);
   return limit_words("retention.bytes", offline::human_size(limits.retention_bytes), limits.retention_bytes_source, what_if.retention_bytes);
 }
 
@@ -65,9 +68,9 @@ std::string age_words(const storage::RetentionVerdict& verdict, TimestampMs now)
   const storage::RetentionSegment& segment = verdict.segment;
   const std::int64_t age = record::subtract_wrapping(now.value, segment.largest_timestamp.value);
   if (segment.timestamp_source == storage::TimestampSource::file) {
-    return fmt::format("no record has a time, and its file was last written {} ago", duration_words({age}));
+    return fmt::format("its records have no timestamps and its file was last modified {} ago", duration_words({age}));
   }
-  if (segment.largest_timestamp < TimestampMs{0}) return "nobody knows how old its newest record is";
+  if (segment.largest_timestamp < TimestampMs{0}) return "the age of its newest record is unknown";
   if (age < 0) return fmt::format("its newest record is {} in the future", duration_words({age}));
   return fmt::format("its newest record is {} old", duration_words({age}));
 }
@@ -75,13 +78,15 @@ std::string age_words(const storage::RetentionVerdict& verdict, TimestampMs now)
 std::string when_words(const storage::RetentionVerdict& verdict, TimestampMs now) {
   std::string text;
   if (verdict.goes_at && verdict.goes_at->value > now.value) {
-    text += fmt::format("; it goes in {}, at {}", duration_words(*verdict.goes_at - now), storage::describe_time(*verdict.goes_at));
+    text =
+        fmt::format("in {}, at {}", duration_words(*verdict.goes_at - now), storage::describe_time(*verdict.goes_at));
   }
   if (verdict.goes_after && *verdict.goes_after > ByteCount{0}) {
-    text += fmt::format("; it goes once {}{} more were written", verdict.segment.active ? "it has rolled and " : "",
+    if (!text.empty()) text += ", or ";
+    text += fmt::format("once {}the log has grown by another {}", verdict.segment.active ? "it has rolled and " : "",
                         offline::human_size(*verdict.goes_after));
   }
-  return text;
+  return text.empty() ? text : fmt::format(" It will be deleted {}.", text);
 }
 
 // The largest timestamp by the last entry of the time index, where no log knows it; else the file's time. Errors: io.
@@ -103,43 +108,58 @@ Result<void> fill_timestamp(const PartitionAt& at, const SegmentAt& segment, sto
 std::string JudgedSegments::says(const storage::RetentionVerdict& verdict, TimestampMs now, const WhatIf& what_if) const {
   const storage::RetentionLimits& limits = verdict.limits;
   if (const auto why = unreadable.find(verdict.segment.base_offset); why != unreadable.end() && !verdict.goes) {
-    return fmt::format("This segment stays: how old its newest record is cannot be read ({}).", why->second);
+    return fmt::format("This segment is kept: the timestamp of its newest record cannot be read ({}).", why->second);
   }
   if (verdict.goes) {
     switch (verdict.rule) {
       case storage::RetentionRule::log_start:
-        return fmt::format("This segment goes: all of it lies below the log start {}.", verdict.log_start);
+        return fmt::format("This segment will be deleted: all of its records are below the log start offset ({}).",
+                           verdict.log_start);
       case storage::RetentionRule::size:
-        return fmt::format("This segment goes: {}, and {} are left without it.", size_limit_words(limits, what_if),
-                           offline::human_size(verdict.log_size_left));
-      default: return fmt::format("This segment goes: {}, {}.", age_words(verdict, now), time_limit_words(limits, what_if));
+        return fmt::format("This segment will be deleted: {}, and the log still holds {} without it.",
+                           size_limit_words(limits, what_if), offline::human_size(verdict.log_size_left));
+      default:
+        return fmt::format("This segment will be deleted: {}, and {}.", age_words(verdict, now),
+                           time_limit_words(limits, what_if));
     }
   }
   const std::string when = when_words(verdict, now);
   switch (verdict.hold) {
     case storage::RetentionHold::unlimited:
-      return fmt::format("This segment stays: {}, and {}.", time_limit_words(limits, what_if), size_limit_words(limits, what_if));
+      return fmt::format("This segment is kept: {}, and {}.", time_limit_words(limits, what_if),
+                         size_limit_words(limits, what_if));
     case storage::RetentionHold::policy:
-      return fmt::format("This segment stays: {}.",
-                         limit_words("cleanup.policy", "without delete", limits.cleanup_policy_source, what_if.cleanup_policy));
+      return fmt::format(
+          "This segment is kept: cleanup.policy ({}) does not include delete, so retention.ms and retention.bytes do "
+          "not apply.",
+          origin_words(limits.cleanup_policy_source, what_if.cleanup_policy));
     case storage::RetentionHold::within_limits:
     case storage::RetentionHold::future_timestamp: {
-      std::string why = limits.retention_ms >= DurationMs{0} ? fmt::format("{}, {}", age_words(verdict, now), time_limit_words(limits, what_if))
-                                                             : size_limit_words(limits, what_if);
-      if (verdict.unit == storage::TimestampUnit::seconds) why += " (its timestamps look like seconds, not milliseconds)";
-      if (verdict.unit == storage::TimestampUnit::microseconds) why += " (its timestamps look like microseconds, not milliseconds)";
-      if (verdict.unit == storage::TimestampUnit::nanoseconds) why += " (its timestamps look like nanoseconds, not milliseconds)";
-      return fmt::format("This segment stays: {}{}.", why, when);
+      std::string why =
+          limits.retention_ms >= DurationMs{0}
+              ? fmt::format("{}, and {}", age_words(verdict, now), time_limit_words(limits, what_if))
+              : fmt::format("{}, and the log would be smaller than that without it", size_limit_words(limits, what_if));
+      if (verdict.unit == storage::TimestampUnit::seconds)
+        why += ". Its timestamps look like seconds instead of milliseconds";
+      if (verdict.unit == storage::TimestampUnit::microseconds)
+        why += ". Its timestamps look like microseconds instead of milliseconds";
+      if (verdict.unit == storage::TimestampUnit::nanoseconds)
+        why += ". Its timestamps look like nanoseconds instead of milliseconds";
+      return fmt::format("This segment is kept: {}.{}", why, when);
     }
     case storage::RetentionHold::behind_older:
-      return fmt::format("This segment stays: an older one does, and segments go from the oldest on{}.", when);
+      return fmt::format(
+          "This segment is kept: segments are deleted oldest first, and an older segment is still kept.{}", when);
     case storage::RetentionHold::above_high_watermark:
-      return fmt::format("This segment stays, though the {} rule would take it: not all of it is replicated, for the high watermark is {}.",
-                         storage::to_string(verdict.rule), verdict.high_watermark);
-    case storage::RetentionHold::empty: return "This segment stays: it is empty, and new records are appended here.";
+      return fmt::format(
+          "This segment is kept: the {} rule would delete it, but some of its records are not replicated yet (the high "
+          "watermark is {}).",
+          storage::to_string(verdict.rule), verdict.high_watermark);
+    case storage::RetentionHold::empty:
+      return "This segment is kept: it is empty, and new records will be appended to it.";
     case storage::RetentionHold::none: break;
   }
-  return "This segment stays.";
+  return "This segment is kept.";
 }
 
 std::vector<ByteCount> sizes_of(const PartitionAt& at, const ExtentAt& extent) {
@@ -249,17 +269,20 @@ Result<api::Retention> view_retention(const PartitionAt& at, const api::Retentio
   answer.goes_bytes = judged.goes_bytes.value;
   answer.goes_records = judged.goes_records;
   const std::size_t total = extent.segments.size();
+  const char* check =
+      answer.what_if ? "With these values, a retention check would delete" : "The next retention check will delete";
   answer.says = judged.goes_segments == 0
-                    ? fmt::format("{} of {} segments goes now", answer.what_if ? "With these values none" : "None", total)
-                    : fmt::format("{}{} of {} segments go, with {} and {} offsets", answer.what_if ? "With these values " : "",
-                                  judged.goes_segments, total, offline::human_size(judged.goes_bytes), judged.goes_records);
-  answer.says += fmt::format("; the broker looks every {}.", duration_words(at.retention_check_interval));
+                    ? fmt::format("{} nothing.", check)
+                    : fmt::format("{} {} of {} segment{} ({}, {} offsets).", check, judged.goes_segments, total,
+                                  total == 1 ? "" : "s", offline::human_size(judged.goes_bytes), judged.goes_records);
+  answer.says += fmt::format(" The broker checks every {}.", duration_words(at.retention_check_interval));
   if (at.partition.topic == kClusterMetadata) {
-    answer.says = "The metadata log knows no such rules: a segment goes once a snapshot that is kept holds all that it tells (metadata.max.retention.bytes, "
-                  "metadata.max.retention.ms).";
+    answer.says =
+        "These rules do not apply to the metadata log. Its segments are deleted once a retained snapshot covers all of "
+        "their records (see metadata.max.retention.bytes and metadata.max.retention.ms).";
   }
-  if (total > kMostVerdicts) answer.says += fmt::format(" The oldest {} are listed.", kMostVerdicts);
-  if (!judged.complete) answer.says += " The ages of some are not known yet; ask again.";
+  if (total > kMostVerdicts) answer.says += fmt::format(" Only the oldest {} segments are listed.", kMostVerdicts);
+  if (!judged.complete) answer.says += " The ages of some segments have not been read yet. Reload to see them.";
   return answer;
 }
 

@@ -84,7 +84,7 @@ class SegmentMaps::Reading {
       if (window.verified_to == FilePosition{batch.position} && TRY(verify(batch))) window.verified_to = window.to;
       if ((batch.flags & kDamagedCell) != 0) {
         const auto fault = segment_.faults.find(batch.position);
-        window.faults.push_back(fault == segment_.faults.end() ? "nothing can be read here" : fault->second);
+        window.faults.push_back(fault == segment_.faults.end() ? "the data here is unreadable" : fault->second);
       }
       visit(batch);
     }
@@ -261,10 +261,10 @@ class SegmentMaps::Reading {
       at_position_ = batch.end();
       return std::optional(batch);
     }
-    std::string why = info ? std::string("what should be a batch is incomplete, or makes no sense") : info.error().what;
+    std::string why = info ? std::string("the batch here is incomplete or invalid") : info.error().what;
     if (info && *info) {
-      why = fmt::format("what should be a batch tells offsets {} to {}, which cannot be in this segment", (*info)->base_offset,
-                        (*info)->last_offset);
+      why = fmt::format("the batch header claims offsets {} to {}, which cannot be in this segment",
+                        (*info)->base_offset, (*info)->last_offset);
     }
     return damaged_place(std::move(why));
   }
@@ -367,7 +367,8 @@ class SegmentMaps::Reading {
 Result<SegmentMaps::Window> SegmentMaps::read(const PartitionAt& at, const OpenSegment& open, FilePosition from, FilePosition to,
                                               const std::function<void(const MappedBatch&)>& visit) {
   if (open.end > FilePosition{INT32_MAX}) {
-    return Error{Errc::limit, fmt::format("{} has {} bytes, more than a segment can have", open.name, open.end)};
+    return Error{Errc::limit,
+                 fmt::format("{} has {} bytes, which exceeds the maximum segment size", open.name, open.end)};
   }
   const Key key(at.directory, open.at.base);
   const std::shared_ptr<Segment> segment = find(key);
@@ -534,7 +535,7 @@ api::Damage damage_row(const SegmentAt& segment, const MappedBatch& batch, const
   row.file = storage::segment_file_name(segment.base, storage::kLogSuffix);
   row.position = batch.position;
   row.size_bytes = batch.size;
-  row.says = fault.empty() ? std::string("nothing can be read here") : fault;
+  row.says = fault.empty() ? std::string("the data here is unreadable") : fault;
   const bool has_header = (batch.flags & kUnreadableCell) == 0;
   if (has_header) {
     row.first_offset = segment.base.value + batch.base_delta;
@@ -542,9 +543,10 @@ api::Damage damage_row(const SegmentAt& segment, const MappedBatch& batch, const
     row.says = fmt::format("offsets {} to {}: {}", *row.first_offset, *row.last_offset, row.says);
   }
   if (segment.active) {
-    row.says += "; a start after a crash cuts the log here, and keeps what can be read behind it";
+    row.says += ". After a crash, recovery truncates the log here and saves the readable data that follows.";
   } else {
-    row.says += has_header ? "; it is served as it is, and consumers that check it fail here" : "; nothing between here and the next batch can be read";
+    row.says += has_header ? ". The broker serves this batch unchanged, and consumers that verify checksums fail on it."
+                           : ". Nothing is readable between here and the next batch.";
   }
   return row;
 }
@@ -555,7 +557,7 @@ Result<api::SegmentMap> view_segment_map(const PartitionAt& at, const api::Segme
   if (most < 1 || most > 4000) return Error{Errc::invalid, "max_cells: must be 1 to 4000"};
   if (query.from_position.value_or(0) < 0) return Error{Errc::invalid, "from_position: must be 0 or more"};
   if (query.to_position && *query.to_position < query.from_position.value_or(0)) {
-    return Error{Errc::invalid, "to_position: must not lie before from_position"};
+    return Error{Errc::invalid, "to_position: must not be less than from_position"};
   }
   const ExtentAt extent = TRY(extent_of(at));
   const OpenSegment open = TRY(open_segment(at, extent, Offset{query.base}));

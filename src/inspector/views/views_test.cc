@@ -87,14 +87,15 @@ TEST(PartitionView, ShowsSegmentsFilesAndOffsetsOfALog) {
   EXPECT_EQ(view->segments.back().state, api::SegmentState::active);
   EXPECT_EQ(view->segments.back().next, 60);
   EXPECT_EQ(view->segments.front().first_timestamp_ms, 1'700'000'000'002);
-  EXPECT_THAT(view->segments.front().says, HasSubstr("This segment stays: its newest record is 9 s old, retention.ms is 7 days"));
+  EXPECT_THAT(view->segments.front().says,
+              HasSubstr("This segment is kept: its newest record is 9 s old, and retention.ms is 7 days"));
   std::int64_t sum = 0;
   for (const api::Segment& segment : view->segments) sum += segment.size_bytes;
   EXPECT_EQ(view->size_bytes, sum);
   const api::FileRow* log = file_named(*view, "00000000000000000000.log");
   ASSERT_NE(log, nullptr);
   EXPECT_EQ(log->kind, api::FileKind::log);
-  EXPECT_THAT(log->says, HasSubstr("The records of offsets 0 to "));
+  EXPECT_THAT(log->says, HasSubstr("The record batches for offsets 0 to "));
   EXPECT_EQ(view->damage.size(), 0U);
   EXPECT_THAT(view->says, HasSubstr("60 offsets, from 0 to 59"));
 }
@@ -144,7 +145,7 @@ TEST(PartitionView, WorksFromTheFilesAlone) {
     EXPECT_EQ(view->segments[i].next, with_log->segments[i].next);
     EXPECT_EQ(view->segments[i].size_bytes, with_log->segments[i].size_bytes);
   }
-  EXPECT_THAT(view->says, HasSubstr("from its files alone"));
+  EXPECT_THAT(view->says, HasSubstr("based on its files alone"));
 }
 
 // A view that began before retention or the cleaner renamed a segment's files still reads them.
@@ -225,8 +226,8 @@ TEST(PartitionView, ForeignAndOddFilesAreNamedAndHarmNothing) {
   const auto view = partition_of(w.at, {});
   ASSERT_TRUE(view);
   EXPECT_EQ(file_named(*view, "notes.txt")->kind, api::FileKind::other);
-  EXPECT_THAT(file_named(*view, "notes.txt")->says, HasSubstr("Not a file of the log"));
-  EXPECT_THAT(file_named(*view, "12.log")->says, HasSubstr("its name is none"));
+  EXPECT_THAT(file_named(*view, "notes.txt")->says, HasSubstr("Not part of the log"));
+  EXPECT_THAT(file_named(*view, "12.log")->says, HasSubstr("its name is not valid"));
   EXPECT_EQ(file_named(*view, "00000000000000000000.log.deleted")->kind, api::FileKind::deleted);
   ASSERT_EQ(view->damage.size(), 1U);
   EXPECT_EQ(view->damage[0].file, "00000000000000000555.snapshot");
@@ -379,10 +380,11 @@ TEST(SegmentMapView, FlippedBytesInsideABatchAreMarked) {
   })) << of_files->damage.front().says;
   EXPECT_EQ(of_files->damage_checked, "Every batch, index and snapshot was checked.");
   // Whoever reads its records is told, and so is who asks for one of them; of the others nothing is said.
-  EXPECT_THAT(*view_records(w.at, {"t", 0, 15, {}})->says, HasSubstr("wrong checksum"));
+  EXPECT_THAT(*view_records(w.at, {"t", 0, 15, {}})->says, HasSubstr("checksum mismatch"));
   EXPECT_FALSE(view_records(w.at, {"t", 0, 18, {}})->says.has_value());
   const auto told = view_life(w.at, {"t", 0, 16}, kNow);
-  EXPECT_TRUE(std::ranges::any_of(told->steps, [](const api::LifeStep& step) { return step.says.find("wrong checksum") != std::string::npos; }));
+  EXPECT_TRUE(std::ranges::any_of(
+      told->steps, [](const api::LifeStep& step) { return step.says.find("checksum mismatch") != std::string::npos; }));
   // What the next start makes of it depends on how the last stop was; the same check is not taken for both.
   PartitionAt at_rest = files_only(*w.world.fs);
   SegmentMaps nothing_met(w.world.clock);
@@ -390,13 +392,15 @@ TEST(SegmentMapView, FlippedBytesInsideABatchAreMarked) {
   const std::string after_clean = view_partition(at_rest, {}, {nothing_met, checks}, kNow)->damage.front().says;
   at_rest.next_start.last_stop = storage::StopKind::unclean;
   const std::string after_crash = view_partition(at_rest, {}, {nothing_met, checks}, kNow)->damage.front().says;
-  EXPECT_THAT(after_clean, HasSubstr("The next start leaves it as it is."));
-  EXPECT_THAT(after_crash, HasSubstr("The next start takes it out of the log and keeps what can be read below damaged/."));
+  EXPECT_THAT(after_clean, HasSubstr("At the next startup, the broker will leave it unchanged."));
+  EXPECT_THAT(
+      after_crash,
+      HasSubstr("At the next startup, the broker will remove it from the log and save the readable data in damaged/."));
   // Where a broker writes, nothing is checked: what a cleaning has half done would look like damage.
   at_rest.next_start.is_in_use = true;
   const auto written = view_partition(at_rest, {}, {nothing_met, checks}, kNow);
   EXPECT_TRUE(written->damage.empty());
-  EXPECT_THAT(written->damage_checked, HasSubstr("a broker writes here"));
+  EXPECT_THAT(written->damage_checked, HasSubstr("a running broker is writing to this directory"));
 }
 
 TEST(SegmentMapView, ChecksumsAreVerifiedOnFromWhereTheLastAnswerCame) {
@@ -503,8 +507,8 @@ TEST(BatchView, AWrongChecksumIsTold) {
   const auto batch = view_batch(w.at, {"t", 0, 0, 0, {}, {}});
   ASSERT_TRUE(batch);
   EXPECT_FALSE(batch->checksum_ok);
-  EXPECT_THAT(batch->problem.value_or(""), HasSubstr("its checksum is"));
-  EXPECT_THAT(batch->fields[4].says, HasSubstr("they are not what was written"));
+  EXPECT_THAT(batch->problem.value_or(""), HasSubstr("but the computed checksum is"));
+  EXPECT_THAT(batch->fields[4].says, HasSubstr("so the batch is corrupt"));
   EXPECT_EQ(batch->records.size(), 3U);
 }
 
@@ -528,7 +532,7 @@ TEST(IndexView, EntriesFitWhatTheyPointAt) {
   const auto damaged = view_index(w.at, {"t", 0, 0, {}, 1, 1});
   ASSERT_EQ(damaged->rows.size(), 1U);
   EXPECT_FALSE(damaged->rows[0].fits);
-  EXPECT_THAT(damaged->rows[0].says, HasSubstr("behind the end"));
+  EXPECT_THAT(damaged->rows[0].says, HasSubstr("beyond the end"));
 }
 
 TEST(RecordsView, PagesThroughTheLog) {
@@ -545,7 +549,7 @@ TEST(RecordsView, PagesThroughTheLog) {
   ASSERT_EQ(offsets.size(), 60U);
   for (std::size_t i = 0; i < offsets.size(); ++i) EXPECT_EQ(offsets[i], static_cast<std::int64_t>(i));
   EXPECT_EQ(view_records(w.at, {"t", 0, 61, {}}).error().code, Errc::out_of_range);
-  EXPECT_THAT(view_records(w.at, {"t", 0, 60, {}})->says.value_or(""), HasSubstr("The log ends here"));
+  EXPECT_THAT(view_records(w.at, {"t", 0, 60, {}})->says.value_or(""), HasSubstr("This is the end of the log"));
 }
 
 // --- look-ups ---
@@ -588,7 +592,7 @@ TEST(LookupView, ByTimeAndWhatIsNotThere) {
   const auto later = view_lookup(w.at, {"t", 0, {}, 1'800'000'000'000}, w.world.clock);
   ASSERT_TRUE(later);
   EXPECT_FALSE(later->found);
-  EXPECT_THAT(later->says, HasSubstr("No record is as late"));
+  EXPECT_THAT(later->says, HasSubstr("No record has a timestamp at or after"));
   const auto beyond = view_lookup(w.at, {"t", 0, 1000, {}}, w.world.clock);
   ASSERT_TRUE(beyond);
   EXPECT_FALSE(beyond->found);
@@ -617,8 +621,8 @@ TEST(RetentionView, WhatIf) {
   EXPECT_EQ(all->goes_records, 60);
   EXPECT_EQ(all->verdicts[0].rule, "time");
   EXPECT_EQ(all->retention_ms.source, "what if");
-  EXPECT_THAT(all->verdicts[0].says, HasSubstr("retention.ms is 1 ms, as you ask"));
-  EXPECT_THAT(now->verdicts[0].says, HasSubstr("by default"));
+  EXPECT_THAT(all->verdicts[0].says, HasSubstr("retention.ms is 1 ms (what-if value)"));
+  EXPECT_THAT(now->verdicts[0].says, HasSubstr("(the default)"));
   query.retention_ms.reset();
   query.cleanup_policy = "compact";
   EXPECT_EQ(view_retention(w.at, query, kNow)->verdicts[0].hold, "policy");
@@ -733,14 +737,14 @@ TEST(LifeView, FromTheProducersChoiceToTheEnd) {
   EXPECT_FALSE(life->steps[4].done);
   EXPECT_TRUE(life->steps[6].done);
   EXPECT_THAT(life->steps[8].says, HasSubstr("offset 2 has the same key"));
-  EXPECT_THAT(view_life(w.at, {"t", 0, 3}, kNow)->steps.back().says, HasSubstr("It is a tombstone"));
-  EXPECT_THAT(view_life(w.at, {"t", 0, 4}, kNow).error().what, HasSubstr("not written yet"));
+  EXPECT_THAT(view_life(w.at, {"t", 0, 3}, kNow)->steps.back().says, HasSubstr("The record is a tombstone"));
+  EXPECT_THAT(view_life(w.at, {"t", 0, 4}, kNow).error().what, HasSubstr("has not been written yet"));
   w.log->flush().value();
   EXPECT_TRUE(view_life(w.at, {"t", 0, 0}, kNow)->steps[4].done);
   w.log->advance_log_start(Offset{2}).value();
   const auto gone = view_life(w.at, {"t", 0, 0}, kNow);
   EXPECT_EQ(gone.error().code, Errc::not_found);
-  EXPECT_THAT(gone.error().what, HasSubstr("the log starts at 2"));
+  EXPECT_THAT(gone.error().what, HasSubstr("The log starts at 2"));
 }
 
 TEST(LifeView, SaysWhichPartitionerFits) {
@@ -752,7 +756,7 @@ TEST(LifeView, SaysWhichPartitionerFits) {
   };
   // The CRC-32 of the key "a" is 3,904,355,907.
   EXPECT_THAT(choice_in(907), HasSubstr("librdkafka"));
-  EXPECT_THAT(choice_in(908), HasSubstr("named the partition itself"));
+  EXPECT_THAT(choice_in(908), HasSubstr("named the partition explicitly"));
 }
 
 // --- golden directories ---
