@@ -1,24 +1,24 @@
 // Plays every guided demo to its end and checks what its last step shows: node e2e/demos.mjs BASE
 // The demos are the same on a broker and on `cordwood inspect` of any directory: the engine runs them in memory.
-import { kPhone, script, settle, visit } from './browser.mjs';
+import { script, settle, visit } from './browser.mjs';
 
 const { base, ask, run, look, quick, expect, end } = await script('demos');
 
 // What the last step of each must show, whatever else it says: numbers that its story is about, each written once, here.
 const ends = {
   append_and_roll: ['segment.ms (30 s)', 'segment 20', 'log end 20 → 21'],
-  find_an_offset: ['offset 1000 is not between', 'OFFSET_OUT_OF_RANGE'],
-  find_by_time: ['there is no answer', 'offset -1'],
-  retention_by_time: ['log start and log end are both 20', 'log start 17 → 20'],
-  retention_by_size: ['Segment 22 with its 400 bytes stays', 'log start 11 → 22'],
+  find_an_offset: ['offset 1000 is not between the log start offset (0)', 'OFFSET_OUT_OF_RANGE'],
+  find_by_time: ['no record was found', 'offset -1'],
+  retention_by_time: ['log start offset and the log end offset are both 20', 'log start 17 → 20'],
+  retention_by_size: ['Segment 22 and its 400 bytes are kept', 'log start 11 → 22'],
   lost_position: [
-    'committed 3; goes on at 6: offsets 3 to 5 are lost to it',
-    'committed 3; goes on at 16: offsets 3 to 15 are lost to it',
-    'committed 3; gets an exception, and its position stays',
+    'committed 3; resumes at offset 6 and misses offsets 3 to 5',
+    'committed 3; resumes at offset 16 and misses offsets 3 to 15',
+    'committed 3; gets an exception and keeps its committed offset',
   ],
-  keys_and_partitions: ['The newest record of anna is in partition 3', 'orders-4'],
-  compaction: ['4 of 9 kept', '902 became 400', 'cleo'],
-  crash_and_recovery: ['The log ends at 12', '0 bytes were cut'],
+  keys_and_partitions: ['The newest record for anna is in partition 3', 'orders-4'],
+  compaction: ['4 of 9 kept', '902 before, 400 after', 'cleo'],
+  crash_and_recovery: ['The log end offset is still 12', '0 bytes were truncated'],
   a_transaction: ['0, 1, 2, 4, 5, 6', '0, 1, 2, 6', 'producer 8 from offset 4'],
 };
 
@@ -78,7 +78,7 @@ for (const [number, row] of demos.entries()) {
         if (step.lookup !== null)
           expect(
             `${problem(at)}: the steps of its look-up`,
-            (await page.getByRole('list', { name: 'Steps, as the engine took them' }).locator('> li').count()) ===
+            (await page.getByRole('list', { name: 'Lookup steps' }).locator('> li').count()) ===
               step.lookup.steps.length,
           );
         expect(`${problem(at)}: no cost where none was measured`, !told.includes('µs'));
@@ -128,14 +128,60 @@ await run('a demo that is not there', { allowed: [404] }, async (page) => {
   await look(page, 'a demo that is not there');
 });
 
-await run('phone', { size: kPhone }, async (page) => {
+/** Runs in the page. Lists everything in the current step that a reader on a phone would have to scroll to or guess. */
+function unreadable() {
+  const found = [];
+  const width = document.documentElement.clientWidth;
+  if (document.documentElement.scrollWidth > width) found.push('the page scrolls sideways');
+  for (const element of document.querySelectorAll('main *')) {
+    const canScroll = ['auto', 'scroll'].includes(getComputedStyle(element).overflowX);
+    if (canScroll && element.scrollWidth > element.clientWidth) found.push(`.${element.className} scrolls sideways`);
+  }
+  const overlap = (a, b) =>
+    Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 &&
+    Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 3;
+  for (const svg of document.querySelectorAll('main .stage svg:not([aria-hidden])')) {
+    const frame = svg.getBoundingClientRect();
+    if (frame.left < 0 || frame.right > width) found.push('a drawing is wider than the screen');
+    const isOutside = (box) => box.left < frame.left - 1 || box.right > frame.right + 1;
+    for (const shape of svg.querySelectorAll('rect[data-from]'))
+      if (isOutside(shape.getBoundingClientRect())) found.push(`a segment is cut off: ${shape.dataset.from}`);
+    const labels = [...svg.querySelectorAll('text')].map((node) => ({ node, box: node.getBoundingClientRect() }));
+    for (const [i, { node, box }] of labels.entries()) {
+      const name = `"${node.textContent}"`;
+      if (isOutside(box) || node.textContent.includes('…')) found.push(`${name} is cut off`);
+      if (parseFloat(getComputedStyle(node).fontSize) * node.getScreenCTM().a < 11) found.push(`${name} is too small`);
+      for (const other of labels.slice(i + 1))
+        if (overlap(box, other.box)) found.push(`${name} overlaps "${other.node.textContent}"`);
+    }
+  }
+  return found;
+}
+
+// Every step of every demo, on the narrowest common phone.
+await run('phone', { size: { width: 360, height: 780 } }, async (page) => {
+  await page.emulateMedia({ reducedMotion: 'reduce' }); // new records slide in, which would move their labels
   await page.goto(`${base}/demos`);
   await page.locator('main li').first().waitFor();
   await look(page, 'phone, the list');
   for (const row of demos) {
-    await visit(page, `${base}/demos/${row.name}?step=${row.steps}`);
-    await page.locator('#step').waitFor();
+    const { steps } = await ask(`/api/v1/demos/${row.name}`);
+    await visit(page, `${base}/demos/${row.name}`);
+    await page.getByRole('heading', { name: row.title, exact: true, level: 1 }).waitFor();
     await settle(page);
+    for (const [at, step] of steps.entries()) {
+      if (at > 0) await page.keyboard.press('ArrowRight');
+      await page.getByText(`step ${at + 1} of ${steps.length}`).waitFor();
+      if (step.lookup !== null) await settle(page);
+      const what = `phone, ${row.name}, step ${at + 1}`;
+      const found = await page.evaluate(unreadable);
+      expect(`${what} is readable`, found.length === 0, found.join('; '));
+      const labelled = await page.locator('.log text.number').allTextContents();
+      const missing = step.logs
+        .flatMap((log) => log.segments.flatMap((segment) => segment.batches.flatMap((batch) => batch.records)))
+        .filter((record) => !labelled.includes(record.offset));
+      expect(`${what} shows the offset of every record`, missing.length === 0, missing.map((one) => one.offset).join());
+    }
     await look(page, `phone, ${row.name}`);
   }
 });

@@ -18,7 +18,7 @@ await run('50 GiB, and 2,100 segments', {}, async (page) => {
   await quick(page, 'zooming from a gibibyte to one batch', async () => {
     await page.getByRole('application').hover();
     for (let i = 0; i < 20; i += 1) await page.mouse.wheel(0, -400);
-    await soon('a few KiB are in sight', async () => / KiB in sight/.test(await page.locator('.sight').textContent()));
+    await soon('a few KiB are in sight', async () => / KiB in view/.test(await page.locator('.sight').textContent()));
     await settle(page);
   });
 

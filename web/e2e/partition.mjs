@@ -30,7 +30,7 @@ const tabs = [
   ['batch', 'Batch'],
   ['index', 'Index'],
   ['records', 'Records'],
-  ['lookup', 'Look-up'],
+  ['lookup', 'Lookup'],
   ['retention', 'Retention'],
   ['compaction', 'Compaction'],
   ['life', 'Life of a record'],
@@ -68,7 +68,7 @@ for (const theme of ['light', 'dark']) {
     for (const [id, title] of tabs) {
       const open = async () => {
         await page
-          .getByRole('navigation', { name: 'Looks at this partition' })
+          .getByRole('navigation', { name: 'Partition views' })
           .getByRole('link', { name: title, exact: true })
           .click();
         await page.waitForURL((url) => (url.searchParams.get('tab') ?? '') === id);
@@ -88,7 +88,7 @@ for (const theme of ['light', 'dark']) {
 await run('overview', {}, async (page) => {
   await page.goto(base + path);
   await arrived(page);
-  const files = page.getByRole('grid', { name: "Files of the partition's directory" });
+  const files = page.getByRole('grid', { name: 'Files in the partition directory' });
   await files.scrollIntoViewIfNeeded();
   // Of a broker under load the directory changes meanwhile: the first segment's files stay.
   const first = shown.files.filter((file) => file.name.startsWith(shown.segments[0]?.base.padStart(20, '0') ?? ''));
@@ -111,7 +111,7 @@ await run('overview', {}, async (page) => {
   for (const one of shown.damage.slice(0, 5)) expect(`the damage of ${one.file} is told`, text.includes(one.says));
   expect('what was checked for damage is told', text.includes(shown.damage_checked), shown.damage_checked);
   if (shown.damage.length === 0)
-    expect('no damage is claimed', (await page.getByRole('heading', { name: 'Damage' }).count()) === 0);
+    expect('no damage is claimed', (await page.getByRole('heading', { name: 'Corruption' }).count()) === 0);
 });
 
 if (largest !== null && largest.size_bytes > 0) {
@@ -130,7 +130,7 @@ if (largest !== null && largest.size_bytes > 0) {
       await settle(page);
     });
     const near = await seen();
-    expect('+ zooms in', near.includes('in sight'), near);
+    expect('+ zooms in', near.includes('in view'), near);
     await page.keyboard.press('ArrowRight');
     await soon('an arrow moves it', async () => (await seen()) !== near);
     await settle(page);
@@ -146,11 +146,11 @@ if (largest !== null && largest.size_bytes > 0) {
       await page.waitForURL((url) => url.searchParams.get('from') !== null);
       await settle(page);
     });
-    expect('the wheel zooms in', (await seen()).includes('in sight'));
+    expect('the wheel zooms in', (await seen()).includes('in view'));
     await page.getByRole('button', { name: 'All', exact: true }).click();
     await soon('All shows all again', all);
     await settle(page);
-    await page.getByText('What is in sight, as a table').click();
+    await page.getByText('Show the batches in view as a table').click();
     const cells = page.locator('details tbody tr');
     await soon('the table lists what is in sight', async () => (await cells.count()) > 0);
     await look(page, 'the map with its table');
@@ -201,7 +201,7 @@ if (record !== undefined) {
       await settle(page);
       expect(`as ${form}`, (await page.locator('li.record').count()) > 0);
     }
-    await page.getByRole('link', { name: `Record ${record.offset}: its life`, exact: true }).click();
+    await page.getByRole('link', { name: `Life of record ${record.offset}`, exact: true }).click();
     await page.waitForURL(/tab=life/);
     await arrived(page);
     const life = await ask(`${api}/records/${record.offset}/life`);
@@ -220,7 +220,7 @@ if (record !== undefined) {
     await arrived(page);
     await page.getByLabel('Offset', { exact: true }).fill('not a number');
     await page.getByRole('button', { name: 'Find', exact: true }).click();
-    expect('a wrong offset is told', (await page.getByText('An offset is a whole number').count()) === 1);
+    expect('a wrong offset is told', (await page.getByText('Enter the offset as a whole number').count()) === 1);
     await page.getByLabel('Offset', { exact: true }).fill(record.offset);
     await page.getByRole('button', { name: 'Find', exact: true }).click();
     await page.waitForURL((url) => url.searchParams.get('offset') === record.offset);
@@ -232,7 +232,7 @@ if (record !== undefined) {
         (await page.locator('#answer').textContent()) ===
         (byOffset.found ? `Found: offset ${grouped(byOffset.found_offset)}` : 'Not found'),
     );
-    const steps = page.getByRole('list', { name: 'Steps, as the engine took them' }).locator('> li');
+    const steps = page.getByRole('list', { name: 'Lookup steps' }).locator('> li');
     await soon('with the steps of the engine', async () => (await steps.count()) === byOffset.steps.length);
     await look(page, 'the look-up of an offset');
     const when = record.timestamp_ms;
@@ -282,7 +282,7 @@ await run('retention', {}, async (page) => {
     return told.includes(`${grouped(now.goes_segments)} segment`);
   });
   await look(page, 'what if');
-  await page.getByRole('button', { name: 'As it is set' }).click();
+  await page.getByRole('button', { name: 'Reset', exact: true }).click();
   await page.waitForURL((url) => !url.searchParams.has('retention_bytes'));
   await settle(page);
   await soon('and is taken back', async () => (await verdict.textContent()) === 'What retention does');
@@ -306,11 +306,11 @@ await run('compaction', {}, async (page) => {
 
 await run('stale addresses', { allowed: [404, 400] }, async (page) => {
   for (const [query, note] of [
-    ['tab=nothing', 'There is no look “nothing”'],
-    ['tab=map&segment=77777777777', 'The address names the segment 77,777,777,777, which is not here'],
+    ['tab=nothing', 'There is no tab named “nothing”'],
+    ['tab=map&segment=77777777777', 'Segment 77,777,777,777 does not exist or was deleted'],
     ['tab=batch&position=999999999999', ''],
     ['tab=life&offset=8999999999999999999', ''],
-    ['tab=map&from=-5&to=x', '“x” in the address is no number'],
+    ['tab=map&from=-5&to=x', 'to was ignored, because “x” is not a number'],
   ]) {
     await page.goto(`${base}${path}?${query}`);
     await arrived(page);

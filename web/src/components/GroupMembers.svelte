@@ -11,11 +11,11 @@
   let limit = $state(kMembersPerStep);
 
   const explanations: Record<MemberState, string> = {
-    stable: 'It learns its new target with its next heartbeat.',
-    revoking: 'It must give up partitions before it moves to the next epoch.',
-    waiting: 'It waits for partitions that other members still hold.',
-    away: 'This static member has left. Its partitions wait until it returns or its session times out.',
-    unknown: 'A newer broker wrote its state. It has to rejoin.',
+    stable: 'This member will receive its new assignment with its next heartbeat.',
+    revoking: 'This member must give up partitions before it moves to the next epoch.',
+    waiting: 'This member is waiting for partitions that other members still hold.',
+    away: 'This static member has left. Its partitions are reserved until it returns or its session times out.',
+    unknown: 'A newer broker version wrote this member’s state, so the member has to rejoin.',
   };
   const subscription = (member: ConsumerMember): string =>
     [...member.topics, ...(member.regex === null ? [] : [`pattern ${member.regex}`])].join(', ') || 'nothing';
@@ -32,7 +32,7 @@
           <Badge kind={null} text="leader" from="The member that computes the assignment." />
         {/if}
         {#if consumer?.protocol === 'classic'}
-          <Badge kind={null} text="classic protocol" from="It uses JoinGroup and SyncGroup." />
+          <Badge kind={null} text="classic protocol" from="This member uses JoinGroup and SyncGroup." />
         {/if}
         {#if consumer !== null && !consumer.reconciled}
           <Badge

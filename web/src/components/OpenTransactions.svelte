@@ -59,7 +59,7 @@
       from: 'the timestamp of the producer’s last batch',
     },
     { id: 'stable', label: 'Last stable offset', width: '150px', wide: true },
-    { id: 'standing', label: 'Standing', width: '130px', narrow: '30%' },
+    { id: 'standing', label: 'Status', width: '130px', narrow: '30%' },
   ]);
 </script>
 

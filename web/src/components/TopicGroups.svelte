@@ -44,7 +44,7 @@
       label: 'Warnings',
       width: '130px',
       wide: true,
-      from: 'partitions where retention has overtaken the group, or will soon',
+      from: 'partitions where retention has deleted unread records, or will soon',
     },
   ];
 </script>
@@ -52,7 +52,7 @@
 <section class="section" aria-labelledby="groups">
   <div class="section-head">
     <h2 id="groups">Groups</h2>
-    <Sentence text="Who reads this topic, and how many records each has still to read." />
+    <Sentence text="The consumer groups that read this topic, and their lag." />
   </div>
   {#if loaded.error !== null}
     <Problem
@@ -70,7 +70,7 @@
       row={(index) => rows[index]}
       key={(row: Row) => row.name}
       open={(row: Row) => href(['groups', row.name])}
-      empty="No group has committed an offset for it."
+      empty="No group has committed an offset for this topic."
     >
       {#snippet cell(row, id)}
         {#if id === 'name'}<a href={href(['groups', row.name])} tabindex="-1">{row.name}</a>
@@ -86,7 +86,7 @@
       {/snippet}
     </Table>
     {#if more > 0}<p class="quiet">
-        These are the first {count(kMost)} groups; <a href="/groups">{count(more)} more</a> read it too.
+        Only the first {count(kMost)} groups are listed; <a href="/groups">{count(more)} more</a> also read this topic.
       </p>{/if}
   {/if}
 </section>

@@ -48,7 +48,7 @@
 </script>
 
 <div bind:clientWidth={pixels}>
-  <svg width={pixels} height="76" role="group" aria-label="Segments as the cleaner sees them">
+  <svg width={pixels} height="76" role="group" aria-label="Segments by compaction state">
     <defs>
       <pattern id="{id}-dirty" width="6" height="6" patternUnits="userSpaceOnUse">
         <circle cx="1.5" cy="1.5" r="1.1" fill="var(--ground)" /><circle
@@ -95,7 +95,7 @@
       {#if run.to - run.from > 60}<text x={run.from + 2} y="52">{run.standing}, {bytes(run.bytes)}</text>{/if}
     {/each}
     <text x="0" y="70" class="quiet"
-      >first dirty offset {offset(firstDirty)}; nothing from {offset(firstUncleanable)} on may be cleaned yet</text
+      >dirty from offset {offset(firstDirty)}; uncleanable from {offset(firstUncleanable)}</text
     >
   </svg>
 </div>

@@ -32,7 +32,7 @@
       role="img"
       aria-label="{count(shown.length)} index entries and the bytes from {count(from)} to {count(
         to,
-      )} that they point at; the table below lists them"
+      )} that they point to. The table below lists the entries."
     >
       {#each shown as one, i (one.number)}
         <g data-from="Entry {one.number}: offset {offset(one.offset)} at byte {count(one.position)}. {one.says}">

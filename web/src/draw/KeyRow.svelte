@@ -18,7 +18,7 @@
     width={pixels}
     height="16"
     role="img"
-    aria-label="{offsets.length} records; {tombstone ? 'the last is a tombstone' : 'the last stays'}"
+    aria-label="{offsets.length} records; {tombstone ? 'the latest is a tombstone' : 'the latest is kept'}"
   >
     <path d="M6 8H{pixels - 6}" stroke="var(--line)" />
     {#each offsets as one, i (one)}

@@ -7,7 +7,7 @@
   const id = $props.id();
 </script>
 
-<ul class="legend" aria-label="What the colours mean">
+<ul class="legend" aria-label="Legend">
   {#each kinds as kind (kind)}
     <li title={grammar[kind].says}>
       <svg width="22" height="12" aria-hidden="true">

@@ -38,14 +38,14 @@
       : [{ segment: lookup.segment, position: lookup.position, text: offset(lookup.found_offset) }],
   );
   const titles: Record<api.LookupStepKind, string> = {
-    bounds: 'bounds',
+    bounds: 'range check',
     segment: 'segment',
     time_probe: 'time index',
     offset_probe: 'offset index',
     start: 'start',
     scan: 'scan',
     records: 'records',
-    answer: 'answer',
+    answer: 'result',
   };
   // Within its own index, which probe a step is.
   const probeNumber = (step: api.LookupStep): number | null =>
@@ -59,7 +59,7 @@
     {marks}
     {...address === undefined ? {} : { address }}
     height={30}
-    label="Segments, with the one that was searched and the answer"
+    label="Segments, with the searched segment and the result marked"
   />
   {#if timeProbes.length > 0}
     <figure>
@@ -85,9 +85,9 @@
   {#if scan !== null && scan.from_position !== null && scan.to_position !== null}
     <figure>
       <figcaption>
-        Scan of the .log, header by header: {plural(scan.batches ?? 0, 'batch', 'batches')} in bytes {count(
+        Scan of the batch headers in the .log file: {plural(scan.batches ?? 0, 'batch', 'batches')} in bytes {count(
           scan.from_position,
-        )} to {count(scan.to_position)}{lookup.found ? '; the blue one is the answer' : ''}
+        )} to {count(scan.to_position)}{lookup.found ? '. The blue batch is the result.' : ''}
       </figcaption>
       <div class="scan" aria-hidden="true">
         {#each { length: Math.min(scan.batches ?? 1, 200) } as _, i (i)}<span class:last={i === (scan.batches ?? 1) - 1}
@@ -95,7 +95,7 @@
       </div>
     </figure>
   {/if}
-  <ol aria-label="Steps, as the engine took them">
+  <ol aria-label="Lookup steps">
     {#each lookup.steps as step, i (i)}
       {@const probe = probeNumber(step)}
       <li
@@ -107,7 +107,7 @@
           >{titles[step.kind]}{#if probe !== null}<span class="probe">{probe}</span>{/if}</span
         >
         <span class="says">{step.says}</span>
-        <span class="cost" data-from="What this step read of {step.file ?? 'no file'}."
+        <span class="cost" data-from="The bytes that this step read{step.file === null ? '' : ` from ${step.file}`}."
           >{step.bytes === 0 ? '' : exactBytes(step.bytes)}</span
         >
       </li>

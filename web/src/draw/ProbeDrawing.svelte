@@ -48,9 +48,9 @@
           <circle cx={at} cy={y + 7.5} r="8.5" fill="var(--link)" />
           <text x={at} y={y + 11.5} text-anchor="middle" class="number">{one.number}</text>
           <text
-            x={at + (at > pixels * 0.7 ? -13 : 13)}
+            x={at + (at > pixels * 0.5 ? -13 : 13)}
             y={y + 12}
-            text-anchor={at > pixels * 0.7 ? 'end' : 'start'}
+            text-anchor={at > pixels * 0.5 ? 'end' : 'start'}
             class="value">{text}</text
           >
         </g>

@@ -459,16 +459,16 @@
     if (record !== null) {
       const kind =
         record.kind === 'data' ? 'Record' : record.kind === 'tombstone' ? 'Tombstone' : `Marker (${record.kind})`;
-      return `${kind} ${offset(record.offset)}, number ${record.index_in_batch} of the batch at byte ${count(cell.position)}: ${exactBytes(record.size_bytes)}, ${time(record.timestamp_ms)}.`;
+      return `${kind} ${offset(record.offset)}, at index ${record.index_in_batch} in the batch at byte ${count(cell.position)}: ${exactBytes(record.size_bytes)}, ${time(record.timestamp_ms)}.`;
     }
     const words = wordsOf(cell.flags);
     const range =
       cell.base === cell.last ? `offset ${offset(cell.base)}` : `offsets ${offset(cell.base)} to ${offset(cell.last)}`;
-    const what = cell.batches === 1 ? 'Batch' : `${plural(cell.batches, 'batch', 'batches')}, joined here,`;
-    const when = cell.timestamp_ms < 0 ? '' : `, newest ${time(cell.timestamp_ms)}`;
+    const what = cell.batches === 1 ? 'Batch' : `${plural(cell.batches, 'batch', 'batches')} drawn as one cell,`;
+    const when = cell.timestamp_ms < 0 ? '' : `, largest timestamp ${time(cell.timestamp_ms)}`;
     return (
       `${what} at byte ${count(cell.position)}: ${exactBytes(cell.size_bytes)}, ${plural(cell.records, 'record')}, ${range}${when}` +
-      `${words.length === 0 ? '' : `; ${cell.batches > 1 ? 'among them: ' : ''}${words.join(', ')}`}.${one.header ? ' Here: its header.' : ''}`
+      `${words.length === 0 ? '' : `; ${cell.batches > 1 ? 'includes: ' : ''}${words.join(', ')}`}.${one.header ? ' This part is the batch header.' : ''}`
     );
   }
 
@@ -478,7 +478,7 @@
   });
   const sight = $derived(
     `Bytes ${count(Math.floor(view.from))} to ${count(Math.ceil(view.to))} of ${count(fileBytes)}` +
-      (width(view) >= width(whole) ? ': the whole segment.' : `: ${bytes(width(view))} in sight.`),
+      (width(view) >= width(whole) ? ': the whole segment.' : `: ${bytes(width(view))} in view.`),
   );
   const zoomed = $derived(width(view) < width(whole));
   const checked = $derived.by(() => {
@@ -488,10 +488,10 @@
     if (maps.length === 0) return '';
     const to = verifiedFrom(maps, from);
     return to >= Math.min(view.to, fileBytes)
-      ? 'Every batch in sight was checked for damage.'
+      ? 'Every batch in view was checked for corruption.'
       : to <= from
-        ? 'The checksums in sight were not verified: zoom in.'
-        : `Checksums were verified up to byte ${count(to)}: zoom in for the others.`;
+        ? 'Zoom in to verify the checksums in view.'
+        : `Checksums were verified up to byte ${count(to)}. Zoom in to verify the rest.`;
   });
 </script>
 
@@ -508,10 +508,10 @@
       onclick={() => fly(zoom(target(), (target().from + target().to) / 2, 2, whole, kLeastBytes))}
       title="Zoom out (-)">−</button
     >
-    <button type="button" disabled={!zoomed} onclick={() => fly(whole)} title="All of the segment (0)">All</button>
+    <button type="button" disabled={!zoomed} onclick={() => fly(whole)} title="Show the whole segment (0)">All</button>
     <span class="sight">{sight}</span>
     <span class="checked">{checked}</span>
-    <span class="busy" role="status">{busy ? 'reading…' : ''}</span>
+    <span class="busy" role="status">{busy ? 'loading…' : ''}</span>
   </div>
   <div class="stage" bind:clientWidth={pixels}>
     <canvas
@@ -532,7 +532,7 @@
       tabindex="0"
       role="application"
       aria-roledescription="segment map"
-      aria-label="Segment {base}, batches by byte position. {sight} Plus and minus zoom, arrows move, comma and period go from batch to batch, Enter opens one. A table of the same is below."
+      aria-label="Segment {base}, batches by byte position. {sight} Press plus or minus to zoom, the arrow keys to pan, comma or period to select the previous or next batch, and Enter to open it. The table below has the same data."
       aria-describedby="{id}-says"
       {onwheel}
       {onpointerdown}
@@ -552,33 +552,33 @@
           cache?.retry();
           problem = null;
           moved();
-        }}>Ask again</button
+        }}>Retry</button
       >
     {:else if hit !== null}
       {describe(hit)}
     {:else}
-      Each cell is a batch, as wide as its bytes; lower ones are several batches that are too narrow to be told apart.
-      Blue marks above are entries of the offset index, at the bytes that they point at. Wheel or + and − zoom, dragging
-      moves, a click opens.
+      Each cell is a batch, and its width shows its size. A shorter cell stands for several batches that are too narrow
+      to draw. The blue marks show where the offset index points. Scroll or press + and − to zoom, drag to pan, and
+      click a batch to open it.
     {/if}
   </p>
   <p class="visually-hidden" aria-live="polite">{spoken}</p>
   <Legend kinds={[look, 'control', 'aborted', 'tombstone', 'damaged']} />
   <details bind:open={tableOpen}>
-    <summary>What is in sight, as a table</summary>
+    <summary>Show the batches in view as a table</summary>
     {#if tableOpen}
       <div class="scroll">
         <table>
           <thead>
             <tr>
-              <th scope="col" class="number">byte</th>
+              <th scope="col" class="number">position</th>
               <th scope="col" class="number">bytes</th>
               <th scope="col" class="number">batches</th>
               <th scope="col" class="number">records</th>
               <th scope="col" class="number">first offset</th>
               <th scope="col" class="number">last offset</th>
               <th scope="col">largest timestamp</th>
-              <th scope="col">what it is</th>
+              <th scope="col">flags</th>
             </tr>
           </thead>
           <tbody>
@@ -593,13 +593,13 @@
                 <td class="number">{offset(cell.base)}</td>
                 <td class="number">{offset(cell.last)}</td>
                 <td>{cell.timestamp_ms < 0 ? '–' : time(cell.timestamp_ms)}</td>
-                <td>{cell.batches > 1 && cell.flags !== 0 ? 'among them: ' : ''}{wordsOf(cell.flags).join(', ')}</td>
+                <td>{cell.batches > 1 && cell.flags !== 0 ? 'includes: ' : ''}{wordsOf(cell.flags).join(', ')}</td>
               </tr>
             {/each}
           </tbody>
         </table>
       </div>
-      {#if table.more}<p>The first 100 of them; zoom in to see the others.</p>{/if}
+      {#if table.more}<p>Only the first 100 rows are listed. Zoom in to see the rest.</p>{/if}
     {/if}
   </details>
 </div>

@@ -25,12 +25,12 @@ export function lookOf(flags: number): CellLook {
 
 export function wordsOf(flags: number): string[] {
   const words: string[] = [];
-  if (flags & flagBits.damaged) words.push('damaged');
-  if (flags & flagBits.aborted) words.push('of an aborted transaction');
+  if (flags & flagBits.damaged) words.push('corrupt');
+  if (flags & flagBits.aborted) words.push('aborted');
   if (flags & flagBits.control) words.push('transaction marker');
   if (flags & flagBits.transactional && !(flags & flagBits.control)) words.push('transactional');
   if (flags & flagBits.compressed) words.push('compressed');
-  if (flags & flagBits.empty) words.push('without records');
+  if (flags & flagBits.empty) words.push('no records');
   if (flags & flagBits.oldFormat) words.push('old format');
   return words;
 }

@@ -48,7 +48,7 @@ describe('changes', () => {
     expect([...change.newBatches]).toEqual(['orders-0/6/6']);
     expect([...change.newSegments]).toEqual(['orders-0/6']);
     expect(change.lines).toEqual([
-      '1 record more',
+      '1 record added',
       'segment 0 is closed',
       'segment 6 is new',
       'high watermark 6 → 7',
@@ -58,7 +58,7 @@ describe('changes', () => {
   });
   it('are what went', () => {
     const change = changesOf(at(deleted, 0), at(deleted, 1));
-    expect(change.lines).toContain('segment 0 is gone');
+    expect(change.lines).toContain('segment 0 was removed');
     expect(change.lines).toContain('log start 0 → 6');
     expect(change.newBatches.size).toBe(0);
     const source = sourceOf(logOf(1, deleted), logOf(0, deleted));

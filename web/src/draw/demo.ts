@@ -30,20 +30,44 @@ export interface DrawnLog {
 }
 
 export const between = 10; // pixels between two segments
-const kLeastRecord = 30;
 const kLeastSegment = 46;
-const kMayScroll = 700; // pixels
-const kMostPixels = 1000; // for the longest log, where a narrow record would make it longer
+const kWrapBelow = 700; // pixels
+const kMaxFillScale = 1.3; // pixels per byte
+const kMaxLabelScale = 1.7;
+
+/** The width of one character of a record's label, and the padding around the label, in pixels. */
+export const kLabelLetter = 6.6;
+export const kLabelPadding = 5;
 
 const tornOf = (segment: DemoSegment): number => segment.torn_bytes;
 
-/** Pixels for a byte, so that the longest log fills the width; more when records would be too narrow to name, as far as some scrolling allows. */
+/** The lines of text in a record's cell, below its offset. */
+export function recordLabels(record: DemoRecord): string[] {
+  if (record.kind === 'tombstone') return [record.key ?? '', 'null'];
+  return record.kind === 'data' ? [record.key ?? '', record.value ?? ''] : [record.kind, ''];
+}
+
+/** The scale for a log that wraps into rows: a segment fills a row, unless its records need more for their labels. */
+function wrappedScale(logs: readonly DrawnSource[], pixels: number): number {
+  let fitsSegments = kMaxFillScale;
+  let fitsBatches = kMaxLabelScale;
+  let fitsLabels = 0;
+  for (const { segment } of logs.flatMap((log) => log.segments)) {
+    fitsSegments = Math.min(fitsSegments, pixels / segment.size_bytes);
+    for (const batch of segment.batches) {
+      fitsBatches = Math.min(fitsBatches, pixels / batch.size_bytes);
+      const letters = Math.max(0, ...batch.records.flatMap(recordLabels).map((text) => text.length));
+      const width = Math.ceil(letters * kLabelLetter + kLabelPadding) * batch.records.length;
+      fitsLabels = Math.max(fitsLabels, width / batch.size_bytes);
+    }
+  }
+  return Math.min(Math.max(fitsSegments, fitsLabels), fitsBatches);
+}
+
+/** Pixels per byte. On a wide screen the longest log fills one row; on a narrow one, logs wrap (see rows.ts). */
 export function scaleFor(logs: readonly DrawnSource[], pixels: number): number {
+  if (pixels < kWrapBelow) return wrappedScale(logs, pixels);
   let scale = 0;
-  let least = 0;
-  let most = Infinity;
-  // Where there is room enough, all of a log is in sight; on a phone its records are too narrow then, and it is moved sideways.
-  const scrolls = pixels < kMayScroll;
   for (const log of logs) {
     const list = log.segments;
     const total = list.reduce((sum, one) => sum + one.segment.size_bytes, 0);
@@ -58,16 +82,10 @@ export function scaleFor(logs: readonly DrawnSource[], pixels: number): number {
         fits = Math.max(0, pixels - gaps) / rest;
       }
       scale = scale === 0 ? fits : Math.min(scale, fits);
-      most = Math.min(most, kMostPixels / total);
     }
-    for (const { segment } of list)
-      for (const batch of segment.batches) {
-        const each = batch.size_bytes / Math.max(1, batch.records.length);
-        if (each > 0) least = Math.max(least, kLeastRecord / each);
-      }
   }
   // A small log need not fill the page.
-  return Math.min(scrolls ? Math.max(scale, Math.min(least, most)) : scale, 0.6);
+  return Math.min(scale, kMaxFillScale);
 }
 
 export interface DrawnSource {
@@ -166,7 +184,7 @@ export function changesOf(before: DemoStep | null, now: DemoStep): Change {
     let gone = 0;
     for (const offset of newRecords.keys()) if (!oldRecords.has(offset)) added += 1;
     for (const offset of oldRecords.keys()) if (!newRecords.has(offset)) gone += 1;
-    if (added > 0) change.lines.push(`${name}${plural(added, 'record')} more`);
+    if (added > 0) change.lines.push(`${name}${plural(added, 'record')} added`);
     for (const segment of log.segments) {
       const oldSegment = old.segments.find((one) => one.base === segment.base);
       if (oldSegment === undefined) {
@@ -186,13 +204,13 @@ export function changesOf(before: DemoStep | null, now: DemoStep): Change {
       const entries = segment.offset_index.length - (oldSegment?.offset_index.length ?? 0);
       if (entries > 0)
         change.lines.push(
-          `${name}${plural(entries, 'entry', 'entries')} more in the offset index of segment ${segment.base}`,
+          `${name}${plural(entries, 'entry', 'entries')} added to the offset index of segment ${segment.base}`,
         );
     }
     for (const segment of old.segments)
       if (!log.segments.some((one) => one.base === segment.base))
-        change.lines.push(`${name}segment ${segment.base} is gone`);
-    if (gone > 0) change.lines.push(`${name}${plural(gone, 'record')} gone`);
+        change.lines.push(`${name}segment ${segment.base} was removed`);
+    if (gone > 0) change.lines.push(`${name}${plural(gone, 'record')} removed`);
     for (const [what, a, b] of [
       ['log start', old.log_start, log.log_start],
       ['high watermark', old.high_watermark, log.high_watermark],
@@ -203,7 +221,7 @@ export function changesOf(before: DemoStep | null, now: DemoStep): Change {
       if (a !== b && a !== null && b !== null) change.lines.push(`${name}${what} ${a} → ${b}`);
   }
   for (const log of before.logs)
-    if (sameLog(now.logs, log) === null) change.lines.push(`partition ${log.topic}-${log.partition} is gone`);
+    if (sameLog(now.logs, log) === null) change.lines.push(`partition ${log.topic}-${log.partition} was removed`);
   for (const group of now.groups) {
     const old = before.groups.find((one) => sameGroup(one, group));
     if (old === undefined) change.lines.push(`group ${group.name} is new`);
@@ -216,7 +234,7 @@ export function changesOf(before: DemoStep | null, now: DemoStep): Change {
 const words: Record<DemoSegment['state'], string> = {
   active: 'active',
   closed: 'closed',
-  going: 'going soon',
+  going: 'due for deletion',
   deleted: 'deleted',
 };
 const sameGroup = (a: DemoGroup, b: DemoGroup): boolean =>

@@ -51,16 +51,16 @@
     switch (row.standing) {
       case 'within': {
         if (row.overtaken_at_ms === null)
-          return row.warned ? { kind: 'going', text: 'soon, by size' } : { kind: null, text: 'within' };
+          return row.warned ? { kind: 'going', text: 'near size limit' } : { kind: null, text: 'in range' };
         const left = Math.max(0, row.overtaken_at_ms - clock.now);
         return { kind: row.warned ? 'going' : null, text: `${duration(left)} left` };
       }
       case 'at_end':
-        return { kind: null, text: 'has read all' };
+        return { kind: null, text: 'caught up' };
       case 'behind_start':
         return { kind: 'deleted', text: 'deleted' };
       case 'beyond_end':
-        return { kind: 'damaged', text: 'beyond the end' };
+        return { kind: 'damaged', text: 'beyond log end' };
       case 'unknown':
         return { kind: 'damaged', text: 'no partition' };
     }
@@ -70,7 +70,7 @@
     if (value === null) return '';
     const first =
       value.members.length === 0
-        ? `No member reads for it; it has ${plural(rows.length, 'committed position')}.`
+        ? `The group has no members and ${plural(rows.length, 'committed offset')}.`
         : `${plural(value.members.length, 'member')} ${value.members.length === 1 ? 'shares' : 'share'} ${plural(
             value.members.reduce(
               (sum, member) => sum + member.assignment.reduce((all, each) => all + each.partitions.length, 0),
@@ -80,39 +80,46 @@
           )}.`;
     const next =
       lost.length > 0
-        ? ` In ${plural(lost.length, 'partition')} what it wants next was already deleted.`
+        ? ` In ${plural(lost.length, 'partition')} the group's next record has already been deleted.`
         : overtaken.length > 0
-          ? ` In ${plural(overtaken.length, 'partition')} retention will overtake it, should it stand still: the first in ${duration(Math.max(0, Math.min(...overtaken.map((row) => row.overtaken_at_ms ?? Infinity)) - clock.now))}.`
+          ? ` If the group does not advance, retention will delete unread records in ${plural(overtaken.length, 'partition')}, starting in ${duration(Math.max(0, Math.min(...overtaken.map((row) => row.overtaken_at_ms ?? Infinity)) - clock.now))}.`
           : '';
     return first + next;
   });
 
   const columns = [
-    { id: 'partition', label: 'Partition', from: 'the keys of its records in __consumer_offsets' },
+    { id: 'partition', label: 'Partition', from: 'from the keys of the group’s records in __consumer_offsets' },
     {
       id: 'committed',
       label: 'Committed',
       width: '110px',
       narrow: '22%',
       number: true,
-      from: '__consumer_offsets: the offset that it reads next',
+      from: 'the offset that the group will read next, from __consumer_offsets',
     },
     {
       id: 'line',
       label: 'In the log',
       width: '26%',
       wide: true,
-      from: 'the log from start to end, one scale for each topic; the mark is the committed offset',
+      from: 'The bar is the log from start to end, on one scale per topic. The mark is the committed offset.',
     },
-    { id: 'start', label: 'Log start', width: '104px', number: true, wide: true, from: 'of the partition' },
-    { id: 'end', label: 'Log end', width: '104px', number: true, wide: true, from: 'of the partition' },
+    {
+      id: 'start',
+      label: 'Log start',
+      width: '104px',
+      number: true,
+      wide: true,
+      from: 'the oldest offset that can be read',
+    },
+    { id: 'end', label: 'Log end', width: '104px', number: true, wide: true, from: 'the offset of the next record' },
     { id: 'lag', label: 'Lag', width: '88px', narrow: '19%', number: true, from: 'log end minus committed offset' },
     {
       id: 'standing',
-      label: 'Standing',
+      label: 'Status',
       width: '176px',
       narrow: '38%',
-      from: 'the committed offset against log start and log end; a time: so long retention leaves what it reads next, marked when that is short',
+      from: 'Whether the committed offset is still in the log. A duration is the time until retention deletes the group’s next record, and is highlighted when it is short.',
     },
     {
       id: 'when',
@@ -127,7 +134,7 @@
 
 <div class="view">
   <div class="view-head">
-    <nav class="crumbs" aria-label="Where this is"><a href="/groups">Groups</a> /</nav>
+    <nav class="crumbs" aria-label="Breadcrumb"><a href="/groups">Groups</a> /</nav>
     <h1>{group}</h1>
     {#if value !== null}<Sentence text={says} />{/if}
     {#if subject.actions && value !== null}
@@ -137,12 +144,12 @@
   {#if loaded.error !== null}
     <Problem
       error={loaded.error}
-      title={loaded.error.status === 404 ? `There is no group ${group}` : 'The group cannot be read'}
+      title={loaded.error.status === 404 ? `There is no group named ${group}` : 'The group cannot be read'}
       stale={value !== null}
       retry={() => loaded.reload()}
     >
       {#if loaded.error.status === 404}<p>
-          It may have been deleted, or its offsets have expired. <a href="/groups">All groups</a>
+          It may have been deleted, or its offsets may have expired. <a href="/groups">All groups</a>
         </p>{/if}
     </Problem>
   {/if}
@@ -160,7 +167,7 @@
       </div>
       <div>
         <dt>lag</dt>
-        <dd><From of="log end minus committed offset, summed over its partitions">{count(lag)}</From></dd>
+        <dd><From of="log end minus committed offset, summed over the group’s partitions">{count(lag)}</From></dd>
       </div>
       <div>
         <dt>members</dt>
@@ -170,16 +177,21 @@
         <div>
           <dt>group epoch</dt>
           <dd>
-            <From of="grows when members, subscriptions or subscribed topics change">{count(value.generation)}</From>
+            <From of="increases when members, subscriptions or subscribed topics change">{count(value.generation)}</From
+            >
           </dd>
         </div>
         <div>
           <dt>assignment epoch</dt>
-          <dd><From of="the group epoch for which the targets were computed">{count(value.assignment_epoch)}</From></dd>
+          <dd>
+            <From of="the group epoch for which the target assignment was computed"
+              >{count(value.assignment_epoch)}</From
+            >
+          </dd>
         </div>
       {:else if value.generation !== null}<div>
           <dt>generation</dt>
-          <dd><From of="grows by one with each rebalance">{count(value.generation)}</From></dd>
+          <dd><From of="increases by one with each rebalance">{count(value.generation)}</From></dd>
         </div>{/if}
       <div>
         <dt>protocol</dt>
@@ -193,16 +205,16 @@
 
     <section class="section" aria-labelledby="positions">
       <div class="section-head">
-        <h2 id="positions">Positions</h2>
+        <h2 id="positions">Committed offsets</h2>
         <Sentence>
           <span class="of-bars"
-            >Each bar is a log from its start to its end; the mark is where the group reads next.</span
+            >Each bar shows a log from start to end. The mark is the offset that the group will read next.</span
           >
-          Choose a row to see what auto.offset.reset would do.
+          Select a row to see what auto.offset.reset would do.
         </Sentence>
       </div>
       <Table
-        label="Positions of {group}"
+        label="Committed offsets of {group}"
         {columns}
         total={rows.length}
         row={(index) => rows[index]}
@@ -212,10 +224,11 @@
         cellFrom={(row: Row, id: string) => {
           if (id === 'standing' || id === 'line') return row.says;
           if (id === 'when') return `${time(row.committed_ms)}, from __consumer_offsets`;
-          if (id === 'partition') return row.member === null ? 'No member reads it now.' : `read by ${row.member}`;
+          if (id === 'partition')
+            return row.member === null ? 'This partition is not assigned to a member.' : `Assigned to ${row.member}`;
           return undefined;
         }}
-        empty="It has committed nothing."
+        empty="This group has not committed any offsets."
       >
         {#snippet cell(row, id)}
           {@const scale = scales.get(row.topic)}
@@ -254,7 +267,7 @@
         {/snippet}
       </Table>
       {#if selected !== null}
-        <div class="detail" role="region" aria-label="Position in {idOf(selected)}">
+        <div class="detail" role="region" aria-label="Committed offset in {idOf(selected)}">
           <h3>
             {group} in
             <a
@@ -273,7 +286,7 @@
             <dd>{selected.latest}</dd>
             <dt><code>none</code></dt>
             <dd>{selected.none}</dd>
-            {#if selected.overtaken_at_ms !== null}<dt>overtaken</dt>
+            {#if selected.overtaken_at_ms !== null}<dt>next record deleted</dt>
               <dd>{timeToSeconds(selected.overtaken_at_ms)}, {ago(selected.overtaken_at_ms, clock.now)}</dd>{/if}
             <dt>committed</dt>
             <dd>{time(selected.committed_ms)}{selected.metadata === '' ? '' : `, metadata “${selected.metadata}”`}</dd>
@@ -288,7 +301,9 @@
       <section class="section" aria-labelledby="pending">
         <div class="section-head">
           <h2 id="pending">Pending offsets</h2>
-          <Sentence text="These were committed in open transactions, and take effect if the transaction commits." />
+          <Sentence
+            text="These offsets were committed inside open transactions. Each takes effect when its transaction commits."
+          />
         </div>
         <Table
           label="Pending offsets of {group}"
@@ -318,7 +333,7 @@
       <div class="section-head"><h2 id="members">Members</h2></div>
       {#if value.members.length === 0}
         <p class="quiet">
-          None. The offsets stay until offsets.retention.minutes have passed since the last member left.
+          This group has no members. Its offsets are kept for offsets.retention.minutes after the last member leaves.
         </p>
       {:else}
         <GroupMembers group={value} />

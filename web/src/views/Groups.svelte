@@ -56,7 +56,7 @@
     { id: 'members', label: 'Members', width: '84px', number: true, wide: true, from: 'the group coordinator' },
     {
       id: 'partitions',
-      label: 'Positions',
+      label: 'Partitions',
       width: '84px',
       number: true,
       wide: true,
@@ -68,14 +68,14 @@
       width: '100px',
       narrow: '22%',
       number: true,
-      from: 'log end minus committed offset, summed over its partitions',
+      from: 'log end minus committed offset, summed over the group’s partitions',
     },
     {
       id: 'warnings',
       label: 'Warnings',
       width: '92px',
       wide: true,
-      from: 'partitions where retention has overtaken the group, or will within a tenth of retention.ms or retention.bytes',
+      from: 'partitions where retention has deleted unread records, or will within a tenth of retention.ms or retention.bytes',
     },
   ];
 </script>
@@ -89,8 +89,8 @@
           ? 'No consumer group has a member or a committed offset.'
           : `${plural(list.total, 'consumer group')}${search === '' ? '' : ` whose name contains “${search}”`}. ${
               warned === 0
-                ? 'Retention is about to overtake none of them.'
-                : `${count(warned)} ${warned === 1 ? 'has' : 'have'} something to lose to retention.`
+                ? 'None is close to losing unread records to retention.'
+                : `${count(warned)} ${warned === 1 ? 'has' : 'have'} lost unread records to retention, or will soon.`
             }`}
       />
     {/if}
@@ -122,10 +122,10 @@
         open={(row: api.GroupRow) => href(['groups', row.name])}
         onneed={(from, to) => list.need(from, to)}
         empty={search !== ''
-          ? `No name contains “${search}”.`
+          ? `No group name contains “${search}”.`
           : subject.isBroker
-            ? 'A consumer with a group.id makes one.'
-            : 'There is no __consumer_offsets here, or nothing was committed.'}
+            ? 'A group appears here when a consumer with a group.id connects.'
+            : 'This directory has no __consumer_offsets topic, or no offsets were committed.'}
       >
         {#snippet cell(row, id)}
           {#if id === 'name'}<a href={href(['groups', row.name])} tabindex="-1">{row.name}</a>

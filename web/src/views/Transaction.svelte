@@ -18,17 +18,17 @@
 
   const factsOf = (row: api.TransactionRow): { name: string; text: string; from: string }[] => [
     { name: 'state', text: row.state, from: 'the transaction coordinator' },
-    { name: 'age', text: duration(row.age_ms), from: 'the time since its open transaction began' },
+    { name: 'age', text: duration(row.age_ms), from: 'the time since the open transaction began' },
     { name: 'timeout', text: duration(row.timeout_ms), from: 'the producer’s transaction.timeout.ms' },
     { name: 'producer id', text: row.producer_id, from: 'InitProducerId' },
     { name: 'epoch', text: count(row.producer_epoch), from: 'producers with an older epoch are fenced' },
-    { name: 'updated', text: timeToSeconds(row.updated_ms), from: 'its last change of state' },
+    { name: 'updated', text: timeToSeconds(row.updated_ms), from: 'the time of the last state change' },
   ];
 </script>
 
 <div class="view">
   <div class="view-head">
-    <nav class="crumbs" aria-label="Where this is"><a href="/transactions">Transactions</a> /</nav>
+    <nav class="crumbs" aria-label="Breadcrumb"><a href="/transactions">Transactions</a> /</nav>
     <h1>{id}</h1>
     {#if value !== null}<Sentence text={value.says} />{/if}
   </div>
@@ -53,7 +53,7 @@
     <section class="section" aria-labelledby="partitions">
       <div class="section-head">
         <h2 id="partitions">Partitions</h2>
-        <Sentence text="The coordinator writes a marker to each of these when the transaction ends." />
+        <Sentence text="The coordinator writes a marker to each of these partitions when the transaction ends." />
       </div>
       <div><PartitionList topics={value.partitions} /></div>
     </section>
@@ -62,7 +62,7 @@
       <div class="section-head">
         <h2 id="open">Records without a marker</h2>
         {#if value.open_total > value.open.length}
-          <Sentence text="The first {count(value.open.length)} of {plural(value.open_total, 'partition')}." />
+          <Sentence text="Showing the first {count(value.open.length)} of {plural(value.open_total, 'partition')}." />
         {/if}
         {#if value.unchecked_partitions > 0}
           <Sentence text="Still reading {plural(value.unchecked_partitions, 'partition')}." />

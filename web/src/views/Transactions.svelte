@@ -66,12 +66,19 @@
       width: '120px',
       narrow: '24%',
       number: true,
-      from: 'the time since its open transaction began',
+      from: 'the time since the open transaction began',
     },
     { id: 'timeout', label: 'Timeout', width: '100px', number: true, wide: true, from: 'transaction.timeout.ms' },
-    { id: 'partitions', label: 'Partitions', width: '90px', number: true, wide: true, from: 'of its open transaction' },
-    { id: 'producer', label: 'Producer', width: '100px', number: true, wide: true, from: 'its producer id' },
-    { id: 'updated', label: 'Updated', width: '140px', number: true, wide: true, from: 'its last change of state' },
+    { id: 'partitions', label: 'Partitions', width: '90px', number: true, wide: true, from: 'in the open transaction' },
+    { id: 'producer', label: 'Producer', width: '100px', number: true, wide: true, from: 'the producer id' },
+    {
+      id: 'updated',
+      label: 'Updated',
+      width: '140px',
+      number: true,
+      wide: true,
+      from: 'the time of the last state change',
+    },
   ];
 </script>
 
@@ -81,11 +88,11 @@
 
   <section class="section" aria-labelledby="open">
     <div class="section-head">
-      <h2 id="open">Open in partitions</h2>
+      <h2 id="open">Open transactions by partition</h2>
       {#if openPage !== null}
         <Sentence>
-          {count(openPage.total)} open, {count(openPage.hanging)} hanging. The earliest one in a partition holds back its
-          last stable offset.
+          {count(openPage.total)} open, {count(openPage.hanging)} hanging. The earliest open transaction in a partition holds
+          back that partition’s last stable offset.
           {#if openPage.unchecked_partitions > 0}Still reading {plural(
               openPage.unchecked_partitions,
               'partition',
@@ -148,7 +155,9 @@
         key={(_row: api.TransactionRow, index: number) => index}
         open={(row: api.TransactionRow) => transactionHref(row.id)}
         onneed={(from, to) => ids.need(from, to)}
-        empty={search === '' ? 'A producer with a transactional.id creates one.' : `No id contains “${search}”.`}
+        empty={search === ''
+          ? 'An id appears here when a producer with a transactional.id connects.'
+          : `No id contains “${search}”.`}
       >
         {#snippet cell(row, id)}
           {#if id === 'id'}<a href={transactionHref(row.id)} tabindex="-1">{row.id}</a>

@@ -44,7 +44,8 @@
           one.logs.map((log) => sourceOf(log, i > 0 ? sameLog(demo.steps[i - 1]?.logs ?? [], log) : null)),
         ),
   );
-  const scale = $derived(scaleFor(sources.flat(), Math.max(300, pixels - 16)));
+  const logPixels = $derived(Math.max(240, pixels - 10));
+  const scale = $derived(scaleFor(sources.flat(), logPixels));
 
   const kinds = $derived.by(() => {
     const found = new Set<Kind>();
@@ -129,7 +130,7 @@
 
 <div class="view">
   <div class="view-head">
-    <nav class="crumbs" aria-label="Where this is"><a href="/demos">Demos</a> /</nav>
+    <nav class="crumbs" aria-label="Breadcrumb"><a href="/demos">Demos</a> /</nav>
     <h1>{demo?.title ?? name}</h1>
     {#if demo !== null}<span class="quiet">{demo.question}</span>{/if}
   </div>
@@ -142,7 +143,7 @@
         >{playing ? 'Pause' : 'Play'}</button
       >
       <button type="button" onclick={() => go(at + 1)} disabled={at >= total - 1} aria-keyshortcuts="ArrowRight"
-        >Step →</button
+        >Next →</button
       >
       <label
         >speed <select bind:value={speed}
@@ -150,7 +151,8 @@
         ></label
       >
       <span class="quiet"
-        >step {at + 1} of {total}; <From of="The demo's own clock; it moves when it is told to.">t = {clockText}</From
+        >step {at + 1} of {total}; <From of="The demo's simulated clock. It advances only when a step moves it."
+          >t = {clockText}</From
         ></span
       >
     </div>
@@ -164,11 +166,11 @@
             <li>
               {#if i === at}
                 <button type="button" class="plain now" aria-current="step" bind:this={current} onclick={() => go(i)}
-                  ><span class="n">{i + 1}</span>{one.title}</button
+                  ><span class="n">{i + 1}</span><span class="title">{one.title}</span></button
                 >
               {:else}
                 <button type="button" class="plain" onclick={() => go(i)}
-                  ><span class="n">{i + 1}</span>{one.title}</button
+                  ><span class="n">{i + 1}</span><span class="title">{one.title}</span></button
                 >
               {/if}
             </li>
@@ -186,11 +188,12 @@
             {@const source = sources[at]?.[number]}
             {#if source !== undefined}
               <div class="log">
-                <h3>{log.topic}-{log.partition}{log.open ? '' : ': nobody has it open'}</h3>
+                <h3>{log.topic}-{log.partition}{log.open ? '' : ' (files on disk; the broker is down)'}</h3>
                 <DemoLog
                   {log}
                   {source}
                   {scale}
+                  pixels={logPixels}
                   {change}
                   groups={step.groups.filter((one) => one.topic === log.topic && one.partition === log.partition)}
                   lookup={log === lookedIn ? step.lookup : null}
@@ -202,26 +205,29 @@
           {/each}
           <div class="under">
             <Legend {kinds} />
-            <span class="quiet small">+ is new, ~ was rewritten; triangles are offset index entries</span>
+            <span class="quiet small"
+              >Each cell is a record: offset, key, value. + marks a new batch, ~ a rewritten batch, and ▼ an offset
+              index entry.</span
+            >
           </div>
           {#if change.lines.length > 0}
-            <p class="changes"><span class="quiet">Since the step before:</span> {change.lines.join(' · ')}</p>
+            <p class="changes"><span class="quiet">Changes in this step:</span> {change.lines.join(' · ')}</p>
           {/if}
           {#each step.groups as group, i (i)}
             <p class="group">
-              <b>{group.name}</b> on {group.topic}-{group.partition}: committed <From of="What the group committed."
+              <b>{group.name}</b> on {group.topic}-{group.partition}: committed <From of="The group's committed offset."
                 >{offset(group.committed)}</From
               >;
               <span
                 class:bad={group.reads_next === null}
                 data-from={group.reads_next === null
                   ? 'The consumer gets an exception.'
-                  : `It reads next: offset ${offset(group.reads_next)}.`}>{group.says}</span
+                  : `The consumer reads next at offset ${offset(group.reads_next)}.`}>{group.says}</span
               >
             </p>
           {/each}
           {#if step.lookup !== null && lookedIn !== null}
-            <h3>The look-up</h3>
+            <h3>The lookup</h3>
             {#if step.lookup.says !== step.says}<Sentence text={step.lookup.says} />{/if}
             <LookupDrawing
               lookup={step.lookup}
@@ -246,7 +252,7 @@
         </section>
         {#if demo.settings.length > 0}
           <section class="section" aria-labelledby="settings">
-            <h3 id="settings">Settings of this run</h3>
+            <h3 id="settings">Settings in this demo</h3>
             <dl class="settings">
               {#each demo.settings as one (one.name)}
                 <div>
@@ -263,7 +269,7 @@
         {/if}
       </div>
     </div>
-  {:else if answer.error === null}<p class="quiet">The engine runs…</p>{/if}
+  {:else if answer.error === null}<p class="quiet">Running the demo…</p>{/if}
 </div>
 
 <style>
@@ -329,7 +335,7 @@
   }
   .told {
     /* Room for most texts, so that the drawing stays where it is from step to step. */
-    min-height: 8.6em;
+    min-height: 10em;
   }
   .does {
     color: var(--ink-2);
@@ -362,14 +368,26 @@
       grid-template-columns: minmax(0, 1fr);
       gap: 12px;
     }
-    .steps {
-      overflow-x: auto;
-    }
     .steps ol {
       display: flex;
+      flex-wrap: wrap;
+    }
+    /* The heading names the current step; screen readers still get every title. */
+    .steps .title {
+      position: absolute;
+      width: 1px;
+      height: 1px;
+      overflow: hidden;
+      clip-path: inset(50%);
+    }
+    .steps .n {
+      text-align: center;
     }
     .steps button {
-      white-space: nowrap;
+      position: relative;
+      justify-content: center;
+      width: 27px;
+      padding: 6px 0;
       border-left: 0;
       border-bottom: 3px solid transparent;
     }
@@ -377,7 +395,7 @@
       border-bottom-color: var(--link);
     }
     .told {
-      min-height: 11em;
+      min-height: 15em;
     }
     .settings > div {
       grid-template-columns: minmax(0, 1fr);

@@ -17,7 +17,7 @@
 <div class="view">
   <div class="view-head"><h1>Demos</h1></div>
   <Sentence
-    text="Each is a run of the engine itself, on a file system in memory and with a clock that is told the time. What you see in a step is read from its files."
+    text="These demos show how Kafka stores data, one step at a time. Each runs Cordwood's real storage engine on an in-memory disk with a simulated clock, so your own data is not affected."
   />
   {#if answer.error !== null}<Problem
       error={answer.error}
@@ -35,7 +35,7 @@
           </div>
           <span class="steps">{plural(one.steps, 'step')}</span>
         </li>
-      {:else}<li>There are none.</li>{/each}
+      {:else}<li>There are no demos.</li>{/each}
     </ol>
   {/if}
 </div>

@@ -67,25 +67,25 @@
 
 {#if answer.error !== null}<Problem error={answer.error} stale={batch !== null} retry={() => answer.reload()} />{/if}
 {#if empty}
-  <Sentence text="There is no batch here: the segment is empty." />
+  <Sentence text="This segment is empty, so there is no batch to show." />
 {:else if batch !== null}
   <section class="section" aria-labelledby="batch">
     <div class="section-head">
       <h2 id="batch">
         {batch.base === batch.last
           ? `Batch with offset ${offset(batch.base)}`
-          : `Batch with the offsets ${offset(batch.base)} to ${offset(batch.last)}`}
+          : `Batch with offsets ${offset(batch.base)} to ${offset(batch.last)}`}
       </h2>
-      {#if !batch.checksum_ok}<Badge kind="damaged" text="checksum is wrong" />{/if}
+      {#if !batch.checksum_ok}<Badge kind="damaged" text="checksum mismatch" />{/if}
       {#if batch.withheld}<span class="quiet">bytes withheld</span>{/if}
       {#if batch.aborted}<Badge kind="aborted" />{/if}
       <span class="quiet">
-        <From of="Where its first byte lies in {base?.padStart(20, '0')}.log.">byte {count(batch.position)}</From>
+        <From of="The position of the batch in {base?.padStart(20, '0')}.log.">byte {count(batch.position)}</From>
       </span>
-      <span class="quiet"><From of="12 bytes and its field batch length.">{exactBytes(batch.size_bytes)}</From></span>
+      <span class="quiet"><From of="The batchLength field plus 12 bytes.">{exactBytes(batch.size_bytes)}</From></span>
       <span class="quiet"
         ><From of="The entries of {base?.padStart(20, '0')}.index."
-          >{batch.indexed ? 'an index entry points at it' : 'no index entry points at it'}</From
+          >{batch.indexed ? 'has an index entry' : 'has no index entry'}</From
         ></span
       >
       <span class="right steps">
@@ -98,7 +98,7 @@
             position: batch.position,
             from: Math.max(0, batch.position - batch.size_bytes * 2),
             to: batch.position + batch.size_bytes * 3,
-          })}>in the segment</a
+          })}>show in segment</a
         >
         {#if batch.next_position !== null}<a href={at(batch.next_position)} aria-keyshortcuts="]">next →</a>{:else}<span
             class="quiet">last →</span
@@ -114,8 +114,8 @@
           <caption class="visually-hidden">The header, field by field</caption>
           <thead>
             <tr
-              ><th scope="col" class="number">at</th><th scope="col">field</th><th scope="col">bytes</th><th scope="col"
-                >value</th
+              ><th scope="col" class="number">byte</th><th scope="col">field</th><th scope="col">bytes</th><th
+                scope="col">value</th
               ></tr
             >
           </thead>
@@ -139,7 +139,7 @@
         </table>
         <p class="told" aria-live="polite">
           {#if told !== null}<b>{told.name}</b>: {told.says}{:else}<span class="quiet"
-              >Point at a field, or at its bytes, to see what it means here.</span
+              >Hover over a field or its bytes to see what it means.</span
             >{/if}
         </p>
       </div>
@@ -149,7 +149,7 @@
           class="dump mono"
           role="region"
           tabindex="0"
-          aria-label="The first {count(seen)} bytes of the batch in hex; the header's fields are those of the table"
+          aria-label="The first {count(seen)} bytes of the batch in hex. The table lists the header fields."
         >
           {#each lines.slice(0, dumped.made) as line (line)}
             <div class="line">
@@ -176,12 +176,12 @@
           {/each}
         </div>
         <p class="quiet small">
-          The header is {exactBytes(headEnd)}; behind it {exactBytes(batch.compressed_bytes)} of records{#if batch.inflated_bytes !== null && batch.inflated_bytes !== batch.compressed_bytes},
-            {exactBytes(batch.inflated_bytes)} inflated ({percent(
+          The header takes {exactBytes(headEnd)} and is followed by {exactBytes(batch.compressed_bytes)} of records{#if batch.inflated_bytes !== null && batch.inflated_bytes !== batch.compressed_bytes},
+            {exactBytes(batch.inflated_bytes)} uncompressed ({percent(
               batch.compressed_bytes / Math.max(1, batch.inflated_bytes),
             )}){/if}.
           {#if pairs.length > kFirst}<button type="button" onclick={() => (allBytes = !allBytes)}
-              >{allBytes ? `First ${kFirst} only` : `Show ${bytes(pairs.length)}`}</button
+              >{allBytes ? `Show only the first ${kFirst} bytes` : `Show ${bytes(pairs.length)}`}</button
             >{/if}
         </p>
       </div>
@@ -199,14 +199,14 @@
               segment: base ?? '',
               position: batch.position,
               skip: Math.max(0, from - 50) || undefined,
-            })}>← before</a
+            })}>← previous</a
           >{/if}
         {#if from + batch.records.length < batch.records_total}<a
-            href={to({ tab: 'batch', segment: base ?? '', position: batch.position, skip: from + 50 })}>more →</a
+            href={to({ tab: 'batch', segment: base ?? '', position: batch.position, skip: from + 50 })}>next →</a
           >{/if}
       {/if}
       <label class="right"
-        >as <select
+        >show as <select
           value={form}
           onchange={(event) =>
             setQuery({ as: event.currentTarget.value === 'text' ? null : event.currentTarget.value })}
@@ -225,13 +225,13 @@
         />
       {:else}<li class="quiet">
           {batch.records_total === 0
-            ? 'It holds no record: compaction took them, and left the batch for its offsets.'
-            : 'They cannot be read.'}
+            ? 'Compaction removed all records from this batch and kept the header to preserve its offsets.'
+            : 'The records cannot be read.'}
         </li>{/each}
     </ul>
   </section>
 {:else if answer.error === null}
-  <p class="quiet">Reading…</p>
+  <p class="quiet">Loading…</p>
 {/if}
 
 <style>

@@ -37,20 +37,20 @@
   // One axis for all keys, so that their records can be compared.
   const axis = $derived(axisOf((preview?.rows ?? []).flatMap((one) => one.offsets)));
   const decisions: Record<string, string> = {
-    due_by_ratio: 'due: dirty enough',
-    due_by_lag: 'due: a record waits too long',
+    due_by_ratio: 'due: dirty ratio exceeded',
+    due_by_lag: 'due: maximum lag exceeded',
     not_compacted: 'not compacted',
     empty: 'nothing to compact yet',
-    nothing_dirty: 'nothing is dirty',
-    not_dirty_enough: 'not dirty enough',
-    waits_after_fault: 'waits after a fault',
+    nothing_dirty: 'fully compacted',
+    not_dirty_enough: 'dirty ratio too low',
+    waits_after_fault: 'waiting to retry',
   };
   const to = (parameters: Record<string, string | number>): string => href(['topics', topic, partition], parameters);
 </script>
 
 <section class="section" aria-labelledby="cleaner">
   <div class="section-head">
-    <h2 id="cleaner">The cleaner</h2>
+    <h2 id="cleaner">Log cleaner</h2>
     {#if cleaner !== null}<Badge
         kind={cleaner.due ? 'going' : cleaner.decision === 'waits_after_fault' ? 'damaged' : null}
         text={decisions[cleaner.decision] ?? cleaner.decision}
@@ -60,8 +60,8 @@
   {#if cleaner !== null}
     <Sentence text={cleaner.says} />
     {#if cleaner.last_error !== null}<Note kind="damaged"
-        >Its last fault: {cleaner.last_error}{#if cleaner.retry_at_ms !== null}
-          It tries again at {time(cleaner.retry_at_ms)}.{/if}</Note
+        >Last error: {cleaner.last_error}{#if cleaner.retry_at_ms !== null}
+          The cleaner will try again at {time(cleaner.retry_at_ms)}.{/if}</Note
       >{/if}
     {#if cleaner.decision !== 'not_compacted'}
       <DirtyBar
@@ -77,14 +77,16 @@
           <dt>dirty ratio</dt>
           <dd>
             <From
-              of="{exactBytes(cleaner.cleanable_bytes)} that may be cleaned, of these and {exactBytes(
+              of="{exactBytes(
+                cleaner.cleanable_bytes,
+              )} that can be compacted, as a share of those bytes plus {exactBytes(
                 cleaner.clean_bytes,
-              )} that are clean">{percent(cleaner.dirty_ratio)}</From
+              )} that are already clean">{percent(cleaner.dirty_ratio)}</From
             >
           </dd>
         </div>
         <div>
-          <dt>it begins at</dt>
+          <dt>compaction threshold</dt>
           <dd><From of="min.cleanable.dirty.ratio">{percent(cleaner.wanted_ratio)}</From></dd>
         </div>
         <div>
@@ -99,7 +101,8 @@
         <div>
           <dt>first uncleanable offset</dt>
           <dd>
-            <From of="The active segment, an open transaction, or min.compaction.lag.ms begins there."
+            <From
+              of="Compaction stops at the active segment, the first open transaction, or records newer than min.compaction.lag.ms."
               >{offset(cleaner.first_uncleanable)}</From
             >
           </dd>
@@ -108,16 +111,16 @@
           <dt>next run</dt>
           <dd>
             <From
-              of="By min.cleanable.dirty.ratio, over closed segments; max.compaction.lag.ms can bring it sooner. An idle cleaner looks every log.cleaner.backoff.ms."
+              of="Based on min.cleanable.dirty.ratio over the closed segments. max.compaction.lag.ms can trigger a run earlier. An idle cleaner checks every log.cleaner.backoff.ms."
               >{nextRunOf(cleaner, subject.isBroker || subject.isGrowing, shown.now_ms)}</From
             >
           </dd>
         </div>
         <div>
-          <dt>saved since the start</dt>
+          <dt>space freed since startup</dt>
           <dd>
-            <From of="By all runs since the broker started."
-              >{cleaner.saved_bytes === null ? 'not known' : bytes(cleaner.saved_bytes)}</From
+            <From of="The total of all compactions since the broker started."
+              >{cleaner.saved_bytes === null ? 'unknown' : bytes(cleaner.saved_bytes)}</From
             >
           </dd>
         </div>
@@ -135,7 +138,9 @@
         <div>
           <dt>took</dt>
           <dd>
-            <From of="By the clock, from the first read to the end of the swap.">{duration(run.milliseconds)}</From>
+            <From of="The time from the first read until the new segments replaced the old ones."
+              >{duration(run.milliseconds)}</From
+            >
           </dd>
         </div>
         <div>
@@ -149,38 +154,38 @@
         <div>
           <dt>records</dt>
           <dd>
-            <From of="Records that the cleaner read, and those that it wrote again."
+            <From of="The records that the cleaner read, and the records that it kept."
               >{count(run.records_before)} → {count(run.records_after)}</From
             >
           </dd>
         </div>
         <div>
           <dt>tombstones removed</dt>
-          <dd><From of="Their delete.retention.ms was over.">{count(run.tombstones_removed)}</From></dd>
+          <dd><From of="Tombstones whose delete.retention.ms had passed.">{count(run.tombstones_removed)}</From></dd>
         </div>
       </dl>
     {/if}
-  {:else if card.error === null}<p class="quiet">Reading…</p>{/if}
+  {:else if card.error === null}<p class="quiet">Loading…</p>{/if}
 </section>
 
 <section class="section" aria-labelledby="keys">
   <div class="section-head">
     <h2 id="keys">Before and after, by key</h2>
     {#if preview !== null}<span class="quiet"
-        >{plural(preview.keys_total, 'key')}; those with most dead bytes first</span
+        >{plural(preview.keys_total, 'key')}, sorted by the space that compaction would free</span
       >{/if}
   </div>
   {#if keys.error !== null}<Problem error={keys.error} stale={preview !== null} retry={() => keys.reload()} />{/if}
   {#if preview !== null}
     <Sentence text={preview.says} />
     {#if !preview.complete}<Note kind="closed"
-        >Only the first {bytes(preview.scanned_bytes)} of the log were looked at.</Note
+        >Only the first {bytes(preview.scanned_bytes)} of the log were scanned.</Note
       >{/if}
     <dl class="facts">
       <div>
         <dt>records</dt>
         <dd>
-          <From of="Records with a key, counted in the log; and the last one of each key."
+          <From of="The records in the log now, and the records that compaction would keep."
             >{count(preview.records_before)} → {count(preview.records_after)}</From
           >
         </dd>
@@ -203,18 +208,18 @@
           label: 'records',
           width: '80px',
           number: true,
-          from: 'Records with this key in the part that was looked at.',
+          from: 'Records with this key in the scanned part of the log.',
         },
         {
           id: 'after',
-          label: 'what stays',
+          label: 'offset kept',
           width: '110px',
           number: true,
-          from: 'The offset of the record that compaction leaves.',
+          from: 'The offset of the record that compaction keeps.',
         },
         {
           id: 'drawn',
-          label: `its last 20 records, from ${offset(axis.from)} to ${offset(axis.to)}: hollow ones go, the filled one stays`,
+          label: `last 20 records, offsets ${offset(axis.from)} to ${offset(axis.to)} (filled: kept; hollow: removed)`,
           wide: true,
         },
       ]}
@@ -225,13 +230,13 @@
       open={(one) => to({ tab: 'life', offset: one.offsets.at(-1) ?? shown.log_start })}
       cellFrom={(one, id) =>
         id === 'after' && one.tombstone
-          ? `Its last record is a tombstone${one.tombstone_until_ms === null ? '' : `, which may go at ${time(one.tombstone_until_ms)}`}.`
+          ? `The latest record is a tombstone${one.tombstone_until_ms === null ? '' : `, which can be removed after ${time(one.tombstone_until_ms)}`}.`
           : id === 'drawn'
             ? one.offsets.map((value) => offset(value)).join(', ')
             : undefined}
       empty="No record has a key."
     />
-  {:else if keys.error === null}<p class="quiet">Reading…</p>{/if}
+  {:else if keys.error === null}<p class="quiet">Loading…</p>{/if}
 </section>
 
 {#snippet keyCell(one: api.KeyHistory, id: string)}

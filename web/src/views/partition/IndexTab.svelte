@@ -38,14 +38,14 @@
       label: 'entry',
       width: '70px',
       number: true,
-      from: 'Its number: its place in the file divided by its size.',
+      from: 'The entry’s position in the file divided by the entry size.',
     },
     {
       id: 'at',
       label: 'at byte',
       width: '90px',
       number: true,
-      from: 'Where the entry lies in the index file.',
+      from: 'The entry’s position in the index file.',
       wide: true,
     },
     { id: 'hex', label: 'bytes', width: kind === 'time' ? '210px' : '160px', wide: true },
@@ -66,19 +66,19 @@
       ? [
           {
             id: 'position',
-            label: 'points at byte',
+            label: 'points to byte',
             width: '120px',
             number: true,
-            from: 'The last 4 bytes: a place in the .log.',
+            from: 'The last 4 bytes: a position in the .log file.',
           },
         ]
       : []),
-    { id: 'says', label: 'what lies there', wide: true },
+    { id: 'says', label: 'meaning', wide: true },
   ]);
 </script>
 
 {#if segment === null}
-  <Sentence text="There is no segment, and so no index." />
+  <Sentence text="This partition has no segments, so there is no index." />
 {:else}
   <section class="section" aria-labelledby="chosen">
     <h2 id="chosen" class="visually-hidden">Choose a segment</h2>
@@ -94,7 +94,7 @@
           ><From
             of="The size of the file divided by {kind === 'time'
               ? 12
-              : 8}; the active segment's is preallocated, and only what is written counts."
+              : 8}. The active segment's index is preallocated, so only the written entries count."
             >{plural(page.entries_total, 'entry', 'entries')}</From
           ></span
         >
@@ -111,8 +111,8 @@
     </div>
     <Sentence
       text={kind === 'offset'
-        ? 'A sparse map from offset to byte: one entry each time index.interval.bytes were appended. A look-up searches here for the last entry at or below the offset, and scans the .log from there.'
-        : 'A sparse map from time to offset: each entry says up to which offset no record is younger than its time.'}
+        ? 'The offset index maps offsets to byte positions. It is sparse, with one entry for every index.interval.bytes of data. A lookup finds the last entry at or below the offset and scans the .log file from there.'
+        : 'The time index maps timestamps to offsets. It is sparse too. Each entry means that no record up to its offset has a later timestamp.'}
     />
     {#if answer.error !== null}<Problem error={answer.error} stale={page !== null} retry={() => answer.reload()} />{/if}
     {#if page !== null}
@@ -120,10 +120,10 @@
       {#if page.rows.length > 0 && segment.size_bytes > 0}
         <IndexLinks rows={page.rows} fileBytes={segment.size_bytes} total={page.entries_total} look={segment.state} />
         <Sentence
-          text="Above: the entries shown below, in order. Below: the .log by bytes. A line joins each entry with {kind ===
+          text="The top row shows the entries in the table, in order. The bottom bar is the .log file, drawn to scale. A line connects each entry to {kind ===
           'offset'
-            ? 'the byte that it points at'
-            : 'the batch that reaches its offset'}."
+            ? 'the position that it points to'
+            : 'the batch for its offset'}."
         />
       {/if}
       {#if page.entries_total > kPage}
@@ -153,7 +153,7 @@
           key={(one) => one.number}
           cell={entryCell}
           cellFrom={(one) => one.says}
-          empty="It has no entry: less than index.interval.bytes were appended since the segment began."
+          empty="This index has no entries yet. The first is added after index.interval.bytes of data."
         />
       {/key}
     {/if}
@@ -167,7 +167,7 @@
         href={to({ tab: 'records', offset: one.offset })}>{offset(one.offset)}</a
       >{:else}{offset(one.offset)}{/if}{:else if id === 'position'}<a
       href={to({ tab: 'batch', segment: base ?? '', position: one.position ?? 0 })}>{count(one.position)}</a
-    >{:else}{#if !one.fits}<Badge kind="damaged" text="does not fit" />{/if}
+    >{:else}{#if !one.fits}<Badge kind="damaged" text="mismatch" />{/if}
     {one.says}{/if}
 {/snippet}
 

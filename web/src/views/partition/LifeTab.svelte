@@ -51,19 +51,19 @@
   function jump(event: SubmitEvent): void {
     event.preventDefault();
     const value = parseOffset(typed);
-    if (value === null) bad = 'An offset is a whole number from 0 on.';
+    if (value === null) bad = 'Enter the offset as a whole number, 0 or greater.';
     else setQuery({ offset: value }, { replace: false });
   }
 
   const titles: Record<api.LifeStage, string> = {
     partition_choice: 'The producer chooses a partition',
-    batch: 'It joins a batch',
-    append: 'The broker appends it',
-    index: 'The index',
-    durable: 'It becomes durable',
-    high_watermark: 'The high watermark passes it',
-    read: 'A group reads it',
-    end: 'Its end',
+    batch: 'The record is added to a batch',
+    append: 'The broker appends the batch',
+    index: 'The index locates the batch',
+    durable: 'The record is flushed to disk',
+    high_watermark: 'The high watermark passes the record',
+    read: 'A group reads the record',
+    end: 'The record is deleted',
   };
   const beside = (by: bigint): string => {
     const value = BigInt(wanted) + by;
@@ -89,8 +89,8 @@
     </form>
     <span id="bad-life" class="bad" role="status">{bad ?? ''}</span>
     <span class="right steps"
-      ><a href={to({ tab: 'life', offset: beside(-1n) })}>← record before</a>
-      <a href={to({ tab: 'life', offset: beside(1n) })}>record after →</a></span
+      ><a href={to({ tab: 'life', offset: beside(-1n) })}>← previous record</a>
+      <a href={to({ tab: 'life', offset: beside(1n) })}>next record →</a></span
     >
   </div>
   {#if answer.error !== null}<Problem
@@ -133,7 +133,7 @@
               {#if step.at_ms !== null}<span class="when"
                   ><From of={time(step.at_ms)}>{ago(step.at_ms, shown.now_ms)}</From></span
                 >{/if}
-              {#if !step.done}<span class="when">still to come</span>{/if}
+              {#if !step.done}<span class="when">not yet</span>{/if}
             </h3>
             <Sentence text={step.says} />
             {#if step.facts.length > 0}
@@ -150,7 +150,7 @@
         </li>
       {/each}
     </ol>
-  {:else if answer.error === null}<p class="quiet">Reading…</p>{/if}
+  {:else if answer.error === null}<p class="quiet">Loading…</p>{/if}
 </section>
 
 <style>

@@ -43,13 +43,13 @@
   let bad = $state<string | null>(null);
 
   const examples = $derived.by(() => {
-    if (shown.log_start === shown.log_end) return [['the end', shown.log_end]] as const;
+    if (shown.log_start === shown.log_end) return [['log end', shown.log_end]] as const;
     const middle = ((BigInt(shown.log_start) + BigInt(shown.log_end)) / 2n).toString();
     return [
-      ['the first', shown.log_start],
-      ['one in the middle', middle],
-      ['the last', (BigInt(shown.log_end) - 1n).toString()],
-      ['behind the end', shown.log_end],
+      ['first', shown.log_start],
+      ['middle', middle],
+      ['last', (BigInt(shown.log_end) - 1n).toString()],
+      ['log end', shown.log_end],
     ] as const;
   });
 
@@ -58,11 +58,11 @@
     bad = null;
     if (by === 'offset') {
       const value = parseOffset(typed);
-      if (value === null) bad = 'An offset is a whole number from 0 on.';
+      if (value === null) bad = 'Enter the offset as a whole number, 0 or greater.';
       else setQuery({ offset: value, time: null }, { replace: false });
     } else {
       const value = parseTime(typedTime);
-      if (value === null) bad = 'A time is milliseconds since 1970, or a date such as 2026-11-30 14:05.';
+      if (value === null) bad = 'Enter the time as milliseconds since 1970, or as a date such as 2026-11-30 14:05.';
       else setQuery({ time: value, offset: null }, { replace: false });
     }
   }
@@ -99,12 +99,12 @@
     <span id="bad" class="bad" role="status">{bad ?? ''}</span>
   </form>
   <p class="quiet examples">
-    Such as
+    Try:
     {#each examples as [name, value] (name)}<a href={to({ tab: 'lookup', offset: value })}>{name} ({offset(value)})</a>
     {/each}
     {#if shown.segments_before === 0 && shown.segments[0]?.largest_timestamp_ms}<a
         href={to({ tab: 'lookup', time: shown.segments[0].largest_timestamp_ms })}
-        >the end of the oldest segment by its time</a
+        >largest timestamp of the oldest segment</a
       >{/if}
   </p>
   {#if answer.error !== null}<Problem error={answer.error} retry={() => answer.reload()} />{/if}
@@ -122,28 +122,30 @@
     <dl class="facts">
       <div>
         <dt>bytes read</dt>
-        <dd><From of="The sum over the steps.">{exactBytes(found.bytes_read)}</From></dd>
+        <dd><From of="The total for all steps.">{exactBytes(found.bytes_read)}</From></dd>
       </div>
       <div>
         <dt>reads</dt>
-        <dd><From of="Calls to the file system, or accesses of the mapped index.">{count(found.reads)}</From></dd>
+        <dd><From of="File system reads and accesses to the memory-mapped index.">{count(found.reads)}</From></dd>
       </div>
       <div>
         <dt>time</dt>
-        <dd><From of="Measured around the look-up, in the inspector.">{count(found.microseconds)} µs</From></dd>
+        <dd><From of="The duration of the lookup, measured by the inspector.">{count(found.microseconds)} µs</From></dd>
       </div>
       <div>
         <dt>page faults</dt>
         <dd>
-          <From of="Of the thread, as the kernel counts them: pages that were not in memory."
-            >{found.page_faults === null ? 'not known' : count(found.page_faults)}</From
+          <From of="The minor and major page faults that the kernel counted during the lookup."
+            >{found.page_faults === null ? 'unknown' : count(found.page_faults)}</From
           >
         </dd>
       </div>
       {#if found.segment !== null}
         <div>
           <dt>segment</dt>
-          <dd><From of="The floor among the base offsets.">{offset(found.segment)}</From></dd>
+          <dd>
+            <From of="The segment with the largest base offset at or below the offset.">{offset(found.segment)}</From>
+          </dd>
         </div>
       {/if}
       {#if found.position !== null}
@@ -157,7 +159,7 @@
         </div>
       {/if}
       {#if found.found_timestamp_ms !== null}<div>
-          <dt>its time</dt>
+          <dt>record timestamp</dt>
           <dd><From of="The timestamp of the record that was found.">{time(found.found_timestamp_ms)}</From></dd>
         </div>{/if}
     </dl>

@@ -28,7 +28,7 @@
 </script>
 
 {#if segment === null}
-  <Sentence text="There is no segment to look into." />
+  <Sentence text="This partition has no segments." />
 {:else}
   <section class="section" aria-labelledby="chosen">
     <h2 id="chosen" class="visually-hidden">Choose a segment</h2>
@@ -44,12 +44,12 @@
           ></span
         >
         <span
-          ><From of="The base offset in the file's name, and that of its last record."
+          ><From of="From the base offset in the file name to the offset of the last record."
             >{offsets(segment.base, segment.next)}</From
           ></span
         >
         <span
-          ><From of="Entries of the .index file: its size divided by 8."
+          ><From of="The number of 8-byte entries in the .index file."
             >{segment.offset_index_entries === null
               ? 'no index'
               : plural(segment.offset_index_entries, 'index entry', 'index entries')}</From
@@ -59,7 +59,7 @@
       </div>
       <Sentence text={segment.says} />
       {#if segment.size_bytes === 0}
-        <Sentence text="It is empty: no batch has been written to it yet." />
+        <Sentence text="No batches have been written to this segment yet." />
       {:else}
         <SegmentMap
           bind:this={map}
@@ -109,7 +109,7 @@
         <div>
           <dt>first timestamp</dt>
           <dd>
-            <From of="The largest timestamp of its first batch: maxTimestamp in the header."
+            <From of="The largest timestamp in the first batch (its maxTimestamp field)."
               >{time(segment.first_timestamp_ms)}</From
             >
           </dd>
@@ -117,23 +117,23 @@
         <div>
           <dt>largest timestamp</dt>
           <dd>
-            <From of="The last entry of the .timeindex file, and the batches behind it."
+            <From of="From the last entry of the .timeindex file and the batches after it."
               >{time(segment.largest_timestamp_ms)}</From
             >
           </dd>
         </div>
         <div>
           <dt>aborted transactions</dt>
-          <dd><From of="Entries of the .txnindex file.">{count(segment.aborted_transactions)}</From></dd>
+          <dd><From of="The number of entries in the .txnindex file.">{count(segment.aborted_transactions)}</From></dd>
         </div>
         <div>
-          <dt>retention takes it</dt>
+          <dt>deleted by retention</dt>
           <dd>
-            <From of="Its largest timestamp plus retention.ms, should nothing change."
+            <From of="The segment's largest timestamp plus retention.ms, if nothing changes."
               >{segment.state === 'going'
                 ? 'at the next check'
                 : segment.goes_at_ms === null
-                  ? 'not foreseen'
+                  ? 'not scheduled'
                   : time(segment.goes_at_ms)}</From
             >
           </dd>

@@ -25,7 +25,7 @@
     time,
   } from '../../lib/format';
   import { gradually } from '../../lib/gradually.svelte';
-  import type { Kind } from '../../lib/grammar';
+  import { grammar, type Kind } from '../../lib/grammar';
   import { href } from '../../lib/router';
   import SegmentWindow from './SegmentWindow.svelte';
 
@@ -41,25 +41,25 @@
       {
         name: 'log start',
         value: shown.log_start,
-        from: 'the first offset that may be read; log-start-offset-checkpoint, or the oldest segment',
+        from: 'the oldest offset that consumers can read, from log-start-offset-checkpoint or the oldest segment',
       },
       {
         name: 'high watermark',
         value: shown.high_watermark,
-        from: 'consumers read below it: all in-sync replicas have it',
+        from: 'all in-sync replicas have the records below it, so consumers can read them',
       },
       {
         name: 'last stable',
         value: shown.last_stable,
-        from: 'read_committed consumers read below it: no open transaction lies before it',
+        from: 'no transaction below it is open, so read_committed consumers can read up to it',
       },
-      { name: 'log end', value: shown.log_end, from: 'the offset that the next record gets' },
+      { name: 'log end', value: shown.log_end, from: 'the offset that the next record will get' },
     ];
     if (shown.recovery_point !== null)
       list.push({
         name: 'recovery point',
         value: shown.recovery_point,
-        from: 'all below it is on the disk; recovery-point-offset-checkpoint',
+        from: 'every record below it has been flushed to disk (recovery-point-offset-checkpoint)',
       });
     return list;
   });
@@ -72,7 +72,7 @@
         first: one.base,
         end: one.next,
         look: one.state === 'deleted' ? 'closed' : one.state,
-        text: one.state,
+        text: grammar[one.state].label,
         from: `${one.base}.log: ${offsets(one.base, one.next)}`,
       })),
     });
@@ -84,7 +84,7 @@
           end: shown.epochs[i + 1]?.start ?? shown.log_end,
           look: 'closed',
           text: `epoch ${one.epoch}`,
-          from: `leader-epoch-checkpoint: epoch ${one.epoch} begins at ${offset(one.start)}`,
+          from: `leader-epoch-checkpoint: epoch ${one.epoch} starts at offset ${offset(one.start)}`,
         })),
       });
     for (const [name, transactions] of lanesOf(
@@ -99,7 +99,7 @@
           end: one.last === null ? null : plus(one.last),
           look: one.aborted ? 'aborted' : one.last === null ? 'active' : 'control',
           text: one.aborted ? 'aborted' : one.last === null ? 'open' : 'committed',
-          from: `${one.file}: producer ${one.producer_id}, from ${offset(one.first)}${one.last === null ? ', not ended' : ` to its marker at ${offset(one.last)}`}`,
+          from: `${one.file}: producer ${one.producer_id}, from ${offset(one.first)}${one.last === null ? ', still open' : ` to its marker at ${offset(one.last)}`}`,
         })),
       });
     for (const [, groups] of lanesOf(shown.groups.slice(0, 40), (one) => one.group, ''))
@@ -110,18 +110,18 @@
           end: one.committed,
           look: 'group',
           text: groups.length === 1 ? one.group : '',
-          from: `${one.group} committed ${offset(one.committed)}: ${one.says}`,
+          from: `${one.group} committed offset ${offset(one.committed)}. ${one.says}`,
         })),
       });
     const damaged = shown.damage.filter((one) => one.first_offset !== null);
     if (damaged.length > 0)
       list.push({
-        name: 'damage',
+        name: 'corruption',
         spans: damaged.map((one) => ({
           first: one.first_offset ?? '0',
           end: plus(one.last_offset ?? one.first_offset ?? '0'),
           look: 'damaged',
-          text: 'damaged',
+          text: 'corrupt',
           from: `${one.file}: ${one.says}`,
         })),
       });
@@ -163,7 +163,7 @@
 
 {#if shown.damage.length > 0}
   <section class="section" aria-labelledby="damage">
-    <h2 id="damage">Damage</h2>
+    <h2 id="damage">Corruption</h2>
     {#each shown.damage as one, i (i)}
       <Note kind="damaged">
         <p>
@@ -171,7 +171,7 @@
               one.position,
             )}{/if}{#if one.size_bytes !== null}, {exactBytes(one.size_bytes)}{/if}{#if one.first_offset !== null},
             {one.last_offset === null
-              ? `from offset ${offset(one.first_offset)} on`
+              ? `from offset ${offset(one.first_offset)}`
               : offsets(one.first_offset, plus(one.last_offset))}{/if}
         </p>
         <p>{one.says}</p>
@@ -197,37 +197,37 @@
 
 <section class="section" aria-labelledby="segments">
   <div class="section-head">
-    <h2 id="segments">Segments by bytes</h2>
+    <h2 id="segments">Segments by size</h2>
     <span class="quiet">
       {plural(shown.segments_total, 'segment')}, {bytes(shown.size_bytes)}
     </span>
-    <a class="right" href={to({ tab: 'map' })}>Look inside</a>
+    <a class="right" href={to({ tab: 'map' })}>Show batches</a>
   </div>
   <SegmentWindow {shown} tab="" />
   <SegmentStrip
     segments={shown.segments}
-    label="Segments, oldest left, as wide as their bytes"
+    label="Segments from oldest to newest, drawn to scale"
     address={(base) => to({ tab: 'map', segment: base })}
   />
   <Legend kinds={present} />
   {#each verdicts as text (text)}<Sentence {text} />{/each}
-  {#if shown.damage.length === 0}<Sentence text="No damage is known. {shown.damage_checked}" />{/if}
+  {#if shown.damage.length === 0}<Sentence text="No corruption was found. {shown.damage_checked}" />{/if}
 </section>
 
 {#if sections.made >= 1}
   <section class="section" aria-labelledby="numbers">
-    <h2 id="numbers">The same on one axis of offsets</h2>
+    <h2 id="numbers">The log by offset</h2>
     <OffsetRows
       {points}
       {rows}
-      label="Log start, high watermark, last stable offset, log end and what lies between, by offset"
+      label="Log start, high watermark, last stable offset, log end, segments, transactions and groups, by offset"
     />
     <Sentence>
-      Consumers may read from the log start up to the high watermark; what lies below the recovery point is surely on
-      the disk.
-      {#if shown.groups.length > 0}A diamond is the offset that a group reads next.{/if}
-      {#if shown.transactions.length > 0}A producer’s transaction reaches from its first record to its marker; committed
-        ones are drawn only near the log end.{/if}
+      Consumers can read from the log start offset up to the high watermark. Records below the recovery point have been
+      flushed to disk.
+      {#if shown.groups.length > 0}A diamond marks the offset that a group will read next.{/if}
+      {#if shown.transactions.length > 0}A transaction spans from its first record to its marker. Committed transactions
+        are drawn only near the end of the log.{/if}
     </Sentence>
   </section>
 {/if}
@@ -240,11 +240,12 @@
         {count(shown.files_total)} in
         <span class="mono">{shown.directory}</span>{#if shown.files.length < shown.files_total}; {count(
             shown.files.length,
-          )} are shown{/if}{#if shown.files.some(sparse)}; ° marks a file with holes, which takes less of the disk{/if}
+          )} are shown{/if}{#if shown.files.some(sparse)}; ° marks a sparse file, which uses less disk space than its
+          size{/if}
       </span>
     </div>
     <Table
-      label="Files of the partition's directory"
+      label="Files in the partition directory"
       columns={[
         { id: 'name', label: 'name', width: '250px', narrow: '43%' },
         {
@@ -253,7 +254,7 @@
           width: '110px',
           narrow: '30%',
           number: true,
-          from: 'Its length, as the file system has it.',
+          from: 'The file size, as reported by the file system.',
         },
         {
           id: 'age',
@@ -261,9 +262,9 @@
           width: '120px',
           narrow: '27%',
           number: true,
-          from: 'The time since its last change, as the file system has it.',
+          from: 'The time since the file was last modified.',
         },
-        { id: 'what', label: 'what it is', wide: true },
+        { id: 'what', label: 'description', wide: true },
       ]}
       total={shown.files.length}
       row={(i) => shown.files[i]}
@@ -271,7 +272,7 @@
       cell={fileCell}
       cellFrom={(one, id) =>
         id === 'size'
-          ? `${exactBytes(one.size_bytes)}${one.allocated_bytes === null ? '' : `, ${exactBytes(one.allocated_bytes)} of them on the disk${sparse(one) ? ': it has holes' : ''}`}`
+          ? `${exactBytes(one.size_bytes)}${one.allocated_bytes === null ? '' : `, ${exactBytes(one.allocated_bytes)} allocated on disk${sparse(one) ? ' (a sparse file)' : ''}`}`
           : id === 'age'
             ? time(one.modified_ms)
             : `${one.name}: ${one.says}`}
@@ -308,11 +309,11 @@
               <span class="quiet">{one.says}</span>
             </dd>
           </div>
-        {:else}<p class="quiet">None names this partition.</p>{/each}
+        {:else}<p class="quiet">There are no checkpoint files.</p>{/each}
       </dl>
     </section>
     <section class="section" aria-labelledby="settings">
-      <h2 id="settings">Settings that hold here</h2>
+      <h2 id="settings">Settings in effect</h2>
       <dl class="list">
         {#each shown.settings as one (one.name)}
           <div>
@@ -333,7 +334,7 @@
   <section class="section" aria-labelledby="producers">
     <h2 id="producers">Producers</h2>
     <Table
-      label="Producers that wrote here"
+      label="Producers that wrote to this partition"
       columns={[
         { id: 'id', label: 'producer', width: '120px', number: true },
         { id: 'epoch', label: 'epoch', width: '80px', number: true },
@@ -342,25 +343,26 @@
           label: 'last sequence',
           width: '120px',
           number: true,
-          from: 'Its last batch ended with this sequence number.',
+          from: 'The last sequence number in the producer’s latest batch.',
           wide: true,
         },
         { id: 'offset', label: 'last offset', width: '120px', number: true },
         {
           id: 'open',
-          label: 'open since',
+          label: 'open from',
           width: '120px',
           number: true,
-          from: 'The first offset of a transaction that is not ended.',
+          from: 'The first offset of the producer’s open transaction.',
         },
-        { id: 'source', label: 'known from', wide: true },
+        { id: 'source', label: 'source', wide: true },
       ]}
       total={shown.producers.length}
       row={(i) => shown.producers[i]}
       key={(one) => one.producer_id}
       cell={producerCell}
-      cellFrom={(one) => `${one.source}; its last record is of ${time(one.last_timestamp_ms)}`}
-      empty="No idempotent or transactional producer has written here."
+      cellFrom={(one) =>
+        `From ${one.source}. The producer’s last record has the timestamp ${time(one.last_timestamp_ms)}`}
+      empty="No idempotent or transactional producer has written to this partition."
     />
   </section>
 {/if}

@@ -93,14 +93,14 @@
     ['batch', 'Batch'],
     ['index', 'Index'],
     ['records', 'Records'],
-    ['lookup', 'Look-up'],
+    ['lookup', 'Lookup'],
     ['retention', 'Retention'],
     ['compaction', 'Compaction'],
     ['life', 'Life of a record'],
   ] as const;
   const now = $derived(titles.some(([id]) => id === tab) ? tab : '');
   const passedOver = $derived([
-    ...(now === tab ? [] : [`There is no look “${tab}”: this is the overview.`]),
+    ...(now === tab ? [] : [`There is no tab named “${tab}”, so the overview is shown.`]),
     ...(shown === null || !arrived ? [] : staleIn(shown, now, query)),
   ]);
   // "The newest segment" is another one after each roll: the address names the one that is being looked at.
@@ -128,29 +128,30 @@
 
 <div class="view">
   <div class="view-head">
-    <nav class="crumbs" aria-label="Where this is">
+    <nav class="crumbs" aria-label="Breadcrumb">
       <a href="/topics">Topics</a> / <a href={href(['topics', topic])}>{topic}</a> / {partition}
     </nav>
     <h1>{topic}-{partition}</h1>
     {#if shown !== null}
       <Badge kind={kinds[shown.state]} text={shown.state} />
       <span class="quiet"
-        ><From of="The partition's own directory."><span class="mono">{shown.directory}</span></From></span
+        ><From of="The directory that holds this partition's files."><span class="mono">{shown.directory}</span></From
+        ></span
       >
       <div class="summary">
         <From
-          of="Offsets: from the log start to the one before the log end. Size: all .log files together, {exactBytes(
+          of="The offsets run from the log start offset to the last record. The size is the total of all .log files: {exactBytes(
             shown.size_bytes,
-          )}. Segments: the .log files of this directory.">{shown.says}</From
+          )}. Each .log file is one segment.">{shown.says}</From
         >
       </div>
     {/if}
   </div>
   {#if answer.error !== null}<Problem error={answer.error} stale={shown !== null} retry={() => answer.reload()} />{/if}
-  <Tabs label="Looks at this partition" {tabs} {now} />
+  <Tabs label="Partition views" {tabs} {now} />
   {#each passedOver as one (one)}<Note kind="closed">{one}</Note>{/each}
   {#if shown === null || !arrived || body.made === 0}
-    {#if answer.error === null}<p class="quiet">Reading…</p>{/if}
+    {#if answer.error === null}<p class="quiet">Loading…</p>{/if}
   {:else if now === ''}
     <Overview {shown} />
   {:else if now === 'map'}

@@ -50,7 +50,7 @@
       role="group"
       use:reachable
       aria-label="{what}, decoded">{bytes.decoded}</pre>{/if}
-  {#if bytes?.truncated}<span class="quiet small">cut off; {exactBytes(bytes.size_bytes)} in all</span>{/if}
+  {#if bytes?.truncated}<span class="quiet small">truncated; the full size is {exactBytes(bytes.size_bytes)}</span>{/if}
 {/snippet}
 
 <li class="record" class:aborted={record.aborted}>
@@ -60,20 +60,20 @@
     >
     {#if kind !== null}<Badge {kind} text={record.kind} />{/if}
     {#if record.aborted}<Badge kind="aborted" />{/if}
-    <span class="quiet" data-from="The batch's base timestamp plus the record's delta, or the time of the append."
+    <span class="quiet" data-from="The batch's base timestamp plus the record's delta, or the log append time."
       >{time(record.timestamp_ms)}</span
     >
-    <span class="quiet" data-from="In its batch, inflated: its length field and what it counts."
+    <span class="quiet" data-from="The record's uncompressed size, including its length field."
       >{exactBytes(record.size_bytes)}</span
     >
     {#if record.partition_of_key !== null}<span
         class="quiet"
-        data-from="murmur2 of the key, of the topic's present partitions."
+        data-from="The murmur2 hash of the key, modulo the topic's current number of partitions."
         >key → partition {count(record.partition_of_key)}</span
       >{/if}
     <span class="links">
       {#if batch !== null}<a href={batch} aria-label="Batch of record {record.offset}">batch</a>{/if}
-      <a href={life} aria-label="Record {record.offset}: its life">its life</a>
+      <a href={life} aria-label="Life of record {record.offset}">life of record</a>
     </span>
   </div>
   {#if record.kind === 'data' || record.kind === 'tombstone' || record.key !== null || record.value !== null}
@@ -88,7 +88,7 @@
       </div>
       {#each record.headers as one, i (i)}
         <div>
-          <dt class="header" data-from="A header of the record.">{one.key}</dt>
+          <dt class="header" data-from="A record header.">{one.key}</dt>
           <dd>{@render contents(one.value, 'value')}</dd>
         </div>
       {/each}

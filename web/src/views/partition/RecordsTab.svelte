@@ -35,7 +35,7 @@
   function jump(event: SubmitEvent): void {
     event.preventDefault();
     const value = parseOffset(typed);
-    if (value === null) bad = 'An offset is a whole number from 0 on.';
+    if (value === null) bad = 'Enter the offset as a whole number, 0 or greater.';
     else setQuery({ offset: value }, { replace: false });
   }
   const max = (a: bigint, b: bigint): bigint => (a > b ? a : b);
@@ -45,7 +45,7 @@
 
 <section class="section" aria-labelledby="records">
   <div class="section-head">
-    <h2 id="records">Records from offset {offset(start)} on</h2>
+    <h2 id="records">Records from offset {offset(start)}</h2>
     <form onsubmit={jump}>
       <label
         >go to offset <input
@@ -61,7 +61,7 @@
     </form>
     <span id="bad-offset" class="bad" role="status">{bad ?? ''}</span>
     <label class="right"
-      >as <select
+      >show as <select
         value={form}
         onchange={(event) => setQuery({ as: event.currentTarget.value === 'text' ? null : event.currentTarget.value })}
       >
@@ -71,11 +71,11 @@
   </div>
   <p class="pages">
     <a href={to({ tab: 'records', offset: shown.log_start })}>first</a>
-    <a href={to({ tab: 'records', offset: before })}>← before</a>
-    {#if page?.next}<a href={to({ tab: 'records', offset: page.next })}>after →</a>{/if}
+    <a href={to({ tab: 'records', offset: before })}>← previous</a>
+    {#if page?.next}<a href={to({ tab: 'records', offset: page.next })}>next →</a>{/if}
     <a href={to({ tab: 'records', offset: last })}>last</a>
     {#if page !== null}<span class="quiet"
-        >{plural(page.rows.length, 'record')}, {exactBytes(page.scanned_bytes)} were read for them</span
+        >{plural(page.rows.length, 'record')}, {exactBytes(page.scanned_bytes)} read</span
       >{/if}
   </p>
   {#if answer.error !== null}<Problem error={answer.error} stale={page !== null} retry={() => answer.reload()} />{/if}
@@ -92,7 +92,7 @@
       {/each}
     </ul>
     {#if page.next !== null && page.rows.length > 8}<p>
-        <a href={to({ tab: 'records', offset: page.next })}>after →</a>
+        <a href={to({ tab: 'records', offset: page.next })}>next →</a>
       </p>{/if}
   {/if}
 </section>

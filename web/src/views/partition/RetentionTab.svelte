@@ -124,7 +124,7 @@
   const groups = $derived(lossesOf(shown.groups, shownNow?.verdicts ?? []));
   const losers = $derived(groups.filter((one) => one.lost > 0n).length);
   const rules: Record<string, string> = {
-    none: 'stays',
+    none: 'kept',
     log_start: 'below log start',
     size: 'retention.bytes',
     time: 'retention.ms',
@@ -132,9 +132,8 @@
   /** The columns beside it tell what becomes of the segment, and when: here is the reason alone. */
   const whyOf = (one: api.SegmentVerdict): string => {
     const why = one.says
-      .replace(/^This segment (stays|goes): /, '')
-      .replace(/^an older one does/, 'an older one stays')
-      .replace(/; it goes (in|once) [^;]*$/, '.');
+      .replace(/^This segment (is kept|will be deleted): /, '')
+      .replace(/ It will be deleted (in|once) .*$/, '');
     return capital(why);
   };
   const to = (parameters: Record<string, string | number>): string => href(['topics', topic, partition], parameters);
@@ -147,21 +146,25 @@
       <h2 id="verdict">{shownNow.what_if ? 'What retention would do' : 'What retention does'}</h2>
       {#if shownNow.what_if}<Badge
           kind={null}
-          text="what if; nothing is changed"
-          from="The settings below are asked about, not set."
+          text="preview only"
+          from="The values below are only a preview. The topic's settings have not changed."
         />{/if}
     </div>
     <Sentence text={shownNow.says} />
     <SegmentStrip
       segments={drawn}
-      label="Segments, with those that go marked"
+      label="Segments, with those to be deleted marked"
       address={(base) => to({ tab: 'map', segment: base })}
     />
     <Legend kinds={['active', 'closed', 'going']} />
     <dl class="facts">
       <div>
-        <dt>go at the next check</dt>
-        <dd><From of="Verdicts of the engine's own rule.">{plural(shownNow.goes_segments, 'segment')}</From></dd>
+        <dt>deleted at the next check</dt>
+        <dd>
+          <From of="Computed by the same code that the broker uses for retention."
+            >{plural(shownNow.goes_segments, 'segment')}</From
+          >
+        </dd>
       </div>
       <div>
         <dt>bytes</dt>
@@ -169,7 +172,7 @@
       </div>
       <div>
         <dt>offsets</dt>
-        <dd><From of="From the first to the last offset of these segments.">{count(shownNow.goes_records)}</From></dd>
+        <dd><From of="The number of offsets in these segments.">{count(shownNow.goes_records)}</From></dd>
       </div>
       <div>
         <dt>checked every</dt>
@@ -196,13 +199,13 @@
     <section class="section" aria-labelledby="what-if">
       <div class="section-head">
         <h2 id="what-if">What if</h2>
-        <span class="quiet">Nothing is changed by asking.</span>
+        <span class="quiet">Try other values here. The topic's settings do not change.</span>
         <button
           type="button"
           class="right"
           disabled={!asks}
           onclick={() => setQuery({ retention_ms: null, retention_bytes: null, later_ms: null, policy: null })}
-          >As it is set</button
+          >Reset</button
         >
       </div>
       <div class="sliders">
@@ -234,7 +237,7 @@
           }}
         />
         <output for="what-bytes">{Number(bytesShown) < 0 ? 'no limit' : bytes(Number(bytesShown))}</output>
-        <label for="what-later">at a later time</label>
+        <label for="what-later">time of the check</label>
         <input
           id="what-later"
           type="range"
@@ -270,11 +273,11 @@
   {#if groups.length > 0}
     <section class="section" aria-labelledby="readers">
       <div class="section-head">
-        <h2 id="readers">Groups that read here</h2>
+        <h2 id="readers">Groups that read this partition</h2>
         <Sentence
           text={losers === 0
-            ? `The next check takes nothing that ${groups.length === 1 ? 'it has' : 'they have'} still to read.`
-            : `The next check takes what ${losers === 1 ? 'one of them has' : `${count(losers)} of them have`} still to read.`}
+            ? 'The next check will not delete any unread records.'
+            : `The next check will delete records that ${plural(losers, 'group')} ${losers === 1 ? 'has' : 'have'} not read.`}
         />
       </div>
       <ul class="readers">
@@ -284,11 +287,11 @@
             {#if one.lost > 0n}<Badge
                 kind="going"
                 text="loses {plural(one.lost, 'offset')}"
-                from="The log start after the next check, minus its committed offset."
+                from="The log start offset after the next check, minus the group's committed offset."
               />{/if}
             <span class="quiet"
               >{one.says}{one.goesAtMs !== null && one.goesAtMs > now
-                ? ` Should it stand still, that goes ${ago(one.goesAtMs, now)}.`
+                ? ` If the group does not advance, its next record will be deleted ${ago(one.goesAtMs, now)}.`
                 : ''}</span
             >
           </li>
@@ -296,7 +299,7 @@
       </ul>
       {#if groups.length > 20}<p class="quiet">
           {plural(groups.length - 20, 'more group')}
-          {groups.length === 21 ? 'reads' : 'read'} here.
+          {groups.length === 21 ? 'reads' : 'read'} this partition.
         </p>{/if}
     </section>
   {/if}
@@ -305,19 +308,19 @@
     <section class="section" aria-labelledby="verdicts">
       <h2 id="verdicts">Segment by segment</h2>
       <Table
-        label="Verdicts of retention"
+        label="Retention by segment"
         columns={[
           { id: 'base', label: 'base offset', width: '120px', number: true },
           { id: 'size', label: 'size', width: '90px', number: true, from: 'The length of the .log file.', wide: true },
-          { id: 'verdict', label: 'verdict', width: '150px' },
+          { id: 'verdict', label: 'status', width: '150px' },
           {
             id: 'when',
-            label: 'goes',
+            label: 'deleted',
             width: '130px',
             number: true,
-            from: 'Its largest timestamp plus retention.ms; or once so much more was appended.',
+            from: 'When retention.ms expires the segment, or how much the log must grow before retention.bytes deletes it.',
           },
-          { id: 'says', label: 'why', wide: true },
+          { id: 'says', label: 'reason', wide: true },
         ]}
         total={shownNow.verdicts.length}
         row={(i) => shownNow.verdicts[i]}
@@ -330,7 +333,7 @@
             : id === 'size'
               ? exactBytes(one.size_bytes)
               : one.says}
-        empty="There is no segment."
+        empty="This partition has no segments."
       />
       {#if shownNow.verdicts.length >= kMostVerdicts && shownNow.verdicts.length < shown.segments_total}<Note
           kind="closed"
@@ -339,7 +342,7 @@
     </section>
   {/if}
 {:else if answer.error === null}
-  <p class="quiet">Reading…</p>
+  <p class="quiet">Loading…</p>
 {/if}
 
 {#snippet verdictCell(one: api.SegmentVerdict, id: string)}
@@ -348,9 +351,9 @@
     )}{:else if id === 'verdict'}{#if one.goes}<Badge
         kind="going"
         text={rules[one.rule] ?? one.rule}
-      />{:else if one.active}<Badge kind="active" text="stays" />{:else}<Badge
+      />{:else if one.active}<Badge kind="active" text="kept" />{:else}<Badge
         kind="closed"
-        text="stays"
+        text="kept"
       />{/if}{:else if id === 'when'}{#if one.goes}next check{:else if one.goes_at_ms !== null}{one.goes_at_ms > now
         ? `in ${duration(one.goes_at_ms - now)}`
         : 'next check'}{:else if one.goes_after_bytes !== null}after {bytes(

@@ -3,6 +3,7 @@
   import SegmentStrip from '../../draw/SegmentStrip.svelte';
   import type * as api from '../../lib/api';
   import { bytes, offsets } from '../../lib/format';
+  import { grammar } from '../../lib/grammar';
   import { go } from '../../lib/navigation.svelte';
   import { href } from '../../lib/router';
   import SegmentWindow from './SegmentWindow.svelte';
@@ -24,7 +25,8 @@
     <select value={chosen} onchange={(event) => go(address(event.currentTarget.value))}>
       {#each shown.segments as one (one.base)}
         <option value={one.base}
-          >{offsets(one.base, one.next).replace(/^offsets? /, '')}, {bytes(one.size_bytes)}, {one.state}</option
+          >{offsets(one.base, one.next).replace(/^offsets? /, '')}, {bytes(one.size_bytes)}, {grammar[one.state]
+            .label}</option
         >
       {/each}
     </select>
@@ -36,7 +38,7 @@
   {chosen}
   {address}
   height={26}
-  label="Segments, oldest left, as wide as their bytes"
+  label="Segments from oldest to newest, drawn to scale"
 />
 
 <style>

@@ -14,7 +14,7 @@
 {#if shown.segments.length < shown.segments_total}
   <p>
     <span class="quiet"
-      >Segments {count(shown.segments_before + 1)} to {count(end)} of {count(shown.segments_total)} are drawn.</span
+      >Segments {count(shown.segments_before + 1)} to {count(end)} of {count(shown.segments_total)} are shown.</span
     >
     {#if shown.segments_before > 0}<a href={to(shown.log_start)}>oldest</a> <a href={to(older)}>← older</a>{/if}
     {#if end < shown.segments_total}<a href={to(shown.segments.at(-1)?.next)}>newer →</a> <a href={to()}>newest</a>{/if}

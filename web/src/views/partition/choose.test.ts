@@ -15,11 +15,11 @@ describe('what a look is about', () => {
   it('says what of a stale address it passes over', () => {
     expect(staleIn(shown, 'map', { segment: '1200', position: '7' })).toEqual([]);
     expect(staleIn(shown, 'map', { segment: '77777' })).toEqual([
-      'The address names the segment 77,777, which is not here (any more): this is the newest one.',
+      'Segment 77,777 does not exist or was deleted, so the newest segment is shown.',
     ]);
     expect(staleIn(shown, 'records', { segment: '77777' })).toEqual([]);
     expect(staleIn(shown, 'life', { offset: '<b>' })).toEqual([
-      '“<b>” in the address is no number: offset is left out.',
+      'The URL parameter offset was ignored, because “<b>” is not a number.',
     ]);
   });
   it('takes numbers only', () => {

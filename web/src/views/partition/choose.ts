@@ -30,17 +30,17 @@ export function staleIn(shown: Partition, tab: string, query: Query): string[] {
   const looksIntoOne = tab === 'map' || tab === 'batch' || tab === 'index';
   if (looksIntoOne && wanted !== undefined && segmentOf(shown, query)?.base !== wanted) {
     const instead =
-      shown.segments_before + shown.segments.length < shown.segments_total ? 'one near it' : 'the newest one';
+      shown.segments_before + shown.segments.length < shown.segments_total ? 'a nearby segment' : 'the newest segment';
     found.push(
       /^\d+$/.test(wanted)
-        ? `The address names the segment ${count(wanted)}, which is not here (any more): this is ${instead}.`
-        : `“${wanted}” names no segment: this is the newest one.`,
+        ? `Segment ${count(wanted)} does not exist or was deleted, so ${instead} is shown.`
+        : `“${wanted}” is not a base offset, so the newest segment is shown.`,
     );
   }
   for (const name of kNumbers[tab] ?? []) {
     const text = query[name];
     if (text !== undefined && !/^-?\d+$/.test(text))
-      found.push(`“${text}” in the address is no number: ${name} is left out.`);
+      found.push(`The URL parameter ${name} was ignored, because “${text}” is not a number.`);
   }
   return found;
 }

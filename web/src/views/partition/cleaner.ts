@@ -6,8 +6,8 @@ type Card = Pick<Compaction, 'due' | 'retry_at_ms' | 'clean_bytes' | 'cleanable_
 
 export function nextRunOf(card: Card, brokerRuns: boolean, nowMs: number): string {
   if (card.retry_at_ms !== null) return ago(Math.max(card.retry_at_ms, nowMs), nowMs);
-  if (card.due) return brokerRuns ? 'at its next look' : 'when a broker starts';
-  if (card.wanted_ratio >= 1) return 'never by the ratio';
+  if (card.due) return brokerRuns ? 'at the next check' : 'when a broker starts';
+  if (card.wanted_ratio >= 1) return 'never triggered by the ratio';
   const lacking = (card.clean_bytes * card.wanted_ratio) / (1 - card.wanted_ratio) - card.cleanable_bytes;
-  return lacking < 1 ? 'once another segment may be cleaned' : `once ${bytes(Math.ceil(lacking))} more are dirty`;
+  return lacking < 1 ? 'once another segment can be compacted' : `after ${bytes(Math.ceil(lacking))} more dirty data`;
 }

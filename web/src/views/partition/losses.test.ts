@@ -31,8 +31,8 @@ describe('what groups lose to retention', () => {
       ['end', 0n],
       ['within', 0n],
     ]);
-    expect(found[0]?.says).toContain('16 offsets go before it has read them');
-    expect(found[1]?.says).toContain('1 offset goes before it has read it');
+    expect(found[0]?.says).toContain('It would lose 16 unread offsets.');
+    expect(found[1]?.says).toContain('It would lose 1 unread offset.');
     expect(found[3]?.goesAtMs).toBe(5000);
     expect(found[2]?.goesAtMs).toBeNull();
   });

@@ -24,10 +24,10 @@ export function lossesOf(groups: readonly GroupPosition[], verdicts: readonly Se
     const goesAtMs = lost > 0n ? null : (itsSegment?.goes_at_ms ?? null);
     const says =
       lost > 0n
-        ? `It reads on at ${count(committed)}, and the log would start at ${count(start)}: ${plural(lost, 'offset')} ${lost === 1n ? 'goes' : 'go'} before it has read ${lost === 1n ? 'it' : 'them'}.`
+        ? `The group is at offset ${count(committed)}, but the log would start at ${count(start)}. It would lose ${plural(lost, 'unread offset')}.`
         : itsSegment === undefined
-          ? `It reads on at ${count(committed)}: it has read everything.`
-          : `It reads on at ${count(committed)}, in the segment ${count(itsSegment.base)}, which stays.`;
+          ? `The group is at offset ${count(committed)} and has read every record.`
+          : `The group is at offset ${count(committed)}, in segment ${count(itsSegment.base)}, which is kept.`;
     return { group: one.group, committed: one.committed, lost, goesAtMs, says };
   });
   return found.sort((a, b) => (b.lost > a.lost ? 1 : b.lost < a.lost ? -1 : 0));
