@@ -19,9 +19,9 @@ namespace {
 constexpr std::int64_t kAnna = 7;
 constexpr std::int64_t kBert = 8;
 
-BatchToAppend payments(std::vector<std::string> values, std::int64_t producer, std::int32_t sequence) {
+BatchToAppend payments(std::vector<RecordToAppend> records, std::int64_t producer, std::int32_t sequence) {
   BatchToAppend batch;
-  for (std::string& value : values) batch.records.push_back({std::nullopt, std::move(value)});
+  batch.records = std::move(records);
   batch.producer_id = producer;
   batch.sequence = sequence;
   batch.transactional = true;
@@ -115,7 +115,7 @@ Result<api::Demo> a_transaction() {
   };
 
   stage.wait({1000});
-  TRY(stage.append(*log, payments({"anna pays 10", "bert gets 10"}, kAnna, 0)));
+  TRY(stage.append(*log, payments({{"anna", "pays 10"}, {"bert", "gets 10"}}, kAnna, 0)));
   TRY(show("A transaction begins", fmt::format("producer {} appends 2 records in a transaction", kAnna),
            fmt::format("The broker appends transactional records immediately, like any other records. The last stable "
                        "offset stays at {}, the first offset of the open transaction. A read_committed consumer reads "
@@ -124,7 +124,7 @@ Result<api::Demo> a_transaction() {
 
   stage.wait({1000});
   BatchToAppend plain;
-  plain.records = {{std::nullopt, "a rate changes"}};
+  plain.records = {{"rate", "1.08"}};
   TRY(stage.append(*log, plain));
   TRY(show("Later records wait too", "another producer appends 1 record outside a transaction",
            fmt::format("This record is not part of a transaction. A read_committed consumer still has to wait for it, "
@@ -140,14 +140,14 @@ Result<api::Demo> a_transaction() {
                        log->log_end_offset().value - 1, log->last_stable_offset())));
 
   stage.wait({1000});
-  TRY(stage.append(*log, payments({"cleo pays 99", "dora gets 99"}, kBert, 0)));
+  TRY(stage.append(*log, payments({{"cleo", "pays 99"}, {"dora", "gets 99"}}, kBert, 0)));
   TRY(show("A second transaction", fmt::format("producer {} appends 2 records in a transaction", kBert),
            fmt::format("Another transaction is open. The last stable offset stays at {}, its first offset, until the "
                        "transaction ends.",
                        log->last_stable_offset())));
 
   stage.wait({1000});
-  TRY(stage.append(*log, payments({"anna pays 5"}, kAnna, 2)));
+  TRY(stage.append(*log, payments({{"anna", "pays 5"}}, kAnna, 2)));
   TRY(show("Two open transactions", fmt::format("producer {} appends 1 record in a new transaction", kAnna),
            fmt::format("Transactions from different producers are interleaved in the log. The earliest open "
                        "transaction determines the last stable offset, which is still {}.",

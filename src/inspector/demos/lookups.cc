@@ -162,6 +162,7 @@ Result<api::Demo> find_an_offset() {
       search.by_index));
 
   BatchToAppend three;
+  three.size = 1200;  // wide enough in the drawing to label each record
   for (std::int64_t i = 0; i < 3; ++i) three.records.push_back(an_order(log->log_end_offset() + OffsetDelta{i}));
   stage.wait({2000});
   const storage::AppendResult appended = TRY(stage.append(*log, three));

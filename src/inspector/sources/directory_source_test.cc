@@ -257,7 +257,7 @@ TEST_F(DirectoryServiceTest, ShowsASwapThatWasCutShortAsTheNextStartEndsIt) {
   for (const api::Damage& damage : partition.damage) ADD_FAILURE() << damage.says;
   const auto swap = std::ranges::find_if(partition.files, [](const api::FileRow& row) { return row.name.ends_with(".swap"); });
   ASSERT_NE(swap, partition.files.end());
-  EXPECT_THAT(swap->says, HasSubstr("the next start puts it in the place"));
+  EXPECT_THAT(swap->says, HasSubstr("The next startup will swap it in"));
   api::SegmentMapQuery map;
   map.topic = "g-size";
   EXPECT_EQ(handlers.segment_map(map).value().file_bytes, static_cast<std::int64_t>(merged.size()));
@@ -275,8 +275,8 @@ TEST_F(DirectoryServiceTest, TellsOfFilesThatCannotBeReadAndShowsTheRest) {
   EXPECT_THAT(ask("/api/v1/topics/g-size").body, HasSubstr("Permission denied"));
   const HttpAnswer partition = ask(at);
   EXPECT_EQ(partition.status, 200) << partition.body;
-  EXPECT_THAT(partition.body, HasSubstr("This segment stays: how old its newest record is cannot be read"));
-  EXPECT_THAT(partition.body, testing::Not(HasSubstr("no record has a time")));
+  EXPECT_THAT(partition.body, HasSubstr("This segment is kept: the timestamp of its newest record cannot be read"));
+  EXPECT_THAT(partition.body, testing::Not(HasSubstr("its records have no timestamps")));
   for (const char* rest : {"/segments/0/map", "/segments/0/batches/0", "/segments/0/index"}) {
     const HttpAnswer answer = ask(at + rest);
     EXPECT_EQ(answer.status, 409) << rest << ": " << answer.body;

@@ -431,7 +431,7 @@ void add_damage(const PartitionAt& at, const ExtentAt& extent, const std::vector
     answer.damage_checked = "Every batch, index and snapshot was checked.";
   } else {
     answer.damage_checked = fmt::format(
-        "Not every batch was checked, because {}. The result covers corruption {} and in the segments you have opened.",
+        "Not every batch was checked: {}. The result covers corruption {} and in the segments you have opened.",
         why_not,
         at.is_live                           ? "found at startup"
         : !at.log || at.next_start.is_in_use ? "evident from file names and sizes"

@@ -2,7 +2,7 @@
   // A small log with every record: segments as bars, batches as cells, index entries above, offsets that have a name below.
   import type { DemoBatch, DemoGroup, DemoLog, DemoRecord, Lookup, SegmentVerdict } from '../lib/api';
   import { exactBytes, offset, offsets, time } from '../lib/format';
-  import { grammar } from '../lib/grammar';
+  import { grammar, type Kind } from '../lib/grammar';
   import {
     batchKey,
     kLabelLetter,
@@ -15,7 +15,7 @@
     type DrawnSource,
   } from './demo';
   import Patterns from './Patterns.svelte';
-  import { joinNames, rowAt, wrapLog } from './rows';
+  import { joinNames, rowAt, wrapLog, type SegmentPart } from './rows';
   import { layoutLabels, textWidth } from './strip';
 
   interface Props {
@@ -41,6 +41,14 @@
 
   const drawn = $derived(layoutLog(source, scale));
   const verdictOf = (base: string): SegmentVerdict | undefined => log.verdicts.find((one) => one.base === base);
+
+  /** The most complete title that fits above the segment. */
+  function segmentTitle(part: SegmentPart, state: Kind): string {
+    const base = offset(part.segment.base);
+    const note = part.continued ? ', continued' : state === 'closed' ? '' : `, ${grammar[state].label}`;
+    const fits = (title: string): boolean => textWidth(title, kLetter) <= part.width;
+    return [`segment ${base}${note}`, `${base}${note}`].find(fits) ?? base;
+  }
 
   function describeRecord(record: DemoRecord, batch: DemoBatch, base: string): string {
     const kind = record.kind === 'data' ? 'record' : record.kind;
@@ -129,11 +137,8 @@
           {@const segment = one.segment}
           {@const state = one.gone ? 'deleted' : segment.state}
           {@const verdict = verdictOf(segment.base)}
-          {@const name = `${offset(segment.base)} ${one.continued ? 'continued' : state === 'closed' ? '' : grammar[state].label}`}
           <g class:fresh={change.newSegments.has(segmentKey(log, segment))}>
-            <text x={one.x} y="12" class="base" class:gone={state === 'deleted'}
-              >{textWidth(name, kLetter) <= one.width + 8 ? name : offset(segment.base)}</text
-            >
+            <text x={one.x} y="12" class="base" class:gone={state === 'deleted'}>{segmentTitle(one, state)}</text>
             <rect
               x={one.x - 1.5}
               y={top - 2.5}

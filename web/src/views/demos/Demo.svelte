@@ -9,7 +9,7 @@
   import Legend from '../../draw/Legend.svelte';
   import LookupDrawing from '../../draw/LookupDrawing.svelte';
   import * as api from '../../lib/api';
-  import { duration, exactBytes, offset, plural, settingMeans } from '../../lib/format';
+  import { exactBytes, offset, plural, settingMeans } from '../../lib/format';
   import type { Kind } from '../../lib/grammar';
   import { loader } from '../../lib/loader.svelte';
   import { setQuery } from '../../lib/navigation.svelte';
@@ -115,7 +115,9 @@
 
   const logsOf = (one: api.DemoStep): { log: api.DemoLog; number: number }[] =>
     one.logs.map((log, number) => ({ log, number }));
-  const clockText = $derived(step === null || demo === null ? '' : duration(step.clock_ms - demo.starts_ms));
+  const clockText = $derived(
+    step === null || demo === null ? '' : `${Math.round((step.clock_ms - demo.starts_ms) / 1000)} s`,
+  );
   // Where the look-up of a step happened: the log that has its segment.
   const lookedIn = $derived(
     !step?.lookup
@@ -335,7 +337,7 @@
   }
   .told {
     /* Room for most texts, so that the drawing stays where it is from step to step. */
-    min-height: 10em;
+    min-height: 8.6em;
   }
   .does {
     color: var(--ink-2);
@@ -358,7 +360,11 @@
   .bad {
     color: var(--damaged-ink);
   }
+  .settings .quiet {
+    display: block;
+  }
   .settings > div {
+    margin-bottom: 6px;
     display: grid;
     grid-template-columns: 14em minmax(0, 1fr);
     gap: 10px;
