@@ -161,7 +161,8 @@ api::TransactionRow transaction_row(const TransactionView& view, TimestampMs now
 
 std::string explain_state(TransactionState state, const api::TransactionRow& row) {
   switch (state) {
-    case TransactionState::empty: return "The producer has not started a transaction.";
+    case TransactionState::empty:
+      return "The producer has not started a transaction.";
     case TransactionState::ongoing: {
       const std::int64_t age_ms = row.age_ms.value_or(0);
       if (age_ms > row.timeout_ms) {
@@ -175,7 +176,8 @@ std::string explain_state(TransactionState state, const api::TransactionRow& row
       return "The transaction is committed, but the coordinator has not written all of its markers yet.";
     case TransactionState::prepare_abort:
       return "The transaction is aborted, but the coordinator has not written all of its markers yet.";
-    case TransactionState::complete_commit: return "The last transaction was committed.";
+    case TransactionState::complete_commit:
+      return "The last transaction was committed.";
     case TransactionState::complete_abort:
       break;
   }

@@ -15,7 +15,7 @@
     type DrawnSource,
   } from './demo';
   import Patterns from './Patterns.svelte';
-  import { joinNames, rowAt, wrapLog, type SegmentPart } from './rows';
+  import { joinNames, rowAt, wrapLog, type LogRow, type SegmentPart } from './rows';
   import { layoutLabels, textWidth } from './strip';
 
   interface Props {
@@ -43,10 +43,11 @@
   const verdictOf = (base: string): SegmentVerdict | undefined => log.verdicts.find((one) => one.base === base);
 
   /** The most complete title that fits above the segment. */
-  function segmentTitle(part: SegmentPart, state: Kind): string {
+  function segmentTitle(row: LogRow, part: SegmentPart, state: Kind): string {
+    const width = part === row.segments.at(-1) ? row.from + pixels - part.x : part.width;
     const base = offset(part.segment.base);
     const note = part.continued ? ', continued' : state === 'closed' ? '' : `, ${grammar[state].label}`;
-    const fits = (title: string): boolean => textWidth(title, kLetter) <= part.width;
+    const fits = (title: string): boolean => textWidth(title, kLetter) <= width;
     return [`segment ${base}${note}`, `${base}${note}`].find(fits) ?? base;
   }
 
@@ -138,7 +139,7 @@
           {@const state = one.gone ? 'deleted' : segment.state}
           {@const verdict = verdictOf(segment.base)}
           <g class:fresh={change.newSegments.has(segmentKey(log, segment))}>
-            <text x={one.x} y="12" class="base" class:gone={state === 'deleted'}>{segmentTitle(one, state)}</text>
+            <text x={one.x} y="12" class="base" class:gone={state === 'deleted'}>{segmentTitle(row, one, state)}</text>
             <rect
               x={one.x - 1.5}
               y={top - 2.5}
