@@ -1,5 +1,5 @@
 # Every kind of test that does not sit beside its code. Labels: quick (everyday), full (Java, clients, sanitized broker),
-# sampled (a large matrix, which runs in full only with CORDWOOD_LONG=1).
+# sampled (a large matrix, which runs in full only with CORDWOOD_LONG=1), lint (slow linters, which run at the lowest priority).
 
 foreach(kind golden property crash fuzz)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${kind}/CMakeLists.txt)
@@ -34,8 +34,10 @@ endfunction()
 script_test(lint.rules COMMAND ${Python3_EXECUTABLE} tools/lint.py --self-test LABELS quick)
 script_test(lint.layers COMMAND ${Python3_EXECUTABLE} tools/lint.py LABELS quick)
 script_test(lint.structure COMMAND ${Python3_EXECUTABLE} tools/check_structure.py LABELS quick)
-script_test(lint.headers_alone COMMAND ${Python3_EXECUTABLE} tools/check_headers.py --build ${CMAKE_BINARY_DIR} TIMEOUT 1200)
-script_test(lint.new_code COMMAND tests/with_clients.sh tools/lint_new_code.py --build ${CMAKE_BINARY_DIR} TIMEOUT 1800)
+script_test(lint.headers_alone COMMAND ${Python3_EXECUTABLE} tools/check_headers.py --build ${CMAKE_BINARY_DIR}
+            LABELS lint TIMEOUT 5400)
+script_test(lint.new_code COMMAND tests/with_clients.sh tools/lint_new_code.py --build ${CMAKE_BINARY_DIR}
+            LABELS lint TIMEOUT 5400)
 
 script_test(dev.machines COMMAND ${Python3_EXECUTABLE} tests/dev_script.py LABELS quick)
 

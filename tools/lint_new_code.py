@@ -16,10 +16,12 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-SOURCE_FOLDERS = ("src", "tests", "bench", "tools", "examples")
+SOURCE_FOLDERS = ("src", "tests", "bench", "tools", "examples", "packaging", "python")
 EXEMPT_LIST = "tools/lint_exempt.txt"
 # SHA-256 of the first column of the list. Never update it: that would let the list grow.
 EXEMPT_CHECKSUM = "fcff2396174ca217a4055e8560336a10bde83e22963ba819c152ca5262cc0035"
+# Since version 22, clang-tidy skips system headers, which makes it three times as fast.
+CLANG_TIDY = "clang-tidy-22"
 CLANG_FLAGS = ["-std=gnu++23", "-Wthread-safety", '-DCORDWOOD_VERSION=""', '-DCORDWOOD_BINARY=""']
 # Libraries that are not named here share one batch. Two libraries in one namespace must not share one.
 TIDY_BATCH_OF = {"storage": "storage", "broker": "broker", "cli": "tools", "offline": "tools"}
@@ -58,12 +60,14 @@ def run_on(root: Path, command: list[str], files: list[str]) -> list[str]:
 
 
 def tidy_batches(files: list[str]) -> dict[str, list[str]]:
-    """Groups the files under src/, because most of clang-tidy's time goes into the headers that they share."""
+    """Groups the files that can share a unit, because most of clang-tidy's time goes into the headers that they share."""
     batches = defaultdict(list)
     for path in files:
         name = path.replace("/", "_")
         if path.startswith("src/"):
             name = TIDY_BATCH_OF.get(path.split("/")[1], "other") + ("_test" if is_test(path) else "")
+        elif path.startswith("tests/crash/"):
+            name = str(Path(path).parent).replace("/", "_")
         batches[name].append(path)
     return batches
 
@@ -77,11 +81,12 @@ def tidy(root: Path, build: Path, name: str, files: list[str]) -> list[str]:
     flags = [*CLANG_FLAGS, f"-I{root}/src", f"-I{root}", f"-I{build}/generated"]
     expand = ["clang++-19", *flags, "-E", "-frewrite-includes", str(unit)]
     source = subprocess.run(expand, capture_output=True, check=False).stdout
-    passed = cache / hashlib.sha256(source + (root / ".clang-tidy").read_bytes() + repr(flags).encode()).hexdigest()
+    settings = (root / ".clang-tidy").read_bytes() + repr([CLANG_TIDY, *flags]).encode()
+    passed = cache / hashlib.sha256(source + settings).hexdigest()
     if passed.exists():
         return []
     only_these = "(" + "|".join(re.escape(path) for path in files) + ")$"
-    command = ["clang-tidy-19", "--quiet", f"--config-file={root}/.clang-tidy", f"--header-filter={only_these}"]
+    command = [CLANG_TIDY, "--quiet", f"--config-file={root}/.clang-tidy", f"--header-filter={only_these}"]
     findings = run_on(root, [*command, "--checks=clang-diagnostic-thread-safety*", str(unit), "--"], flags)
     if not findings:
         passed.touch()
