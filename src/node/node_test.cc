@@ -4,6 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <future>
+
 #include "io/memory_file_system.h"
 #include "net/net_testing.h"
 
@@ -47,6 +50,26 @@ class NodeHttpTest : public testing::Test {
 TEST_F(NodeHttpTest, HasNoHttpPortByDefault) {
   ASSERT_TRUE(node_->start().has_value());
   EXPECT_EQ(node_->http(), nullptr);
+}
+
+class UsageWarningLogger final : public Logger {
+ public:
+  void write(Severity /*severity*/, std::string_view line) override {
+    if (line.contains("log directory /data: 90% of the file system's space is in use")) warned.set_value();
+  }
+
+  std::promise<void> warned;
+};
+
+TEST_F(NodeHttpTest, WarnsOfAFullDiskWithoutBeingScraped) {
+  files_.set_space({.total = {100 * GiB}, .available = {10 * GiB}});
+  UsageWarningLogger logger;
+  const std::future<void> warned = logger.warned.get_future();
+  const auto config =
+      broker::Config::from_properties({{"log.dirs", "/data"}, {"listeners", "PLAINTEXT://127.0.0.1:0"}}, logger);
+  const auto node = Node::bind({&files_, &clock_, &random_, &logger}, config.value()).value();
+  ASSERT_TRUE(node->start().has_value());
+  EXPECT_EQ(warned.wait_for(std::chrono::seconds(60)), std::future_status::ready);
 }
 
 TEST_F(NodeHttpTest, IsLiveAtOnceAndReadyAfterTheStart) {

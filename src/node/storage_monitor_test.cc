@@ -78,7 +78,7 @@ TEST(GrowthHistory, ABurstShowsAtOnceAndIsForgottenAfterFifteenMinutes) {
 TEST(GrowthHistory, GrowthShowsAgainWithinAnHourOfALargeDeletion) {
   const auto size_at = [](auto second) { return second * 1000 + (second < kHour ? 100 * GiB : 0); };
   const std::vector<double> rates = estimates(kHour, 2 * kHour, size_at);
-  EXPECT_LT(rates.at(20 * kMinute / 10), 0);
+  EXPECT_EQ(rates.at(20 * kMinute / 10), 0);  // the old peak is still in the window
   EXPECT_NEAR(rates.back(), 1000, 1e-6);
 }
 
