@@ -7,9 +7,11 @@
 #include <chrono>
 
 #include "broker/config.h"
+#include "client/admin/configs.h"
 #include "client/admin/groups.h"
 #include "client/producer/producer.h"
 #include "client/admin/topics.h"
+#include "inspector/settings_preview.h"
 
 namespace cordwood::inspector {
 namespace {
@@ -31,6 +33,7 @@ Error error_of(const client::Failure& failure) {
     case ErrorCode::UNKNOWN_TOPIC_OR_PARTITION:
     case ErrorCode::UNKNOWN_TOPIC_ID:
     case ErrorCode::GROUP_ID_NOT_FOUND: return {Errc::not_found, failure.message};
+    case ErrorCode::TOPIC_ALREADY_EXISTS: return {Errc::exists, failure.message};
     case ErrorCode::REQUEST_TIMED_OUT:
     case ErrorCode::NETWORK_EXCEPTION: return {Errc::closed, failure.message};
     case ErrorCode::UNKNOWN_MEMBER_ID:
@@ -38,6 +41,16 @@ Error error_of(const client::Failure& failure) {
     case ErrorCode::NON_EMPTY_GROUP: return {Errc::locked, failure.message};
     default: return {Errc::invalid, failure.message};
   }
+}
+
+Result<void> check_not_internal(const std::string& topic) {
+  if (!has_internal_name(topic)) return {};
+  return Error{Errc::unsupported, fmt::format("the inspector cannot change '{}': names that start with __ are reserved for internal topics", topic)};
+}
+
+Result<std::int32_t> checked_partition_count(std::int64_t partitions) {
+  if (partitions < 1 || partitions > 100'000) return Error{Errc::invalid, "partitions: must be 1 to 100000"};
+  return static_cast<std::int32_t>(partitions);
 }
 
 }  // namespace
@@ -60,7 +73,7 @@ bool Actions::pause(DurationMs wait) {
 Result<client::ClusterOptions> Actions::cluster_options() {
   const auto& listeners = view_.config().listeners;
   const auto plain = std::ranges::find(listeners, std::string("PLAINTEXT"), &broker::ListenerAddress::protocol);
-  if (plain == listeners.end()) return Error{Errc::unsupported, "the broker has no plain-text listener that a client of ours could use"};
+  if (plain == listeners.end()) return Error{Errc::unsupported, "this action needs a PLAINTEXT listener, and the broker has none"};
   client::ClusterOptions options;
   const bool is_any = plain->host.empty() || plain->host == "0.0.0.0" || plain->host == "::";
   options.bootstrap.push_back({is_any ? "127.0.0.1" : plain->host, plain->port});
@@ -79,7 +92,7 @@ Result<api::Done> Actions::produce(const api::ProduceQuery& query, const api::Pr
   if (body.partition) {
     partition = PartitionId{static_cast<std::int32_t>(std::clamp<std::int64_t>(*body.partition, -1, INT32_MAX))};
     if (!topic->partitions.contains(*partition)) {
-      return Error{Errc::invalid, fmt::format("partition: there are {}, from 0 on", topic->partitions.size())};
+      return Error{Errc::invalid, fmt::format("partition: must be 0 to {}", topic->partitions.size() - 1)};
     }
   }
   client::RecordToSend record;
@@ -110,27 +123,70 @@ Result<api::Done> Actions::produce(const api::ProduceQuery& query, const api::Pr
   api::Done done;
   done.offset = delivered->offset.value;
   done.partition = delivered->partition.value;
-  done.says = fmt::format("The record is in partition {} at offset {}.", delivered->partition, delivered->offset);
+  done.says = fmt::format("The record was written to partition {} at offset {}.", delivered->partition, delivered->offset);
   return done;
 }
 
 Result<api::Done> Actions::add_partitions(const api::AddPartitionsQuery& query, const api::PartitionCount& body) {
-  if (body.partitions < 1 || body.partitions > 100'000) return Error{Errc::invalid, "partitions: must be 1 to 100000"};
+  TRY(check_not_internal(query.topic));
+  const std::int32_t partitions = TRY(checked_partition_count(body.partitions));
   QuietListener listener;
   client::Cluster cluster(TRY(cluster_options()), clock_, listener);
-  const auto made = client::create_partitions(cluster, {{query.topic, static_cast<std::int32_t>(body.partitions), {}}});
+  const auto made = client::create_partitions(cluster, {{query.topic, partitions, {}}});
   if (!made) return error_of(made.error());
   api::Done done;
-  done.says = fmt::format("{} has {} partitions now. Keys that hash to another one go there from now on; records that are there stay where they are.",
+  done.says = fmt::format("{} now has {} partitions. New records may go to a different partition than older records with the same key.",
                           query.topic, body.partitions);
   return done;
+}
+
+Result<api::Done> Actions::create_topic(const api::NewTopic& body) {
+  TRY(check_not_internal(body.name));
+  client::NewTopic topic{.name = body.name};
+  if (body.partitions) topic.partitions = TRY(checked_partition_count(*body.partitions));
+  for (const api::SettingChange& setting : body.settings) {
+    if (setting.value) topic.configs.emplace_back(setting.name, *setting.value);
+  }
+  QuietListener listener;
+  client::Cluster cluster(TRY(cluster_options()), clock_, listener);
+  if (const auto created = client::create_topic(cluster, topic); !created) return error_of(created.error());
+  return api::Done{.says = fmt::format("Created the topic '{}'.", body.name)};
+}
+
+Result<api::Done> Actions::delete_topic(const api::DeleteTopicQuery& query, const api::TopicDeletion& body) {
+  TRY(check_not_internal(query.topic));
+  if (body.confirm != query.topic) return Error{Errc::invalid, "confirm: must repeat the name of the topic"};
+  QuietListener listener;
+  client::Cluster cluster(TRY(cluster_options()), clock_, listener);
+  if (const auto deleted = client::delete_topics(cluster, {query.topic}); !deleted) return error_of(deleted.error());
+  return api::Done{.says = fmt::format("Deleted the topic '{}'.", query.topic)};
+}
+
+Result<api::Done> Actions::change_settings(const api::ChangeSettingsQuery& query, const api::SettingChanges& body) {
+  TRY(check_not_internal(query.topic));
+  if (body.changes.empty()) return Error{Errc::invalid, "changes: must list at least one setting"};
+  using Operation = client::ConfigChange::Operation;
+  std::vector<client::ConfigChange> changes;
+  for (const api::SettingChange& change : body.changes) {
+    changes.push_back({change.name, change.value ? Operation::set : Operation::remove, change.value});
+  }
+  QuietListener listener;
+  client::Cluster cluster(TRY(cluster_options()), clock_, listener);
+  const auto altered = client::alter_configs(cluster, {client::ConfigResourceType::topic, query.topic}, changes);
+  if (!altered) return error_of(altered.error());
+  return api::Done{.says = fmt::format("Changed {} setting{} of '{}'.", changes.size(), changes.size() == 1 ? "" : "s", query.topic)};
+}
+
+Result<api::SettingsPreview> Actions::preview_settings(Source& source, const api::PreviewSettingsQuery& query, const api::SettingChanges& body) {
+  TRY(check_not_internal(query.topic));
+  return preview_topic_settings(view_, source, clock_, query.topic, body);
 }
 
 Result<api::Done> Actions::reset_offsets(const api::ResetOffsetsQuery& query, const api::OffsetReset& body) {
   const auto group = view_.group(query.group);
   if (!group) return Error{Errc::not_found, fmt::format("there is no group '{}'", query.group)};
   if (group->member_count > 0) {
-    return Error{Errc::locked, fmt::format("the group has {} members: its positions are theirs; stop them first", group->member_count)};
+    return Error{Errc::locked, fmt::format("the group has active members ({}); stop them before you reset its offsets", group->member_count)};
   }
   const auto topic = view_.image()->topic(body.topic);
   if (!topic) return Error{Errc::not_found, fmt::format("there is no topic '{}'", body.topic)};
@@ -147,14 +203,14 @@ Result<api::Done> Actions::reset_offsets(const api::ResetOffsetsQuery& query, co
   for (const auto& [id, state] : topic->partitions) {
     if (body.partition && *body.partition != id.value) continue;
     const auto partition = view_.find({body.topic, id});
-    if (partition == nullptr) return Error{Errc::closed, fmt::format("{}-{} is not served at present", body.topic, id)};
+    if (partition == nullptr) return Error{Errc::closed, fmt::format("{}-{} is not online", body.topic, id)};
     const std::int64_t start = partition->log()->log_start_offset().value;
     const std::int64_t end = partition->log()->high_watermark().value;
     const std::int64_t offset = wanted ? std::clamp(*wanted, start, end) : body.to == "earliest" ? start : end;
     offsets[{body.topic, id.value}] = offset;
     if (offsets.size() <= 10) said += fmt::format("{}{}-{} to {}", said.empty() ? "" : ", ", body.topic, id, offset);
   }
-  if (offsets.empty()) return Error{Errc::invalid, fmt::format("partition: {} has none of that number", body.topic)};
+  if (offsets.empty()) return Error{Errc::invalid, fmt::format("partition: {} has no such partition", body.topic)};
   if (offsets.size() > 10) said += fmt::format(" and {} more", offsets.size() - 10);
   QuietListener listener;
   client::Cluster cluster(TRY(cluster_options()), clock_, listener);
@@ -162,7 +218,7 @@ Result<api::Done> Actions::reset_offsets(const api::ResetOffsetsQuery& query, co
   const auto committed = groups.commit(query.group, offsets, cluster.deadline());
   if (!committed) return error_of(committed.error());
   api::Done done;
-  done.says = fmt::format("{} is set: {}.", query.group, said);
+  done.says = fmt::format("Reset the offsets of {}: {}.", query.group, said);
   if (offsets.size() == 1) {
     done.partition = offsets.begin()->first.partition;
     done.offset = offsets.begin()->second;
@@ -174,12 +230,12 @@ Result<api::Done> Actions::retain(const TopicPartition& partition) {
   const auto [gone, log_start_offset] = TRY(maintenance_.apply_retention(partition));
   api::Done done;
   if (gone.empty()) {
-    done.says = "Nothing goes: no segment is beyond what the settings keep.";
+    done.says = "Nothing was deleted: all segments are within the retention limits.";
     return done;
   }
   std::int64_t bytes = 0;
   for (const storage::RetentionVerdict& verdict : gone) bytes += verdict.segment.size.value;
-  done.says = fmt::format("{} segments with {} bytes have gone; the log starts at {} now. {}", gone.size(), bytes,
+  done.says = fmt::format("Deleted {} segment{} ({} bytes). The log now starts at offset {}. {}", gone.size(), gone.size() == 1 ? "" : "s", bytes,
                           log_start_offset, storage::describe(gone.front()));
   return done;
 }
@@ -188,11 +244,11 @@ Result<api::Done> Actions::compact(const TopicPartition& partition) {
   const auto run = TRY(maintenance_.compact(partition));
   api::Done done;
   if (!run) {
-    done.says = "There is nothing to compact: the active segment is never touched, and all below it is clean.";
+    done.says = "There is nothing to compact: all closed segments are clean, and the active segment is never compacted.";
     return done;
   }
   const storage::PassStatistics& s = run->statistics;
-  done.says = fmt::format("Offsets {} to {} are compacted: {} of {} records stay, {} bytes became {}.", run->from, run->to, s.records_kept,
+  done.says = fmt::format("Compacted offsets {} to {}: kept {} of {} records, and reduced {} bytes to {}.", run->from, run->to, s.records_kept,
                           s.records_read, s.bytes_read, s.bytes_written);
   return done;
 }
@@ -204,19 +260,19 @@ Result<api::Done> Actions::maintain(const api::MaintainQuery& query, const api::
   switch (body.kind) {
     case api::MaintenanceKind::roll: {
       const std::optional<Offset> base_offset = TRY(maintenance_.roll(name));
-      done.says = base_offset ? fmt::format("A new active segment begins at {}.", *base_offset)
-                              : std::string("The active segment is empty and stays.");
+      done.says = base_offset ? fmt::format("Started a new active segment at offset {}.", *base_offset)
+                              : std::string("The active segment is empty, so it was not rolled.");
       return done;
     }
     case api::MaintenanceKind::retain: return retain(name);
     case api::MaintenanceKind::compact: return compact(name);
     case api::MaintenanceKind::reindex: {
       const std::size_t segments = TRY(maintenance_.rebuild_indexes(name));
-      done.says = fmt::format("Both indexes of {} segments are made anew from their batches.", segments);
+      done.says = fmt::format("Rebuilt the offset and time indexes of {} segment{}.", segments, segments == 1 ? "" : "s");
       return done;
     }
   }
-  return Error{Errc::invalid, "kind: is unknown"};
+  return Error{Errc::invalid, "kind: unknown value"};
 }
 
 }  // namespace cordwood::inspector

@@ -12,6 +12,7 @@
 #include "broker/view.h"
 #include "client/cluster.h"
 #include "inspector/api.h"
+#include "inspector/sources/source.h"
 
 namespace cordwood::inspector {
 
@@ -31,6 +32,14 @@ class Actions {
   // Errors: not_found; closed while the log loads; invalid for a compaction of a log that is not compacted; locked while the cleaner is
   // at it; io.
   Result<api::Done> maintain(const api::MaintainQuery& query, const api::Maintenance& body);
+
+  // These fail with Errc::unsupported for an internal topic, with Errc::not_found or Errc::exists for the wrong name, and
+  // with Errc::invalid if the broker rejects the request.
+  Result<api::Done> create_topic(const api::NewTopic& body);
+  Result<api::Done> delete_topic(const api::DeleteTopicQuery& query, const api::TopicDeletion& body);
+  Result<api::Done> change_settings(const api::ChangeSettingsQuery& query, const api::SettingChanges& body);
+  // Changes nothing. `source` must describe the same broker.
+  Result<api::SettingsPreview> preview_settings(Source& source, const api::PreviewSettingsQuery& query, const api::SettingChanges& body);
 
   // What waits for an answer of the broker gives up.
   void stop();

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/executor.h"
 #include "broker/config.h"
 #include "inspector/actions.h"
+#include "inspector/rate_history.h"
 #include "inspector/service.h"
 #include "inspector/sources/live_source.h"
 
@@ -16,11 +18,13 @@ bool is_loopback_listener(const broker::ListenerAddress& listener) { return node
 // A base class of BrokerInspector, so that it is constructed before the Service that refers to it.
 struct LiveParts {
   LiveParts(const node::ServiceContext& context, const Clock& clock, Random& random)
-      : view(context.view), source(view, clock, context.started), actions(view, context.maintenance, clock, random) {}
+      : view(context.view), source(view, clock, context.started), actions(view, context.maintenance, clock, random),
+        rate_history(view, clock) {}
 
   broker::View view;
   LiveSource source;
   Actions actions;
+  RateHistory rate_history;
 };
 
 class BrokerInspector final : private LiveParts, public Service {
@@ -28,10 +32,28 @@ class BrokerInspector final : private LiveParts, public Service {
   BrokerInspector(const node::ServiceContext& context, const Clock& clock, Random& random)
       : LiveParts(context, clock, random),
         Service({.source = source, .actions = context.rules.actions ? &actions : nullptr, .metrics = context.metrics,
-                 .files = view.files(), .clock = clock, .version = context.version},
-                context.rules) {}
+                 .files = view.files(), .clock = clock, .version = context.version,
+                 .measurements = {.rates = &rate_history, .storage = context.storage}},
+                context.rules),
+        clock_(clock),
+        sampler_(clock, "rate-history") {
+    schedule_sample();
+  }
+
+  ~BrokerInspector() override { sampler_.stop(); }
 
   void cancel_requests() override { actions.stop(); }
+
+ private:
+  void schedule_sample() {
+    sampler_.schedule(clock_.monotonic() + to_ns(RateHistory::kSampleInterval), [this] {
+      rate_history.sample();
+      schedule_sample();
+    });
+  }
+
+  const Clock& clock_;
+  ThreadExecutor sampler_;
 };
 
 }  // namespace

@@ -21,7 +21,7 @@ namespace {
 // Partitions whose retention is asked for in one answer about groups.
 constexpr std::size_t kMostRetentionsAsked = 500;
 
-Error refused() { return {Errc::unsupported, "this is a directory: it is read, and never changed"}; }
+Error refused() { return {Errc::unsupported, "this inspector is read-only"}; }
 
 // Those whose name contains the search, in order, as their places.
 template <class Item>
@@ -62,9 +62,9 @@ class Positions {
 
 }  // namespace
 
-SourceHandlers::SourceHandlers(Source& source, Actions* actions, const Clock& clock, std::string version)
+SourceHandlers::SourceHandlers(Source& source, Actions* actions, const Clock& clock, std::string version, Measurements measurements)
     : source_(source), actions_(actions), clock_(clock), version_(std::move(version)), maps_(std::make_unique<SegmentMaps>(clock)),
-      checks_(std::make_unique<PartitionChecks>()) {}
+      checks_(std::make_unique<PartitionChecks>()), measurements_(std::move(measurements)), scans_(source, clock) {}
 
 SourceHandlers::~SourceHandlers() = default;
 
@@ -94,6 +94,7 @@ Result<api::TopicPage> SourceHandlers::topics(const api::TopicsQuery& query) {
     case api::TopicOrder::records: largest_first([](const TopicFacts& facts) { return facts.records; }); break;
     case api::TopicOrder::rate: largest_first([](const TopicFacts& facts) { return facts.bytes_per_second.value_or(0); }); break;
   }
+  std::ranges::stable_partition(found, [&](std::size_t i) { return !table->topics[i].internal; });
   api::TopicPage answer;
   answer.total = static_cast<std::int64_t>(table->topics.size());
   answer.matching = static_cast<std::int64_t>(found.size());
@@ -270,6 +271,38 @@ Result<api::Done> SourceHandlers::reset_offsets(const api::ResetOffsetsQuery& qu
 Result<api::Done> SourceHandlers::maintain(const api::MaintainQuery& query, const api::Maintenance& body) {
   if (actions_ == nullptr) return refused();
   return actions_->maintain(query, body);
+}
+
+Result<api::Storage> SourceHandlers::storage(const api::StorageQuery&) {
+  return view_storage(source_, measurements_.storage ? measurements_.storage() : storage_usage_of(source_));
+}
+
+Result<api::RateSeries> SourceHandlers::rates(const api::RatesQuery& query) {
+  return measurements_.rates == nullptr ? api::RateSeries{} : measurements_.rates->series(query.topic);
+}
+
+Result<api::MatchPage> SourceHandlers::search(const api::SearchQuery& query) { return scans_.search(query); }
+
+Result<api::MatchPage> SourceHandlers::follow(const api::FollowQuery& query) { return scans_.follow(query); }
+
+Result<api::Done> SourceHandlers::create_topic(const api::CreateTopicQuery&, const api::NewTopic& body) {
+  if (actions_ == nullptr) return refused();
+  return actions_->create_topic(body);
+}
+
+Result<api::Done> SourceHandlers::delete_topic(const api::DeleteTopicQuery& query, const api::TopicDeletion& body) {
+  if (actions_ == nullptr) return refused();
+  return actions_->delete_topic(query, body);
+}
+
+Result<api::Done> SourceHandlers::change_settings(const api::ChangeSettingsQuery& query, const api::SettingChanges& body) {
+  if (actions_ == nullptr) return refused();
+  return actions_->change_settings(query, body);
+}
+
+Result<api::SettingsPreview> SourceHandlers::preview_settings(const api::PreviewSettingsQuery& query, const api::SettingChanges& body) {
+  if (actions_ == nullptr) return refused();
+  return actions_->preview_settings(source_, query, body);
 }
 
 Result<api::DemoList> SourceHandlers::demos(const api::DemosQuery&) { return demos_.list(); }

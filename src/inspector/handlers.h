@@ -1,6 +1,7 @@
 // inspector/handlers.h — the endpoints: each finds its data in the Source and has a view made of it.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -8,18 +9,27 @@
 #include "inspector/actions.h"
 #include "inspector/api.h"
 #include "inspector/demos/demos.h"
+#include "inspector/rate_history.h"
+#include "inspector/search/scan_cursors.h"
 #include "inspector/sources/source.h"
+#include "inspector/storage_view.h"
 
 namespace cordwood::inspector {
 
 class PartitionChecks;
 class SegmentMaps;
 
+// What a running broker has measured over time. Both members are empty for a directory.
+struct Measurements {
+  const RateHistory* rates = nullptr;
+  std::function<node::StorageUsage()> storage;
+};
+
 // Threads: any, several at once.
 class SourceHandlers final : public api::Handlers {
  public:
   // `actions` is null where nothing may be changed. All must outlive it.
-  SourceHandlers(Source& source, Actions* actions, const Clock& clock, std::string version);
+  SourceHandlers(Source& source, Actions* actions, const Clock& clock, std::string version, Measurements measurements = {});
   ~SourceHandlers() override;
 
   Result<api::About> about(const api::AboutQuery& query) override;
@@ -44,6 +54,14 @@ class SourceHandlers final : public api::Handlers {
   Result<api::Done> add_partitions(const api::AddPartitionsQuery& query, const api::PartitionCount& body) override;
   Result<api::Done> reset_offsets(const api::ResetOffsetsQuery& query, const api::OffsetReset& body) override;
   Result<api::Done> maintain(const api::MaintainQuery& query, const api::Maintenance& body) override;
+  Result<api::Storage> storage(const api::StorageQuery& query) override;
+  Result<api::RateSeries> rates(const api::RatesQuery& query) override;
+  Result<api::MatchPage> search(const api::SearchQuery& query) override;
+  Result<api::MatchPage> follow(const api::FollowQuery& query) override;
+  Result<api::Done> create_topic(const api::CreateTopicQuery& query, const api::NewTopic& body) override;
+  Result<api::Done> delete_topic(const api::DeleteTopicQuery& query, const api::TopicDeletion& body) override;
+  Result<api::Done> change_settings(const api::ChangeSettingsQuery& query, const api::SettingChanges& body) override;
+  Result<api::SettingsPreview> preview_settings(const api::PreviewSettingsQuery& query, const api::SettingChanges& body) override;
   Result<api::DemoList> demos(const api::DemosQuery& query) override;
   Result<api::Demo> demo(const api::DemoQuery& query) override;
 
@@ -57,6 +75,8 @@ class SourceHandlers final : public api::Handlers {
   std::unique_ptr<SegmentMaps> maps_;
   std::unique_ptr<PartitionChecks> checks_;
   Demos demos_;
+  const Measurements measurements_;
+  ScanCursors scans_;
 };
 
 }  // namespace cordwood::inspector

@@ -22,13 +22,13 @@ constexpr std::int32_t kDefaultPort = 9192;
 constexpr std::chrono::milliseconds kLookForInterruption{50};
 
 constexpr cli::OptionSpec kInspectOptions[] = {
-    {.name = "port", .argument = "PORT", .help = "the port to listen on; 9192, or any when that is taken", .letter = 'p', .number = cli::Number::int32},
-    {.name = "listen", .argument = "HOST[:PORT]", .help = "the address to listen on, 127.0.0.1 when absent; any but loopback demands a token", .letter = 'l'},
-    {.name = "token", .argument = "TOKEN", .help = "who asks must know it; made and printed where one is demanded and none given"},
-    {.name = "config", .argument = "FILE", .help = "server.properties of the broker, for settings that are given there", .letter = 'c'},
-    {.name = "help", .help = "this text", .letter = 'h'},
+    {.name = "port", .argument = "PORT", .help = "the port to listen on (default: 9192, or a free port if that is in use)", .letter = 'p', .number = cli::Number::int32},
+    {.name = "listen", .argument = "HOST[:PORT]", .help = "the address to listen on (default: 127.0.0.1); other than on loopback, a token is required", .letter = 'l'},
+    {.name = "token", .argument = "TOKEN", .help = "the token that requests must carry (default: generated and printed if one is required)"},
+    {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings", .letter = 'c'},
+    {.name = "help", .help = "show this help", .letter = 'h'},
 };
-constexpr cli::Positional kInspectPositionals[] = {{.name = "DIR", .help = "a log directory, several with commas, or a partition's directory"}};
+constexpr cli::Positional kInspectPositionals[] = {{.name = "DIR", .help = "a log directory, a comma-separated list of them, or a partition directory"}};
 constexpr cli::Grammar kInspectGrammar{.habit = cli::Habit::own, .options = kInspectOptions, .positionals = kInspectPositionals};
 
 Result<HttpAddress> address_of(const Options& options) {
@@ -36,7 +36,7 @@ Result<HttpAddress> address_of(const Options& options) {
   if (!port) return Error{Errc::invalid, port.error().message};
   const auto listen = options.value("listen");
   if (!listen) return Error{Errc::invalid, listen.error().message};
-  if (*port && (**port < 0 || **port > 65535)) return Error{Errc::invalid, fmt::format("{} is no port", **port)};
+  if (*port && (**port < 0 || **port > 65535)) return Error{Errc::invalid, fmt::format("--port must be 0 to 65535, not {}", **port)};
   HttpAddress address{"127.0.0.1", static_cast<std::uint16_t>((*port).value_or(kDefaultPort))};
   if (!*listen) return address;
   const std::string& text = **listen;
@@ -77,7 +77,7 @@ Result<int> inspect_directory(const Options& options, Session& session) {
   const ServiceParts parts{.source = *source, .files = session.files, .clock = session.clock, .version = session.version};
   endpoint->serve(std::make_unique<Service>(parts, endpoint->rules()));
   endpoint->start();
-  session.out.print("{} is shown at {} (Ctrl-C ends it)\n", dirs, endpoint->url());
+  session.out.print("Inspecting {} at {} (press Ctrl-C to stop)\n", dirs, endpoint->url());
   session.out.flush();
 
   Mutex mu;
@@ -97,9 +97,10 @@ int run_inspect(const cli::Command& self, const cli::Words& words, Session& sess
 constexpr cli::Command kInspect{
     .name = "inspect",
     .kafka_name = {},
-    .summary = "show data directories as a page, and as JSON for scripts",
-    .details = "Segments, batches, indexes, look-ups, what retention and compaction do, groups: of directories as they lie, damaged ones too. A "
-               "broker may use them meanwhile. Nothing on the disk is changed. Symbolic links are followed, as a broker follows them: whoever may ask sees what they lead to. docs/inspector-api.md describes the endpoints.",
+    .summary = "browse data directories in a web page or through a JSON API",
+    .details = "Shows topics, records, segments, indexes, consumer groups and disk usage, and explains retention and compaction. It never changes a "
+               "file, so it also works on corrupt directories and on those of a running broker. It follows symbolic links, so anyone who can "
+               "reach the page can see their targets. docs/inspector-api.md describes the API.",
     .grammar = &kInspectGrammar,
     .run = run_inspect,
 };

@@ -61,7 +61,7 @@ Result<boost::json::value> parse_body(std::string_view json) {
   boost::json::parse_options options;
   options.max_depth = 8;
   boost::json::value value = boost::json::parse(json, error, {}, options);
-  if (error) return wrong("body", fmt::format("is no JSON: {}", error.message()));
+  if (error) return wrong("body", fmt::format("is not valid JSON: {}", error.message()));
   return value;
 }
 

@@ -17,13 +17,7 @@ using node::text_answer;
 std::function<std::string()> metrics_of(const ServiceParts& parts) {
   if (parts.metrics) return parts.metrics;
   return [&source = parts.source, &files = parts.files, version = parts.version] {
-    std::vector<broker::DirectoryTotals> directories;
-    for (const api::LogDir& log_dir : source.about().log_dirs) {
-      broker::DirectoryTotals& totals = directories.emplace_back();
-      totals.directory.path = log_dir.path;
-      totals.size_bytes = log_dir.size_bytes;
-      totals.free_bytes = log_dir.free_bytes;
-    }
+    const std::vector<broker::DirectoryTotals> directories = directory_totals_of(source);
     const auto table = source.topics();
     const std::vector<broker::TopicTotals> topics(table->topics.begin(), table->topics.end());
     return node::directory_metrics_text(directories, topics, files, version);
@@ -49,7 +43,7 @@ std::string place_of_this_site(std::string_view target) {
 }
 
 constexpr std::string_view kNoPage =
-    "This Cordwood was built without its page (CORDWOOD_PAGE=OFF). The endpoints are here all the same:\n\n"
+    "This build of Cordwood has no web page (CORDWOOD_PAGE=OFF). The JSON API is available:\n\n"
     "  /api/v1/about    /api/v1/topics    /api/v1/groups    /api/v1/events    /api/v1/demos\n"
     "  /api/v1/transactions               /api/v1/open-transactions\n"
     "  /metrics         /ready            /live\n\n"
@@ -87,7 +81,7 @@ HttpAnswer problem_answer(int status, const std::string& error) {
 
 Service::Service(ServiceParts parts, GuardRules rules)
     : MonitoringService(std::move(rules), metrics_of(parts)), parts_(std::move(parts)),
-      handlers_(parts_.source, parts_.actions, parts_.clock, parts_.version), ticker_(parts_.source, parts_.clock) {}
+      handlers_(parts_.source, parts_.actions, parts_.clock, parts_.version, parts_.measurements), ticker_(parts_.source, parts_.clock) {}
 
 HttpAnswer Service::error_answer(int status, const std::string& message) const { return problem_answer(status, message); }
 
@@ -95,7 +89,7 @@ HttpAnswer Service::answer_other_route(const GuardedRequest& request) {
   const bool is_api = request.path.starts_with("/api/") || request.path == "/api";
   if (is_api) return answer_api(request.http, request.target);
   if (request.http.method == "POST") {
-    HttpAnswer answer = problem_answer(405, "only the endpoints below /api/ take a POST");
+    HttpAnswer answer = problem_answer(405, "only endpoints under /api/ accept POST");
     answer.headers.emplace_back("Allow", "GET, HEAD");
     return answer;
   }
@@ -114,7 +108,7 @@ HttpAnswer Service::answer_api(const HttpRequest& request, const api::Target& ta
   const api::Route route = api::find_route(method, target);
   if (route == api::Route::none) {
     if (!api::path_is_known(target)) return problem_answer(404, "there is no such endpoint");
-    HttpAnswer answer = problem_answer(405, fmt::format("{} is not answered here", method));
+    HttpAnswer answer = problem_answer(405, fmt::format("this endpoint does not accept {}", method));
     answer.headers.emplace_back("Allow", method == "GET" ? "POST" : "GET, HEAD");
     return answer;
   }

@@ -27,6 +27,7 @@ struct ServiceParts {
   io::FileSystem& files;                  // where /proc is looked for
   const Clock& clock;
   std::string version;
+  Measurements measurements = {};
 };
 
 class Service : public node::MonitoringService {

@@ -27,7 +27,7 @@ struct Ticker::Stream final : EventStream {
 
 Result<std::shared_ptr<EventStream>> Ticker::make_stream(const api::EventsQuery& query) {
   if (query.topic.has_value() != query.partition.has_value()) {
-    return Error{Errc::invalid, query.topic ? "partition: is needed with a topic" : "topic: is needed with a partition"};
+    return Error{Errc::invalid, query.topic ? "partition: is required with a topic" : "topic: is required with a partition"};
   }
   auto stream = std::make_shared<Stream>();
   if (query.partition) {

@@ -243,7 +243,7 @@ Result<std::shared_ptr<const DirectorySource::Look>> DirectorySource::look_now(c
     if (facts == nullptr || facts->name != name) {
       facts = &look->table.topics.emplace_back();
       facts->name = name;
-      facts->internal = name.starts_with("__");
+      facts->internal = has_internal_name(name);
       if (const auto topic = image.topic(name)) facts->topic_id = topic->id;
     }
     const api::PartitionState state = look->state_of(partition);
@@ -269,7 +269,7 @@ Result<std::shared_ptr<const DirectorySource::Look>> DirectorySource::look_now(c
       TopicFacts& added = missing.emplace_back();
       added.name = name;
       added.topic_id = topic->id;
-      added.internal = name.starts_with("__");
+      added.internal = has_internal_name(name);
       added.partitions = added.problems = static_cast<std::int64_t>(topic->partitions.size());
     } else if (known->partitions < static_cast<std::int64_t>(topic->partitions.size())) {
       auto& changed = look->table.topics[static_cast<std::size_t>(known - look->table.topics.data())];
@@ -332,13 +332,20 @@ api::About DirectorySource::about() {
     shown.in_use = log_dir.in_use;
     if (!log_dir.in_use && log_dir.is_whole) shown.clean = log_dir.clean;
     if (const auto space = fs_.space(log_dir.path)) {
-      shown.free_bytes = space->available.value;
-      shown.total_bytes = space->total.value;
+      broker::DirectoryTotals totals;
+      totals.set_space(*space);
+      shown.free_bytes = totals.free_bytes;
+      shown.used_bytes = totals.used_bytes;
+      shown.total_bytes = totals.total_bytes;
+      if (space->inodes) {
+        shown.free_inodes = space->inodes->available;
+        shown.total_inodes = space->inodes->total;
+      }
     }
-    if (log_dir.in_use) about.warnings.push_back(fmt::format("a broker is using {}: this is how it lies on the disk now and then", log_dir.path));
+    if (log_dir.in_use) about.warnings.push_back(fmt::format("a broker is using {}, so the files may change while you look at them", log_dir.path));
   }
   if (!look->data.has_metadata) {
-    about.warnings.emplace_back("there is no metadata log here: settings of topics are not known, the broker's are taken");
+    about.warnings.emplace_back("there is no metadata log here, so topic settings are unknown and the broker's defaults are shown");
   }
   constexpr std::size_t kMostWarnings = 100;
   for (const std::string& warning : look->data.warnings) {
@@ -346,13 +353,13 @@ api::About DirectorySource::about() {
     about.warnings.push_back(warning);
   }
   if (look->data.warnings.size() > kMostWarnings) {
-    about.warnings.push_back(fmt::format("{} warnings in all; the rest is left out", look->data.warnings.size()));
+    about.warnings.push_back(fmt::format("there are {} warnings in total; the others are not shown", look->data.warnings.size()));
   }
   MutexLock lock(mu_);
   for (const auto& [directory, note] : notes_) {
     if (about.warnings.size() < kMostWarnings) about.warnings.push_back(note);
   }
-  if (!why_old_.empty()) about.warnings.push_back(fmt::format("what is shown is not of now: {}", why_old_));
+  if (!why_old_.empty()) about.warnings.push_back(fmt::format("this view is out of date because the directory could not be read again: {}", why_old_));
   return about;
 }
 
@@ -400,7 +407,7 @@ Result<api::Topic> DirectorySource::topic(const std::string& name) {
     row.segments = static_cast<std::int64_t>(partition.segments.size());
     if (const std::string& damage = look->measured_of(partition).damage; !damage.empty()) row.problem = damage;
     if (lacks_segments(partition)) row.problem = why_empty(fs_, partition);
-    if (row.state == api::PartitionState::stray) row.problem = "the metadata does not know it";
+    if (row.state == api::PartitionState::stray) row.problem = "the partition is not in the cluster metadata";
     if (partition.kind != Kind::current) continue;
     here.insert(partition.partition.partition);
     if (const auto* state = image.partition(partition.partition)) add_replicas(row, *state);
@@ -411,7 +418,7 @@ Result<api::Topic> DirectorySource::topic(const std::string& name) {
       api::PartitionRow& row = topic.partitions.emplace_back();
       row.partition = id.value;
       row.state = api::PartitionState::missing;
-      row.problem = "none of these directories holds it";
+      row.problem = "the partition is in none of these directories";
       add_replicas(row, state);
     }
   }
@@ -457,7 +464,7 @@ std::shared_ptr<DirectorySource::Opened> DirectorySource::open_log(const std::sh
   if (options.last_stop == storage::StopKind::unclean && to_check > kMostRecovered) {
     options.last_stop = storage::StopKind::clean;
     MutexLock notes_lock(mu_);
-    notes_[on_disk.directory] = fmt::format("{}: {} bytes that a start would check are not checked here", on_disk.directory, to_check);
+    notes_[on_disk.directory] = fmt::format("{}: a broker would verify {} bytes at startup, which is too much to verify here", on_disk.directory, to_check);
   }
   if (on_disk.segments.empty()) {
     opened->why_no_log = why_empty(fs_, on_disk);
@@ -482,7 +489,7 @@ Result<PartitionAt> DirectorySource::partition(const TopicPartition& name) {
   const PartitionOnDisk* on_disk = look->find(name);
   if (on_disk == nullptr) {
     const bool is_known = look->data.image->partition(name) != nullptr;
-    return Error{Errc::not_found, is_known ? fmt::format("none of these directories holds {}", name.to_string())
+    return Error{Errc::not_found, is_known ? fmt::format("{} is in none of these directories", name.to_string())
                                            : fmt::format("there is no partition {}", name.to_string())};
   }
   const auto opened = open_log(look, *on_disk);
@@ -520,6 +527,39 @@ Result<PartitionAt> DirectorySource::partition(const TopicPartition& name) {
     for (const GroupCommit& commit : group.commits) {
       if (commit.partition == name) at.groups.push_back({group.name, commit.offset, commit.committed_at});
     }
+  }
+  return at;
+}
+
+Result<TopicShape> DirectorySource::shape(const std::string& name) {
+  const auto look = this->look();
+  const TopicFacts* facts = look->table.find(name);
+  if (facts == nullptr) return Error{Errc::not_found, fmt::format("there is no topic '{}'", name)};
+  std::set<PartitionId> partitions;
+  const auto topic_of = [](const PartitionOnDisk& one) -> const std::string& { return one.partition.topic; };
+  for (const PartitionOnDisk& one : std::ranges::equal_range(look->data.partitions, name, {}, topic_of)) {
+    partitions.insert(one.partition.partition);
+  }
+  // A search reports the partitions that these directories lack.
+  if (const auto known = look->data.image->topic(name)) {
+    for (const auto& [id, state] : known->partitions) partitions.insert(id);
+  }
+  return TopicShape{facts->topic_id, {partitions.begin(), partitions.end()}};
+}
+
+Result<PartitionAt> DirectorySource::partition_files(const TopicPartition& name) {
+  const auto look = this->look();
+  const PartitionOnDisk* on_disk = look->find(name);
+  if (on_disk == nullptr) return Error{Errc::not_found, "the partition is in none of these directories"};
+  const std::shared_ptr<io::FileSystem> ended = with_swap_ended(*look, *on_disk);
+  PartitionAt at;
+  at.partition = name;
+  at.topic_id = on_disk->topic_id;
+  at.fs = ended ? ended.get() : &fs_;
+  at.keeps = ended;
+  at.directory = on_disk->directory;
+  if (const TopicFacts* facts = look->table.find(name.topic)) {
+    at.topic_partitions = static_cast<std::int32_t>(std::max<std::int64_t>(facts->partitions, 1));
   }
   return at;
 }

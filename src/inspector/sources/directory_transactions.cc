@@ -21,7 +21,7 @@ std::optional<std::string> why_coordinator_state_is_incomplete(const offline::Da
   if (data.in_use()) return "a broker is using the directory, so its files are read at different moments";
   const std::size_t present = partitions_of_topic(data, broker::metadata::kTransactionState).size();
   if (!data.has_metadata) {
-    if (present == 0) return "neither __transaction_state nor a metadata log is here";
+    if (present == 0) return "the directory has neither __transaction_state nor a metadata log";
     return "there is no metadata log to show that all partitions of __transaction_state are here";
   }
   const auto topic = data.image->topic(std::string(broker::metadata::kTransactionState));

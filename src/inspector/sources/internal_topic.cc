@@ -33,7 +33,7 @@ std::vector<std::string> replay_internal_topic(
   ByteCount total{0};
   for (const offline::PartitionOnDisk* partition : partitions_of_topic(data, topic)) {
     if (total + partition->size() > kMaxReplayedBytes) {
-      warnings.push_back(fmt::format("{} is left out: the topic is too large to be read", partition->directory));
+      warnings.push_back(fmt::format("{} was skipped because the topic is too large to read", partition->directory));
       continue;
     }
     total += partition->size();

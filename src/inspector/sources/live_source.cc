@@ -23,7 +23,19 @@ constexpr DurationMs kLongestRateWindow{6'000};
 // The log of the metadata: no topic of the image, and no partition of the table.
 bool is_metadata(const TopicPartition& name) { return name.topic == kClusterMetadata && name.partition == PartitionId{0}; }
 
-bool is_internal(std::string_view topic) { return topic.starts_with("__"); }
+// Returns what a client needs as bootstrap.servers: the advertised address of the first listener.
+std::string bootstrap_address_of(const broker::Config& config) {
+  broker::ListenerAddress address = config.listeners.front();
+  if (config.advertised_listeners) {
+    const auto advertised = std::ranges::find(*config.advertised_listeners, address.name, &broker::ListenerAddress::name);
+    if (advertised != config.advertised_listeners->end()) {
+      address.host = advertised->host;
+      if (advertised->port != 0) address.port = advertised->port;
+    }
+  }
+  if (address.host == "0.0.0.0" || address.host == "::") address.host.clear();
+  return address.host.contains(':') ? fmt::format("[{}]:{}", address.host, address.port) : fmt::format("{}:{}", address.host, address.port);
+}
 
 RateMeter::Counts counts_of(const broker::Partition& partition) {
   const broker::Partition::Traffic traffic = partition.traffic();
@@ -75,6 +87,7 @@ api::About LiveSource::about() {
   for (const broker::ListenerAddress& listener : view_.config().listeners) {
     about.listeners.push_back(fmt::format("{}://{}:{}", listener.name, listener.host, listener.port));
   }
+  if (!view_.config().listeners.empty()) about.bootstrap_server = bootstrap_address_of(view_.config());
   about.started_ms = started_.value;
   for (const broker::DirectoryTotals& totals : broker::directory_totals(view_)) {
     const storage::LogDirectory& directory = totals.directory;
@@ -84,7 +97,12 @@ api::About LiveSource::about() {
     shown.partitions = totals.partitions;
     shown.size_bytes = totals.size_bytes;
     shown.free_bytes = totals.free_bytes;
+    shown.used_bytes = totals.used_bytes;
     shown.total_bytes = totals.total_bytes;
+    if (totals.inodes) {
+      shown.free_inodes = totals.inodes->available;
+      shown.total_inodes = totals.inodes->total;
+    }
     shown.in_use = true;
     if (directory.offline) {
       shown.offline = directory.offline->message();
@@ -105,7 +123,7 @@ std::shared_ptr<const TopicTable> LiveSource::topics() {
   auto table = std::make_shared<TopicTable>();
   table->taken = now;
   for (broker::TopicTotals& totals : broker::topic_totals(view_)) {
-    const bool internal = is_internal(totals.name);
+    const bool internal = has_internal_name(totals.name);
     table->topics.push_back({std::move(totals), internal});
   }
   std::unordered_map<std::string_view, TopicFacts*> by_name;
@@ -157,7 +175,7 @@ Result<api::Topic> LiveSource::topic(const std::string& name) {
   api::Topic topic;
   topic.name = name;
   topic.topic_id = state->id.to_string();
-  topic.internal = is_internal(name);
+  topic.internal = has_internal_name(name);
   topic.settings = settings_of(view_.config(), *image, name);
   for (const auto& [id, replicated] : state->partitions) {
     api::PartitionRow& row = topic.partitions.emplace_back();
@@ -170,8 +188,7 @@ Result<api::Topic> LiveSource::topic(const std::string& name) {
     for (const NodeId node : replicated.replicas) row.replicas.push_back(node.value);
     for (const NodeId node : replicated.isr) row.isr.push_back(node.value);
     if (partition == nullptr) {
-      row.problem = row.state == api::PartitionState::loading ? "its log is still being recovered"
-                                                              : "no log of it is on this broker";
+      row.problem = row.state == api::PartitionState::loading ? "the log is still being recovered" : "this broker has no log for it";
       continue;
     }
     const storage::PartitionLog& log = *partition->log();
@@ -181,7 +198,7 @@ Result<api::Topic> LiveSource::topic(const std::string& name) {
     row.log_end = log.log_end_offset().value;
     row.size_bytes = log.size().value;
     row.segments = static_cast<std::int64_t>(log.segments().size());
-    if (broker::has_lost_records(log)) row.problem = "when the broker started, damage was cut out of its log; what can be read of that lies below damaged/";
+    if (broker::has_lost_records(log)) row.problem = "corrupt data was cut from the log at startup; the readable batches are saved under damaged/";
     if (row.state == api::PartitionState::offline) row.problem = "its log directory has failed";
     if (const auto rate = rate_of(*partition)) {
       row.records_per_second = rate->records_per_second;
@@ -247,7 +264,7 @@ Result<PartitionAt> LiveSource::partition(const TopicPartition& name) {
     at.cleaned_to = view_.cleaned_to(name);
     at.cleaner = view_.cleaner_status(name);
   } else {
-    at.why_no_log = at.state == api::PartitionState::loading ? "its log is still being recovered" : "no log of it is on this broker";
+    at.why_no_log = at.state == api::PartitionState::loading ? "the log is still being recovered" : "this broker has no log for it";
     return Error{at.state == api::PartitionState::loading ? Errc::closed : Errc::not_found,
                  fmt::format("{}: {}", name.to_string(), at.why_no_log)};
   }
@@ -265,6 +282,30 @@ Result<PartitionAt> LiveSource::partition(const TopicPartition& name) {
   return at;
 }
 
+Result<TopicShape> LiveSource::shape(const std::string& name) {
+  if (name == kClusterMetadata) return TopicShape{kMetadataTopicId, {PartitionId{0}}};
+  const auto topic = view_.image()->topic(name);
+  if (!topic) return Error{Errc::not_found, fmt::format("there is no topic '{}'", name)};
+  TopicShape shape{topic->id, {}};
+  for (const auto& [id, state] : topic->partitions) shape.partitions.push_back(id);
+  return shape;
+}
+
+Result<PartitionAt> LiveSource::partition_files(const TopicPartition& name) {
+  if (is_metadata(name)) return metadata_partition();
+  const auto topic = view_.image()->topic(name.topic);
+  PartitionAt at;
+  at.log = log(name);
+  if (!topic || at.log == nullptr) return Error{Errc::not_found, "the partition is not online on this broker"};
+  at.partition = name;
+  at.topic_id = topic->id;
+  at.topic_partitions = static_cast<std::int32_t>(topic->partitions.size());
+  at.fs = &view_.files();
+  at.is_live = true;
+  at.directory = at.log->directory();
+  return at;
+}
+
 std::shared_ptr<const storage::PartitionLog> LiveSource::log(const TopicPartition& name) {
   if (is_metadata(name)) return view_.metadata_log();
   const auto partition = view_.find(name);
@@ -274,7 +315,7 @@ std::shared_ptr<const storage::PartitionLog> LiveSource::log(const TopicPartitio
 PartitionBounds LiveSource::bounds(const TopicPartition& name) {
   const auto log = this->log(name);
   if (log == nullptr) return {};
-  return {log->log_start_offset(), log->high_watermark()};
+  return {log->log_start_offset(), log->high_watermark(), log->last_stable_offset()};
 }
 
 std::vector<storage::RetentionVerdict> LiveSource::retention(const TopicPartition& name, TimestampMs now) {

@@ -50,6 +50,8 @@ class LiveSource : public Source {
   std::string cleanup_policy(const std::string& topic) override;
   Result<api::Topic> topic(const std::string& name) override;
   Result<PartitionAt> partition(const TopicPartition& partition) override;
+  Result<TopicShape> shape(const std::string& topic) override;
+  Result<PartitionAt> partition_files(const TopicPartition& partition) override;
   std::shared_ptr<const storage::PartitionLog> log(const TopicPartition& partition) override;
   PartitionBounds bounds(const TopicPartition& partition) override;
   std::vector<storage::RetentionVerdict> retention(const TopicPartition& partition, TimestampMs now) override;

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
@@ -88,7 +89,16 @@ struct OpenTransactions {
 struct PartitionBounds {
   std::optional<Offset> log_start;
   std::optional<Offset> log_end;
+  std::optional<Offset> last_stable;  // only a running broker knows it
 };
+
+struct TopicShape {
+  std::optional<Uuid> topic_id;
+  std::vector<PartitionId> partitions;  // ascending
+};
+
+// The inspector treats these topics as internal: it lists them last and does not change them.
+inline bool has_internal_name(std::string_view topic) { return topic.starts_with("__"); }
 
 class Source {
  public:
@@ -104,6 +114,10 @@ class Source {
   virtual Result<api::Topic> topic(const std::string& name) = 0;
   // Errors: not_found.
   virtual Result<PartitionAt> partition(const TopicPartition& partition) = 0;
+  // A cheaper topic(), for callers that visit every partition. Fails with Errc::not_found.
+  virtual Result<TopicShape> shape(const std::string& topic) = 0;
+  // A cheaper partition() that is enough to read records. It leaves out settings and groups, and opens no log.
+  virtual Result<PartitionAt> partition_files(const TopicPartition& partition) = 0;
   // Its log alone. Null: there is none, or it cannot be opened. Of a directory it may have to be opened for that.
   virtual std::shared_ptr<const storage::PartitionLog> log(const TopicPartition& partition) = 0;
   virtual PartitionBounds bounds(const TopicPartition& partition) = 0;

@@ -5,621 +5,932 @@ import { get, post } from './http';
 export type Long = string;
 
 export interface Problem {
-  /** one sentence for a person */
+  /** one sentence that says what failed */
   error: string;
-  /** the parameter that is wrong */
+  /** the parameter that caused it, if any */
   field: string | null;
 }
 
 export type Mode =
-  | 'broker' // a running broker's own data
-  | 'directory'; // a data directory, read and never changed
+  | 'broker' // the inspector runs inside a broker
+  | 'directory'; // `cordwood inspect` reads data directories and never changes them
 
 export interface About {
-  /** of Cordwood */
+  /** the Cordwood version */
   version: string;
+  /** where the data comes from */
   mode: Mode;
+  /** the cluster id */
   cluster_id: string | null;
+  /** the broker's node.id */
   node_id: number | null;
-  /** of the broker */
+  /** the broker's listeners; empty in directory mode */
   listeners: string[];
+  /** HOST:PORT for clients; HOST is empty if the broker listens on all interfaces and advertises none */
+  bootstrap_server: string | null;
+  /** the log directories */
   log_dirs: LogDir[];
-  /** whether the POST endpoints do anything */
+  /** whether the POST endpoints are enabled */
   actions: boolean;
+  /** the inspector's current time */
   now_ms: number;
   /** when the broker started */
   started_ms: number | null;
-  /** what cannot be shown, and why */
+  /** data that cannot be shown, with the reason */
   warnings: string[];
 }
 
 export interface LogDir {
+  /** the log directory */
   path: string;
+  /** the directory.id in meta.properties */
   directory_id: string | null;
+  /** the number of partitions */
   partitions: number;
-  /** of all .log files */
+  /** the total size of its .log files */
   size_bytes: number;
-  /** of its disk */
+  /** the free space of the file system */
   free_bytes: number | null;
+  /** the space in use on the file system */
+  used_bytes: number | null;
+  /** the size of the file system */
   total_bytes: number | null;
-  /** a broker holds its .lock */
+  /** the file system's free inodes; null if it has no fixed number */
+  free_inodes: number | null;
+  /** the file system's inodes */
+  total_inodes: number | null;
+  /** whether a broker holds its .lock file */
   in_use: boolean;
-  /** how it was left; absent while a broker runs on it */
+  /** whether the last shutdown was clean; null while a broker uses it */
   clean: boolean | null;
-  /** why it is not served */
+  /** the error that took the directory offline */
   offline: string | null;
 }
 
+/** A log directory and the file system that holds it. */
+export interface DirectoryUsage {
+  /** the log directory */
+  path: string;
+  /** the error that took the directory offline */
+  offline: string | null;
+  /** the number of partitions in it */
+  partitions: number;
+  /** the total size of its .log files */
+  size_bytes: number;
+  /** the free space of the file system */
+  free_bytes: number | null;
+  /** the space in use on the file system */
+  used_bytes: number | null;
+  /** the size of the file system */
+  total_bytes: number | null;
+  /** used divided by used plus free, as in df */
+  bytes_used_ratio: number | null;
+  /** whether `bytes_used_ratio` is above `warning_ratio` */
+  bytes_warning: boolean;
+  /** the file system's free inodes; null if it has no fixed number */
+  free_inodes: number | null;
+  /** the file system's inodes */
+  total_inodes: number | null;
+  /** the share of the inodes that is in use, from 0 to 1 */
+  inodes_used_ratio: number | null;
+  /** whether `inodes_used_ratio` is above `warning_ratio` */
+  inodes_warning: boolean;
+  /** negative while the logs shrink; null in directory mode and just after startup */
+  growth_bytes_per_second: number | null;
+  /** the free space divided by the growth rate; null unless the logs are growing */
+  full_in_ms: number | null;
+}
+
+export interface TopicUsage {
+  /** the topic's name */
+  name: string;
+  /** whether the name starts with two underscores */
+  internal: boolean;
+  /** the number of partitions */
+  partitions: number;
+  /** the total size of its .log files */
+  size_bytes: number;
+  /** "delete", "compact", "compact,delete" or "none" */
+  cleanup_policy: string;
+}
+
+export interface Storage {
+  /** the share of bytes or inodes in use above which a directory has a warning */
+  warning_ratio: number;
+  /** in the order of log.dirs */
+  directories: DirectoryUsage[];
+  /** up to 20 topics, largest first */
+  largest_topics: TopicUsage[];
+}
+
 export type TopicOrder =
-  | 'name'
+  | 'name' // alphabetical
   | 'size' // largest first
-  | 'records' // most first
-  | 'rate'; // most bytes a second first
+  | 'records' // most records first
+  | 'rate'; // most bytes per second first
 
 export interface TopicPage {
-  /** topics there are */
+  /** the number of topics */
   total: number;
-  /** of them, how many match the search */
+  /** the number of topics that match `search` */
   matching: number;
+  /** the requested page */
   rows: TopicRow[];
-  /** `from` of the next page */
+  /** the `from` of the next page; null on the last page */
   next: number | null;
 }
 
 export interface TopicRow {
+  /** the topic's name */
   name: string;
+  /** the topic id, if it is known */
   topic_id: string | null;
+  /** whether the name starts with two underscores */
   internal: boolean;
+  /** the number of partitions */
   partitions: number;
-  /** log end minus log start, over all partitions: of a compacted topic the most that there can be */
+  /** log end minus log start, summed over the partitions; an upper bound for a compacted topic */
   records: Long;
+  /** the total size of its .log files */
   size_bytes: number;
+  /** "delete", "compact", "compact,delete" or "none" */
   cleanup_policy: string;
-  /** of the last seconds; a running broker's only */
+  /** the write rate over the last few seconds; null in directory mode */
   records_per_second: number | null;
+  /** the same in bytes */
   bytes_per_second: number | null;
-  /** partitions that are offline, loading, missing or damaged; of a directory as far as it was checked */
+  /** partitions that are offline, loading, missing or known to be corrupt */
   problems: number;
 }
 
 export interface Setting {
+  /** the setting's name */
   name: string;
+  /** the value in effect */
   value: string;
-  /** "topic", "dynamic broker", "dynamic default broker", "server.properties", "default"; "what if": the caller's */
+  /** "topic", "dynamic broker", "dynamic default broker", "server.properties", "default", or "what if" for a value from the request */
   source: string;
-  /** what it does, in a sentence */
+  /** what the setting does */
   says: string;
-  /** the name under which it was given there, where that is another one: "log.retention.hours" */
+  /** the name used at the source if it differs, such as "log.retention.hours" */
   given_as: string | null;
 }
 
 export interface Topic {
+  /** the topic's name */
   name: string;
+  /** the topic id, if it is known */
   topic_id: string | null;
+  /** whether the name starts with two underscores */
   internal: boolean;
-  /** what holds for its logs, each with its origin */
+  /** the log settings in effect, each with its source */
   settings: Setting[];
+  /** the partitions, in order */
   partitions: PartitionRow[];
 }
 
 export type PartitionState =
-  | 'online'
-  | 'loading' // its log still recovers
-  | 'offline' // its log directory failed
-  | 'missing' // the metadata knows it, no directory holds it
-  | 'stray' // a directory holds it, the metadata does not know it
-  | 'future' // a copy that is being moved here
-  | 'deleted'; // will be deleted soon
+  | 'online' // it is available
+  | 'loading' // its log is being recovered
+  | 'offline' // its log directory has failed
+  | 'missing' // it is in the metadata but in no log directory
+  | 'stray' // it is in a log directory but not in the metadata
+  | 'future' // it is a copy that is being moved to this directory
+  | 'deleted'; // it is about to be deleted
 
 export interface PartitionRow {
+  /** the partition number */
   partition: number;
+  /** the current state */
   state: PartitionState;
-  /** the partition's own directory */
+  /** the partition's directory */
   directory: string;
+  /** the leader's node id */
   leader: number | null;
+  /** the leader epoch */
   leader_epoch: number | null;
+  /** the node ids of the replicas */
   replicas: number[];
+  /** the node ids of the in-sync replicas */
   isr: number[];
+  /** the log start offset */
   log_start: Long;
-  /** absent where nobody knows it */
+  /** null if it is unknown */
   high_watermark: Long | null;
-  /** absent where nobody knows it yet */
+  /** null if it is not known yet */
   log_end: Long | null;
+  /** the total size of its .log files */
   size_bytes: number;
+  /** the number of segments */
   segments: number;
+  /** the write rate over the last few seconds */
   records_per_second: number | null;
+  /** the write rate over the last few seconds */
   bytes_per_second: number | null;
+  /** what is wrong with it, if anything */
   problem: string | null;
 }
 
 export type FileKind =
-  | 'log'
-  | 'offset_index'
-  | 'time_index'
-  | 'txn_index'
-  | 'producer_snapshot'
-  | 'leader_epochs'
-  | 'partition_metadata'
-  | 'deleted' // waits for file.delete.delay.ms
-  | 'cleaned' // the cleaner's output, or a swap that was cut short
-  | 'damaged' // kept aside by a recovery
-  | 'other';
+  | 'log' // a segment's record batches (.log)
+  | 'offset_index' // an offset index (.index)
+  | 'time_index' // a time index (.timeindex)
+  | 'txn_index' // an index of aborted transactions (.txnindex)
+  | 'producer_snapshot' // a snapshot of producer state (.snapshot)
+  | 'leader_epochs' // leader-epoch-checkpoint
+  | 'partition_metadata' // partition.metadata
+  | 'deleted' // a deleted file that is kept for file.delete.delay.ms
+  | 'cleaned' // the cleaner's output, or a file of an interrupted swap
+  | 'damaged' // data that recovery has saved under damaged/
+  | 'other'; // any other file
 
 export interface FileRow {
+  /** the file name */
   name: string;
+  /** the kind of file */
   kind: FileKind;
   /** the base offset in its name */
   segment: Long | null;
+  /** the file's size */
   size_bytes: number;
-  /** blocks on the disk: less than the size where the file has holes */
+  /** the space it takes on disk, which is less than its size if the file is sparse */
   allocated_bytes: number | null;
+  /** the file's modification time */
   modified_ms: number;
-  /** what it is and what is in it, in a sentence */
+  /** what the file contains */
   says: string;
+  /** what is wrong with it, if anything */
   problem: string | null;
 }
 
 export type SegmentState =
-  | 'active'
-  | 'closed'
-  | 'going' // the next check of retention removes it
-  | 'deleted';
+  | 'active' // new records are appended to it
+  | 'closed' // it has been rolled
+  | 'going' // the next retention check will delete it
+  | 'deleted'; // it has been deleted
 
 export interface Segment {
+  /** the segment's base offset */
   base: Long;
-  /** behind its last record */
+  /** the offset after its last record */
   next: Long;
+  /** the size of its .log file */
   size_bytes: number;
+  /** the current state */
   state: SegmentState;
+  /** the timestamp of its first batch */
   first_timestamp_ms: number | null;
+  /** the largest timestamp in it */
   largest_timestamp_ms: number | null;
+  /** the file's modification time */
   modified_ms: number;
-  /** absent without the file */
+  /** null if the index file is missing */
   offset_index_entries: number | null;
+  /** null if the index file is missing */
   time_index_entries: number | null;
+  /** the number of entries in its .txnindex */
   aborted_transactions: number | null;
-  /** when retention takes it, should nothing change */
+  /** when retention will delete it if nothing changes */
   goes_at_ms: number | null;
-  /** why it stays or goes */
+  /** why it is kept or will be deleted */
   says: string;
+  /** what is wrong with it, if anything */
   problem: string | null;
 }
 
 export interface Damage {
+  /** the file name */
   file: string;
-  /** in bytes */
+  /** the file position where the corruption starts */
   position: number | null;
+  /** the length of the corrupt range */
   size_bytes: number | null;
+  /** the first affected offset */
   first_offset: Long | null;
+  /** the last affected offset */
   last_offset: Long | null;
-  /** what is wrong, and what a start makes of it */
+  /** what is wrong, and what a broker does about it at startup */
   says: string;
 }
 
 export interface Epoch {
+  /** the leader epoch */
   epoch: number;
+  /** its first offset */
   start: Long;
 }
 
 export interface ProducerRow {
+  /** the producer id */
   producer_id: Long;
+  /** the producer epoch */
   epoch: number;
+  /** the sequence number of its last record */
   last_sequence: number;
+  /** the offset of its last record */
   last_offset: Long;
+  /** the timestamp of its last batch */
   last_timestamp_ms: number;
-  /** the first offset of a transaction that is not ended */
+  /** the first offset of its open transaction, if any */
   open_transaction_from: Long | null;
-  /** the snapshot file, or "memory" */
+  /** the snapshot file that it was read from, or "memory" */
   source: string;
 }
 
 export interface TransactionSpan {
+  /** the producer id */
   producer_id: Long;
+  /** the offset of its first record */
   first: Long;
-  /** of its marker; absent while open */
+  /** the offset of its marker; null while it is open */
   last: Long | null;
+  /** whether it was aborted */
   aborted: boolean;
-  /** where it is written */
+  /** the file that records it */
   file: string;
 }
 
 export interface Checkpoint {
+  /** the file name */
   file: string;
+  /** this partition's offset in the file, if it has an entry */
   value: Long | null;
+  /** an explanation for people */
   says: string;
 }
 
 export interface GroupPosition {
+  /** the group id */
   group: string;
+  /** the committed offset */
   committed: Long;
+  /** how many offsets the group has not read yet */
   lag: Long;
+  /** an explanation for people */
   says: string;
 }
 
 export interface Partition {
+  /** the topic's name */
   topic: string;
+  /** the topic id, if it is known */
   topic_id: string | null;
+  /** the partition number */
   partition: number;
+  /** the current state */
   state: PartitionState;
+  /** the partition's directory */
   directory: string;
+  /** the leader's node id */
   leader: number | null;
+  /** the leader epoch */
   leader_epoch: number | null;
+  /** the node ids of the replicas */
   replicas: number[];
+  /** the node ids of the in-sync replicas */
   isr: number[];
+  /** the log start offset */
   log_start: Long;
+  /** the high watermark */
   high_watermark: Long;
+  /** the last stable offset */
   last_stable: Long;
+  /** the log end offset */
   log_end: Long;
+  /** everything below this offset has been fsynced */
   recovery_point: Long | null;
+  /** the total size of its .log files */
   size_bytes: number;
+  /** the inspector's current time */
   now_ms: number;
+  /** the number of segments */
   segments_total: number;
-  /** how many are older than the window */
+  /** the number of segments that are older than `segments` */
   segments_before: number;
-  /** of the window that was asked for, ascending */
+  /** the requested segments, oldest first */
   segments: Segment[];
-  /** at most 2000, the newest segments' first */
+  /** up to 2,000 files, those of the newest segments first */
   files: FileRow[];
+  /** the number of files */
   files_total: number;
+  /** the leader epochs */
   epochs: Epoch[];
-  /** at most 500 */
+  /** up to 500 producers */
   producers: ProducerRow[];
-  /** at most 500: open, aborted, and committed ones within the newest 1000 offsets */
+  /** up to 500 transactions: open ones, aborted ones, and those committed in the newest 1,000 offsets */
   transactions: TransactionSpan[];
-  /** the 100 with the lowest first offsets, ascending */
+  /** the 100 open transactions with the lowest first offsets, in that order */
   open_transactions: OpenTransaction[];
+  /** its entries in the log directory's checkpoint files */
   checkpoints: Checkpoint[];
+  /** the groups that have committed an offset for it */
   groups: GroupPosition[];
+  /** the corruption found so far */
   damage: Damage[];
-  /** what was looked at to know of damage, and what was not */
+  /** which parts have been checked for corruption */
   damage_checked: string;
+  /** the log settings in effect */
   settings: Setting[];
-  /** the partition in a sentence */
+  /** a summary of the partition */
   says: string;
 }
 
-/** One cell is a batch, or several neighbours where the window holds more than `max_cells`. Lists of equal length. */
+/** A cell is one batch, or several adjacent batches if the range has more than `max_cells`. All lists have one entry per cell. */
 export interface Cells {
-  /** in bytes */
+  /** the file position of each cell */
   position: number[];
+  /** its size */
   size_bytes: number[];
-  /** how many the cell stands for */
+  /** its number of batches */
   batches: number[];
+  /** its number of records */
   records: number[];
+  /** its first offset */
   base: Long[];
+  /** its last offset */
   last: Long[];
-  /** the largest of its batches; -1: none */
+  /** its largest timestamp, or -1 */
   timestamp_ms: number[];
-  /** 1 transactional, 2 control, 4 compressed, 8 aborted, 16 without records, 32 old format, 64 damaged */
+  /** a bit set: 1 transactional, 2 control, 4 compressed, 8 aborted, 16 empty, 32 old message format, 64 corrupt */
   flags: number[];
 }
 
 export interface IndexPoints {
-  /** in the .log */
+  /** the position of each entry in the .log file */
   position: number[];
+  /** the offset of each entry */
   offset: Long[];
 }
 
 export interface SegmentMap {
+  /** the segment's base offset */
   base: Long;
+  /** the size of the .log file */
   file_bytes: number;
-  /** of the window, on batch boundaries */
+  /** the start of the returned range, on a batch boundary */
   from_position: number;
+  /** the end of the returned range */
   to_position: number;
+  /** the batches in the range */
   cells: Cells;
-  /** entries of the offset index within the window, at most `max_cells` */
+  /** up to `max_cells` offset index entries in the range */
   index: IndexPoints;
-  /** how many there are in the window */
+  /** the number of index entries in the range */
   index_entries: number;
-  /** in bytes: the checksums of the batches from from_position to here were verified, those behind not */
+  /** checksums were verified from `from_position` up to this position */
   verified_to: number;
-  /** false: the window was longer than one answer may scan; ask again from to_position */
+  /** false if the range was too long for one response; request the rest from `to_position` */
   complete: boolean;
-  /** what was read for this answer */
+  /** the bytes read for this response */
   scanned_bytes: number;
+  /** how long the work took */
   microseconds: number;
+  /** the corruption found in the range */
   damage: Damage[];
 }
 
-/** Bytes of a record. Never markup: a page shows them as text. */
+/** A key, value or header value. The contents are untrusted, so display them as text. */
 export interface Bytes {
+  /** the full size */
   size_bytes: number;
-  /** when they are UTF-8; at most 4 KiB */
+  /** the first 4 KiB, if they are valid UTF-8 */
   text: string | null;
-  /** of at most the first 1 KiB */
+  /** the first 1 KiB in hexadecimal */
   hex: string;
-  /** the text, when it is one JSON value */
+  /** the text again, if it is one complete JSON value */
   json: string | null;
-  /** of internal topics: the record that they hold, as JSON */
+  /** for internal topics and markers, the decoded record as JSON */
   decoded: string | null;
+  /** whether only the beginning is returned */
   truncated: boolean;
-  /** a secret or unreadable record of the metadata log: no text, hex or json */
+  /** true for a secret or unreadable record of the metadata log, which has no text, hex or json */
   withheld: boolean;
 }
 
 export interface RecordHeader {
+  /** the header's name */
   key: string;
+  /** the header's value */
   value: Bytes | null;
 }
 
 export type RecordKind =
-  | 'data'
-  | 'tombstone' // a key without a value
-  | 'commit' // markers of the transaction coordinator
-  | 'abort'
+  | 'data' // an ordinary record
+  | 'tombstone' // a key with a null value
+  | 'commit' // a transaction's commit marker
+  | 'abort' // a transaction's abort marker
   | 'control'; // any other control record
 
 export interface LogRecord {
+  /** the record's offset */
   offset: Long;
+  /** the record's timestamp */
   timestamp_ms: number;
+  /** the kind of record */
   kind: RecordKind;
-  /** of an aborted transaction: a read_committed reader never sees it */
+  /** whether it belongs to an aborted transaction, which read_committed consumers skip */
   aborted: boolean;
-  /** the base offset */
+  /** the base offset of the segment */
   segment: Long;
-  /** of its batch in the .log */
+  /** the position of its batch in the .log file */
   position: number;
+  /** its index in the batch, from 0 */
   index_in_batch: number;
-  /** in its batch, inflated */
+  /** its uncompressed size */
   size_bytes: number;
+  /** null if it has no key */
   key: Bytes | null;
+  /** null if it has no value */
   value: Bytes | null;
+  /** its first 100 headers */
   headers: RecordHeader[];
-  /** what murmur2 of the key says, of the topic's present partitions */
+  /** the partition that murmur2 gives this key with the current number of partitions */
   partition_of_key: number | null;
 }
 
 export interface Field {
+  /** the field's name */
   name: string;
-  /** of its first byte, from the start of the batch */
+  /** its position, counted from the start of the batch */
   at: number;
+  /** its size */
   size_bytes: number;
+  /** its bytes in hexadecimal */
   hex: string;
-  /** decoded */
+  /** its decoded value */
   value: string;
-  /** what it means, here */
+  /** what this value means */
   says: string;
 }
 
 export interface Batch {
+  /** its position in the .log file */
   position: number;
+  /** its size, including the header */
   size_bytes: number;
+  /** its first offset */
   base: Long;
+  /** its last offset */
   last: Long;
+  /** whether its CRC is correct */
   checksum_ok: boolean;
+  /** whether it belongs to an aborted transaction */
   aborted: boolean;
+  /** an explanation for people */
   says: string;
-  /** of its header, without gaps, in order */
+  /** all header fields, in order */
   fields: Field[];
-  /** of its first 4 KiB */
+  /** its first 4 KiB in hexadecimal */
   hex: string;
-  /** of the records as they lie */
+  /** the size of its records as stored */
   compressed_bytes: number;
-  /** absent when it cannot be inflated */
+  /** their uncompressed size; null if they cannot be decompressed */
   inflated_bytes: number | null;
+  /** its number of records */
   records_total: number;
-  /** from `from` on */
+  /** the requested records */
   records: LogRecord[];
-  /** an entry of the offset index points at it */
+  /** whether an offset index entry points to it */
   indexed: boolean;
+  /** the position of the previous batch */
   previous_position: number | null;
+  /** the position of the next batch */
   next_position: number | null;
+  /** what is wrong with it, if anything */
   problem: string | null;
-  /** it holds a withheld record: hex is empty, and so is the crc field */
+  /** whether it contains a withheld record; `hex` and the crc field are then empty */
   withheld: boolean;
 }
 
 export type IndexKind =
-  | 'offset'
-  | 'time';
+  | 'offset' // the offset index
+  | 'time'; // the time index
 
 export interface IndexEntry {
-  /** from 0 */
+  /** its index, from 0 */
   number: number;
-  /** byte in the index file */
+  /** its position in the index file */
   at: number;
+  /** its bytes in hexadecimal */
   hex: string;
+  /** the offset that it names */
   offset: Long;
-  /** offset index */
+  /** for an offset index, the position in the .log file */
   position: number | null;
-  /** time index */
+  /** for a time index, the timestamp */
   timestamp_ms: number | null;
-  /** a batch lies there, with that offset or time */
+  /** whether the log has a matching batch */
   fits: boolean;
+  /** an explanation for people */
   says: string;
 }
 
 export interface IndexPage {
+  /** the file name */
   file: string;
+  /** the size of the index file */
   file_bytes: number;
+  /** the number of entries */
   entries_total: number;
+  /** the requested page */
   rows: IndexEntry[];
+  /** what is wrong with it, if anything */
   problem: string | null;
 }
 
 export interface RecordPage {
+  /** the requested page */
   rows: LogRecord[];
-  /** `offset` of the next page */
+  /** the `offset` of the next page; null at the end of the log */
   next: Long | null;
+  /** the bytes read for this response */
   scanned_bytes: number;
-  /** why there is nothing, or less */
+  /** why records are missing, if any are */
   says: string | null;
 }
 
+export interface Match {
+  /** the partition that holds the record */
+  partition: number;
+  /** whether its transaction was neither committed nor aborted when it was read */
+  in_open_transaction: boolean;
+  /** the record */
+  record: LogRecord;
+}
+
+/** The result of one step of a search or a follow. A step reads for about 50 ms, so `rows` may be empty although more matches follow. */
+export interface MatchPage {
+  /** sorted by timestamp within this response; transaction markers are left out */
+  rows: Match[];
+  /** pass it to get the next step; null when a search is complete */
+  cursor: string | null;
+  /** whether this step reached the end of every partition */
+  caught_up: boolean;
+  /** progress: the offsets covered by all steps so far */
+  scanned_offsets: Long;
+  /** progress: the offsets to cover in total */
+  total_offsets: Long;
+  /** the bytes that this step read */
+  scanned_bytes: number;
+  /** offsets that were deleted before this step could read them */
+  deleted_offsets: Long;
+  /** follow without a filter: offsets that this step skipped because more than `limit` had arrived */
+  skipped_offsets: Long;
+  /** follow: offsets that an open transaction holds back */
+  waiting_offsets: Long;
+  /** up to 10 partitions or batches that this step could not read */
+  warnings: string[];
+}
+
 export type LookupStepKind =
-  | 'bounds' // against log start and log end
-  | 'segment' // the floor among the segments' base offsets
-  | 'time_probe' // one entry of a time index is compared
-  | 'offset_probe' // one entry of an offset index is compared
-  | 'start' // where the scan begins
-  | 'scan' // batch headers that are read in turn
-  | 'records' // records of one batch, by time
-  | 'answer';
+  | 'bounds' // the offset is compared with the log start and end
+  | 'segment' // the segment is chosen by its base offset
+  | 'time_probe' // one time index entry is compared
+  | 'offset_probe' // one offset index entry is compared
+  | 'start' // the start of the scan is chosen
+  | 'scan' // batch headers are read in order
+  | 'records' // the records of one batch are compared by timestamp
+  | 'answer'; // the result
 
 export interface LookupStep {
+  /** the kind of step */
   kind: LookupStepKind;
+  /** the base offset of the segment */
   segment: Long | null;
+  /** the file name */
   file: string | null;
-  /** of the index */
+  /** the number of the index entry */
   entry: number | null;
-  /** in that entry, of that segment or batch */
+  /** the offset of the entry, segment or batch */
   offset: Long | null;
+  /** the timestamp of the entry, segment or batch */
   timestamp_ms: number | null;
+  /** the start of the file range that was read */
   from_position: number | null;
+  /** the end of that range */
   to_position: number | null;
+  /** the number of batches read */
   batches: number | null;
-  /** that the step read */
+  /** the number of bytes read */
   bytes: number;
+  /** an explanation for people */
   says: string;
 }
 
 export interface Lookup {
-  /** what was asked for */
+  /** the requested offset */
   offset: Long | null;
+  /** the requested time */
   timestamp_ms: number | null;
+  /** whether a record was found */
   found: boolean;
+  /** its offset */
   found_offset: Long | null;
+  /** its timestamp */
   found_timestamp_ms: number | null;
+  /** the base offset of the segment */
   segment: Long | null;
-  /** of the batch */
+  /** the position of its batch */
   position: number | null;
+  /** the first offset of its batch */
   batch_base: Long | null;
+  /** the last offset of its batch */
   batch_last: Long | null;
+  /** the steps, in order */
   steps: LookupStep[];
+  /** the number of bytes read */
   bytes_read: number;
-  /** calls */
+  /** the number of read calls */
   reads: number;
+  /** how long the work took */
   microseconds: number;
-  /** of the thread; absent where not known */
+  /** the page faults that the lookup caused; null if unknown */
   page_faults: number | null;
+  /** an explanation for people */
   says: string;
 }
 
 export interface SegmentVerdict {
+  /** the segment's base offset */
   base: Long;
+  /** the offset after its last record */
   next: Long;
+  /** the size of its .log file */
   size_bytes: number;
+  /** whether it is the active segment */
   active: boolean;
+  /** whether retention deletes it */
   goes: boolean;
-  /** none, log_start, size, time */
+  /** the rule that selects it: none, log_start, size or time */
   rule: string;
-  /** why it stays */
+  /** why it is kept */
   hold: string;
+  /** when it will be deleted by age */
   goes_at_ms: number | null;
-  /** once so much more was appended */
+  /** it will be deleted by size once this many more bytes are appended */
   goes_after_bytes: number | null;
+  /** an explanation for people */
   says: string;
 }
 
 export interface Retention {
+  /** the time that the decisions apply to */
   now_ms: number;
-  /** some setting is the caller's */
+  /** whether the request replaced a setting or the time */
   what_if: boolean;
+  /** the retention.ms that was used */
   retention_ms: Setting;
+  /** the retention.bytes that was used */
   retention_bytes: Setting;
+  /** the cleanup.policy that was used */
   cleanup_policy: Setting;
-  /** how often the broker looks */
+  /** how often the broker applies retention */
   check_interval_ms: number;
-  /** of at most 2000 segments, oldest first */
+  /** the decisions for up to 2,000 segments, oldest first */
   verdicts: SegmentVerdict[];
+  /** the number of segments to be deleted */
   goes_segments: number;
+  /** their total size */
   goes_bytes: number;
+  /** the offsets that they cover */
   goes_records: Long;
+  /** an explanation for people */
   says: string;
 }
 
 export interface CleanedSegment {
+  /** the segment's base offset */
   base: Long;
+  /** the size of its .log file */
   size_bytes: number;
-  /** clean, dirty, too young, active, not compacted */
+  /** "clean", "dirty", "too young", "active" or "not compacted" */
   standing: string;
 }
 
 export interface CleanerRun {
+  /** when the run ended */
   ended_ms: number;
+  /** how long it took */
   milliseconds: number;
+  /** the bytes read */
   bytes_before: number;
+  /** the bytes kept */
   bytes_after: number;
+  /** the records read */
   records_before: number;
+  /** the records kept */
   records_after: number;
+  /** the number of expired tombstones removed */
   tombstones_removed: number | null;
+  /** an explanation for people */
   says: string;
 }
 
 export interface Compaction {
-  /** due_by_ratio, due_by_lag, not_compacted, empty, nothing_dirty, not_dirty_enough, waits_after_fault */
+  /** due_by_ratio, due_by_lag, not_compacted, empty, nothing_dirty, not_dirty_enough or waits_after_fault */
   decision: string;
+  /** whether the cleaner will compact the log */
   due: boolean;
+  /** the first offset that has not been compacted */
   first_dirty: Long;
+  /** the first offset that cannot be compacted yet */
   first_uncleanable: Long;
+  /** the size of the compacted part */
   clean_bytes: number;
+  /** the size of the part that can be compacted */
   cleanable_bytes: number;
+  /** the cleanable share of those two */
   dirty_ratio: number;
+  /** min.cleanable.dirty.ratio */
   wanted_ratio: number;
+  /** the offset in cleaner-offset-checkpoint */
   checkpoint: Long | null;
+  /** when the cleaner will retry after an error */
   retry_at_ms: number | null;
+  /** that error */
   last_error: string | null;
+  /** the last run since the broker started */
   last_run: CleanerRun | null;
-  /** by all runs since the broker started */
+  /** the bytes removed by all runs since the broker started */
   saved_bytes: number | null;
+  /** the segments, oldest first */
   segments: CleanedSegment[];
+  /** an explanation for people */
   says: string;
 }
 
 export interface KeyHistory {
+  /** the key */
   key: Bytes;
-  /** of its records, ascending; the last 20 */
+  /** the offsets of its last 20 records, ascending */
   offsets: Long[];
+  /** its number of records */
   records: number;
-  /** what compaction leaves of it; absent: nothing, once the tombstone's time is over */
+  /** the offset that compaction keeps; null if its tombstone has expired */
   survives: Long | null;
-  /** the last one has no value */
+  /** whether its last record is a tombstone */
   tombstone: boolean;
+  /** when that tombstone expires */
   tombstone_until_ms: number | null;
 }
 
 export interface CompactionPreview {
+  /** the number of distinct keys */
   keys_total: number;
-  /** keys with most dead bytes first */
+  /** the keys with the most removable bytes first */
   rows: KeyHistory[];
+  /** the records read */
   records_before: number;
+  /** the records that compaction would keep */
   records_after: number;
+  /** the size of the batches read */
   bytes_before: number;
+  /** an estimate of their size after compaction */
   bytes_after: number;
+  /** the bytes read for this response */
   scanned_bytes: number;
-  /** false: only the first scanned_bytes of the log were looked at */
+  /** false if only the first `scanned_bytes` of the log were read */
   complete: boolean;
+  /** an explanation for people */
   says: string;
 }
 
 export type LifeStage =
-  | 'partition_choice'
-  | 'batch'
-  | 'append'
-  | 'index'
-  | 'durable'
-  | 'high_watermark'
-  | 'read' // one for each group
-  | 'end';
+  | 'partition_choice' // the producer chooses a partition
+  | 'batch' // the producer puts the record into a batch
+  | 'append' // the broker appends the batch
+  | 'index' // the batch is indexed
+  | 'durable' // the batch is fsynced
+  | 'high_watermark' // the high watermark passes the record
+  | 'read' // a group reads it; there is one step per group
+  | 'end'; // retention or compaction removes it
 
 export interface Fact {
+  /** a label */
   name: string;
+  /** the value */
   value: string;
-  /** file, field or setting that it comes from */
+  /** the file, field or setting that it comes from */
   from: string;
 }
 
 export interface LifeStep {
+  /** the stage */
   stage: LifeStage;
+  /** when it happened or will happen, if known */
   at_ms: number | null;
-  /** false: it is still to come */
+  /** whether it has happened */
   done: boolean;
+  /** an explanation for people */
   says: string;
+  /** the values behind the explanation */
   facts: Fact[];
 }
 
 export interface Life {
+  /** the record */
   record: LogRecord;
+  /** the stages, in order */
   steps: LifeStep[];
 }
 
@@ -628,123 +939,166 @@ export type GroupType =
   | 'consumer'; // ConsumerGroupHeartbeat (KIP-848): the broker computes the assignment
 
 export interface GroupRow {
+  /** the group id */
   name: string;
+  /** the group protocol */
   type: GroupType;
+  /** the state, such as "Stable" or "Empty" */
   state: string;
-  /** "consumer", "connect", ... */
+  /** the protocol type, such as "consumer" or "connect" */
   protocol: string;
+  /** the assignor in use */
   assignor: string | null;
+  /** the number of members */
   members: number;
-  /** with a committed offset */
+  /** the number of partitions with a committed offset */
   partitions: number;
-  /** over all of them */
+  /** the total lag over those partitions */
   lag: Long | null;
-  /** partitions where retention overtakes it, or has done so */
+  /** the partitions in which retention has deleted unread records, or soon will */
   warnings: number;
 }
 
 export interface GroupPage {
+  /** the number of matching groups */
   total: number;
+  /** the requested page */
   rows: GroupRow[];
+  /** the `from` of the next page; null on the last page */
   next: number | null;
 }
 
 export interface TopicPartitions {
+  /** the topic's name */
   topic: string;
+  /** the partition numbers */
   partitions: number[];
 }
 
 export type MemberState =
-  | 'stable' // holds its target as of its epoch
-  | 'revoking' // must give up partitions before it moves to the next epoch
-  | 'waiting' // waits for partitions that other members still hold
-  | 'away' // a static member that has left; its partitions wait for its return
-  | 'unknown'; // written by a newer broker
+  | 'stable' // it has its target assignment for its epoch
+  | 'revoking' // it must give up partitions before it moves to the next epoch
+  | 'waiting' // it waits for partitions that other members still own
+  | 'away' // it is a static member that has left; its partitions are reserved for its return
+  | 'unknown'; // the state was written by a newer broker
 
-/** What only the members of a group of type `consumer` have. */
+/** The fields that exist only for members of a group of type `consumer`. */
 export interface ConsumerMember {
-  /** classic while the group is being upgraded or downgraded */
+  /** `classic` for a member that uses the old protocol during an upgrade or downgrade */
   protocol: GroupType;
+  /** the member epoch */
   epoch: number;
+  /** the current state */
   state: MemberState;
-  /** it holds its target at the group's assignment epoch */
+  /** whether it has its target assignment for the group's assignment epoch */
   reconciled: boolean;
+  /** its client.rack */
   rack: string | null;
-  /** subscribed by name */
+  /** the topics that it subscribes to by name */
   topics: string[];
-  /** subscribed by pattern */
+  /** the pattern that it subscribes to */
   regex: string | null;
+  /** its target assignment */
   target: TopicPartitions[];
-  /** the part of its assignment that it has been told to give up */
+  /** the partitions that it has been told to give up */
   revoking: TopicPartitions[];
 }
 
 export interface Member {
+  /** the member id */
   id: string;
-  /** group.instance.id */
+  /** its group.instance.id */
   instance: string | null;
+  /** its client.id */
   client_id: string;
+  /** the address that it connects from */
   host: string;
-  /** what it holds; a topic that the metadata lacks is named by its id */
+  /** its current partitions; a topic that is not in the metadata appears under its id */
   assignment: TopicPartitions[];
+  /** present in groups of type `consumer` */
   consumer: ConsumerMember | null;
 }
 
 export type OffsetStanding =
-  | 'within' // between log start and log end
-  | 'at_end' // has read everything
-  | 'behind_start' // what it wants next was deleted
-  | 'beyond_end'
-  | 'unknown'; // no such partition
+  | 'within' // the offset is between the log start and the log end
+  | 'at_end' // the group has read everything
+  | 'behind_start' // the next record to read has been deleted
+  | 'beyond_end' // the offset is beyond the log end
+  | 'unknown'; // the partition does not exist
 
 export interface GroupOffset {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
+  /** the committed offset */
   committed: Long;
+  /** the metadata string of the commit */
   metadata: string;
+  /** when it was committed */
   committed_ms: number;
-  /** who reads it */
+  /** the id of the member that owns the partition */
   member: string | null;
+  /** the log start offset */
   log_start: Long | null;
+  /** the log end offset */
   log_end: Long | null;
+  /** how many offsets the group has not read yet */
   lag: Long | null;
+  /** where the offset is in the log */
   standing: OffsetStanding;
-  /** when retention removes what it wants next, should it stand still */
+  /** when retention will delete the next unread record if the group makes no progress */
   overtaken_at_ms: number | null;
-  /** what it wants next is gone, or will be soon: counted in the warnings of the group's row */
+  /** whether that record has been deleted, or soon will be */
   warned: boolean;
-  /** why */
+  /** the reason for the warning */
   warning: string | null;
+  /** an explanation for people */
   says: string;
-  /** what auto.offset.reset=earliest would do to it now */
+  /** what would happen with auto.offset.reset=earliest */
   earliest: string;
+  /** what would happen with auto.offset.reset=latest */
   latest: string;
+  /** what would happen with auto.offset.reset=none */
   none: string;
 }
 
 /** An offset that was committed in a transaction that has not ended. It takes effect if the transaction commits. */
 export interface PendingOffset {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
+  /** the pending offset */
   offset: Long;
+  /** the producer id */
   producer_id: Long;
-  /** absent if the coordinator does not know the producer */
+  /** null if the coordinator does not know the producer */
   transactional_id: string | null;
 }
 
 export interface Group {
+  /** the group id */
   name: string;
+  /** the group protocol */
   type: GroupType;
+  /** the state, such as "Stable" or "Empty" */
   state: string;
+  /** the protocol type, such as "consumer" or "connect" */
   protocol: string;
+  /** the assignor in use */
   assignor: string | null;
-  /** for type `consumer`, the group epoch */
+  /** the generation, or for type `consumer` the group epoch */
   generation: number | null;
-  /** for type `consumer`, the group epoch for which the targets were computed */
+  /** for type `consumer`, the group epoch of the target assignment */
   assignment_epoch: number | null;
+  /** the member id of the leader */
   leader: string | null;
+  /** the members */
   members: Member[];
+  /** the committed offsets */
   offsets: GroupOffset[];
+  /** the offsets in open transactions */
   pending_offsets: PendingOffset[];
 }
 
@@ -755,524 +1109,842 @@ export type TransactionStanding =
 
 /** A transaction as one partition sees it: records of a producer that no marker follows. */
 export interface OpenTransaction {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
+  /** the producer id */
   producer_id: Long;
+  /** the producer epoch */
   producer_epoch: number;
+  /** the offset of its first record */
   first_offset: Long;
-  /** the timestamp of the producer's last batch, which the producer chooses */
+  /** the timestamp of the producer's last batch, as set by the producer */
   last_write_ms: number | null;
-  /** it is the partition's earliest, so the last stable offset stays at its first offset */
+  /** whether it is the partition's earliest open transaction, which holds back the last stable offset */
   holds_last_stable: boolean;
-  /** from its first offset to the high watermark */
+  /** the offsets from its first offset to the high watermark */
   blocked_offsets: Long;
+  /** whether a coordinator will end it */
   standing: TransactionStanding;
-  /** absent if the coordinator does not know the producer */
+  /** null if the coordinator does not know the producer */
   transactional_id: string | null;
-  /** only if it is coordinated */
+  /** when it started; only known if it is coordinated */
   started_ms: number | null;
+  /** an explanation for people */
   says: string;
 }
 
 export interface OpenTransactionPage {
+  /** the number of open transactions */
   total: number;
+  /** how many of them are hanging */
   hanging: number;
-  /** hanging ones first, then those that hold back a last stable offset, then by partition */
+  /** hanging transactions first, then those that hold back a last stable offset, then by partition */
   rows: OpenTransaction[];
+  /** the `from` of the next page; null on the last page */
   next: number | null;
-  /** partitions of a directory that were not read yet; each request reads more */
+  /** in directory mode, the partitions not read yet; each request reads more */
   unchecked_partitions: number;
+  /** reasons why the result may be incomplete */
   warnings: string[];
 }
 
 /** A transactional id as its coordinator sees it. */
 export interface TransactionRow {
+  /** the transactional id */
   id: string;
   /** Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit or CompleteAbort */
   state: string;
-  /** Ongoing, PrepareCommit or PrepareAbort */
+  /** whether the state is Ongoing, PrepareCommit or PrepareAbort */
   open: boolean;
+  /** the producer id */
   producer_id: Long;
+  /** the producer epoch */
   producer_epoch: number;
+  /** its transaction.timeout.ms */
   timeout_ms: number;
-  /** of its current or last transaction */
+  /** when its current or last transaction started */
   started_ms: number | null;
-  /** since then, while it is open */
+  /** the time since then, while the transaction is open */
   age_ms: number | null;
+  /** when the state last changed */
   updated_ms: number;
+  /** the number of partitions in the transaction */
   partitions: number;
 }
 
 export interface TransactionPage {
-  /** ids that match the search */
+  /** the number of matching ids */
   total: number;
-  /** those among them with an open transaction */
+  /** how many of them have an open transaction */
   open: number;
-  /** open ones first, oldest first; then the others by id */
+  /** open transactions first, oldest first; then the others by id */
   rows: TransactionRow[];
+  /** the `from` of the next page; null on the last page */
   next: number | null;
+  /** reasons why the result may be incomplete */
   warnings: string[];
 }
 
 export interface Transaction {
+  /** its state */
   summary: TransactionRow;
+  /** an explanation for people */
   says: string;
-  /** while it completes on a broker, only those that may still lack their marker */
+  /** its partitions; while a broker completes it, only those that may still lack a marker */
   partitions: TopicPartitions[];
-  /** where its producer has records without a marker; at most 500 */
+  /** up to 500 partitions in which its producer has records without a marker */
   open: OpenTransaction[];
+  /** the number of such partitions */
   open_total: number;
-  /** as in OpenTransactionPage */
+  /** in directory mode, the partitions not read yet; each request reads more */
   unchecked_partitions: number;
 }
 
 export interface TopicTick {
+  /** the topic's name */
   name: string;
+  /** the number of partitions */
   partitions: number;
+  /** log end minus log start, summed over the partitions */
   records: Long;
+  /** the total size of its .log files */
   size_bytes: number;
+  /** the write rate over the last few seconds */
   records_per_second: number;
+  /** the write rate over the last few seconds */
   bytes_per_second: number;
 }
 
 export interface PartitionTick {
+  /** the log start offset */
   log_start: Long;
+  /** the high watermark */
   high_watermark: Long;
+  /** the last stable offset */
   last_stable: Long;
+  /** the log end offset */
   log_end: Long;
+  /** the total size of its .log files */
   size_bytes: number;
+  /** the number of segments */
   segments: number;
+  /** the base offset of the active segment */
   active_segment: Long;
+  /** its size */
   active_bytes: number;
+  /** the write rate over the last few seconds */
   records_per_second: number;
+  /** the write rate over the last few seconds */
   bytes_per_second: number;
 }
 
 export interface Tick {
+  /** the inspector's current time */
   now_ms: number;
-  /** that changed since the last one; at most 500 */
+  /** up to 500 topics that have changed since the last event */
   topics: TopicTick[];
+  /** the number of topics */
   topics_total: number;
+  /** the number of groups */
   groups_total: number;
-  /** of the one that was asked for */
+  /** the requested partition */
   partition: PartitionTick | null;
-  /** of all topics */
+  /** the write rate of all topics */
   records_per_second: number;
+  /** the write rate of all topics */
   bytes_per_second: number;
+}
+
+/** One point every 5 seconds, oldest first. The three lists have the same length. */
+export interface RateSeries {
+  /** the end of each interval */
+  at_ms: number[];
+  /** the records written during the interval */
+  records_per_second: number[];
+  /** the bytes written during the interval */
+  bytes_per_second: number[];
 }
 
 export interface Done {
   /** what was done */
   says: string;
-  /** of a record that was written */
+  /** the offset that was written or committed, if there is exactly one */
   offset: Long | null;
+  /** its partition */
   partition: number | null;
 }
 
 export interface ProduceBody {
-  /** by the key, or any, when absent */
+  /** by default, the partition is chosen by the key */
   partition: number | null;
-  /** UTF-8 */
+  /** the key, written as UTF-8 */
   key: string | null;
-  /** absent: a tombstone */
+  /** the value, written as UTF-8; null makes a tombstone */
   value: string | null;
+  /** the headers */
   headers: HeaderText[];
 }
 
 export interface HeaderText {
+  /** the header's name */
   key: string;
+  /** the header's value */
   value: string | null;
 }
 
 export interface PartitionCount {
-  /** in all, afterwards */
+  /** the new total number of partitions */
   partitions: number;
 }
 
+export interface SettingChange {
+  /** a topic setting, such as "retention.ms" */
+  name: string;
+  /** null resets the setting to the broker's default */
+  value: string | null;
+}
+
+export interface NewTopic {
+  /** must not start with two underscores */
+  name: string;
+  /** defaults to num.partitions */
+  partitions: number | null;
+  /** the settings that differ from the broker's defaults */
+  settings: SettingChange[];
+}
+
+export interface TopicDeletion {
+  /** the topic's name again */
+  confirm: string;
+}
+
+export interface SettingChanges {
+  /** settings that are not listed keep their values */
+  changes: SettingChange[];
+}
+
+/** The segments that retention would delete from one partition. */
+export interface PartitionLoss {
+  /** the partition number */
+  partition: number;
+  /** the number of segments */
+  segments: number;
+  /** their total size */
+  size_bytes: number;
+  /** the current log start offset */
+  log_start: Long;
+  /** the log start offset after the deletion */
+  new_log_start: Long;
+}
+
+/** What compaction would eventually remove. The estimate reads up to 64 MiB per partition, for about a second in total. */
+export interface CompactionEstimate {
+  /** the records that the estimate covers */
+  records_read: number;
+  /** those among them that are superseded, aborted or without a key */
+  records_removed: number;
+  /** whether the whole topic was read */
+  complete: boolean;
+}
+
+export interface SettingsPreview {
+  /** the value that would be in effect; -1 means no limit */
+  retention_ms: Long;
+  /** the value that would be in effect; -1 means no limit */
+  retention_bytes: Long;
+  /** the value that would be in effect */
+  cleanup_policy: string;
+  /** how often the broker applies retention */
+  check_interval_ms: number;
+  /** the topic's current size */
+  total_bytes: number;
+  /** the segments that a retention check would delete at this moment */
+  deleted_segments: number;
+  /** their total size */
+  deleted_bytes: number;
+  /** the offsets that they cover */
+  deleted_offsets: Long;
+  /** the partitions that would lose segments */
+  affected_partitions: number;
+  /** the first 500 of them */
+  partitions: PartitionLoss[];
+  /** partitions that could not be checked completely, and may lose more */
+  unchecked_partitions: number;
+  /** present if the change turns compaction on */
+  compaction: CompactionEstimate | null;
+}
+
 export interface OffsetReset {
+  /** the topic's name */
   topic: string;
-  /** all when absent */
+  /** by default, all partitions of the topic */
   partition: number | null;
   /** "earliest", "latest" or an offset */
   to: string;
 }
 
 export type MaintenanceKind =
-  | 'roll' // a new segment
-  | 'retain' // what retention would remove, now
-  | 'compact' // a run of the cleaner, whatever the dirty ratio
-  | 'reindex'; // both indexes of every segment made anew
+  | 'roll' // start a new active segment
+  | 'retain' // apply retention
+  | 'compact' // compact the log, whatever its dirty ratio
+  | 'reindex'; // rebuild the offset and time indexes of all segments
 
 export interface Maintenance {
+  /** the task to run */
   kind: MaintenanceKind;
 }
 
 export interface DemoRow {
+  /** the name used in the URL */
   name: string;
+  /** the title */
   title: string;
-  /** that it answers */
+  /** the question that it answers */
   question: string;
+  /** the number of steps */
   steps: number;
 }
 
 export interface DemoList {
+  /** all demos */
   rows: DemoRow[];
 }
 
 export interface DemoRecord {
+  /** the record's offset */
   offset: Long;
+  /** the record's timestamp */
   timestamp_ms: number;
+  /** the kind of record */
   kind: RecordKind;
+  /** the key */
   key: string | null;
+  /** the value */
   value: string | null;
+  /** whether it belongs to an aborted transaction */
   aborted: boolean;
 }
 
 export interface DemoBatch {
+  /** its position in the .log file */
   position: number;
+  /** its size */
   size_bytes: number;
+  /** its first offset */
   base: Long;
+  /** its last offset */
   last: Long;
+  /** its compression codec */
   codec: string;
+  /** the producer id */
   producer_id: Long;
-  /** when its tombstones may go; a pass of the cleaner has written it */
+  /** when its tombstones expire; set by the cleaner */
   delete_horizon_ms: number | null;
+  /** its records */
   records: DemoRecord[];
 }
 
 export interface DemoIndexEntry {
+  /** the offset that it names */
   offset: Long;
+  /** for an offset index, the position in the .log file */
   position: number | null;
+  /** for a time index, the timestamp */
   timestamp_ms: number | null;
 }
 
 export interface DemoSegment {
+  /** the segment's base offset */
   base: Long;
+  /** the offset after its last record */
   next: Long;
+  /** the size of its .log file */
   size_bytes: number;
+  /** the current state */
   state: SegmentState;
+  /** the largest timestamp in it */
   largest_timestamp_ms: number | null;
+  /** its batches */
   batches: DemoBatch[];
+  /** its offset index */
   offset_index: DemoIndexEntry[];
+  /** its time index */
   time_index: DemoIndexEntry[];
-  /** at the end of the .log, behind its last whole batch */
+  /** the bytes after its last complete batch */
   torn_bytes: number;
+  /** the names of its files */
   files: string[];
 }
 
 export interface DemoLog {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
+  /** the log start offset */
   log_start: Long;
+  /** the high watermark */
   high_watermark: Long;
+  /** the last stable offset */
   last_stable: Long;
+  /** the log end offset */
   log_end: Long;
-  /** everything below is on the disk; absent where no engine has the log open */
+  /** everything below this offset has been fsynced; null while the log is closed */
   recovery_point: Long | null;
-  /** false: nobody has it open, and the offsets are what its files tell */
+  /** false if the log is closed, so that the offsets come from its files */
   open: boolean;
+  /** the segments, oldest first */
   segments: DemoSegment[];
+  /** the retention decision for each segment */
   verdicts: SegmentVerdict[];
-  /** of its directory, of no segment */
+  /** the files that belong to no segment */
   other_files: string[];
 }
 
 export interface DemoGroup {
+  /** the group id */
   name: string;
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
+  /** the committed offset */
   committed: Long;
-  /** absent: an exception */
+  /** the next offset that it reads; null if the consumer gets an exception */
   reads_next: Long | null;
+  /** an explanation for people */
   says: string;
 }
 
 export interface DemoStep {
+  /** the title */
   title: string;
-  /** the call or the event: "append 3 records", "the clock moves 1 h" */
+  /** the call or event, such as "append 3 records" */
   does: string;
-  /** what is seen, and why */
+  /** what the step shows, and why */
   says: string;
+  /** the demo's clock */
   clock_ms: number;
+  /** the logs after the step */
   logs: DemoLog[];
+  /** the groups after the step */
   groups: DemoGroup[];
+  /** the lookup that the step made, if any */
   lookup: Lookup | null;
+  /** further values to show */
   facts: Fact[];
 }
 
 export interface Demo {
+  /** the name used in the URL */
   name: string;
+  /** the title */
   title: string;
+  /** the question that it answers */
   question: string;
-  /** t = 0: what the texts call second 31 is this and 31,000 ms */
+  /** the time from which the texts count seconds */
   starts_ms: number;
-  /** of the demo's topic, where they are not the defaults */
+  /** the topic settings that differ from the defaults */
   settings: Setting[];
+  /** the steps, in order */
   steps: DemoStep[];
 }
 
-/** Whose data this is, and what may be done with it. */
+/** Describes the broker or directory, and says whether actions are enabled. */
 export const about = (signal?: AbortSignal): Promise<About> =>
   get<About>('/api/v1/about', signal);
 
+/** Shows how full each log directory is and which topics are largest. */
+export const storage = (signal?: AbortSignal): Promise<Storage> =>
+  get<Storage>('/api/v1/storage', signal);
+
 export interface TopicsQuery {
-  /** names that contain it, whatever the case */
+  /** only names that contain this text, ignoring case */
   search?: string;
-  /** name when absent */
+  /** the sort order (default `name`) */
   order?: TopicOrder;
-  /** rows to skip */
+  /** the number of rows to skip */
   from?: number;
-  /** 1 to 500, 100 when absent */
+  /** the maximum number of rows, 1 to 500 (default 100) */
   limit?: number;
 }
 
-/** Topics, a page at a time. */
+/** Lists topics, one page at a time. Internal topics come last in every order. */
 export const topics = (query: TopicsQuery = {}, signal?: AbortSignal): Promise<TopicPage> =>
   get<TopicPage>(address('/api/v1/topics', [], { ...query }), signal);
 
 export interface TopicQuery {
+  /** the topic's name */
   topic: string;
 }
 
-/** One topic: its settings with their origins, its partitions. */
+/** Shows a topic's settings and partitions. */
 export const topic = (query: TopicQuery, signal?: AbortSignal): Promise<Topic> =>
   get<Topic>(address('/api/v1/topics/{topic}', ['topic'], { ...query }), signal);
 
 export interface PartitionQuery {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
-  /** segments to skip, from the oldest on; the newest 1000 when absent */
+  /** the number of oldest segments to skip; by default the newest segments are returned */
   segments_from?: number;
-  /** 1 to 2000, 1000 when absent */
+  /** the maximum number of segments, 1 to 2,000 (default 1,000) */
   segments_limit?: number;
-  /** without segments_from: of the windows counted from the newest, the one that holds this offset */
+  /** instead of `segments_from`, return the page of segments that contains this offset; pages are counted from the newest */
   segments_at?: Long;
 }
 
-/** A partition's directory as it is. */
+/** Shows a partition's segments, files, producers and groups. */
 export const partition = (query: PartitionQuery, signal?: AbortSignal): Promise<Partition> =>
   get<Partition>(address('/api/v1/topics/{topic}/partitions/{partition}', ['topic', 'partition'], { ...query }), signal);
 
 export interface SegmentMapQuery {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
+  /** the segment's base offset */
   base: Long;
-  /** 0 when absent */
+  /** the start of the range (default 0) */
   from_position?: number;
-  /** the end of the file when absent */
+  /** the end of the range (default: the end of the file) */
   to_position?: number;
-  /** 1 to 4000, 1000 when absent */
+  /** the maximum number of cells, 1 to 4,000 (default 1,000) */
   max_cells?: number;
 }
 
-/** A segment to scale: its batches by position. */
+/** Shows the batches of a segment by file position. */
 export const segmentMap = (query: SegmentMapQuery, signal?: AbortSignal): Promise<SegmentMap> =>
   get<SegmentMap>(address('/api/v1/topics/{topic}/partitions/{partition}/segments/{base}/map', ['topic', 'partition', 'base'], { ...query }), signal);
 
 export interface BatchQuery {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
+  /** the segment's base offset */
   base: Long;
-  /** a batch's first byte, or any byte of it */
+  /** the position of any byte of the batch */
   position: number;
-  /** records to skip */
+  /** the number of records to skip */
   from?: number;
-  /** 1 to 200, 50 when absent */
+  /** the maximum number of records, 1 to 200 (default 50) */
   limit?: number;
 }
 
-/** One batch, byte by byte. */
+/** Decodes one batch. */
 export const batch = (query: BatchQuery, signal?: AbortSignal): Promise<Batch> =>
   get<Batch>(address('/api/v1/topics/{topic}/partitions/{partition}/segments/{base}/batches/{position}', ['topic', 'partition', 'base', 'position'], { ...query }), signal);
 
 export interface IndexQuery {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
+  /** the segment's base offset */
   base: Long;
-  /** offset when absent */
+  /** which index to read (default `offset`) */
   kind?: IndexKind;
+  /** the number of rows to skip */
   from?: number;
-  /** 1 to 500, 100 when absent */
+  /** the maximum number of rows, 1 to 500 (default 100) */
   limit?: number;
 }
 
-/** Entries of an index, beside what they point at. */
+/** Lists the entries of an index and checks each against the log. */
 export const index = (query: IndexQuery, signal?: AbortSignal): Promise<IndexPage> =>
   get<IndexPage>(address('/api/v1/topics/{topic}/partitions/{partition}/segments/{base}/index', ['topic', 'partition', 'base'], { ...query }), signal);
 
 export interface RecordsQuery {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
-  /** the first one wanted */
+  /** the first offset to read */
   offset: Long;
-  /** 1 to 200, 50 when absent */
+  /** the maximum number of records, 1 to 200 (default 50) */
   limit?: number;
 }
 
-/** Records in order. */
+/** Reads records in offset order. */
 export const records = (query: RecordsQuery, signal?: AbortSignal): Promise<RecordPage> =>
   get<RecordPage>(address('/api/v1/topics/{topic}/partitions/{partition}/records', ['topic', 'partition'], { ...query }), signal);
 
-export interface LookupQuery {
+export interface SearchQuery {
+  /** the topic's name */
   topic: string;
+  /** only records with exactly this key */
+  key?: string;
+  /** only records whose key, value or a header contains this text, ignoring case; up to 1,000 bytes */
+  text?: string;
+  /** treat `text` as a case-sensitive RE2 regular expression */
+  regex?: boolean;
+  /** only records with this timestamp or a later one */
+  from_ms?: number;
+  /** only records with an earlier timestamp */
+  end_ms?: number;
+  /** only this partition */
+  partition?: number;
+  /** continues a search with its original filters; the 64 most recently used searches and follows are kept */
+  cursor?: string;
+  /** the maximum number of rows, 1 to 200 (default 50) */
+  limit?: number;
+}
+
+/** Searches all partitions of a topic, oldest records first. Repeat the request with the returned cursor until that is null. To cancel, stop sending requests. */
+export const search = (query: SearchQuery, signal?: AbortSignal): Promise<MatchPage> =>
+  get<MatchPage>(address('/api/v1/topics/{topic}/search', ['topic'], { ...query }), signal);
+
+export interface FollowQuery {
+  /** the topic's name */
+  topic: string;
+  /** only records with exactly this key */
+  key?: string;
+  /** only records whose key, value or a header contains this text, ignoring case; up to 1,000 bytes */
+  text?: string;
+  /** treat `text` as a case-sensitive RE2 regular expression */
+  regex?: boolean;
+  /** only this partition */
+  partition?: number;
+  /** continues with the original filters */
+  cursor?: string;
+  /** the maximum number of rows, 1 to 200 (default 50) */
+  limit?: number;
+}
+
+/** Follows all partitions of a topic, starting with its newest 20 offsets. Repeat the request with the returned cursor to get new records, up to the last stable offset. */
+export const follow = (query: FollowQuery, signal?: AbortSignal): Promise<MatchPage> =>
+  get<MatchPage>(address('/api/v1/topics/{topic}/follow', ['topic'], { ...query }), signal);
+
+export interface LookupQuery {
+  /** the topic's name */
+  topic: string;
+  /** the partition number */
   partition: number;
-  /** one of the two */
+  /** the offset to find; give either this or `timestamp_ms` */
   offset?: Long;
+  /** find the first record at or after this time */
   timestamp_ms?: number;
 }
 
-/** The steps of a look-up, as the engine took them. */
+/** Finds an offset or a time, and lists the steps that the storage engine took. */
 export const lookup = (query: LookupQuery, signal?: AbortSignal): Promise<Lookup> =>
   get<Lookup>(address('/api/v1/topics/{topic}/partitions/{partition}/lookup', ['topic', 'partition'], { ...query }), signal);
 
 export interface RetentionQuery {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
-  /** as if it were set so; -1: no limit */
+  /** try this retention.ms; -1 means no limit */
   retention_ms?: Long;
+  /** try this retention.bytes; -1 means no limit */
   retention_bytes?: Long;
+  /** try this cleanup.policy */
   cleanup_policy?: string;
-  /** as if it were this time */
+  /** decide as if this were the current time */
   at_ms?: number;
 }
 
-/** A verdict for each segment; with parameters: what if. */
+/** Shows the retention decision for each segment. The parameters try other settings without changing anything. */
 export const retention = (query: RetentionQuery, signal?: AbortSignal): Promise<Retention> =>
   get<Retention>(address('/api/v1/topics/{topic}/partitions/{partition}/retention', ['topic', 'partition'], { ...query }), signal);
 
 export interface CompactionQuery {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
 }
 
-/** How dirty the log is, and what the cleaner will do. */
+/** Shows how dirty the log is and what the cleaner will do. */
 export const compaction = (query: CompactionQuery, signal?: AbortSignal): Promise<Compaction> =>
   get<Compaction>(address('/api/v1/topics/{topic}/partitions/{partition}/compaction', ['topic', 'partition'], { ...query }), signal);
 
 export interface CompactionKeysQuery {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
-  /** 1 to 200, 50 when absent */
+  /** the maximum number of keys, 1 to 200 (default 50) */
   limit?: number;
 }
 
-/** Before and after a compaction, by key. */
+/** Shows what compaction would keep of each key. */
 export const compactionKeys = (query: CompactionKeysQuery, signal?: AbortSignal): Promise<CompactionPreview> =>
   get<CompactionPreview>(address('/api/v1/topics/{topic}/partitions/{partition}/compaction/keys', ['topic', 'partition'], { ...query }), signal);
 
 export interface LifeQuery {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
+  /** the record's offset */
   offset: Long;
 }
 
-/** From the producer's choice to its end. */
+/** Traces one record from the producer to its deletion. */
 export const life = (query: LifeQuery, signal?: AbortSignal): Promise<Life> =>
   get<Life>(address('/api/v1/topics/{topic}/partitions/{partition}/records/{offset}/life', ['topic', 'partition', 'offset'], { ...query }), signal);
 
 export interface GroupsQuery {
+  /** only group ids that contain this text, ignoring case */
   search?: string;
+  /** the number of rows to skip */
   from?: number;
-  /** 1 to 500, 100 when absent */
+  /** the maximum number of rows, 1 to 500 (default 100) */
   limit?: number;
-  /** only groups that have committed an offset for it; partitions, lag and warnings are of it alone */
+  /** only groups with a committed offset for this topic; `partitions`, `lag` and `warnings` then cover only this topic */
   topic?: string;
 }
 
-/** Consumer groups. */
+/** Lists consumer groups. */
 export const groups = (query: GroupsQuery = {}, signal?: AbortSignal): Promise<GroupPage> =>
   get<GroupPage>(address('/api/v1/groups', [], { ...query }), signal);
 
 export interface GroupQuery {
+  /** the group id */
   group: string;
 }
 
-/** Members, assignments, positions against the logs. */
+/** Shows a group's members, assignments and committed offsets. */
 export const group = (query: GroupQuery, signal?: AbortSignal): Promise<Group> =>
   get<Group>(address('/api/v1/groups/{group}', ['group'], { ...query }), signal);
 
 export interface OpenTransactionsQuery {
+  /** the number of rows to skip */
   from?: number;
   /** 1 to 500, 100 when absent */
   limit?: number;
 }
 
-/** The open transactions of all partitions. */
+/** Lists the open transactions of all partitions. */
 export const openTransactions = (query: OpenTransactionsQuery = {}, signal?: AbortSignal): Promise<OpenTransactionPage> =>
   get<OpenTransactionPage>(address('/api/v1/open-transactions', [], { ...query }), signal);
 
 export interface TransactionsQuery {
-  /** ids that contain it, ignoring case */
+  /** only ids that contain this text, ignoring case */
   search?: string;
+  /** the number of rows to skip */
   from?: number;
-  /** 1 to 500, 100 when absent */
+  /** the maximum number of rows, 1 to 500 (default 100) */
   limit?: number;
 }
 
-/** Transactional ids. */
+/** Lists transactional ids. */
 export const transactions = (query: TransactionsQuery = {}, signal?: AbortSignal): Promise<TransactionPage> =>
   get<TransactionPage>(address('/api/v1/transactions', [], { ...query }), signal);
 
 export interface TransactionQuery {
-  /** not part of the path, because an id may be any text, such as ".." */
+  /** the transactional id; it is not part of the path because it may be any text, such as ".." */
   id: string;
 }
 
-/** One transactional id. */
+/** Shows one transactional id. */
 export const transaction = (query: TransactionQuery, signal?: AbortSignal): Promise<Transaction> =>
   get<Transaction>(address('/api/v1/transaction', [], { ...query }), signal);
 
 export interface EventsQuery {
-  /** with partition: this one in detail */
+  /** together with `partition`, include this partition in each event */
   topic?: string;
+  /** the partition number */
   partition?: number;
 }
 
-/** A stream of server-sent events, each `data:` a Tick: at most 4 a second, at least one in 10 s. */
+/** Streams server-sent events, each with a `Tick` as its data: at most 4 per second, and at least one every 10 seconds. */
 export const eventsAddress = (query: EventsQuery = {}): string => address('/api/v1/events', [], { ...query });
 
+export interface RatesQuery {
+  /** one topic instead of the sum of all */
+  topic?: string;
+}
+
+/** Shows the write rates of the last five minutes. The lists are empty in directory mode. */
+export const rates = (query: RatesQuery = {}, signal?: AbortSignal): Promise<RateSeries> =>
+  get<RateSeries>(address('/api/v1/rates', [], { ...query }), signal);
+
 export interface ProduceQuery {
+  /** the topic's name */
   topic: string;
 }
 
-/** Produces one record, as a client does. */
+/** Produces one record. */
 export const produce = (query: ProduceQuery, body: ProduceBody): Promise<Done> =>
   post<Done>(address('/api/v1/topics/{topic}/records', ['topic'], { ...query }), body);
 
 export interface AddPartitionsQuery {
+  /** the topic's name */
   topic: string;
 }
 
-/** Adds partitions. */
+/** Adds partitions to a topic. */
 export const addPartitions = (query: AddPartitionsQuery, body: PartitionCount): Promise<Done> =>
   post<Done>(address('/api/v1/topics/{topic}/partitions', ['topic'], { ...query }), body);
 
+/** Creates a topic. */
+export const createTopic = (body: NewTopic): Promise<Done> =>
+  post<Done>('/api/v1/topics', body);
+
+export interface DeleteTopicQuery {
+  /** the topic's name */
+  topic: string;
+}
+
+/** Deletes a topic and all its records. Internal topics cannot be deleted. */
+export const deleteTopic = (query: DeleteTopicQuery, body: TopicDeletion): Promise<Done> =>
+  post<Done>(address('/api/v1/topics/{topic}/deletion', ['topic'], { ...query }), body);
+
+export interface ChangeSettingsQuery {
+  /** the topic's name */
+  topic: string;
+}
+
+/** Changes a topic's settings, either all of them or none. Internal topics cannot be changed. */
+export const changeSettings = (query: ChangeSettingsQuery, body: SettingChanges): Promise<Done> =>
+  post<Done>(address('/api/v1/topics/{topic}/settings', ['topic'], { ...query }), body);
+
+export interface PreviewSettingsQuery {
+  /** the topic's name */
+  topic: string;
+}
+
+/** Validates a change of settings and shows what it would delete. Nothing is changed. */
+export const previewSettings = (query: PreviewSettingsQuery, body: SettingChanges): Promise<SettingsPreview> =>
+  post<SettingsPreview>(address('/api/v1/topics/{topic}/settings/preview', ['topic'], { ...query }), body);
+
 export interface ResetOffsetsQuery {
+  /** the group id */
   group: string;
 }
 
-/** Sets the positions of a group without members. */
+/** Resets the committed offsets of a group that has no members. */
 export const resetOffsets = (query: ResetOffsetsQuery, body: OffsetReset): Promise<Done> =>
   post<Done>(address('/api/v1/groups/{group}/offsets', ['group'], { ...query }), body);
 
 export interface MaintainQuery {
+  /** the topic's name */
   topic: string;
+  /** the partition number */
   partition: number;
 }
 
-/** What the broker would do later, now. */
+/** Runs a maintenance task on a partition immediately. */
 export const maintain = (query: MaintainQuery, body: Maintenance): Promise<Done> =>
   post<Done>(address('/api/v1/topics/{topic}/partitions/{partition}/maintenance', ['topic', 'partition'], { ...query }), body);
 
-/** The guided demos. */
+/** Lists the guided demos. */
 export const demos = (signal?: AbortSignal): Promise<DemoList> =>
   get<DemoList>('/api/v1/demos', signal);
 
 export interface DemoQuery {
+  /** the demo's name */
   name: string;
 }
 
-/** All steps of one demo. */
+/** Runs a demo on an in-memory file system and returns all its steps. */
 export const demo = (query: DemoQuery, signal?: AbortSignal): Promise<Demo> =>
   get<Demo>(address('/api/v1/demos/{name}', ['name'], { ...query }), signal);
 
