@@ -15,6 +15,7 @@
   import About from './views/About.svelte';
   import Group from './views/Group.svelte';
   import Groups from './views/Groups.svelte';
+  import Storage from './views/Storage.svelte';
   import Topic from './views/Topic.svelte';
   import Topics from './views/Topics.svelte';
   import Transaction from './views/Transaction.svelte';
@@ -62,10 +63,12 @@
         return 'Demos';
       case 'demo':
         return `Demo ${at.name}`;
+      case 'storage':
+        return 'Storage';
       case 'about':
         return 'About';
       case 'unknown':
-        return 'No such view';
+        return 'Page not found';
     }
   }
 
@@ -98,7 +101,7 @@
   <LiveNote />
   {#if subject.error !== null && subject.error.status !== 401}
     <div class="top">
-      <Problem error={subject.error} title="The inspector cannot be asked" retry={() => void subject.load()} />
+      <Problem error={subject.error} title="Cannot reach the inspector" retry={() => void subject.load()} />
     </div>
   {/if}
   {#if route.view !== 'about' && subject.value !== null && subject.value.warnings.length > 0}
@@ -137,6 +140,8 @@
     {#key route.name}
       <Demo name={route.name} query={route.query} />
     {/key}
+  {:else if route.view === 'storage'}
+    <Storage />
   {:else if route.view === 'about'}
     <About />
   {:else}

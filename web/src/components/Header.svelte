@@ -20,6 +20,7 @@
     { id: 'topics', href: '/topics', title: 'Topics' },
     { id: 'groups', href: '/groups', title: 'Groups' },
     { id: 'transactions', href: '/transactions', title: 'Transactions' },
+    { id: 'storage', href: '/storage', title: 'Storage' },
     { id: 'demos', href: '/demos', title: 'Demos' },
     { id: 'about', href: '/about', title: 'About' },
   ];
@@ -36,8 +37,8 @@
     about === null
       ? ''
       : about.mode === 'broker'
-        ? `a running broker: node.id ${about.node_id ?? '–'}, listeners ${about.listeners.join(', ')}, cluster id ${about.cluster_id ?? '–'}`
-        : `a data directory, read and never changed: ${about.log_dirs.map((dir) => dir.path).join(', ')}`,
+        ? `A running broker with node.id ${about.node_id ?? '–'}, listeners ${about.listeners.join(', ')}, cluster id ${about.cluster_id ?? '–'}`
+        : `Read-only view of ${about.log_dirs.map((dir) => dir.path).join(', ')}`,
   );
 </script>
 
@@ -55,16 +56,16 @@
       <button type="button" class="plain" data-from={whereFrom}>{where}</button>
       {#if about.mode === 'broker'}
         {#if live.state === 'paused'}
-          <button type="button" class="live" onclick={() => live.resume()}>Paused: go on</button>
+          <button type="button" class="live" onclick={() => live.resume()}>Paused: resume</button>
         {:else if live.state === 'live'}
-          <button type="button" class="live" onclick={() => live.pause()} aria-label="Live. Pause the numbers">
+          <button type="button" class="live" onclick={() => live.pause()} aria-label="Live. Pause updates">
             <span class="dot" aria-hidden="true"></span>Live
           </button>
         {:else}
           <span class="quiet">{live.state === 'lost' ? 'Not connected' : 'Connecting'}</span>
         {/if}
       {:else}
-        <span class="quiet">read only</span>
+        <span class="quiet">read-only</span>
       {/if}
     {/if}
   </div>
@@ -170,10 +171,10 @@
     nav {
       order: 2;
       flex-basis: 100%;
-      margin: 0 -8px;
+      margin: 0 -5px;
     }
     nav a {
-      padding: 8px;
+      padding: 8px 5px;
     }
     .live {
       min-height: 28px;

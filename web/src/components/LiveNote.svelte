@@ -15,20 +15,20 @@
     };
   });
 
-  const since = $derived(live.lastMs === null ? '' : ` The live numbers are those of ${timeToSeconds(live.lastMs)}.`);
+  const since = $derived(live.lastMs === null ? '' : ` The numbers were last updated at ${timeToSeconds(live.lastMs)}.`);
 </script>
 
 <div class="place" role="status">
   {#if live.state === 'lost'}
     <div class="note">
       <Note kind="damaged">
-        The broker no longer answers.{live.reason === null ? '' : ` ${live.reason}`}{since}
+        The connection to the broker was lost.{live.reason === null ? '' : ` ${live.reason}`}{since}
         {#if live.retryAtMs !== null}
           <span aria-hidden="true"
-            >Next try in {duration(Math.max(0, Math.ceil((live.retryAtMs - now) / 1000) * 1000))}.</span
+            >Retrying in {duration(Math.max(0, Math.ceil((live.retryAtMs - now) / 1000) * 1000))}.</span
           >
         {/if}
-        <button type="button" onclick={() => live.resume()}>Try now</button>
+        <button type="button" onclick={() => live.resume()}>Retry now</button>
       </Note>
     </div>
   {/if}

@@ -3,29 +3,48 @@
   import { onMount, untrack } from 'svelte';
   import type UPlot from 'uplot';
   import 'uplot/dist/uPlot.min.css';
-  import type { Rates } from '../lib/live.svelte';
+  import { subject } from '../lib/about.svelte';
+  import * as api from '../lib/api';
+  import { live, withHistory, type Rates } from '../lib/live.svelte';
+  import { loader } from '../lib/loader.svelte';
   import { bytes, bytesPerSecond, count, perSecond } from '../lib/format';
   import { colours, themeRound } from '../lib/theme.svelte';
   import From from './common/From.svelte';
 
   const {
-    rates,
+    rates: sinceOpened,
+    topic,
     of,
     first = null,
   }: {
     rates: Rates;
+    /** Whose history to load. Without it, that of all topics. */
+    topic?: string;
     of: string;
     /** What was answered before the first event came. */
     first?: { records: number | null; bytes: number | null } | null;
   } = $props();
+
+  // The history is loaded again after a pause, to fill the gap. The first live event has no rate yet, so it is left out.
+  const isStreaming = $derived(live.state !== 'paused' && live.state !== 'resting' && live.state !== 'lost');
+  const history = loader((signal) =>
+    isStreaming
+      ? api
+          .rates(topic === undefined ? {} : { topic }, signal)
+          .then((series) => ({ series, liveFromMs: Date.now() + subject.skewMs + 500 }))
+      : null,
+  );
+  const rates = $derived(
+    history.value === null ? sinceOpened : withHistory(history.value.series, sinceOpened, history.value.liveFromMs),
+  );
 
   const kHeight = 96;
   // A minute at first, then the five that are kept: steps, or the picture would change its scale all the time.
   const windowS = $derived((rates.atMs.at(-1) ?? 0) - (rates.atMs[0] ?? 0) <= 60_000 ? 60 : 300);
 
   const charts = [
-    { id: 'records', title: 'records a second', from: 'events: records_per_second, over the last seconds' },
-    { id: 'bytes', title: 'bytes a second', from: 'events: bytes_per_second, of the batches as they lie in the .log' },
+    { id: 'records', title: 'records per second', from: 'Records written over the last few seconds' },
+    { id: 'bytes', title: 'bytes per second', from: 'Bytes written over the last few seconds' },
   ] as const;
   type Which = (typeof charts)[number]['id'];
 
@@ -44,7 +63,7 @@
     bytes: rates.bytes.length === 0 ? now.bytes : Math.max(0, ...rates.bytes),
   });
   const origin = (from: string, which: Which): string =>
-    now[which] === null ? `Not known yet: the first event brings it, within a second.` : `${from}; of ${of}`;
+    now[which] === null ? 'Not measured yet.' : `${from}, for ${of}.`;
   const show = (which: Which, value: number | null): string =>
     which === 'bytes' ? bytesPerSecond(value) : perSecond(value);
 
@@ -162,7 +181,7 @@
       <figcaption>
         {chart.title}
         <span class="now"><From of={origin(chart.from, chart.id)}>{show(chart.id, now[chart.id])}</From></span>
-        <span class="quiet">highest {show(chart.id, most[chart.id])}</span>
+        <span class="quiet">peak {show(chart.id, most[chart.id])}</span>
       </figcaption>
       <div
         class="plot"

@@ -12,8 +12,8 @@
 <table>
   <thead>
     <tr
-      ><th scope="col">Setting</th><th scope="col">Value</th><th scope="col">From</th><th scope="col" class="wide"
-        >What it does</th
+      ><th scope="col">Setting</th><th scope="col">Value</th><th scope="col">Source</th><th scope="col" class="wide"
+        >Description</th
       ></tr
     >
   </thead>
@@ -22,7 +22,7 @@
       {@const means = settingMeans(setting.name, setting.value)}
       <tr>
         <td><code>{setting.name}</code></td>
-        <td data-from={`${setting.name}=${setting.value}\nfrom: ${settingFrom(setting)}`}>
+        <td data-from={`${setting.name}=${setting.value}\nSource: ${settingFrom(setting)}`}>
           {setting.value === '' ? '(empty)' : setting.value}{#if means !== null}<span class="means">{means}</span>{/if}
         </td>
         <td class="source" class:own={setting.source === 'topic'}

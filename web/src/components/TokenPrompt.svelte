@@ -14,17 +14,17 @@
 </script>
 
 <Dialog
-  title="This inspector asks for a token"
-  action="Use it"
+  title="This inspector requires a token"
+  action="Continue"
   ready={token.trim() !== ''}
   onsubmit={submit}
   onclose={() => (session.refused = false)}
 >
   <p>
     {wrong
-      ? 'The token that this tab has is not the right one.'
-      : 'It is reached from another machine, so it does not show data to everybody.'}
-    The token is what the broker was started with (cordwood.inspector.token).
+      ? 'That token is not correct.'
+      : 'Enter the token to see the data.'}
+    The token is the value of cordwood.inspector.token. If that is not set, the token is printed at startup.
   </p>
   <label>Token <input type="password" autocomplete="off" bind:value={token} /></label>
 </Dialog>

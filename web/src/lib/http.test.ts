@@ -32,8 +32,8 @@ it('gives what was answered', async () => {
 it.each([
   [404, '{"error":"there is no topic","field":"topic"}', 'there is no topic', 'topic'],
   [400, '{"error":"wrong","field":null}', 'wrong', null],
-  [502, '<html>bad gateway</html>', 'The inspector answered with status 502.', null],
-  [500, '{"error":7}', 'The inspector answered with status 500.', null],
+  [502, '<html>bad gateway</html>', 'The inspector responded with status 502.', null],
+  [500, '{"error":7}', 'The inspector responded with status 500.', null],
 ])('a status of %i says why', async (status, text, message, field) => {
   answers(status, text);
   expect(await failure('/api/v1/x')).toMatchObject({ status, message, field });

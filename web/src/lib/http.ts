@@ -34,7 +34,7 @@ async function ask<T>(address: string, init: RequestInit): Promise<T> {
     response = await fetch(address, { ...init, headers, cache: 'no-store', credentials: 'same-origin' });
   } catch (error) {
     if (wasAborted(error)) throw error;
-    throw new ApiError(0, 'The inspector does not answer. Its process may have ended.');
+    throw new ApiError(0, 'The inspector is not responding. Check that it is still running.');
   }
   if (response.status === 401) session.refuse();
   const text = await response.text();
@@ -44,7 +44,7 @@ async function ask<T>(address: string, init: RequestInit): Promise<T> {
   } catch {
     throw new ApiError(
       response.status,
-      'The inspector answered with something that is not JSON. Is another server on this port?',
+      'The response is not JSON. Another server may be using this port.',
     );
   }
 }
@@ -56,5 +56,5 @@ function problemOf(status: number, text: string): ApiError {
   } catch {
     // Not ours: a proxy's page, say.
   }
-  return new ApiError(status, `The inspector answered with status ${status}.`);
+  return new ApiError(status, `The inspector responded with status ${status}.`);
 }

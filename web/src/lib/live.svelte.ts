@@ -1,6 +1,6 @@
 // The live numbers: one stream for the whole page. It says when it is lost and tries again; it rests while the tab is hidden.
 import { SvelteMap } from 'svelte/reactivity';
-import { eventsAddress, type EventsQuery, type Tick, type TopicTick } from './api';
+import { eventsAddress, type EventsQuery, type RateSeries, type Tick, type TopicTick } from './api';
 import { session } from './session.svelte';
 import { EventReader } from './sse';
 
@@ -166,7 +166,7 @@ class Live {
     this.#silence = setTimeout(() => {
       if (control.signal.aborted) return;
       control.abort();
-      this.#lose('It has been silent for 15 s.');
+      this.#lose('It has sent nothing for 15 seconds.');
     }, kSilenceMs);
   }
 
@@ -218,7 +218,7 @@ class Live {
 }
 
 function refusal(status: number, text: string): Error {
-  let message = `The inspector answered with status ${status}.`;
+  let message = `The inspector responded with status ${status}.`;
   try {
     const body = JSON.parse(text) as { error?: unknown };
     if (typeof body.error === 'string') message = body.error;
@@ -241,6 +241,22 @@ export function grown(rates: Rates, nowMs: number, records: number, bytes: numbe
     atMs: [...rates.atMs.slice(keep), nowMs],
     records: [...rates.records.slice(keep), records],
     bytes: [...rates.bytes.slice(keep), bytes],
+  };
+}
+
+/** The broker's history, continued by the live points from `liveFromMs` on. At most five minutes in total. */
+export function withHistory(history: RateSeries, recent: Rates, liveFromMs: number): Rates {
+  const historyEndMs = history.at_ms.at(-1);
+  if (historyEndMs === undefined) return recent;
+  const found = recent.atMs.findIndex((at) => at >= liveFromMs && at > historyEndMs);
+  const from = found < 0 ? recent.atMs.length : found;
+  const atMs = [...history.at_ms, ...recent.atMs.slice(from)];
+  const endMs = atMs.at(-1) ?? 0;
+  const first = atMs.findIndex((at) => at >= endMs - kHistoryMs);
+  return {
+    atMs: atMs.slice(first),
+    records: [...history.records_per_second, ...recent.records.slice(from)].slice(first),
+    bytes: [...history.bytes_per_second, ...recent.bytes.slice(from)].slice(first),
   };
 }
 

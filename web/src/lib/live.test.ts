@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { kNow, tickAt } from '../../fixtures/shell';
-import { grown, kUpdateEveryMs, type live as Live } from './live.svelte';
+import { grown, kUpdateEveryMs, withHistory, type live as Live } from './live.svelte';
 import type { session as Session } from './session.svelte';
 
 let live: typeof Live;
@@ -122,6 +122,21 @@ describe('live', () => {
     stop();
     await pass(0);
     expect(asked.at(-1)).toBe('/api/v1/events');
+  });
+});
+
+describe('withHistory', () => {
+  const history = { at_ms: [5000, 10_000], records_per_second: [1, 2], bytes_per_second: [10, 20] };
+  it('continues the history with later live points, and keeps five minutes', () => {
+    const recent = { atMs: [9000, 11_000, 12_000, 306_000], records: [7, 0, 3, 4], bytes: [70, 0, 30, 40] };
+    expect(withHistory(history, recent, 11_500)).toEqual({
+      atMs: [10_000, 12_000, 306_000],
+      records: [2, 3, 4],
+      bytes: [20, 30, 40],
+    });
+  });
+  it('fills the chart before the first live point', () => {
+    expect(withHistory(history, { atMs: [], records: [], bytes: [] }, 0).records).toEqual([1, 2]);
   });
 });
 

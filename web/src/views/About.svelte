@@ -1,6 +1,6 @@
 <script lang="ts">
   import { clock, subject } from '../lib/about.svelte';
-  import { ago, bytes, capital, count, exactBytes, kUnknown, percent, plural, time } from '../lib/format';
+  import { ago, bytes, capital, count, exactBytes, kUnknown, plural, time } from '../lib/format';
   import { grammar, type Kind } from '../lib/grammar';
   import From from '../components/common/From.svelte';
   import Note from '../components/common/Note.svelte';
@@ -14,8 +14,8 @@
     about === null
       ? ''
       : about.mode === 'broker'
-        ? `A running broker’s own data. ${about.actions ? 'It may be changed from here.' : 'It is only looked at: nothing can be changed from here.'}`
-        : 'A data directory, read and never changed. Whatever a start of a broker would repair is shown as it is.',
+        ? `This inspector runs inside a broker. ${about.actions ? 'Actions are enabled, so you can change data from here.' : 'It is read-only. Set cordwood.inspector.actions=true to change data from here.'}`
+        : 'This inspector reads a data directory and never changes it. Files that a broker would repair at startup are shown unrepaired.',
   );
 </script>
 
@@ -29,7 +29,7 @@
     <dl class="facts">
       <div>
         <dt>Cordwood</dt>
-        <dd><From of="of the binary that shows this page">{about.version}</From></dd>
+        <dd><From of="The version of the binary that serves this page.">{about.version}</From></dd>
       </div>
       {#if about.node_id !== null}<div>
           <dt>node.id</dt>
@@ -46,46 +46,36 @@
       <div>
         <dt>listeners</dt>
         <dd>
-          <From of="listeners: where clients connect"
+          <From of="The addresses on which the broker accepts clients."
             >{about.listeners.length === 0 ? 'none' : about.listeners.join(', ')}</From
           >
         </dd>
       </div>
     </dl>
     <section class="section" aria-labelledby="dirs">
-      <div class="section-head"><h2 id="dirs">Directories</h2></div>
+      <div class="section-head"><h2 id="dirs">Log directories</h2><a href="/storage">Disk usage</a></div>
       {#each about.log_dirs as dir (dir.path)}
         <div class="dir">
           <h3 class="mono">{dir.path}</h3>
-          {#if dir.offline !== null}<Note kind="damaged">Not served: {dir.offline}</Note>{/if}
+          {#if dir.offline !== null}<Note kind="damaged">This directory is offline: {dir.offline}</Note>{/if}
           <dl class="facts">
             <div>
               <dt>partitions</dt>
-              <dd><From of="folders with the name of a partition">{count(dir.partitions)}</From></dd>
+              <dd><From of="The number of partition directories.">{count(dir.partitions)}</From></dd>
             </div>
             <div>
-              <dt>.log files</dt>
-              <dd><From of="{exactBytes(dir.size_bytes)}: their sizes">{bytes(dir.size_bytes)}</From></dd>
+              <dt>log size</dt>
+              <dd><From of="{exactBytes(dir.size_bytes)} in .log files.">{bytes(dir.size_bytes)}</From></dd>
             </div>
-            {#if dir.free_bytes !== null && dir.total_bytes !== null}
-              <div>
-                <dt>free on its disk</dt>
-                <dd>
-                  <From of="statvfs: {exactBytes(dir.free_bytes)} of {exactBytes(dir.total_bytes)}"
-                    >{bytes(dir.free_bytes)}, {percent(dir.free_bytes / dir.total_bytes)}</From
-                  >
-                </dd>
-              </div>
-            {/if}
             <div>
               <dt>in use</dt>
-              <dd><From of="whether a process holds its .lock">{dir.in_use ? 'a broker holds it' : 'no'}</From></dd>
+              <dd><From of="Whether a broker holds the .lock file.">{dir.in_use ? 'yes' : 'no'}</From></dd>
             </div>
             {#if dir.clean !== null}<div>
-                <dt>left</dt>
+                <dt>last shutdown</dt>
                 <dd>
                   <From of=".kafka_cleanshutdown"
-                    >{dir.clean ? 'cleanly' : 'not cleanly: a start recovers its logs'}</From
+                    >{dir.clean ? 'clean' : 'unclean; the next start will recover the logs'}</From
                   >
                 </dd>
               </div>{/if}
@@ -94,25 +84,6 @@
                 <dd class="mono"><From of="meta.properties">{dir.directory_id}</From></dd>
               </div>{/if}
           </dl>
-          {#if dir.total_bytes !== null && dir.free_bytes !== null && dir.total_bytes > 0}
-            <div
-              class="disk"
-              role="img"
-              aria-label="Of {bytes(dir.total_bytes)}, these logs take {percent(
-                dir.size_bytes / dir.total_bytes,
-              )}, all else {percent((dir.total_bytes - dir.free_bytes - dir.size_bytes) / dir.total_bytes)}"
-            >
-              <span class="logs" style:width="{(100 * dir.size_bytes) / dir.total_bytes}%"></span>
-              <span
-                class="else"
-                style:width="{(100 * Math.max(0, dir.total_bytes - dir.free_bytes - dir.size_bytes)) /
-                  dir.total_bytes}%"
-              ></span>
-            </div>
-            <Sentence
-              text={`Of this disk’s ${bytes(dir.total_bytes)} these logs take ${bytes(dir.size_bytes)} (solid), everything else ${bytes(Math.max(0, dir.total_bytes - dir.free_bytes - dir.size_bytes))} (outlined).`}
-            />
-          {/if}
         </div>
       {:else}
         <p class="quiet">{plural(0, 'directory', 'directories')}</p>
@@ -123,8 +94,8 @@
   {/if}
   <section class="section" aria-labelledby="signs">
     <div class="section-head">
-      <h2 id="signs">Colours and signs</h2>
-      <Sentence text="Everywhere the same; the sign is for those who see no colour." />
+      <h2 id="signs">Colours and symbols</h2>
+      <Sentence text="Each colour has a symbol, and both mean the same in every view." />
     </div>
     <dl class="signs">
       {#each kinds as kind (kind)}
@@ -134,29 +105,28 @@
     </dl>
   </section>
   <section class="section" aria-labelledby="keys">
-    <div class="section-head"><h2 id="keys">Keys</h2></div>
+    <div class="section-head"><h2 id="keys">Keyboard</h2></div>
     <dl class="signs">
       <dt><kbd>/</kbd></dt>
-      <dd>goes to the filter</dd>
+      <dd>Focus the filter.</dd>
       <dt><kbd>Tab</kbd></dt>
-      <dd>goes to the next number that tells where it is from, link, table or drawing</dd>
+      <dd>Move to the next link, table, drawing or number. A focused number shows its source.</dd>
       <dt><kbd>↑ ↓ ← →</kbd></dt>
       <dd>
-        go from cell to cell in a table; <kbd>Page ↑ ↓</kbd> by a window, <kbd>Ctrl Home</kbd> and <kbd>Ctrl End</kbd> to
-        its ends
+        Move between the cells of a table. <kbd>Page ↑ ↓</kbd> moves by a page. <kbd>Ctrl Home</kbd> and <kbd>Ctrl End</kbd> move to the first and last row.
       </dd>
       <dt><kbd>Enter</kbd></dt>
-      <dd>opens the row</dd>
+      <dd>Open the row.</dd>
       <dt><kbd>Esc</kbd></dt>
-      <dd>hides a tip, empties a filter, closes a dialog</dd>
+      <dd>Hide a tooltip, clear a filter or close a dialog.</dd>
     </dl>
   </section>
   <section class="section" aria-labelledby="scripts">
     <div class="section-head"><h2 id="scripts">For scripts</h2></div>
     <p class="quiet">
-      All that is shown is JSON too: <a href="/api/v1/about" target="_blank">/api/v1/about</a>,
-      <a href="/api/v1/topics" target="_blank">/api/v1/topics</a>
-      and so on, as docs/inspector-api.md says. Offsets are strings there. Prometheus reads
+      All data on these pages is available as JSON, for example at <a href="/api/v1/about" target="_blank">/api/v1/about</a> and
+      <a href="/api/v1/topics" target="_blank">/api/v1/topics</a>.
+      docs/inspector-api.md describes the API. Prometheus can scrape
       <a href="/metrics" target="_blank">/metrics</a>.
     </p>
   </section>
@@ -172,18 +142,6 @@
   }
   .dir h3 {
     font-size: var(--text);
-  }
-  .disk {
-    display: flex;
-    height: 12px;
-    border: 1px solid var(--line-strong);
-  }
-  .logs {
-    background: var(--closed);
-  }
-  .else {
-    border-right: 1px dashed var(--line-strong);
-    background: var(--ground-3);
   }
   .signs {
     display: grid;

@@ -22,6 +22,8 @@
   import { setQuery } from '../lib/navigation.svelte';
   import { href, type Query } from '../lib/router';
   import AddPartitions from '../components/actions/AddPartitions.svelte';
+  import DeleteTopic from '../components/actions/DeleteTopic.svelte';
+  import EditSettings from '../components/actions/EditSettings.svelte';
   import Maintain from '../components/actions/Maintain.svelte';
   import Produce from '../components/actions/Produce.svelte';
   import Badge from '../components/common/Badge.svelte';
@@ -30,10 +32,13 @@
   import Problem from '../components/common/Problem.svelte';
   import Sentence from '../components/common/Sentence.svelte';
   import Table from '../components/common/Table.svelte';
+  import Tabs from '../components/common/Tabs.svelte';
+  import FirstRecord from '../components/FirstRecord.svelte';
   import OffsetLine from '../components/OffsetLine.svelte';
   import Rates from '../components/Rates.svelte';
   import Settings from '../components/Settings.svelte';
   import TopicGroups from '../components/TopicGroups.svelte';
+  import ScanTab from './topic/ScanTab.svelte';
 
   const { topic, query }: { topic: string; query: Query } = $props();
 
@@ -53,7 +58,16 @@
     untrack(() => live.sample(topic, clock.now, records, size));
   });
 
-  let dialog = $state<'produce' | 'partitions' | 'maintain' | null>(null);
+  let dialog = $state<'produce' | 'partitions' | 'maintain' | 'settings' | 'delete' | null>(null);
+  const tab = $derived(query['tab'] === 'search' || query['tab'] === 'follow' ? query['tab'] : '');
+  const tabs = $derived(
+    [
+      { id: '', title: 'Overview' },
+      { id: 'search', title: 'Search' },
+      // Nothing arrives in a directory that no broker writes to.
+      ...(subject.isBroker || subject.isGrowing ? [{ id: 'follow', title: 'Follow' }] : []),
+    ].map((one) => ({ ...one, href: href(['topics', topic], { tab: one.id }) })),
+  );
   const isBroker = $derived(subject.isBroker);
 
   type Row = api.PartitionRow;
@@ -114,13 +128,13 @@
     const what = `${plural(rows.length, 'partition')} ${rows.length === 1 ? 'holds' : 'hold'} ${compacted ? 'at most ' : ''}${plural(records, 'record')} in ${bytes(size)}`;
     const how =
       compacted && !deletes
-        ? 'compaction keeps the newest record of each key'
+        ? 'Compaction keeps the latest record of each key'
         : compacted
-          ? 'compaction keeps the newest record of each key, and old segments are deleted too'
+          ? 'Compaction keeps the latest record of each key, and retention deletes old segments'
           : deletes
-            ? 'old segments are deleted'
-            : 'retention deletes nothing';
-    return `${what}; ${how}.`;
+            ? 'Retention deletes old segments'
+            : 'Retention deletes nothing';
+    return `${what}. ${how}.`;
   });
 
   const columns = $derived([
@@ -130,7 +144,7 @@
       label: 'State',
       width: '92px',
       sorts: true,
-      from: 'the broker’s table of partitions; of a directory: what was found in it',
+      from: 'Whether the partition is available.',
     },
     ...(isBroker
       ? [
@@ -140,7 +154,7 @@
             width: '78px',
             number: true,
             wide: true,
-            from: 'the metadata: leader and, behind the slash, leader epoch',
+            from: 'The leader’s node id and the leader epoch.',
           },
         ]
       : []),
@@ -150,9 +164,9 @@
       width: '110px',
       number: true,
       wide: true,
-      from: 'log-start-offset-checkpoint, or the first segment’s name',
+      from: 'The first offset that can be read.',
     },
-    { id: 'line', label: 'Offsets', wide: true, from: 'from log start to log end; one scale for all partitions' },
+    { id: 'line', label: 'Offsets', wide: true, from: 'The range from log start to log end. All partitions use the same scale.' },
     ...(isBroker
       ? [
           {
@@ -161,7 +175,7 @@
             width: '118px',
             number: true,
             wide: true,
-            from: 'what consumers may read up to: all in-sync replicas have it',
+            from: 'Consumers can read up to this offset.',
           },
         ]
       : []),
@@ -171,7 +185,7 @@
       width: '110px',
       number: true,
       sorts: true,
-      from: 'the offset that the next record gets',
+      from: 'The offset that the next record will get.',
     },
     {
       id: 'records',
@@ -180,16 +194,16 @@
       number: true,
       sorts: true,
       wide: true,
-      from: 'log end minus log start; compaction leaves gaps',
+      from: 'The log end minus the log start. A compacted partition may have fewer records.',
     },
-    { id: 'size', label: 'Size', width: '88px', number: true, sorts: true, from: 'the sizes of its .log files' },
+    { id: 'size', label: 'Size', width: '88px', number: true, sorts: true, from: 'The size of its .log files.' },
     {
       id: 'segments',
       label: 'Segments',
       width: '78px',
       number: true,
       wide: true,
-      from: 'the number of its .log files',
+      from: 'The number of its .log files.',
     },
     ...(isBroker
       ? [
@@ -199,7 +213,7 @@
             width: '92px',
             number: true,
             wide: true,
-            from: 'appended in the last seconds',
+            from: 'Bytes written over the last few seconds.',
           },
         ]
       : []),
@@ -209,18 +223,20 @@
 
 <div class="view">
   <div class="view-head">
-    <nav class="crumbs" aria-label="Where this is"><a href="/topics">Topics</a> /</nav>
+    <nav class="crumbs" aria-label="Breadcrumb"><a href="/topics">Topics</a> /</nav>
     <h1>{topic}</h1>
     {#if value?.internal === true}<Badge
         kind={null}
         text="internal"
-        from="The brokers themselves keep their state in it."
+        from="Brokers keep their own state in this topic. It cannot be changed from here."
       />{/if}
     {#if subject.actions && value !== null && !value.internal}
-      <div class="actions" role="group" aria-label="Try it">
+      <div class="actions" role="group" aria-label="Actions">
         <button type="button" onclick={() => (dialog = 'produce')}>Produce a record…</button>
         <button type="button" onclick={() => (dialog = 'partitions')}>Add partitions…</button>
         <button type="button" onclick={() => (dialog = 'maintain')}>Roll, retain, compact…</button>
+        <button type="button" onclick={() => (dialog = 'settings')}>Edit settings…</button>
+        <button type="button" onclick={() => (dialog = 'delete')}>Delete…</button>
       </div>
     {/if}
   </div>
@@ -228,48 +244,54 @@
   {#if loaded.error !== null}
     <Problem
       error={loaded.error}
-      title={loaded.error.status === 404 ? `There is no topic ${topic}` : 'The topic cannot be read'}
+      title={loaded.error.status === 404 ? `There is no topic ${topic}` : 'Cannot load the topic'}
       stale={value !== null}
       retry={() => loaded.reload()}
     >
       {#if loaded.error.status === 404}<p>
-          It may have been deleted, or the address is of another broker. <a href="/topics">All topics</a>
+          It may have been deleted, or the link may be for another broker. <a href="/topics">All topics</a>
         </p>{/if}
     </Problem>
   {/if}
 
-  {#if value !== null}
+  {#if value !== null}<Tabs label="Topic views" {tabs} now={tab} />{/if}
+
+  {#if value !== null && tab !== ''}
+    {#key tab}<ScanTab {topic} kind={tab} {query} />{/key}
+  {:else if value !== null}
+    {#if isBroker && !value.internal && bad.length === 0 && rows.every((row) => row.log_end === '0')}<FirstRecord {topic} />{/if}
     <dl class="facts">
       <div>
         <dt>records</dt>
         <dd>
-          <From of="log end minus log start, summed over the partitions; compaction leaves gaps"
+          <From of="The log end minus the log start, summed over the partitions. A compacted topic may have fewer records."
             >{compacted ? '≤ ' : ''}{count(records)}</From
           >
         </dd>
       </div>
       <div>
         <dt>size</dt>
-        <dd><From of="{exactBytes(size)}: the sizes of all .log files">{bytes(size)}</From></dd>
+        <dd><From of="{exactBytes(size)} in .log files.">{bytes(size)}</From></dd>
       </div>
       <div>
         <dt>partitions</dt>
-        <dd><From of="the metadata">{count(rows.length)}</From></dd>
+        <dd><From of="From the cluster metadata.">{count(rows.length)}</From></dd>
       </div>
       {#if policy !== undefined}<div>
           <dt>cleanup</dt>
-          <dd><From of="cleanup.policy={policy.value}, from: {policy.source}">{policy.value}</From></dd>
+          <dd><From of="cleanup.policy={policy.value} (source: {policy.source})">{policy.value}</From></dd>
         </div>{/if}
       {#if value.topic_id !== null}<div class="wide">
           <dt>topic id</dt>
           <dd class="mono id">
-            <From of="the metadata, and partition.metadata in each partition’s folder">{value.topic_id}</From>
+            <From of="From the cluster metadata. Each partition also stores it in partition.metadata.">{value.topic_id}</From>
           </dd>
         </div>{/if}
     </dl>
     {#if isBroker}<section class="section" aria-label="Rates">
         <Rates
           rates={live.watched}
+          {topic}
           of={topic}
           first={{ records: sumOf((row) => row.records_per_second), bytes: sumOf((row) => row.bytes_per_second) }}
         />
@@ -282,7 +304,7 @@
           <Sentence>
             {says}
             <span class="of-bars"
-              >Offsets count from the left: what was deleted is outlined, the log end is the coloured edge.</span
+              >In the bars, deleted offsets are outlined and the coloured edge is the log end.</span
             >
           </Sentence>
         </div>
@@ -292,7 +314,7 @@
               `it is ${row.state}.`}
           </Note>
         {/each}
-        {#if bad.length > 5}<p class="quiet">{count(bad.length - 5)} more have problems: sort by state.</p>{/if}
+        {#if bad.length > 5}<p class="quiet">{count(bad.length - 5)} more partitions have problems. Sort by state to see them.</p>{/if}
         <Table
           label="Partitions of {topic}"
           {columns}
@@ -304,13 +326,13 @@
           onsort={(id) => setQuery({ order: id === 'partition' ? null : id })}
           cellFrom={(row: Row, id: string) => {
             if (id === 'partition') return row.directory;
-            if (id === 'size') return `${exactBytes(row.size_bytes)}: the sizes of its .log files`;
+            if (id === 'size') return `${exactBytes(row.size_bytes)} in .log files.`;
             if (id === 'state' && row.problem !== null) return row.problem;
             if (id === 'leader')
               return `leader ${row.leader ?? 'none'}, epoch ${row.leader_epoch ?? kUnknown}\nreplicas ${row.replicas.join(', ')}\nin sync ${row.isr.join(', ')}`;
             return undefined;
           }}
-          empty="It has no partitions."
+          empty="The topic has no partitions."
         >
           {#snippet cell(row, id)}
             {#if id === 'partition'}<a href={href(['topics', topic, row.partition])} tabindex="-1">{row.partition}</a>
@@ -318,7 +340,7 @@
               {@const kind = stateKind(row.state)}
               {#if kind === null && row.problem === null}<span class="quiet">{row.state}</span>{:else}<Badge
                   kind={kind ?? 'damaged'}
-                  text={kind === null ? 'damaged' : row.state}
+                  text={kind === null ? 'corrupt' : row.state}
                   from=""
                 />{/if}
             {:else if id === 'leader'}{row.leader ?? kUnknown} / {row.leader_epoch ?? kUnknown}
@@ -356,7 +378,7 @@
       <section class="section" aria-labelledby="settings">
         <div class="section-head">
           <h2 id="settings">Settings</h2>
-          <Sentence text="What holds for this topic’s logs, and where each value is from." />
+          <Sentence text="The log settings in effect for this topic, and the source of each value." />
         </div>
         <Settings settings={value.settings} />
       </section>
@@ -375,6 +397,10 @@
   />
 {:else if dialog === 'maintain'}
   <Maintain {topic} partitions={rows.length} onclose={() => (dialog = null)} ondone={() => loaded.reload()} />
+{:else if dialog === 'settings'}
+  <EditSettings {topic} settings={value?.settings ?? []} onclose={() => (dialog = null)} ondone={() => loaded.reload()} />
+{:else if dialog === 'delete'}
+  <DeleteTopic {topic} partitions={rows.length} sizeBytes={size} onclose={() => (dialog = null)} />
 {/if}
 
 <style>

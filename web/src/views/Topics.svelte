@@ -9,11 +9,13 @@
   import { Paged } from '../lib/paged.svelte';
   import { href, type Query } from '../lib/router';
   import { session } from '../lib/session.svelte';
+  import CreateTopic from '../components/actions/CreateTopic.svelte';
   import Badge from '../components/common/Badge.svelte';
   import Problem from '../components/common/Problem.svelte';
   import Search from '../components/common/Search.svelte';
   import Sentence from '../components/common/Sentence.svelte';
   import Table from '../components/common/Table.svelte';
+  import FirstRecord from '../components/FirstRecord.svelte';
   import Rates from '../components/Rates.svelte';
 
   const { query }: { query: Query } = $props();
@@ -70,14 +72,21 @@
   });
 
   const isBroker = $derived(subject.isBroker);
+  let creating = $state(false);
+  // Internal topics come last, so the first row shows whether there are any others.
+  let hasOwnTopics = $state(true);
+  $effect(() => {
+    const first = list.row(0);
+    if (search === '' && first !== undefined) hasOwnTopics = !first.internal;
+  });
   const columns = $derived([
     {
       id: 'name',
       label: 'Topic',
       sorts: true,
-      from: 'the metadata; in a directory the names of the partitions’ folders',
+      from: 'From the cluster metadata, or from the names of the partition directories.',
     },
-    { id: 'partitions', label: 'Partitions', width: '88px', number: true, wide: true, from: 'the metadata' },
+    { id: 'partitions', label: 'Partitions', width: '88px', number: true, wide: true, from: 'From the cluster metadata.' },
     {
       id: 'records',
       label: 'Records',
@@ -85,7 +94,7 @@
       number: true,
       sorts: true,
       wide: true,
-      from: 'log end minus log start, summed over the partitions.\n≤: compaction leaves gaps, so that there may be fewer.',
+      from: 'The log end minus the log start, summed over the partitions.\n≤ marks a compacted topic, which may have fewer records.',
     },
     {
       id: 'size',
@@ -94,9 +103,9 @@
       narrow: '86px',
       number: true,
       sorts: true,
-      from: 'the sizes of all .log files. The bar is its share of the largest topic’s.',
+      from: 'The size of its .log files. The bar compares it with the largest topic.',
     },
-    { id: 'policy', label: 'Cleanup', width: '120px', wide: true, from: 'cleanup.policy of the topic' },
+    { id: 'policy', label: 'Cleanup', width: '120px', wide: true, from: 'The topic’s cleanup.policy.' },
     ...(isBroker
       ? [
           {
@@ -105,7 +114,7 @@
             width: '92px',
             number: true,
             wide: true,
-            from: 'appended in the last seconds',
+            from: 'Records written over the last few seconds.',
           },
           {
             id: 'rate',
@@ -114,7 +123,7 @@
             narrow: '92px',
             number: true,
             sorts: true,
-            from: 'appended to the .log files in the last seconds',
+            from: 'Bytes written over the last few seconds.',
           },
         ]
       : []),
@@ -123,7 +132,7 @@
       label: 'Problems',
       width: '92px',
       wide: true,
-      from: 'partitions that are offline, still loading, missing or damaged;\nof a directory as far as it was checked',
+      from: 'Partitions that are offline, loading, missing or known to be corrupt.',
     },
   ]);
 
@@ -144,7 +153,7 @@
     const held = `${plural(topicsTotal ?? 0, 'topic')} with ${plural(partitions, 'partition')} ${topicsTotal === 1 ? 'holds' : 'hold'} ${bytes(size)} in ${where}.`;
     return search === ''
       ? held
-      : `${plural(list.total ?? 0, 'name')} of ${count(topicsTotal ?? 0)} ${list.total === 1 ? 'contains' : 'contain'} “${search}”.`;
+      : `${count(list.total ?? 0)} of ${plural(topicsTotal ?? 0, 'topic')} ${list.total === 1 ? 'matches' : 'match'} “${search}”.`;
   }
 
   function sortBy(id: string): void {
@@ -157,8 +166,9 @@
     <h1>Topics</h1>
     {#if topicsTotal !== null}<Sentence text={sentence()} />{/if}
   </div>
+  {#if isBroker && !hasOwnTopics}<FirstRecord />{/if}
   {#if isBroker && search === ''}
-    <section class="section" aria-label="Rates of all topics">
+    <section class="section" aria-label="Write rates of all topics">
       <Rates rates={live.all} of="all topics" first={allRates} />
     </section>
   {/if}
@@ -173,11 +183,12 @@
       {#if search !== '' && list.total !== null}<span class="quiet small" aria-live="polite"
           >{plural(list.total, 'topic')}</span
         >{/if}
+      {#if subject.actions}<button type="button" class="right" onclick={() => (creating = true)}>Create a topic…</button>{/if}
     </div>
     {#if list.error !== null}
       <Problem
         error={list.error}
-        title="The topics cannot be read"
+        title="Cannot load the topics"
         stale={list.total !== null}
         retry={() => list.refresh()}
       />
@@ -194,15 +205,15 @@
         sort={{ id: order, descending: order !== 'name' }}
         onsort={sortBy}
         cellFrom={(row: api.TopicRow, id: string) => {
-          if (id === 'size') return `${exactBytes(newest(row).size_bytes)}: the sizes of its .log files`;
+          if (id === 'size') return `${exactBytes(newest(row).size_bytes)} in .log files.`;
           if (id === 'name') return row.topic_id === null ? row.name : `${row.name}\ntopic id ${row.topic_id}`;
           return undefined;
         }}
         empty={search === ''
           ? isBroker
-            ? 'There are no topics yet. A producer makes one when it sends to it, or: kafka-topics --create.'
-            : 'No folder here has the name of a partition, such as flights-0.'
-          : `No name contains “${search}”.`}
+            ? 'There are no topics yet.'
+            : 'This directory contains no partition directories, such as orders-0.'
+          : `No topic name contains “${search}”.`}
       >
         {#snippet cell(row, id)}
           {@const now = newest(row)}
@@ -233,6 +244,8 @@
     {/if}
   </section>
 </div>
+
+{#if creating}<CreateTopic onclose={() => (creating = false)} />{/if}
 
 <style>
   .internal {

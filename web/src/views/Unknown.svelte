@@ -5,13 +5,13 @@
 </script>
 
 <div class="view">
-  <h1>No such view</h1>
+  <h1>Page not found</h1>
   <Problem
-    error="The address {path} means nothing here. It may be of another version of the inspector."
-    title="Nothing at this address"
+    error="There is no page at {path}. The link may be for another version of the inspector."
+    title="Unknown address"
   >
     <p>
-      Go on with the <a href="/topics">topics</a>, the <a href="/groups">groups</a> or the <a href="/demos">demos</a>.
+      Go to the <a href="/topics">topics</a>, the <a href="/groups">groups</a> or the <a href="/demos">demos</a>.
     </p>
   </Problem>
 </div>

@@ -55,37 +55,36 @@
 
 <Dialog
   title="Add partitions to {topic}"
-  action={doing.done === null ? 'Add them' : null}
+  action={doing.done === null ? 'Add partitions' : null}
   busy={doing.busy}
   ready={valid}
   onsubmit={() => void submit()}
   {onclose}
 >
   <label
-    >Partitions afterwards (now {before})
+    >New number of partitions (currently {before})
     <input type="number" min={before + 1} max="10000" bind:value={wanted} disabled={doing.done !== null} /></label
   >
   <p class="quiet">
-    Records that exist stay where they are. From then on a key goes to murmur2 (without its sign bit) modulo {valid
-      ? count(wanted)
-      : '…'}: order holds within a partition only, so keys that move have old records in one partition and new ones in
-    another. Partitions cannot be taken away again.
+    Existing records stay where they are. Producers choose a partition by the key’s hash modulo the number of partitions,
+    so some keys will move. Their old and new records are then in different partitions, with no order between them.
+    Partitions cannot be removed later.
   </p>
   {#if sample.error !== null}
-    <p class="quiet">No keys to show: {sample.error.message}</p>
+    <p class="quiet">Cannot load sample keys: {sample.error.message}</p>
   {:else if moves.length > 0}
     <p>
-      Of {plural(moves.length, 'key')} of the newest records, {count(moving.length)} ({percent(
+      Of {plural(moves.length, 'key')} in the newest records, {count(moving.length)} ({percent(
         moving.length / moves.length,
       )})
-      {moving.length === 1 ? 'moves' : 'move'}.
+      will move.
     </p>
     <!-- svelte-ignore a11y_no_noninteractive_tabindex (a region that scrolls takes the focus, for the arrow keys) -->
     <div class="moves" role="region" aria-label="Keys and their partitions" tabindex="0">
       <table>
         <thead
           ><tr
-            ><th scope="col">Key</th><th scope="col" class="number">Now</th><th scope="col" class="number">Then</th></tr
+            ><th scope="col">Key</th><th scope="col" class="number">Before</th><th scope="col" class="number">After</th></tr
           ></thead
         >
         <tbody>
@@ -100,7 +99,7 @@
       </table>
     </div>
   {:else if !sample.first}
-    <p class="quiet">The newest records have no keys that are text.</p>
+    <p class="quiet">The newest records have no text keys.</p>
   {/if}
   {#snippet result()}<Outcome {doing} />{/snippet}
 </Dialog>

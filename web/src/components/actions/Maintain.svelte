@@ -17,22 +17,22 @@
     {
       kind: 'roll',
       title: 'Roll',
-      says: 'Closes the active segment and starts a new one at the log end. Only closed segments can be deleted or compacted.',
+      says: 'Closes the active segment and starts a new one. Only closed segments are compacted.',
     },
     {
       kind: 'retain',
       title: 'Retain',
-      says: 'Deletes the segments that the next check of retention would delete. Their records are gone.',
+      says: 'Deletes the segments that the next retention check would delete. This cannot be undone.',
     },
     {
       kind: 'compact',
       title: 'Compact',
-      says: 'Runs the cleaner, however little is dirty: of each key the newest record stays. Wants cleanup.policy=compact.',
+      says: 'Keeps only the latest record of each key, whatever the dirty ratio. Requires cleanup.policy=compact.',
     },
     {
       kind: 'reindex',
       title: 'Reindex',
-      says: 'Makes the offset and time index of every segment anew from its .log. No record changes.',
+      says: 'Rebuilds the offset and time indexes of every segment. The records are not changed.',
     },
   ];
 
@@ -46,7 +46,7 @@
   }
 </script>
 
-<Dialog title="Do to {topic}-{partition} now" action="Do it" busy={doing.busy} onsubmit={() => void submit()} {onclose}>
+<Dialog title="Run a maintenance task on {topic}-{partition}" action="Run" busy={doing.busy} onsubmit={() => void submit()} {onclose}>
   <label>
     Partition
     <select bind:value={partition}>
@@ -54,7 +54,7 @@
     </select>
   </label>
   <fieldset>
-    <legend class="visually-hidden">What to do</legend>
+    <legend class="visually-hidden">Task</legend>
     {#each kinds as each (each.kind)}
       <label class="kind">
         <input type="radio" name="kind" value={each.kind} bind:group={kind} />

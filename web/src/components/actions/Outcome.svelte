@@ -3,11 +3,11 @@
   import Note from '../common/Note.svelte';
   import type { Doing } from './doing.svelte';
 
-  const { doing }: { doing: Doing } = $props();
+  const { doing }: { doing: Pick<Doing, 'done' | 'error'> } = $props();
 </script>
 
 {#if doing.error !== null}
-  <Note kind="damaged">{doing.error.message}{doing.error.field === null ? '' : ` (${doing.error.field})`}</Note>
+  <Note kind="damaged">{doing.error.message}</Note>
 {:else if doing.done !== null}
   <Note kind="active">{doing.done.says}</Note>
 {/if}

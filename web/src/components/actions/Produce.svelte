@@ -26,12 +26,12 @@
   const doing = new Doing();
 
   const says = $derived.by(() => {
-    if (partition !== '') return `It goes to partition ${partition}, because you chose it.`;
+    if (partition !== '') return `The record will be written to partition ${partition}.`;
     if (!hasKey || key === '')
-      return 'Without a key any partition will do: producers fill a batch for one, then go to the next.';
+      return 'A record without a key can be written to any partition.';
     const hash = murmur2(new TextEncoder().encode(key));
     const positive = hash & 0x7fffffff;
-    return `murmur2 of the key is ${count(hash)}${hash < 0 ? `, without its sign bit ${count(positive)}` : ''}; modulo ${plural(partitions, 'partition')} that is partition ${partitionOfKey(key, partitions)}.`;
+    return `The key’s murmur2 hash is ${count(hash)}${hash < 0 ? `, or ${count(positive)} without the sign bit` : ''}. With ${plural(partitions, 'partition')}, that selects partition ${partitionOfKey(key, partitions)}.`;
   });
   const ready = $derived(!(tombstone && (!hasKey || key === '')));
 
@@ -71,7 +71,7 @@
   <label>
     Partition
     <select bind:value={partition}>
-      <option value="">by the key</option>
+      <option value="">chosen by the key</option>
       {#each { length: Math.min(partitions, 1000) } as _, at (at)}<option value={String(at)}>{at}</option>{/each}
     </select>
   </label>
@@ -84,7 +84,7 @@
   {#if headers.length < 10}
     <p><button type="button" onclick={() => headers.push({ key: '', value: '' })}>Add a header</button></p>
   {/if}
-  <p class="quiet">{ready ? says : 'A tombstone says which key is removed: it needs one.'}</p>
+  <p class="quiet">{ready ? says : 'A tombstone needs a key.'}</p>
   {#snippet result()}
     <Outcome {doing} />
     {#if doing.done?.partition !== null && doing.done?.partition !== undefined && doing.done.offset !== null}
@@ -93,7 +93,7 @@
           href={href(['topics', topic, doing.done.partition], { tab: 'records', offset: doing.done.offset })}
           onclick={onclose}
         >
-          See it: {topic}-{doing.done.partition} at offset {doing.done.offset}
+          View the record in {topic}-{doing.done.partition} at offset {doing.done.offset}
         </a>
       </p>
     {/if}

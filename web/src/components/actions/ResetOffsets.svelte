@@ -39,7 +39,7 @@
   {onclose}
 >
   {#if group.members.length > 0}
-    <p class="quiet">The group has members: they would commit over it, so the broker refuses. Stop them first.</p>
+    <p class="quiet">The group has active members. Stop them first, or the broker will reject the reset.</p>
   {/if}
   {#if topics.length === 0}
     <label>Topic <input bind:value={topic} /></label>
@@ -61,14 +61,14 @@
   <label>
     To
     <select bind:value={to}>
-      <option value="earliest">the log start: reads everything again</option>
-      <option value="latest">the log end: leaves out what it has not read</option>
+      <option value="earliest">the log start (read everything again)</option>
+      <option value="latest">the log end (skip unread records)</option>
       <option value="offset">an offset</option>
     </select>
   </label>
   {#if to === 'offset'}
     <label
-      >Offset that it reads next <input
+      >Next offset to read <input
         bind:value={typed}
         inputmode="numeric"
         aria-invalid={typed !== '' && parsed === null}

@@ -2,15 +2,19 @@
 import type { Done } from '../../lib/api';
 import { ApiError } from '../../lib/http';
 
-export class Doing {
+export class Doing<Result = Done> {
   busy = $state(false);
-  done = $state.raw<Done | null>(null);
+  done = $state.raw<Result | null>(null);
   error = $state.raw<ApiError | null>(null);
 
-  async run(ask: () => Promise<Done>): Promise<boolean> {
-    this.busy = true;
+  reset(): void {
     this.error = null;
     this.done = null;
+  }
+
+  async run(ask: () => Promise<Result>): Promise<boolean> {
+    this.busy = true;
+    this.reset();
     try {
       this.done = await ask();
       return true;

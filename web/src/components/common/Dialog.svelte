@@ -7,6 +7,7 @@
     action,
     busy = false,
     ready = true,
+    destructive = false,
     onsubmit,
     onclose,
     children,
@@ -17,6 +18,8 @@
     action: string | null;
     busy?: boolean;
     ready?: boolean;
+    /** The action deletes data. */
+    destructive?: boolean;
     onsubmit: () => void;
     onclose: () => void;
     children: Snippet;
@@ -54,7 +57,7 @@
     </div>
     <div class="buttons">
       <button type="button" onclick={() => dialog?.close()}>Close</button>
-      {#if action !== null}<button type="submit" class="main" disabled={busy || !ready}>{action}</button>{/if}
+      {#if action !== null}<button type="submit" class="main" class:destructive disabled={busy || !ready}>{action}</button>{/if}
     </div>
   </form>
 </dialog>
@@ -85,6 +88,10 @@
     display: flex;
     justify-content: flex-end;
     gap: 8px;
+  }
+  .buttons .destructive:not(:disabled) {
+    background: var(--damaged-ink);
+    border-color: var(--damaged-ink);
   }
   form :global(label) {
     display: flex;

@@ -24,14 +24,14 @@
   const heading = $derived(
     title ??
       (status === 404
-        ? 'There is no such thing here'
+        ? 'Not found'
         : status === 0
-          ? 'No answer'
+          ? 'No response'
           : status === 401
-            ? 'A token is needed'
+            ? 'A token is required'
             : status === 403
-              ? 'Refused'
-              : 'This cannot be shown'),
+              ? 'Not allowed'
+              : 'Cannot load this view'),
   );
 </script>
 
@@ -39,10 +39,10 @@
   <p class="title"><Sign kind="damaged" /> {heading}</p>
   <p>
     {says}{#if stale}
-      What is below was read before.{/if}
+      The data below may be out of date.{/if}
   </p>
   {#if children !== undefined}{@render children()}{/if}
-  {#if retry !== undefined}<p><button type="button" onclick={retry}>Ask again</button></p>{/if}
+  {#if retry !== undefined}<p><button type="button" onclick={retry}>Retry</button></p>{/if}
 </div>
 
 <style>

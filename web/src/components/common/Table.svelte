@@ -34,7 +34,7 @@
     onneed,
     sort,
     onsort,
-    empty = 'Nothing.',
+    empty = 'There are no rows.',
     cellFrom,
     selected,
   }: {

@@ -1,0 +1,43 @@
+<!-- The commands that send a first record to this broker. Without `topic`, they create one first. -->
+<script lang="ts">
+  import { subject } from '../lib/about.svelte';
+
+  const { topic }: { topic?: string } = $props();
+
+  const address = $derived.by(() => {
+    const advertised = subject.value?.bootstrap_server ?? 'localhost:9092';
+    // A broker that listens on all interfaces can be reached under the name that this page came from.
+    return advertised.startsWith(':') ? location.hostname + advertised : advertised;
+  });
+  const options = $derived(`--bootstrap-server ${address} --topic ${topic ?? 'greetings'}`);
+  const commands = $derived([
+    ...(topic === undefined ? [`cordwood topics ${options} --create`] : []),
+    `echo hello | cordwood console-producer ${options}`,
+  ]);
+</script>
+
+<section class="section first" aria-labelledby="first-record">
+  <h2 id="first-record">Send your first record</h2>
+  <p>
+    {topic === undefined ? 'This broker has no topics of yours yet.' : 'This topic is empty.'} Point any Kafka client at
+    <code>{address}</code>, or run:
+  </p>
+  <pre>{commands.join('\n')}</pre>
+</section>
+
+<style>
+  .first {
+    padding: 12px;
+    border-left: 3px solid var(--active);
+    background: var(--ground-2);
+  }
+  pre {
+    margin: 0;
+    padding: 8px 10px;
+    border: 1px solid var(--line);
+    background: var(--ground);
+    white-space: pre-wrap;
+    overflow-wrap: anywhere;
+    line-height: 1.7;
+  }
+</style>

@@ -1,0 +1,55 @@
+<!-- Records of several partitions, each beside the number of its partition. -->
+<script lang="ts">
+  import Badge from '../../components/common/Badge.svelte';
+  import type { Match } from '../../lib/api';
+  import { href } from '../../lib/router';
+  import RecordRow from '../partition/RecordRow.svelte';
+
+  const { topic, matches, form }: { topic: string; matches: readonly Match[]; form: 'text' | 'json' | 'hex' } =
+    $props();
+</script>
+
+<ul aria-label="Records">
+  {#each matches as { partition, record, in_open_transaction } (`${partition} ${record.offset}`)}
+    {@const place = ['topics', topic, partition]}
+    <li class="match">
+      <div class="partition">
+        <a href={href(place, { tab: 'records', offset: record.offset })}>Partition {partition}</a>
+        {#if in_open_transaction}
+          <Badge kind={null} text="uncommitted" from="Its transaction was still open when the record was read." />
+        {/if}
+      </div>
+      <ul>
+        <RecordRow
+          {record}
+          {form}
+          life={href(place, { tab: 'life', offset: record.offset })}
+          batch={href(place, { tab: 'batch', segment: record.segment, position: record.position })}
+        />
+      </ul>
+    </li>
+  {/each}
+</ul>
+
+<style>
+  .match {
+    display: grid;
+    grid-template-columns: 108px minmax(0, 1fr);
+    /* Rows outside the window are not laid out, which keeps a busy topic cheap to follow. */
+    content-visibility: auto;
+    contain-intrinsic-size: auto 76px;
+  }
+  .partition {
+    padding: 6px 0 6px 3px;
+    border-bottom: 1px solid var(--line);
+  }
+  @media (max-width: 640px) {
+    .match {
+      grid-template-columns: minmax(0, 1fr);
+    }
+    .partition {
+      padding-bottom: 2px;
+      border: 0;
+    }
+  }
+</style>

@@ -1,0 +1,22 @@
+import { expect, it } from 'vitest';
+import { filtersOf } from './filters';
+
+const kNow = 1_800_000_000_000;
+
+it('leaves out empty fields and keeps spaces in a key', () => {
+  expect(filtersOf({ key: ' a', text: '', regex: 'true', partition: '0' }, kNow)).toEqual({ key: ' a', partition: 0 });
+});
+
+it('reads ages and dates', () => {
+  expect(filtersOf({ from: '2 h ago', until: '15m' }, kNow)).toEqual({
+    from_ms: kNow - 7_200_000,
+    end_ms: kNow - 900_000,
+  });
+  expect(filtersOf({ from: '1970-01-02T00:00Z' }, kNow)).toEqual({ from_ms: 86_400_000 });
+});
+
+it('says which field is invalid', () => {
+  expect(filtersOf({ from: 'soon' }, kNow)).toContain('“soon” is not a time');
+  expect(filtersOf({ partition: '-1' }, kNow)).toContain('partition');
+  expect(filtersOf({ from: '1m', until: '2m' }, kNow)).toContain('later');
+});
