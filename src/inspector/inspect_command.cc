@@ -77,7 +77,7 @@ Result<int> inspect_directory(const Options& options, Session& session) {
   const ServiceParts parts{.source = *source, .files = session.files, .clock = session.clock, .version = session.version};
   endpoint->serve(std::make_unique<Service>(parts, endpoint->rules()));
   endpoint->start();
-  session.out.print("Inspecting {} at {} (press Ctrl-C to stop)\n", dirs, endpoint->url());
+  session.out.print("{} is shown at {} (press Ctrl-C to stop)\n", dirs, endpoint->url());
   session.out.flush();
 
   Mutex mu;

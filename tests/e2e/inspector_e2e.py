@@ -306,7 +306,7 @@ def inspects_a_damaged_directory(folder):
         time.sleep(2.5)
         check_equal(ask(inspect.port, "/api/v1/topics")[0], 200, "the topics of a directory that is gone")
         ask(inspect.port, "/api/v1/topics/g-plain/partitions/0")
-        check(any("not of now" in w for w in get(inspect.port, "/api/v1/about")["warnings"]), "a warning of that")
+        check(any("out of date" in w for w in get(inspect.port, "/api/v1/about")["warnings"]), "a warning of that")
         check_equal(inspect.stop(), 0, "exit code")
 
 

@@ -54,9 +54,9 @@ class LiveScanTest : public testing::Test {
     return *broker_->partitions().find({"t", PartitionId{partition}})->log();
   }
   void write(int partition, std::int64_t time, const std::string& key, const std::string& value,
-             record::Compression compression = record::Compression::none) {
+             record::Codec codec = record::Codec::none) {
     record::BatchOptions options;
-    options.compression = compression;
+    options.compression.codec = codec;
     record::BatchBuilder builder(options);
     builder.add(TimestampMs{time}, as_bytes(key), as_bytes(value));
     ByteVector batch = builder.build();
@@ -87,8 +87,8 @@ class LiveScanTest : public testing::Test {
 };
 
 TEST_F(LiveScanTest, FindsByKeyTextAndTimeAcrossPartitions) {
-  write(0, 1000, "anna", "Grüße a.c", record::Compression::zstd);
-  write(1, 2000, "annabel", "abc", record::Compression::gzip);
+  write(0, 1000, "anna", "Grüße a.c", record::Codec::zstd);
+  write(1, 2000, "annabel", "abc", record::Codec::gzip);
   write(0, 3000, "bob", std::string("\xff\xfe\0needle", 9));
   write(1, 4000, "anna", "last");
   EXPECT_THAT(find({.key = "anna"}), ElementsAre("Grüße a.c", "last"));
@@ -214,8 +214,8 @@ TEST_F(LiveScanTest, AFollowerWaitsForTheOutcomeOfATransaction) {
 TEST(DirectoryScan, FindsTheRecordsThatTheRecordsViewShows) {
   ManualClock clock;
   SeededRandom random(1);
-  io::MemFileSystem files(clock);
-  offline::testing_support::load_golden(files, "transactions");
+  io::MemFileSystem files;
+  offline::load_golden(files, "transactions");
   const auto source = DirectorySource::open(files, clock, random, "/data", {}).value();
   const PartitionAt at = source->partition({"g-txn", PartitionId{0}}).value();
   const api::RecordPage page = view_records(at, {.limit = 200}).value();

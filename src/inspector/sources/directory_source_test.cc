@@ -87,7 +87,7 @@ TEST_F(DirectorySourceTest, ShowsWhatItHadWhenTheDirectoryGoesAway) {
   fs_.remove_directory_tree("/data").value();
   clock_.advance({3'000});
   EXPECT_EQ(source->topics()->topics.size(), 1u);
-  EXPECT_THAT(source->about().warnings, Contains(HasSubstr("what is shown is not of now")));
+  EXPECT_THAT(source->about().warnings, Contains(HasSubstr("this view is out of date")));
   const auto gone = source->partition({"g-plain", PartitionId{0}});
   EXPECT_TRUE(!gone || gone->log == nullptr || gone->log->size() >= ByteCount{0});
 }

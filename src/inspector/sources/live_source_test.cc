@@ -232,10 +232,10 @@ TEST_F(LiveSourceTest, RollsRetainsCompactsAndReindexes) {
   EXPECT_THAT(maintain("orders", api::MaintenanceKind::roll).value().says, HasSubstr("begins at 1"));
   EXPECT_EQ(log->segments().size(), 2u);
   EXPECT_THAT(maintain("orders", api::MaintenanceKind::roll).value().says, HasSubstr("is empty"));
-  EXPECT_THAT(maintain("orders", api::MaintenanceKind::retain).value().says, HasSubstr("Nothing goes"));
+  EXPECT_THAT(maintain("orders", api::MaintenanceKind::retain).value().says, HasSubstr("Nothing was deleted"));
   EXPECT_THAT(maintain("orders", api::MaintenanceKind::reindex).value().says, HasSubstr("2 segments"));
   broker_.advance({5'000});
-  EXPECT_THAT(maintain("orders", api::MaintenanceKind::retain).value().says, HasSubstr("have gone"));
+  EXPECT_THAT(maintain("orders", api::MaintenanceKind::retain).value().says, HasSubstr("The log now starts at offset"));
   EXPECT_EQ(log->log_start_offset(), Offset{1});
   EXPECT_EQ(maintain("orders", api::MaintenanceKind::compact).error().code, Errc::invalid);
   EXPECT_THAT(maintain("latest", api::MaintenanceKind::compact).value().says, HasSubstr("nothing to compact"));

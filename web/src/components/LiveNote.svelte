@@ -15,7 +15,9 @@
     };
   });
 
-  const since = $derived(live.lastMs === null ? '' : ` The numbers were last updated at ${timeToSeconds(live.lastMs)}.`);
+  const since = $derived(
+    live.lastMs === null ? '' : ` The numbers were last updated at ${timeToSeconds(live.lastMs)}.`,
+  );
 </script>
 
 <div class="place" role="status">

@@ -21,9 +21,7 @@
   onclose={() => (session.refused = false)}
 >
   <p>
-    {wrong
-      ? 'That token is not correct.'
-      : 'Enter the token to see the data.'}
+    {wrong ? 'That token is not correct.' : 'Enter the token to see the data.'}
     The token is the value of cordwood.inspector.token. If that is not set, the token is printed at startup.
   </p>
   <label>Token <input type="password" autocomplete="off" bind:value={token} /></label>

@@ -42,10 +42,7 @@ async function ask<T>(address: string, init: RequestInit): Promise<T> {
   try {
     return JSON.parse(text) as T;
   } catch {
-    throw new ApiError(
-      response.status,
-      'The response is not JSON. Another server may be using this port.',
-    );
+    throw new ApiError(response.status, 'The response is not JSON. Another server may be using this port.');
   }
 }
 

@@ -75,7 +75,8 @@ export class Scan {
   async #follow(signal: AbortSignal): Promise<void> {
     for (;;) {
       const page = await this.#next(kMatchesPerRound, signal);
-      if (page.rows.length > 0) this.matches = [...page.rows].reverse().concat(this.matches).slice(0, kMaxMatches.follow);
+      if (page.rows.length > 0)
+        this.matches = [...page.rows].reverse().concat(this.matches).slice(0, kMaxMatches.follow);
       // Without a pause, a filter that is far behind catches up as fast as the inspector can read.
       if (!page.caught_up && page.rows.length === 0) continue;
       do {

@@ -53,7 +53,10 @@
       </div>
     </dl>
     <section class="section" aria-labelledby="dirs">
-      <div class="section-head"><h2 id="dirs">Log directories</h2><a href="/storage">Disk usage</a></div>
+      <div class="section-head">
+        <h2 id="dirs">Log directories</h2>
+        <a href="/storage">Disk usage</a>
+      </div>
       {#each about.log_dirs as dir (dir.path)}
         <div class="dir">
           <h3 class="mono">{dir.path}</h3>
@@ -113,7 +116,8 @@
       <dd>Move to the next link, table, drawing or number. A focused number shows its source.</dd>
       <dt><kbd>↑ ↓ ← →</kbd></dt>
       <dd>
-        Move between the cells of a table. <kbd>Page ↑ ↓</kbd> moves by a page. <kbd>Ctrl Home</kbd> and <kbd>Ctrl End</kbd> move to the first and last row.
+        Move between the cells of a table. <kbd>Page ↑ ↓</kbd> moves by a page. <kbd>Ctrl Home</kbd> and
+        <kbd>Ctrl End</kbd> move to the first and last row.
       </dd>
       <dt><kbd>Enter</kbd></dt>
       <dd>Open the row.</dd>
@@ -124,9 +128,12 @@
   <section class="section" aria-labelledby="scripts">
     <div class="section-head"><h2 id="scripts">For scripts</h2></div>
     <p class="quiet">
-      All data on these pages is available as JSON, for example at <a href="/api/v1/about" target="_blank">/api/v1/about</a> and
-      <a href="/api/v1/topics" target="_blank">/api/v1/topics</a>.
-      docs/inspector-api.md describes the API. Prometheus can scrape
+      All data on these pages is available as JSON, for example at <a href="/api/v1/about" target="_blank"
+        >/api/v1/about</a
+      >
+      and
+      <a href="/api/v1/topics" target="_blank">/api/v1/topics</a>. docs/inspector-api.md describes the API. Prometheus
+      can scrape
       <a href="/metrics" target="_blank">/metrics</a>.
     </p>
   </section>

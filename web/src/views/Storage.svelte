@@ -85,7 +85,10 @@
           </Note>
         {/if}
         {#if used !== null && directory.used_bytes !== null && directory.free_bytes !== null}
-          {@const logs = Math.min(used, directory.size_bytes / Math.max(1, directory.used_bytes + directory.free_bytes))}
+          {@const logs = Math.min(
+            used,
+            directory.size_bytes / Math.max(1, directory.used_bytes + directory.free_bytes),
+          )}
           <div class="disk" role="img" aria-label="The disk is {percent(used)} full">
             <span class="logs" style:width="{100 * logs}%"></span>
             <span class="other" style:width="{100 * (used - logs)}%"></span>
@@ -99,7 +102,11 @@
         {/if}
         {#if directory.offline === null}
           <dl class="facts">
-            {@render fact('log size', bytes(directory.size_bytes), `${exactBytes(directory.size_bytes)} in .log files.`)}
+            {@render fact(
+              'log size',
+              bytes(directory.size_bytes),
+              `${exactBytes(directory.size_bytes)} in .log files.`,
+            )}
             {@render fact('partitions', count(directory.partitions), 'The partitions in this directory.')}
             {@render fact('disk used', percent(used), `${bytes(directory.used_bytes)} in use, as df reports it.`)}
             {@render fact(

@@ -166,7 +166,12 @@
       wide: true,
       from: 'The first offset that can be read.',
     },
-    { id: 'line', label: 'Offsets', wide: true, from: 'The range from log start to log end. All partitions use the same scale.' },
+    {
+      id: 'line',
+      label: 'Offsets',
+      wide: true,
+      from: 'The range from log start to log end. All partitions use the same scale.',
+    },
     ...(isBroker
       ? [
           {
@@ -259,12 +264,15 @@
   {#if value !== null && tab !== ''}
     {#key tab}<ScanTab {topic} kind={tab} {query} />{/key}
   {:else if value !== null}
-    {#if isBroker && !value.internal && bad.length === 0 && rows.every((row) => row.log_end === '0')}<FirstRecord {topic} />{/if}
+    {#if isBroker && !value.internal && bad.length === 0 && rows.every((row) => row.log_end === '0')}<FirstRecord
+        {topic}
+      />{/if}
     <dl class="facts">
       <div>
         <dt>records</dt>
         <dd>
-          <From of="The log end minus the log start, summed over the partitions. A compacted topic may have fewer records."
+          <From
+            of="The log end minus the log start, summed over the partitions. A compacted topic may have fewer records."
             >{compacted ? '≤ ' : ''}{count(records)}</From
           >
         </dd>
@@ -284,7 +292,9 @@
       {#if value.topic_id !== null}<div class="wide">
           <dt>topic id</dt>
           <dd class="mono id">
-            <From of="From the cluster metadata. Each partition also stores it in partition.metadata.">{value.topic_id}</From>
+            <From of="From the cluster metadata. Each partition also stores it in partition.metadata."
+              >{value.topic_id}</From
+            >
           </dd>
         </div>{/if}
     </dl>
@@ -303,9 +313,7 @@
           <h2 id="partitions">Partitions</h2>
           <Sentence>
             {says}
-            <span class="of-bars"
-              >In the bars, deleted offsets are outlined and the coloured edge is the log end.</span
-            >
+            <span class="of-bars">In the bars, deleted offsets are outlined and the coloured edge is the log end.</span>
           </Sentence>
         </div>
         {#each bad.slice(0, 5) as row, at (at)}
@@ -314,7 +322,9 @@
               `it is ${row.state}.`}
           </Note>
         {/each}
-        {#if bad.length > 5}<p class="quiet">{count(bad.length - 5)} more partitions have problems. Sort by state to see them.</p>{/if}
+        {#if bad.length > 5}<p class="quiet">
+            {count(bad.length - 5)} more partitions have problems. Sort by state to see them.
+          </p>{/if}
         <Table
           label="Partitions of {topic}"
           {columns}
@@ -398,7 +408,12 @@
 {:else if dialog === 'maintain'}
   <Maintain {topic} partitions={rows.length} onclose={() => (dialog = null)} ondone={() => loaded.reload()} />
 {:else if dialog === 'settings'}
-  <EditSettings {topic} settings={value?.settings ?? []} onclose={() => (dialog = null)} ondone={() => loaded.reload()} />
+  <EditSettings
+    {topic}
+    settings={value?.settings ?? []}
+    onclose={() => (dialog = null)}
+    ondone={() => loaded.reload()}
+  />
 {:else if dialog === 'delete'}
   <DeleteTopic {topic} partitions={rows.length} sizeBytes={size} onclose={() => (dialog = null)} />
 {/if}

@@ -86,7 +86,14 @@
       sorts: true,
       from: 'From the cluster metadata, or from the names of the partition directories.',
     },
-    { id: 'partitions', label: 'Partitions', width: '88px', number: true, wide: true, from: 'From the cluster metadata.' },
+    {
+      id: 'partitions',
+      label: 'Partitions',
+      width: '88px',
+      number: true,
+      wide: true,
+      from: 'From the cluster metadata.',
+    },
     {
       id: 'records',
       label: 'Records',
@@ -183,7 +190,8 @@
       {#if search !== '' && list.total !== null}<span class="quiet small" aria-live="polite"
           >{plural(list.total, 'topic')}</span
         >{/if}
-      {#if subject.actions}<button type="button" class="right" onclick={() => (creating = true)}>Create a topic…</button>{/if}
+      {#if subject.actions}<button type="button" class="right" onclick={() => (creating = true)}>Create a topic…</button
+        >{/if}
     </div>
     {#if list.error !== null}
       <Problem

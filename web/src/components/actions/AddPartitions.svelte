@@ -66,9 +66,9 @@
     <input type="number" min={before + 1} max="10000" bind:value={wanted} disabled={doing.done !== null} /></label
   >
   <p class="quiet">
-    Existing records stay where they are. Producers choose a partition by the key’s hash modulo the number of partitions,
-    so some keys will move. Their old and new records are then in different partitions, with no order between them.
-    Partitions cannot be removed later.
+    Existing records stay where they are. Producers choose a partition by the key’s hash modulo the number of
+    partitions, so some keys will move. Their old and new records are then in different partitions, with no order
+    between them. Partitions cannot be removed later.
   </p>
   {#if sample.error !== null}
     <p class="quiet">Cannot load sample keys: {sample.error.message}</p>
@@ -76,15 +76,15 @@
     <p>
       Of {plural(moves.length, 'key')} in the newest records, {count(moving.length)} ({percent(
         moving.length / moves.length,
-      )})
-      will move.
+      )}) will move.
     </p>
     <!-- svelte-ignore a11y_no_noninteractive_tabindex (a region that scrolls takes the focus, for the arrow keys) -->
     <div class="moves" role="region" aria-label="Keys and their partitions" tabindex="0">
       <table>
         <thead
           ><tr
-            ><th scope="col">Key</th><th scope="col" class="number">Before</th><th scope="col" class="number">After</th></tr
+            ><th scope="col">Key</th><th scope="col" class="number">Before</th><th scope="col" class="number">After</th
+            ></tr
           ></thead
         >
         <tbody>

@@ -75,7 +75,9 @@
 >
   {#if doing.done === null}
     <p class="quiet">Leave a field empty to use the broker’s default.</p>
-    {#each sorted.filter((one) => prominent.includes(one.name)) as setting (setting.name)}{@render field(setting)}{/each}
+    {#each sorted.filter((one) => prominent.includes(one.name)) as setting (setting.name)}{@render field(
+        setting,
+      )}{/each}
     <details>
       <summary>Other settings</summary>
       <div class="section">

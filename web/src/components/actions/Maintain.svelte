@@ -46,7 +46,13 @@
   }
 </script>
 
-<Dialog title="Run a maintenance task on {topic}-{partition}" action="Run" busy={doing.busy} onsubmit={() => void submit()} {onclose}>
+<Dialog
+  title="Run a maintenance task on {topic}-{partition}"
+  action="Run"
+  busy={doing.busy}
+  onsubmit={() => void submit()}
+  {onclose}
+>
   <label>
     Partition
     <select bind:value={partition}>

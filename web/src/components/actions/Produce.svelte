@@ -27,8 +27,7 @@
 
   const says = $derived.by(() => {
     if (partition !== '') return `The record will be written to partition ${partition}.`;
-    if (!hasKey || key === '')
-      return 'A record without a key can be written to any partition.';
+    if (!hasKey || key === '') return 'A record without a key can be written to any partition.';
     const hash = murmur2(new TextEncoder().encode(key));
     const positive = hash & 0x7fffffff;
     return `The key’s murmur2 hash is ${count(hash)}${hash < 0 ? `, or ${count(positive)} without the sign bit` : ''}. With ${plural(partitions, 'partition')}, that selects partition ${partitionOfKey(key, partitions)}.`;

@@ -19,7 +19,10 @@
   <p>After this change, the topic has the cleanup policy “{preview.cleanup_policy}”{limits}.</p>
   {#if preview.deleted_segments > 0}
     <Note kind="damaged">
-      Retention would delete {plural(preview.deleted_segments, 'segment')} with {plural(preview.deleted_offsets, 'offset')}:
+      Retention would delete {plural(preview.deleted_segments, 'segment')} with {plural(
+        preview.deleted_offsets,
+        'offset',
+      )}:
       {bytes(preview.deleted_bytes)} of the topic’s {bytes(preview.total_bytes)}. This happens within
       {duration(preview.check_interval_ms)} and cannot be undone.
     </Note>

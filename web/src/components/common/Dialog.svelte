@@ -57,7 +57,9 @@
     </div>
     <div class="buttons">
       <button type="button" onclick={() => dialog?.close()}>Close</button>
-      {#if action !== null}<button type="submit" class="main" class:destructive disabled={busy || !ready}>{action}</button>{/if}
+      {#if action !== null}<button type="submit" class="main" class:destructive disabled={busy || !ready}
+          >{action}</button
+        >{/if}
     </div>
   </form>
 </dialog>

@@ -47,7 +47,8 @@
   );
   const status = $derived.by(() => {
     if (scan === null) return '';
-    if (kind === 'follow') return scan.state === 'running' ? 'Following.' : scan.state === 'failed' ? 'Stopped.' : 'Paused.';
+    if (kind === 'follow')
+      return scan.state === 'running' ? 'Following.' : scan.state === 'failed' ? 'Stopped.' : 'Paused.';
     const found = plural(scan.found, 'match', 'matches');
     if (scan.state === 'running') return 'Searching…';
     if (scan.state === 'complete') return `Search complete: ${found}.`;

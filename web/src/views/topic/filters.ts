@@ -34,6 +34,7 @@ export function filtersOf(query: Query, nowMs: number): Filters | string {
     if (ms === null) return `“${typed}” is not a time. Enter a date such as 2026-01-31 14:30, or an age such as 15m.`;
     filters[name] = ms;
   }
-  if (filters.end_ms !== undefined && filters.end_ms <= (filters.from_ms ?? 0)) return '“Until” must be later than “From”.';
+  if (filters.end_ms !== undefined && filters.end_ms <= (filters.from_ms ?? 0))
+    return '“Until” must be later than “From”.';
   return filters;
 }
