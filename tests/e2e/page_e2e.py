@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The inspector's page in a real Chromium, by the scripts of web/e2e: every view, on a broker that the flights are written to, on a directory
+"""The inspector's page in a real Chromium, by the scripts of web/e2e: every view, on an empty broker, on one that the flights are written to, on a directory
 that Apache Kafka wrote, and on a damaged one; every action of the page; every demo; records meant to break it; a segment of 100,000 batches;
 directories that grow, hold 50 GiB, or 10,000 partitions. The scripts fail on errors of the page, on what axe finds, on wrong numbers and on
 long tasks (of processor time, so that a busy machine is no failure). Run it through tests/with_clients.sh.
@@ -28,11 +28,14 @@ import inspector as bench  # noqa: E402
 WEB = os.path.join(harness.ROOT, "web")
 GOLDEN = os.path.join(harness.ROOT, "tests/golden/kafka-4.4.0")
 # What each script looks at. The demos are the same everywhere.
-ON_BROKER = ["shell", "partition", "live", "actions", "hostile", "demos"]
+ON_BROKER = ["shell", "partition", "live", "actions", "hostile"]
+ON_EMPTY = ["admin", "search", "demos"]
 ON_GROWING = ["live"]
-ON_GOLDEN = ["partition", "shell"] if harness.LONG else ["partition"]
+ON_GOLDEN = ["partition", "search", "shell"] if harness.LONG else ["partition", "search"]
 ON_DAMAGED = ["partition", "shell"]
 ON_BIG = ["zoom"]
+# These also run on other data. Without CORDWOOD_LONG=1 they leave out the dark and phone layouts here.
+REPEATS = {("golden", "partition"), ("damaged", "shell")}
 BIG_BATCHES = 100_000
 FLIGHTS_A_SECOND = 500
 
@@ -80,10 +83,10 @@ class Turns:
 TURNS = Turns()
 
 
-def node(script, address, *words):
+def node(script, address, *words, repeat=False):
     def run():
         return subprocess.run(["node", os.path.join("e2e", f"{script}.mjs"), address, *words], cwd=WEB, capture_output=True, text=True,
-                              timeout=900, check=False)
+                              timeout=900, check=False, env={**os.environ, "REPEAT": str(int(repeat))})
 
     with TURNS.beside_others():
         done = run()
@@ -100,7 +103,7 @@ def node(script, address, *words):
 def look(scripts, address, what, chosen):
     for script in scripts:
         if not chosen or script in chosen:
-            print(f"{what}: {node(script, address)}", flush=True)
+            print(f"{what}: {node(script, address, repeat=(what, script) in REPEATS)}", flush=True)
 
 
 class Flights(harness.Process):
@@ -277,8 +280,21 @@ def on_coordinators(folder, chosen):
             look(["coordinators"], inspector_address(broker), "coordinators", chosen)
 
 
-def on_directories(folder, chosen):
+def on_empty_broker(folder, chosen):
+    if chosen and not set(chosen) & set(ON_EMPTY):
+        return
+    settings = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.actions": "true"}
+    with harness.Cordwood(folder, ["empty-data"], settings, name="empty") as broker:
+        broker.start()
+        look(ON_EMPTY, inspector_address(broker), "empty", chosen)
+
+
+def on_quiet_brokers(folder, chosen):
+    on_empty_broker(folder, chosen)
     on_coordinators(folder, chosen)
+
+
+def on_directories(folder, chosen):
     for make, what, scripts in [(lambda at: golden_copy(at, "golden"), "golden", ON_GOLDEN), (damaged_copy, "damaged", ON_DAMAGED),
                                 (big_copy, "big", ON_BIG), (huge_directory, "huge", ["huge"]), (many_directory, "many", ["many"])]:
         if chosen and not set(chosen) & set(scripts):
@@ -325,9 +341,9 @@ def main():
             failures.append(failure)
 
     with harness.workspace("page") as folder:
-        parts = [shots] if chosen[:1] == ["shots"] else [on_broker, on_directories]
+        parts = [shots] if chosen[:1] == ["shots"] else [on_broker, on_quiet_brokers, on_directories]
         if chosen and chosen[0] != "shots" and not set(chosen) & set(ON_BROKER):
-            parts = [on_directories]
+            parts.remove(on_broker)
         threads = [threading.Thread(target=part, args=(body, folder)) for body in parts]
         for thread in threads:
             thread.start()

@@ -74,6 +74,7 @@ def all_views(url, segment, topic="__cluster_metadata"):
     records = get(f"{partition}/records?offset=0&limit=200")
     views = [records, get(f"{url}/api/v1/about"), get(partition), get(f"{partition}/compaction/keys")]
     views += [get(f"{partition}/records/{row['offset']}/life") for row in json.loads(records)["rows"]]
+    views += [get(f"{url}/api/v1/topics/{topic}/{scan}?limit=200") for scan in ("search", "follow")]
     content = segment.read_bytes()
     first_secret = content.index(SECRET)
     positions = [*range(first_secret - 61, first_secret + 1), *range(0, len(content), 40)]
@@ -98,6 +99,10 @@ def assert_only_secrets_are_withheld(url, segment, topic="__cluster_metadata"):
     ]
     assert withheld[0]["name"] == "listener.name.ext.ssl.keystore.password"
     assert any(HARMLESS.hex() in value["hex"] for value in values)
+    # Not even the existence of a match may confirm a guess.
+    search = f"{url}/api/v1/topics/{topic}/search?text="
+    assert json.loads(get(search + SECRET.decode()))["rows"] == []
+    assert len(json.loads(get(search + HARMLESS.decode()))["rows"]) == 1
     assert json.loads(get(f"{partition}/segments/0/batches/0"))["hex"]
     batch = json.loads(get(f"{partition}/segments/0/batches/{segment.read_bytes().index(SECRET)}"))
     assert batch["withheld"]

@@ -1,9 +1,9 @@
 // Does what the page lets one try, in its dialogs, and what is refused: node e2e/actions.mjs BASE
 // A broker that allows actions, with the topics `playground` (records with keys) and `aircraft` (compacted), and the groups `resting`
 // (of playground, without members) and `departures` (with a member).
-import { kPhone, script, settle } from './browser.mjs';
+import { kIsLong, kPhone, script, settle } from './browser.mjs';
 
-const { base, ask, run, look, expect, soon, end } = await script('actions');
+const { base, ask, run, look: lookOnce, lookEverywhere, expect, soon, end } = await script('actions');
 
 const dialog = (page) => page.locator('dialog');
 const outcome = (page) => dialog(page).locator('.result');
@@ -21,11 +21,15 @@ async function done(page, button, words) {
 }
 const ends = async () => (await ask('/api/v1/topics/playground')).partitions.map((one) => Number(one.log_end));
 
-for (const { shape, options } of [
+// The everyday run does each action once and looks at its dialog in all layouts. The long run repeats it in each.
+const look = kIsLong ? lookOnce : lookEverywhere;
+const shapes = [
   { shape: 'light', options: {} },
   { shape: 'dark', options: { theme: 'dark' } },
   { shape: 'phone', options: { size: kPhone } },
-]) {
+];
+
+for (const { shape, options } of kIsLong ? shapes : shapes.slice(0, 1)) {
   await run(`produce, ${shape}`, options, async (page) => {
     const before = (await ends()).reduce((a, b) => a + b, 0);
     await opened(page, '/topics/playground', 'Produce a record…');
@@ -34,12 +38,12 @@ for (const { shape, options } of [
     await dialog(page).getByRole('button', { name: 'Add a header' }).click();
     await dialog(page).getByLabel('Header key').fill('from');
     await dialog(page).getByLabel('Header value').fill('e2e');
-    expect('it says where the key goes', /murmur2 of the key is/.test(await dialog(page).innerText()));
+    expect('it says where the key goes', /murmur2 hash is/.test(await dialog(page).innerText()));
     await look(page, `produce, ${shape}`);
     await done(page, 'Produce', /offset/i);
     await look(page, `produced, ${shape}`);
     expect('there is one record more', (await ends()).reduce((a, b) => a + b, 0) === before + 1);
-    await page.getByRole('link', { name: /^See it/ }).click();
+    await page.getByRole('link', { name: /^View the record/ }).click();
     await page.waitForURL(/tab=records/);
     await page.locator('li.record').first().waitFor();
     expect(
@@ -58,7 +62,7 @@ for (const { shape, options } of [
   await run(`maintain, ${shape}`, { ...options, allowed: [400] }, async (page) => {
     await opened(page, '/topics/playground', 'Roll, retain, compact…');
     await look(page, `maintain, ${shape}`);
-    await done(page, 'Do it', /segment|roll|empty/i);
+    await done(page, 'Run', /segment|roll|empty/i);
     for (const [title, words] of [
       ['Retain', /segment|delet|nothing/i],
       ['Reindex', /index/i],
@@ -67,34 +71,34 @@ for (const { shape, options } of [
       await dialog(page)
         .getByRole('radio', { name: new RegExp(`^${title}`) })
         .check();
-      await done(page, 'Do it', words);
+      await done(page, 'Run', words);
     }
     await look(page, `what is not compacted is not, ${shape}`);
     await opened(page, '/topics/aircraft', 'Roll, retain, compact…');
     await dialog(page)
       .getByRole('radio', { name: /^Compact/ })
       .check();
-    await done(page, 'Do it', /clean|compact|dirty|record|nothing/i);
+    await done(page, 'Run', /clean|compact|dirty|record|nothing/i);
   });
 
   await run(`reset, ${shape}`, { ...options, allowed: [400, 409] }, async (page) => {
     await opened(page, '/groups/resting', 'Reset offsets…');
     await look(page, `reset, ${shape}`);
-    await done(page, 'Reset', /is set/);
+    await done(page, 'Reset', /Reset the offsets of/);
     const offsets = (await ask('/api/v1/groups/resting')).offsets;
     expect(
       'it goes on at the log start',
       offsets.every((one) => one.committed === one.log_start),
     );
     await dialog(page).locator('select').last().selectOption('offset');
-    await dialog(page).getByLabel('Offset that it reads next').fill('no number');
+    await dialog(page).getByLabel('Next offset to read').fill('no number');
     expect(
       'what is no offset is refused',
       await dialog(page).getByRole('button', { name: 'Reset', exact: true }).isDisabled(),
     );
     await look(page, `reset to an offset, ${shape}`);
     await opened(page, '/groups/departures', 'Reset offsets…');
-    expect('it warns of members', (await dialog(page).innerText()).includes('has members'));
+    expect('it warns of members', (await dialog(page).innerText()).includes('has active members'));
     await done(page, 'Reset', /member|active|not empty|refuse/i);
     await look(page, `refused, ${shape}`);
   });
@@ -102,16 +106,16 @@ for (const { shape, options } of [
   await run(`partitions, ${shape}`, options, async (page) => {
     const before = (await ends()).length;
     await opened(page, '/topics/playground', 'Add partitions…');
-    await soon('it shows keys that move', async () => /Of \d+ keys? of/.test(await dialog(page).innerText()));
+    await soon('it shows keys that move', async () => /Of \d+ keys? in/.test(await dialog(page).innerText()));
     await look(page, `partitions, ${shape}`);
     const wanted = dialog(page).getByRole('spinbutton');
     await wanted.fill(String(before));
     expect(
       'no partition more is refused',
-      await dialog(page).getByRole('button', { name: 'Add them', exact: true }).isDisabled(),
+      await dialog(page).getByRole('button', { name: 'Add partitions', exact: true }).isDisabled(),
     );
     await wanted.fill(String(before + 1));
-    await done(page, 'Add them', /partition/i);
+    await done(page, 'Add partitions', /partition/i);
     expect('there is one partition more', (await ends()).length === before + 1);
     await look(page, `partitions added, ${shape}`);
   });

@@ -7,6 +7,9 @@ const axeSource = readFileSync(createRequire(import.meta.url).resolve('axe-core/
 
 export const kDesktop = { width: 1280, height: 860 };
 export const kPhone = { width: 390, height: 844 };
+export const kIsLong = Boolean(process.env.CORDWOOD_LONG);
+/** The script also runs on other data. This run leaves the dark and phone layouts to that one. */
+export const kIsRepeat = process.env.REPEAT === '1' && !kIsLong;
 
 // Chromium heeds only the last such list, so this repeats what Playwright needs of its own.
 const kDisabledFeatures = [
@@ -32,6 +35,7 @@ export async function open() {
 }
 
 const asked = new WeakMap(); // page -> requests of the inspector's that are not answered yet; the live stream never is
+const unloaded = new WeakSet(); // pages that have not loaded the inspector in this run
 const fully = new WeakMap(); // page -> whether axe looks for everything, or only at colours
 
 /** A page that notes what goes wrong in `problems`. `allowed` are statuses that the test itself provokes. */
@@ -44,6 +48,9 @@ export async function newPage(browser, { size = kDesktop, theme = 'light', allow
   });
   const page = await context.newPage();
   const problems = [];
+  const expected = { statuses: allowed };
+  unloaded.add(page);
+  page.on('domcontentloaded', () => unloaded.delete(page));
   const open = new Set();
   asked.set(page, open);
   // Whatever axe asks but for colours is the same in both themes.
@@ -51,7 +58,7 @@ export async function newPage(browser, { size = kDesktop, theme = 'light', allow
   page.on('pageerror', (error) => problems.push(`error: ${error.message}`));
   page.on('console', (message) => {
     if (message.type() !== 'error' && message.type() !== 'warning') return;
-    if (allowed.some((status) => message.text().includes(`status of ${status}`))) return;
+    if (expected.statuses.some((status) => message.text().includes(`status of ${status}`))) return;
     problems.push(`console: ${message.text()}`);
   });
   page.on('request', (request) => {
@@ -61,23 +68,40 @@ export async function newPage(browser, { size = kDesktop, theme = 'light', allow
   });
   page.on('requestfinished', (request) => open.delete(request));
   page.on('requestfailed', (request) => open.delete(request));
-  return { page, context, problems };
+  return { page, context, problems, expected };
+}
+
+/** Makes a used page as good as a new one. That is much cheaper: it keeps the renderer, and the code that it has compiled. */
+async function resetPage({ page, problems }, base) {
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+  await page.goto(`${base}/live`); // plain text of the same origin
+  await page.evaluate(() => [localStorage, sessionStorage].forEach((storage) => storage.clear()));
+  await page.mouse.move(0, 0);
+  unloaded.add(page);
+  asked.get(page).clear();
+  timings.delete(page);
+  problems.length = 0;
+}
+
+const sessions = new WeakMap(); // page -> its DevTools session
+
+/** Unlike page.evaluate(), this lets V8 reuse the code that it compiled for the last page load. */
+async function loadAxe(page) {
+  if (!sessions.has(page)) sessions.set(page, await page.context().newCDPSession(page));
+  await sessions.get(page).send('Runtime.evaluate', { expression: `${axeSource};0` });
 }
 
 /** What axe finds on the page as it is: one line each. The page's own policy allows no scripts from elsewhere, so it goes in as text. */
 export async function axe(page) {
   const from = microseconds();
-  if (!(await page.evaluate(() => globalThis.axe !== undefined))) await page.evaluate(axeSource);
-  const found = await page.evaluate(
-    (all) =>
-      globalThis.axe.run(document, {
-        resultTypes: ['violations'],
-        ...(all ? {} : { runOnly: ['color-contrast'] }),
-      }),
-    fully.get(page),
-  );
+  if (!(await page.evaluate(() => globalThis.axe !== undefined))) await loadAxe(page);
+  const found = await page.evaluate(async (all) => {
+    const only = all ? {} : { runOnly: ['color-contrast'] };
+    // The rest of the result is large, and slow to copy out of the page.
+    return (await globalThis.axe.run(document, { resultTypes: ['violations'], ...only })).violations;
+  }, fully.get(page));
   timings.get(page)?.ofAxe.push({ from, to: microseconds() });
-  return found.violations.flatMap((each) =>
+  return found.flatMap((each) =>
     each.nodes.map((node) => {
       const why = (node.failureSummary ?? '').split('\n').slice(1, 2).join('').trim();
       return `axe ${each.id} (${each.impact}): ${node.target.join(' ')}: ${why}`;
@@ -145,7 +169,7 @@ export async function settle(page) {
 
 /** Goes to another view as the back button does, without loading the page (and axe) again. The first visit loads it. */
 export async function visit(page, address) {
-  if (page.url() === 'about:blank') await page.goto(address);
+  if (unloaded.has(page)) await page.goto(address);
   else
     await page.evaluate((to) => {
       history.pushState(null, '', to);
@@ -169,6 +193,7 @@ export async function script(name) {
   const base = (process.argv[2] ?? 'http://127.0.0.1:5173').replace(/\/$/, '');
   const browser = await open();
   const failures = [];
+  const tabs = new Map(); // window size -> the page that all runs of this size share
   let checks = 0;
   const began = Date.now();
   let slowest = { ms: 0, path: '' };
@@ -180,6 +205,12 @@ export async function script(name) {
   const expect = (what, ok, more = '') => {
     checks += 1;
     if (!ok) fail(more === '' ? what : `${what}: ${more}`);
+  };
+  const look = async (page, what) => {
+    const found = await axe(page);
+    expect(`${what}: axe finds nothing`, found.length === 0, found.join('; '));
+    const wide = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
+    expect(`${what} is no wider than the window`, wide <= 0, `${wide} px`);
   };
   return {
     base,
@@ -193,9 +224,22 @@ export async function script(name) {
       const response = await fetch(base + path);
       return response.ok ? response.json() : null;
     },
+    /** Calls an action that must succeed. `path` is below /api/v1. */
+    async post(path, body) {
+      const headers = { 'Content-Type': 'application/json' };
+      const response = await fetch(`${base}/api/v1${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
+      if (!response.ok) fail(`POST ${path}: ${await response.text()}`);
+    },
     async run(what, options, body) {
       const start = Date.now();
-      const { page, context, problems } = await newPage(browser, options);
+      const { size = kDesktop, theme = 'light', allowed = [] } = options;
+      if (kIsRepeat && (size === kPhone || theme === 'dark')) return;
+      if (!tabs.has(size)) tabs.set(size, await newPage(browser, options));
+      const { page, context, problems, expected } = tabs.get(size);
+      expected.statuses = allowed;
+      fully.set(page, theme === 'light');
+      await page.emulateMedia({ colorScheme: theme });
+      await page.setViewportSize(size);
       page.setDefaultTimeout(20_000);
       try {
         await body(page, context);
@@ -205,16 +249,25 @@ export async function script(name) {
       for (const { what: part, long } of await longTasks(page))
         expect(`${part} has no task over 100 ms`, long.length === 0, `${long.join(', ')} ms`);
       for (const problem of problems) fail(`${what}: ${problem}`);
-      await context.close();
+      // A page that stayed open would go on drawing live numbers.
+      await resetPage(tabs.get(size), base);
       if (process.env.TIMES) console.log(`${what}: ${((Date.now() - start) / 1000).toFixed(1)} s`);
     },
-    async look(page, what) {
-      const found = await axe(page);
-      expect(`${what}: axe finds nothing`, found.length === 0, found.join('; '));
-      const wide = await page.evaluate(
-        () => document.documentElement.scrollWidth - document.documentElement.clientWidth,
-      );
-      expect(`${what} is no wider than the window`, wide <= 0, `${wide} px`);
+    look,
+    /** Looks at the page as it is in the light, dark and phone layouts. With PICTURES=DIR, it saves a picture of each. */
+    async lookEverywhere(page, what) {
+      for (const [shape, colorScheme, size] of [
+        ['phone', 'light', kPhone],
+        ['dark', 'dark', kDesktop],
+        ['light', 'light', kDesktop],
+      ]) {
+        await page.setViewportSize(size);
+        await page.emulateMedia({ colorScheme });
+        fully.set(page, colorScheme === 'light');
+        await settle(page);
+        await look(page, `${what}, ${shape}`);
+        if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/${what}-${shape}.png` });
+      }
     },
     async quick(page, what, body) {
       // What a task takes is the same in both themes.

@@ -47,9 +47,19 @@ for (const size of [undefined, kPhone]) {
       await clean(page, name);
       await look(page, name);
     }
+    for (const tab of ['search', 'follow']) {
+      await visit(page, `${base}/topics/hostile?tab=${tab}`);
+      await soon(
+        `${tab}, ${where}: all are listed`,
+        async () => (await page.locator('li.match').count()) === rows.length,
+      );
+      await page.getByRole('region', { name: tab }).getByText('<img src=x onerror="broken=1">').first().waitFor();
+      await clean(page, `${tab}, ${where}`);
+      if (tab === 'search') await look(page, `${tab}, ${where}`);
+    }
     for (const row of rows) {
       await visit(page, `${base}/topics/hostile/0?tab=life&offset=${row.offset}`);
-      await page.getByLabel(`Record ${row.offset}: its life`).waitFor();
+      await page.getByLabel(`Life of record ${row.offset}`, { exact: true }).waitFor();
       await page.locator('.story > li').first().waitFor();
       await clean(page, `life of ${row.offset}, ${where}`);
     }

@@ -2,16 +2,8 @@
 // BASE is a broker that examples/flights/tour.py writes to, or `cordwood inspect` of that broker's directory.
 import { script, settle } from './browser.mjs';
 
-const { base, ask, run, look, expect, soon, end } = await script('live');
+const { base, ask, post, run, look, expect, soon, end } = await script('live');
 
-async function post(path, body) {
-  const response = await fetch(`${base}/api/v1${path}`, {
-    method: 'POST',
-    headers: { 'Content-Type': 'application/json' },
-    body: JSON.stringify(body),
-  });
-  expect(`POST ${path}`, response.ok, await response.text());
-}
 const maintain = (topic, kind) => post(`/topics/${topic}/partitions/0/maintenance`, { kind });
 
 async function changes(what, locator) {
@@ -48,7 +40,7 @@ if ((await ask('/api/v1/about')).mode === 'broker') {
 
   await run('the cleaner and a group', {}, async (page) => {
     await page.goto(`${base}/topics/aircraft/0?tab=compaction`);
-    await page.getByText('once another segment may be cleaned').waitFor();
+    await page.getByText('once another segment can be compacted').waitFor();
     const most = page.locator('tr[data-key] td:nth-child(2)').first();
     expect('a key has several records', Number(await most.innerText()) > 1);
     await maintain('aircraft', 'roll');
@@ -58,9 +50,9 @@ if ((await ask('/api/v1/about')).mode === 'broker') {
     await look(page, 'the card after a run');
 
     await page.goto(`${base}/topics/flights/0?tab=life&offset=2500`);
-    await page.getByText('Group billing stands at 2,000').waitFor();
+    await page.getByText('Group billing has committed offset 2,000 and has').waitFor();
     await post('/groups/billing/offsets', { topic: 'flights', to: '3000' });
-    await page.getByText('Group billing has committed 3,000').waitFor();
+    await page.getByText('Group billing has committed offset 3,000, so it is past').waitFor();
   });
 }
 

@@ -1,6 +1,6 @@
 // Clicks through the frame of the page and the views of topics and groups: node e2e/shell.mjs BASE
 // Works with the fixtures of `vite dev`, with a broker and with `cordwood inspect`; what a view needs and is not there is left out.
-import { kPhone, script, settle, visit } from './browser.mjs';
+import { kIsRepeat, kPhone, script, settle, visit } from './browser.mjs';
 
 const { base, ask, run, look, quick, expect, soon, end } = await script('shell');
 
@@ -98,7 +98,7 @@ for (const theme of ['light', 'dark']) {
       await page.waitForURL(/\/groups\/[^/?]+$/);
       await settle(page);
       await look(page, `group ${theme}`);
-      const position = page.locator('[aria-label^="Positions of"] tbody tr[data-key]');
+      const position = page.locator('[aria-label^="Committed offsets of"] tbody tr[data-key]');
       if ((await position.count()) > 0) {
         await position.first().locator('td').nth(1).click();
         await page.waitForURL(/at=/);
@@ -128,6 +128,9 @@ await run('stale addresses', { allowed: [404] }, async (page) => {
     await look(page, path);
   }
 });
+
+// The rest does not depend on the data.
+if (kIsRepeat) await end();
 
 await run('theme', {}, async (page) => {
   await page.goto(`${base}/about`);
@@ -235,7 +238,7 @@ await run('a token is demanded', { allowed: [401] }, async (page) => {
   await page.getByLabel('Token', { exact: true }).fill('wrong');
   await page.keyboard.press('Enter');
   await settle(page);
-  expect('a wrong one is asked for again', await page.getByText('is not the right one').isVisible());
+  expect('a wrong one is asked for again', await page.getByText('is not correct').isVisible());
   await page.getByLabel('Token', { exact: true }).fill('secret');
   await page.keyboard.press('Enter');
   await settle(page);
@@ -257,7 +260,7 @@ await run('the inspector is gone', { allowed: [503, 500] }, async (page) => {
   await settle(page);
   expect('it says why', (await page.getByText('Too many questions at once.').count()) > 0);
   await page.unroute('**/api/**');
-  const again = page.getByRole('button', { name: 'Ask again' });
+  const again = page.getByRole('button', { name: 'Retry' });
   for (let tries = 0; tries < 2 && (await again.count()) > 0; tries += 1) {
     await again.first().click();
     await settle(page);
@@ -274,9 +277,9 @@ if (about.mode === 'broker') {
     await page.goto(`${base}/topics`);
     await page.getByRole('button', { name: 'Live' }).waitFor();
     await page.getByRole('button', { name: 'Live' }).click();
-    expect('it can be paused', await page.getByRole('button', { name: 'Paused: go on' }).isVisible());
+    expect('it can be paused', await page.getByRole('button', { name: 'Paused: resume' }).isVisible());
     gone = true;
-    await page.getByRole('button', { name: 'Paused: go on' }).click();
+    await page.getByRole('button', { name: 'Paused: resume' }).click();
     await page.getByText('Too many event streams.').waitFor();
     await look(page, 'lost');
     // It tries by itself as well. Without its timers only the button can bring the next request.
@@ -284,7 +287,7 @@ if (about.mode === 'broker') {
       for (let id = Number(setTimeout(() => undefined)); id > 0; id--) clearTimeout(id);
     });
     const again = page.waitForRequest('**/api/v1/events*');
-    await page.getByRole('button', { name: 'Try now' }).click();
+    await page.getByRole('button', { name: 'Retry now' }).click();
     await again;
     gone = false;
     await page.getByRole('button', { name: 'Live' }).waitFor();

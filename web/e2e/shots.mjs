@@ -36,6 +36,8 @@ async function views() {
   const topic = largest(topics.filter((row) => !row.internal)) ?? largest(topics);
   if (topic !== undefined) {
     all.push(['topic', `/topics/${named(topic.name)}`]);
+    all.push(['topic-search', `/topics/${named(topic.name)}?tab=search&text=LAX`]);
+    if (about.mode === 'broker') all.push(['topic-follow', `/topics/${named(topic.name)}?tab=follow`]);
     const rows = (await ask(`/api/v1/topics/${named(topic.name)}`))?.partitions ?? [];
     const partition = rows.find((row) => row.size_bytes > 0)?.partition ?? 0;
     const at = `/topics/${named(topic.name)}/${partition}`;
@@ -66,7 +68,7 @@ async function views() {
   const demos = (await ask('/api/v1/demos'))?.rows ?? [];
   if (demos.length > 0) all.push(['demos', '/demos']);
   for (const demo of demos) all.push([`demo-${demo.name}`, `/demos/${named(demo.name)}?step=${demo.steps}`]);
-  all.push(['about', '/about']);
+  all.push(['storage', '/storage'], ['about', '/about']);
   return all.filter(([name]) => only === undefined || name === only);
 }
 
@@ -85,8 +87,8 @@ const shapes = {
   dark: { theme: 'dark', size: kDesktop, tallest: 1100 },
   phone: { theme: 'light', size: kPhone, tallest: 2400 },
 };
-// Their charts show the last minute, and begin when the view is opened: they are opened first and taken last.
-const isCharted = ([name]) => about.mode === 'broker' && (name === 'topics' || name === 'topic');
+// These views show what the broker has measured over time, so they are taken last, once it has run for a minute.
+const isCharted = ([name]) => about.mode === 'broker' && ['topics', 'topic', 'storage'].includes(name);
 
 mkdirSync(out, { recursive: true });
 const browser = await open();
@@ -97,6 +99,10 @@ async function take({ page, problems }, name) {
   try {
     await page.locator('main h1').first().waitFor();
     if (about.mode === 'broker') await page.getByRole('button', { name: 'Live' }).waitFor();
+    if (name === 'topic-follow') {
+      await page.locator('li.match').first().waitFor();
+      await page.getByRole('button', { name: 'Pause', exact: true }).click();
+    }
     if (name === 'partition-batch') await page.locator('.fields tbody tr', { hasText: 'crc' }).focus();
     for (const [shape, how] of Object.entries(shapes)) {
       checks += 1;
@@ -109,23 +115,13 @@ async function take({ page, problems }, name) {
   for (const problem of problems.splice(0)) failures.push(`${name}: ${problem}`);
 }
 
-const charted = [];
-for (const [name, path] of all.filter(isCharted)) {
-  // Until then the window is too low to show them, which saves the painting.
-  const tab = await newPage(browser, { size: { ...kDesktop, height: 40 } });
-  await tab.page.goto(base + path);
-  charted.push([tab, name]);
-}
-const chartsFull = new Promise((done) => setTimeout(done, 60_000));
 const tab = await newPage(browser);
-for (const [name, path] of all.filter((view) => !isCharted(view))) {
+for (const view of [...all.filter((one) => !isCharted(one)), ...all.filter(isCharted)]) {
+  const [name, path] = view;
+  if (isCharted(view)) await new Promise((done) => setTimeout(done, about.started_ms + 60_000 - Date.now()));
   await tab.page.setViewportSize(kDesktop);
   await tab.page.goto(base + path);
   await take(tab, name);
-}
-for (const [own, name] of charted) {
-  await chartsFull;
-  await take(own, name);
 }
 await browser.close();
 for (const failure of failures) console.log(failure);

@@ -14,11 +14,11 @@
     until: from['until'] ?? '',
     regex: from['regex'] === 'true',
   });
-  let fields = $state(untrack(() => fieldsOf(query)));
+  const fields = $state(untrack(() => fieldsOf(query)));
   // The back button changes the address. Other parameters, such as the format, must not undo what is being typed.
   const inAddress = $derived(JSON.stringify(fieldsOf(query)));
   $effect(() => {
-    fields = JSON.parse(inAddress) as typeof fields;
+    Object.assign(fields, JSON.parse(inAddress));
   });
 
   function submit(event: SubmitEvent): void {
