@@ -10,7 +10,8 @@
 </script>
 
 <ul aria-label="Records">
-  {#each matches as { partition, record, in_open_transaction } (`${partition} ${record.offset}`)}
+  {#each matches as match (match)}
+    {@const { partition, record, in_open_transaction } = match}
     {@const place = ['topics', topic, partition]}
     <li class="match">
       <div class="partition">
