@@ -37,7 +37,7 @@ Result<storage::LogConfig> log_config_after(const broker::View& view, const brok
 }
 
 Result<void> add_retention_loss(const PartitionAt& at, const storage::LogConfig& proposed, TimestampMs now,
-                                  api::SettingsPreview& preview) {
+                                api::SettingsPreview& preview) {
   const ExtentAt extent = TRY(extent_of(at));
   const std::vector<ByteCount> sizes = sizes_of(at, extent);
   const JudgedSegments judged = judge_segments(at, extent, sizes, storage::RetentionLimits::of(proposed), now, 0, 0);

@@ -33,7 +33,8 @@ Result<RecordQuery> RecordQuery::parse(const Terms& terms) {
     if (terms.text->size() > kMaxSearchTextBytes) {
       return Error{Errc::invalid, fmt::format("text: must be at most {} bytes long", kMaxSearchTextBytes)};
     }
-    auto parsed = offline::RegularExpression::parse(terms.text_is_regex ? *terms.text : literal_expression(*terms.text));
+    auto parsed =
+        offline::RegularExpression::parse(terms.text_is_regex ? *terms.text : literal_expression(*terms.text));
     if (!parsed) return Error{Errc::invalid, "text: " + parsed.error().message()};
     query.text_ = *std::move(parsed);
   }

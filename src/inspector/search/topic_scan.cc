@@ -125,7 +125,8 @@ Result<ByteCount> TopicScan::read_stretch(Source& source, Position& position, st
   }
   if (position.next >= position.end) return ByteCount{0};
 
-  Stretch stretch = TRY(scan_stretch(source, at, extent, query_, {position.next, position.end, max_matches, kStretchBytes}));
+  Stretch stretch =
+      TRY(scan_stretch(source, at, extent, query_, {position.next, position.end, max_matches, kStretchBytes}));
   position.next = stretch.next;
   position.reached = stretch.last_timestamp;
   page.scanned_bytes += stretch.scanned_bytes.value;

@@ -1,8 +1,8 @@
 // A search through a topic, or a follower of its end, with its position in every partition.
 //
-// A scan works in short slices, one per HTTP request, so that it cannot keep a worker from other viewers. Between slices
-// it holds no file and no log: retention, compaction and deletion proceed as if it did not exist.
-// Thread safety: a plain value. A copy is an independent scan.
+// A scan works in short slices, one per HTTP request, so that it cannot keep a worker from other viewers. Between
+// slices it holds no file and no log: retention, compaction and deletion proceed as if it did not exist. Thread safety:
+// a plain value. A copy is an independent scan.
 #pragma once
 
 #include <cstddef>
