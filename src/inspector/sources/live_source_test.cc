@@ -229,7 +229,7 @@ TEST_F(LiveSourceTest, RollsRetainsCompactsAndReindexes) {
   broker_.produce("orders", 0, {"a"});
   const auto log = broker_->partitions().find({"orders", PartitionId{0}})->log();
   const auto maintain = [&](const std::string& topic, api::MaintenanceKind kind) { return actions_.maintain({.topic = topic, .partition = 0}, {.kind = kind}); };
-  EXPECT_THAT(maintain("orders", api::MaintenanceKind::roll).value().says, HasSubstr("begins at 1"));
+  EXPECT_THAT(maintain("orders", api::MaintenanceKind::roll).value().says, HasSubstr("new active segment at offset 1"));
   EXPECT_EQ(log->segments().size(), 2u);
   EXPECT_THAT(maintain("orders", api::MaintenanceKind::roll).value().says, HasSubstr("is empty"));
   EXPECT_THAT(maintain("orders", api::MaintenanceKind::retain).value().says, HasSubstr("Nothing was deleted"));
