@@ -11,10 +11,11 @@ namespace cordwood::cli {
 namespace {
 
 constexpr OptionSpec kInstallLinksOptions[] = {
-    {.name = "force", .help = "replace files of these names that are no links to cordwood"},
-    {.name = "help", .help = "this text", .letter = 'h'},
+    {.name = "force", .help = "replace existing files that are not links to cordwood"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
 };
-constexpr Positional kInstallLinksPositionals[] = {{.name = "DIR", .help = "where the links go, made when absent; a directory of your PATH"}};
+constexpr Positional kInstallLinksPositionals[] = {{.name = "DIR", .help =
+    "directory for the links, usually one on your PATH; it is created if necessary"}};
 constexpr Grammar kInstallLinksGrammar{.habit = Habit::own, .options = kInstallLinksOptions, .positionals = kInstallLinksPositionals};
 
 Result<std::string> own_path() {
@@ -34,7 +35,7 @@ bool may_be_replaced(const std::string& path) {
 
 Result<void> link_as(const std::string& program, const std::string& path, bool force) {
   if (!force && !may_be_replaced(path)) {
-    return Error{Errc::exists, fmt::format("{} is there and is no link to cordwood; --force replaces it", path)};
+    return Error{Errc::exists, fmt::format("{} already exists and is not a link to cordwood. Use --force to replace it", path)};
   }
   std::string temporary = path + ".new";
   ::unlink(temporary.c_str());
@@ -64,7 +65,7 @@ Result<std::size_t> install(const std::string& directory, bool force, Session& s
 Result<int> install_links(const Options& options, Session& session) {
   const std::string& directory = options.words().front();
   std::size_t made = TRY(install(directory, options.has("force"), session));
-  session.out.print("{} links in {}\n", made, directory);
+  session.out.print("Created {} links in {}\n", made, directory);
   return 0;
 }
 
@@ -74,7 +75,7 @@ int run_install_links(const Command& self, const Words& words, Session& session)
 
 extern const Command install_links_command{
     .name = "install-links",
-    .summary = "link this program under the names of Kafka's commands",
+    .summary = "create kafka-topics, kafka-topics.sh and the other Kafka commands as links",
     .grammar = &kInstallLinksGrammar,
     .run = run_install_links,
 };

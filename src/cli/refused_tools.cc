@@ -18,53 +18,55 @@ constexpr Command refused(std::string_view name, std::string_view kafka_name, st
   return {.name = name, .kafka_name = kafka_name, .summary = summary, .details = answer, .grammar = &kRefusedGrammar, .run = refuse};
 }
 
-#define CORDWOOD_NO_JAVA "it is a program of Java, and Cordwood has none; "
-#define CORDWOOD_CONNECT CORDWOOD_NO_JAVA "run Kafka's own script, with the address of this broker as bootstrap.servers"
-#define CORDWOOD_SHARE "share groups (KIP-932) are not served by Cordwood; "
+constexpr std::string_view kNeedsJava = "not available: needs Java";
+constexpr std::string_view kNoShareGroups = "not available: Cordwood does not support share groups";
+constexpr std::string_view kRunConnect =
+    "Kafka Connect needs Java. Run Kafka's own script, and set bootstrap.servers to the address of the Cordwood broker.";
 
 constexpr Command kRefused[] = {
-    refused("acls", "kafka-acls", "is refused: there is no authorizer",
-            "it lists and changes the rules of an authorizer, and Cordwood has none; who may connect is for the listeners' addresses and a "
-            "firewall to say. Towards a cluster of Kafka use Kafka's own kafka-acls"),
-    refused("client-metrics", "kafka-client-metrics", "is refused: metrics of clients are not collected",
-            "it changes what metrics a cluster asks its clients for, and Cordwood collects none. What a cluster of Kafka asks for: kafka-configs "
-            "--entity-type client-metrics"),
-    refused("connect-distributed", "connect-distributed", "is refused: a Java program", CORDWOOD_CONNECT),
-    refused("connect-mirror-maker", "connect-mirror-maker", "is refused: a Java program", CORDWOOD_CONNECT),
-    refused("connect-plugin-path", "connect-plugin-path", "is refused: a Java program",
-            CORDWOOD_NO_JAVA "it looks at plugins of Kafka Connect: run Kafka's own script"),
-    refused("connect-standalone", "connect-standalone", "is refused: a Java program", CORDWOOD_CONNECT),
-    refused("console-share-consumer", "kafka-console-share-consumer", "is refused: there are no share groups",
-            CORDWOOD_SHARE "kafka-console-consumer reads as a consumer, alone or in a group"),
-    refused("delegation-tokens", "kafka-delegation-tokens", "is refused: there are no delegation tokens",
-            "it makes and renews tokens that stand for a user's credentials, and Cordwood knows none"),
-    refused("jmx", "kafka-jmx", "is refused: a Java program", CORDWOOD_NO_JAVA "there is no JMX to ask"),
-    refused("metadata-shell", "kafka-metadata-shell", "is refused: dump-log and explain tell the same",
-            "it looks through a snapshot of a cluster's metadata; kafka-dump-log --cluster-metadata-decoder prints such a snapshot or log, record by "
-            "record, and 'cordwood explain' says what a directory holds"),
-    refused("run-class", "kafka-run-class", "is refused: there are no classes of Java to run",
-            CORDWOOD_NO_JAVA "'cordwood help' shows the commands that stand for Kafka's tools"),
-    refused("share-consumer-perf-test", "kafka-share-consumer-perf-test", "is refused: there are no share groups",
-            CORDWOOD_SHARE "kafka-consumer-perf-test tells how fast a consumer reads"),
-    refused("share-groups", "kafka-share-groups", "is refused: there are no share groups",
-            CORDWOOD_SHARE "kafka-consumer-groups is for groups of consumers, kafka-groups lists all there are"),
-    refused("streams-application-reset", "kafka-streams-application-reset", "is refused: a tool for Kafka Streams",
-            CORDWOOD_NO_JAVA "what it does with a broker, kafka-consumer-groups --reset-offsets and kafka-topics --delete do; or run Kafka's own script"),
-    refused("streams-groups", "kafka-streams-groups", "is refused: there are no groups of the Streams protocol",
-            "groups of the Streams protocol (KIP-1071) are not served by Cordwood; applications with the classic protocol are consumer groups: "
-            "kafka-consumer-groups"),
-    refused("trogdor", "trogdor", "is refused: a Java program", CORDWOOD_NO_JAVA "it is the test framework of Kafka itself"),
-    refused("verifiable-consumer", "kafka-verifiable-consumer", "is refused: a program for Kafka's own tests",
-            CORDWOOD_NO_JAVA "it is part of the tests of Kafka itself; kafka-console-consumer reads records"),
-    refused("verifiable-producer", "kafka-verifiable-producer", "is refused: a program for Kafka's own tests",
-            CORDWOOD_NO_JAVA "it is part of the tests of Kafka itself; kafka-console-producer sends records"),
-    refused("verifiable-share-consumer", "kafka-verifiable-share-consumer", "is refused: a program for Kafka's own tests",
-            CORDWOOD_NO_JAVA "it is part of the tests of Kafka itself"),
+    refused("acls", "kafka-acls", "not available: Cordwood has no authorizer",
+            "Cordwood has no authorizer, so it has no ACLs to manage. Restrict access with listener addresses and a "
+            "firewall. For an Apache Kafka cluster, use Kafka's own script."),
+    refused("client-metrics", "kafka-client-metrics", "not available: Cordwood does not collect client metrics",
+            "Cordwood does not collect client metrics. To manage the subscriptions of an Apache Kafka cluster, use "
+            "kafka-configs --entity-type client-metrics."),
+    refused("connect-distributed", "connect-distributed", kNeedsJava, kRunConnect),
+    refused("connect-mirror-maker", "connect-mirror-maker", kNeedsJava, kRunConnect),
+    refused("connect-plugin-path", "connect-plugin-path", kNeedsJava,
+            "This tool inspects Kafka Connect plugins and needs Java. Run Kafka's own script."),
+    refused("connect-standalone", "connect-standalone", kNeedsJava, kRunConnect),
+    refused("console-share-consumer", "kafka-console-share-consumer", kNoShareGroups,
+            "Cordwood does not support share groups (KIP-932). Use kafka-console-consumer to read records."),
+    refused("delegation-tokens", "kafka-delegation-tokens", "not available: Cordwood has no delegation tokens",
+            "Cordwood does not support delegation tokens. For an Apache Kafka cluster, use Kafka's own script."),
+    refused("jmx", "kafka-jmx", kNeedsJava,
+            "Cordwood does not run on Java and has no JMX. Read its metrics from the /metrics HTTP endpoint."),
+    refused("metadata-shell", "kafka-metadata-shell", "not available: use dump-log instead",
+            "Cordwood has no metadata shell. Use kafka-dump-log --cluster-metadata-decoder to print a metadata "
+            "snapshot or log, or 'cordwood inspect' to browse a data directory."),
+    refused("run-class", "kafka-run-class", kNeedsJava,
+            "Cordwood cannot run Java classes. Run 'cordwood help' to list the commands that replace Kafka's tools."),
+    refused("share-consumer-perf-test", "kafka-share-consumer-perf-test", kNoShareGroups,
+            "Cordwood does not support share groups (KIP-932). Use kafka-consumer-perf-test to measure consumer "
+            "throughput."),
+    refused("share-groups", "kafka-share-groups", kNoShareGroups,
+            "Cordwood does not support share groups (KIP-932). Use kafka-consumer-groups for consumer groups, or "
+            "kafka-groups to list all groups."),
+    refused("streams-application-reset", "kafka-streams-application-reset", kNeedsJava,
+            "This Kafka Streams tool needs Java. Run Kafka's own script, or use kafka-consumer-groups --reset-offsets"
+            " and kafka-topics --delete."),
+    refused("streams-groups", "kafka-streams-groups", "not available: Cordwood does not support streams groups",
+            "Cordwood does not support the Streams group protocol (KIP-1071). Applications that use the classic "
+            "protocol are consumer groups, so use kafka-consumer-groups."),
+    refused("trogdor", "trogdor", kNeedsJava,
+            "Trogdor is Kafka's own test framework and needs Java. Run Kafka's own script."),
+    refused("verifiable-consumer", "kafka-verifiable-consumer", kNeedsJava,
+            "This tool is part of Kafka's own tests and needs Java. Use kafka-console-consumer to read records."),
+    refused("verifiable-producer", "kafka-verifiable-producer", kNeedsJava,
+            "This tool is part of Kafka's own tests and needs Java. Use kafka-console-producer to send records."),
+    refused("verifiable-share-consumer", "kafka-verifiable-share-consumer", kNoShareGroups,
+            "This tool is part of Kafka's own tests, and Cordwood does not support share groups (KIP-932)."),
 };
-
-#undef CORDWOOD_NO_JAVA
-#undef CORDWOOD_CONNECT
-#undef CORDWOOD_SHARE
 
 }  // namespace
 

@@ -87,7 +87,7 @@ Failure Link::no_common_version(const char* request) const {
 Failure Link::broken_by(const Error& error, const char* request) {
   broken_ = true;
   if (error.sys_errno == ETIMEDOUT) {
-    return {ErrorCode::REQUEST_TIMED_OUT, fmt::format("{} was not answered in time", request)};
+    return {ErrorCode::REQUEST_TIMED_OUT, fmt::format("{} timed out without a response", request)};
   }
   return {ErrorCode::NETWORK_EXCEPTION, error.message()};
 }

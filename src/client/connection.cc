@@ -93,7 +93,7 @@ Result<ByteVector> Connection::receive_frame() {
   TRY(receive_exactly(size_field));
   std::int32_t size = load_be<std::int32_t>(size_field, 0);
   if (size < 0 || size > kLargestAnswer) {
-    return Error{Errc::corrupt, fmt::format("{} announced an answer of {} bytes", address_, size)};
+    return Error{Errc::corrupt, fmt::format("{} sent an invalid response size of {} bytes", address_, size)};
   }
   ByteVector frame(static_cast<std::size_t>(size));
   TRY(receive_exactly(frame));
@@ -117,14 +117,14 @@ Result<std::size_t> Connection::check_response_header(BytesView frame, std::int1
   if (decoder.form() == protocol::Form::flexible) decoder.skip_tagged_fields();
   if (!decoder.ok()) return malformed("response header");
   if (correlation_id != ++last_received_) {
-    return Error{Errc::corrupt, fmt::format("{} answered request {} where {} was next", address_, correlation_id,
+    return Error{Errc::corrupt, fmt::format("{} sent a response to request {}, but request {} was expected", address_, correlation_id,
                                             last_received_)};
   }
   return decoder.position();
 }
 
 Error Connection::no_such_version(const char* message, std::int16_t version) {
-  return Error{Errc::unsupported, fmt::format("{} has no version {}", message, version)};
+  return Error{Errc::unsupported, fmt::format("{} does not support version {}", message, version)};
 }
 
 Error Connection::malformed(const char* message) const {

@@ -38,7 +38,7 @@ Result<HttpReply> call_http(const HostPort& server, const HttpCall& call, Durati
     if (!TRY(connection.wait_readable(kLookForInterruption))) continue;
     const std::size_t count = TRY(connection.receive_some(piece));
     if (count == 0) break;
-    if (bytes.size() + count > kLargestReply) return Error{Errc::limit, fmt::format("{} answers with more than 64 MiB", server.to_string())};
+    if (bytes.size() + count > kLargestReply) return Error{Errc::limit, fmt::format("the response from {} is larger than 64 MiB", server.to_string())};
     bytes += as_text(BytesView(piece).first(count));
   }
   auto reply = parse_http_reply(bytes);

@@ -27,7 +27,7 @@ Result<Link> negotiate_versions(const Node& node, Connection connection, Duratio
   auto response = TRY(connection.call<protocol::ApiVersionsResponse>(request, 3));
   if (response->error_code != protocol::ErrorCode::NONE) {
     return Error{Errc::unsupported,
-                 fmt::format("ApiVersions was answered with {}", protocol::name_of(response->error_code))};
+                 fmt::format("the ApiVersions request failed with {}", protocol::name_of(response->error_code))};
   }
   TRY(connection.set_timeout(request_timeout));
   return Link(node, std::move(connection), std::move(response.message.api_keys));

@@ -21,7 +21,7 @@ std::optional<ByteVector> owned(std::optional<BytesView> view) {
 }
 
 Error unexpected(const char* message, const TopicPartition& partition) {
-  return Error{Errc::corrupt, fmt::format("{} does not speak of {} alone", message, partition.to_string())};
+  return Error{Errc::corrupt, fmt::format("{} must contain exactly one partition, {}", message, partition.to_string())};
 }
 
 }  // namespace
@@ -76,16 +76,16 @@ Result<std::vector<Record>> records_in(BytesView bytes, Offset from) {
   std::vector<Record> records;
   while (bytes.size() >= record::kHeaderSize) {
     record::BatchHeader header = TRY(record::read_header(bytes));
-    if (header.magic != 2) return Error{Errc::unsupported, fmt::format("a batch of magic {}", header.magic)};
+    if (header.magic != 2) return Error{Errc::unsupported, fmt::format("record format version {} is not supported", header.magic)};
     std::int64_t size = header.total_size().value;
     if (size < static_cast<std::int64_t>(record::kHeaderSize)) {
-      return Error{Errc::corrupt, fmt::format("the batch at offset {} claims {} bytes", header.base_offset, size)};
+      return Error{Errc::corrupt, fmt::format("the batch at offset {} has an invalid size of {} bytes", header.base_offset, size)};
     }
     if (size > static_cast<std::int64_t>(bytes.size())) break;
     record::BatchView batch(bytes.first(static_cast<std::size_t>(size)));
     bytes = bytes.subspan(static_cast<std::size_t>(size));
     if (!batch.crc_is_valid()) {
-      return Error{Errc::corrupt, fmt::format("the batch at offset {} has a wrong checksum", header.base_offset)};
+      return Error{Errc::corrupt, fmt::format("the batch at offset {} has an incorrect checksum", header.base_offset)};
     }
     if (header.is_control()) continue;
     TRY(record::for_each_record(batch, [&](const record::RecordView& record) {

@@ -428,7 +428,7 @@ std::string argument_help_text(std::string_view program, const Command& self, co
     text += "\ncommands:\n";
     for (const Grammar::Sub& sub : grammar.subcommands) text += fmt::format("  {:<26}{}\n", sub.name, sub.summary);
   }
-  std::vector<OptionSpec> options{{.name = "help", .help = "this text", .letter = 'h'}};
+  std::vector<OptionSpec> options{{.name = "help", .help = "show this help", .letter = 'h'}};
   options.insert(options.end(), grammar.options.begin(), grammar.options.end());
   text += "\noptions:\n" + option_table(Grammar{.options = options}, kColumns);
   if (command == nullptr && !self.details.empty()) text += fmt::format("\n{}\n", self.details);

@@ -23,7 +23,7 @@ ParseMistake unrecognized(Habit habit, std::string_view dashed, std::string_view
 ParseMistake missing_argument(Habit habit, const OptionSpec& option) {
   if (habit == Habit::own) {
     return {Kind::missing_argument, std::string(option.name),
-            fmt::format("'--{}' needs {} behind it", option.name, option.argument)};
+            fmt::format("'--{}' requires a value ({})", option.name, option.argument)};
   }
   return {Kind::missing_argument, std::string(option.name), fmt::format("Option {} requires an argument", option.name)};
 }
@@ -58,7 +58,7 @@ Parsed<std::optional<std::string>> value_of(Habit habit, const OptionSpec& optio
   if (!option.takes_value()) {
     if (habit == Habit::own && attached) {
       return ParseMistake{Kind::surplus_word, std::string(option.name),
-                          fmt::format("'--{}' takes no value", option.name)};
+                          fmt::format("'--{}' does not take a value", option.name)};
     }
     return std::optional<std::string>();
   }
@@ -233,7 +233,7 @@ Parsed<Options> parse_options(const Grammar& grammar, std::span<const std::strin
         std::ranges::find(option->choices, **value) == option->choices.end()) {
       return ParseMistake{
           Kind::bad_choice, std::string(option->name),
-          fmt::format("'--{} {}': choose one of {}", option->name, **value, fmt::join(option->choices, ", "))};
+          fmt::format("'--{} {}' is not valid. Choose one of: {}", option->name, **value, fmt::join(option->choices, ", "))};
     }
     options.given_.push_back({option, *std::move(value)});
   }
@@ -247,11 +247,11 @@ Parsed<Options> parse_options(const Grammar& grammar, std::span<const std::strin
   if (options.has("help") && grammar.find("help") != nullptr) return options;
   if (options.words_.size() < required) {
     std::string name(grammar.positionals[options.words_.size()].name);
-    return ParseMistake{Kind::missing_word, name, fmt::format("{} is missing", name)};
+    return ParseMistake{Kind::missing_word, name, fmt::format("the {} argument is missing", name)};
   }
   if (!repeatable && options.words_.size() > grammar.positionals.size()) {
     const std::string& surplus = options.words_[grammar.positionals.size()];
-    return ParseMistake{Kind::surplus_word, surplus, fmt::format("'{}' is one word too many", surplus)};
+    return ParseMistake{Kind::surplus_word, surplus, fmt::format("unexpected argument '{}'", surplus)};
   }
   return options;
 }
@@ -289,7 +289,7 @@ Parsed<std::optional<Value>> Options::number(std::string_view name) const {
   auto parsed = parse_number<Value>(**text);
   if (parsed) return parsed;
   std::string message = grammar_->habit == Habit::own
-                            ? fmt::format("'--{} {}' is not a number (type {})", name, **text, name_of_number(Value{}))
+                            ? fmt::format("'--{} {}' is not a valid number (expected type: {})", name, **text, name_of_number(Value{}))
                             : fmt::format("Cannot parse argument '{}' of option {}", **text, name);
   return ParseMistake{Kind::conversion, std::string(name), std::move(message)};
 }

@@ -39,7 +39,7 @@ struct OptionSpec {
 
   bool takes_value() const { return !argument.empty(); }
   // Whether Kafka's tool lacks it: then its help ends with these words.
-  bool is_only_ours() const { return help.ends_with("(Cordwood's own)"); }
+  bool is_only_ours() const { return help.ends_with("(Cordwood only)"); }
 };
 
 struct Positional {

@@ -8,22 +8,55 @@
 #include <cstring>
 #include <ctime>
 
+#include "base/text/log_escape.h"
+
 namespace cordwood::cli {
+namespace {
+
+// Keeps line feeds and tabs, which lay out the output.
+std::string escape_for_terminal(std::string_view text) {
+  std::string escaped;
+  while (true) {
+    const std::size_t end = text.find_first_of("\n\t");
+    escaped += escape_for_log(text.substr(0, end));
+    if (end == std::string_view::npos) return escaped;
+    escaped += text[end];
+    text.remove_prefix(end + 1);
+  }
+}
+
+}  // namespace
 
 void Output::write(std::string_view text) {
   if (text.size() >= kPiece) {
     flush();
-    if (!failed_) failed_ = !deliver(text);
+    send(text);
     return;
   }
   pending_ += text;
   if (pending_.size() >= kPiece) flush();
 }
 
+void Output::write_verbatim(std::string_view text) {
+  flush();
+  if (!failed_) failed_ = !deliver(text);
+}
+
+std::string Output::one_line(std::string_view text) const {
+  return is_terminal() ? escape_for_log(text) : std::string(text);
+}
+
 void Output::flush() {
-  if (!failed_ && !pending_.empty()) failed_ = !deliver(pending_);
+  if (!pending_.empty()) send(pending_);
   pending_.clear();
 }
+
+void Output::send(std::string_view text) {
+  if (failed_) return;
+  failed_ = is_terminal() ? !deliver(escape_for_terminal(text)) : !deliver(text);
+}
+
+DescriptorOutput::DescriptorOutput(int fd) : fd_(fd), is_terminal_(::isatty(fd) == 1) {}
 
 bool DescriptorOutput::deliver(std::string_view text) {
   while (!text.empty()) {
@@ -37,8 +70,6 @@ bool DescriptorOutput::deliver(std::string_view text) {
   }
   return true;
 }
-
-bool DescriptorOutput::is_terminal() const { return ::isatty(fd_) == 1; }
 
 std::size_t DescriptorOutput::columns() const {
   winsize size{};

@@ -21,6 +21,9 @@ namespace cordwood::cli {
 // A stream to print on: gathers what is printed and hands it on in large pieces.
 // One thread. A stream whose other end is gone (EPIPE) swallows the rest: failed() says so, and whoever prints without end
 // looks at it.
+//
+// Ids, keys and values come from clients and must not control a terminal (CWE-150). On a terminal, write() and print()
+// therefore escape every control character except line feed and tab. Pipes and files get the bytes unchanged.
 class Output {
  public:
   virtual ~Output() = default;
@@ -32,6 +35,10 @@ class Output {
     fmt::format_to(std::back_inserter(pending_), text, std::forward<Args>(args)...);
     if (pending_.size() >= kPiece) flush();
   }
+  // Writes `text` without escaping, also on a terminal.
+  void write_verbatim(std::string_view text);
+  // Returns `text` in a form that stays within one line or table cell. On a terminal, line feeds and tabs are escaped too.
+  std::string one_line(std::string_view text) const;
   void flush();
   // Hands on what was printed, and swallows all that follows.
   void end() {
@@ -47,6 +54,8 @@ class Output {
   virtual bool deliver(std::string_view text) = 0;
 
  private:
+  void send(std::string_view text);
+
   static constexpr std::size_t kPiece = 64 * 1024;
   std::string pending_;
   bool failed_ = false;
@@ -55,14 +64,15 @@ class Output {
 // On a file descriptor, which is not closed. Flush it at the end: the destructor does not.
 class DescriptorOutput final : public Output {
  public:
-  explicit DescriptorOutput(int fd) : fd_(fd) {}
-  bool is_terminal() const override;
+  explicit DescriptorOutput(int fd);
+  bool is_terminal() const override { return is_terminal_; }
   std::size_t columns() const override;
   int failure() const { return failure_; }  // errno of the write that failed; 0: none did
 
  private:
   bool deliver(std::string_view text) override;
   int fd_;
+  bool is_terminal_;
   int failure_ = 0;
 };
 

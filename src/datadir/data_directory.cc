@@ -95,7 +95,7 @@ class DirectoryReading {
     MemoryLogger quiet;
     auto loaded = broker::metadata::load_metadata(fs_, log_dir, quiet);
     if (!loaded) {
-      data_.warnings.push_back(fmt::format("the metadata log is not used: {}", loaded.error().message()));
+      data_.warnings.push_back(fmt::format("ignoring the metadata log: {}", loaded.error().message()));
       return;
     }
     data_.image = std::make_shared<const broker::metadata::Image>(std::move(loaded->image));
@@ -183,12 +183,12 @@ Result<storage::MetaProperties> read_zookeeper_meta_properties(io::FileSystem& f
   const auto parsed = storage::parse_java_properties(as_text(text));
   if (!parsed) return Error{Errc::corrupt, fmt::format("{}: {}", path, parsed.error().what)};
   const auto version = parsed->find("version");
-  if (version != parsed->end() && version->second != "0") return Error{Errc::corrupt, fmt::format("{}: version {}", path, version->second)};
+  if (version != parsed->end() && version->second != "0") return Error{Errc::corrupt, fmt::format("{}: unsupported version {}", path, version->second)};
   const auto cluster_id = parsed->find("cluster.id");
   const auto broker_id = parsed->find("broker.id");
-  if (cluster_id == parsed->end() || broker_id == parsed->end()) return Error{Errc::corrupt, fmt::format("{}: an id is missing", path)};
+  if (cluster_id == parsed->end() || broker_id == parsed->end()) return Error{Errc::corrupt, fmt::format("{}: cluster.id or broker.id is missing", path)};
   const auto node_number = storage::parse_number<std::int32_t>(broker_id->second);
-  if (cluster_id->second.empty() || !node_number || *node_number < 0) return Error{Errc::corrupt, fmt::format("{}: an id is none", path)};
+  if (cluster_id->second.empty() || !node_number || *node_number < 0) return Error{Errc::corrupt, fmt::format("{}: cluster.id or broker.id is invalid", path)};
   return storage::MetaProperties{cluster_id->second, {*node_number}, {}};
 }
 
@@ -235,7 +235,7 @@ Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view d
   std::vector<io::Path> with_metadata;
   for (const std::string& path : named_paths(fs, dirs)) {
     const io::FileStatus status = TRY(fs.status(path));
-    if (!status.is_directory) return Error{Errc::not_found, fmt::format("{} is no directory", path)};
+    if (!status.is_directory) return Error{Errc::not_found, fmt::format("{} is not a directory", path)};
     const io::Path whole_path = TRY(fs.canonical(path));
     const std::optional<io::Path> cut_from = storage::partition_of_cut(whole_path);
     const auto name = storage::parse_partition_directory(io::file_name(cut_from ? *cut_from : path));
@@ -247,11 +247,11 @@ Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view d
     TRY(reading.log_dir(path));
     if (!is_log_dir && !reading.has_segments_in(path)) {
       return Error{Errc::not_found,
-                   fmt::format("{} is no log directory: it has neither meta.properties nor a partition with a segment", path)};
+                   fmt::format("{} is not a log directory: it contains neither meta.properties nor a partition with a segment", path)};
     }
     if (TRY(fs.exists(io::join(path, kMetadataPartition)))) with_metadata.push_back(path);
   }
-  if (data.log_dirs.empty()) return Error{Errc::invalid, "no directory is named"};
+  if (data.log_dirs.empty()) return Error{Errc::invalid, "no directory was given"};
   if (std::ranges::all_of(data.log_dirs, &LogDirOnDisk::is_whole)) {
     const broker::Config placed = config_for_directories(fs, data.paths(), data.config);
     data.metadata_dir = placed.metadata_log_dir;
@@ -263,7 +263,7 @@ Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view d
   }
   if (!data.metadata_dir.empty()) reading.metadata(data.metadata_dir);
   if (with_metadata.size() > 1) {
-    data.warnings.push_back(fmt::format("there is more than one metadata log: that of {} is used", with_metadata.front()));
+    data.warnings.push_back(fmt::format("found more than one metadata log; using the one in {}", with_metadata.front()));
   }
   if (!config_file || !data.config.given.contains("node.id")) {
     for (const LogDirOnDisk& log_dir : data.log_dirs) {
@@ -289,7 +289,7 @@ Result<PartitionChoice> parse_choice(std::string_view text) {
   std::int32_t partition = 0;
   const auto [end, error] = std::from_chars(number.data(), number.data() + number.size(), partition);
   if (error != std::errc() || end != number.data() + number.size() || partition < 0) {
-    return Error{Errc::invalid, fmt::format("'{}' in '{}' is no partition", number, text)};
+    return Error{Errc::invalid, fmt::format("'{}' in '{}' is not a partition number", number, text)};
   }
   choice.partition = PartitionId{partition};
   return choice;
@@ -302,7 +302,7 @@ Result<std::vector<PartitionChoice>> parse_choices(const std::vector<std::string
     if (std::ranges::any_of(there, [&](const TopicPartition& partition) { return parsed.back().matches(partition); })) continue;
     const auto name = storage::parse_partition_directory(text);
     if (!name || std::ranges::find(there, name->partition) == there.end()) {
-      return Error{Errc::not_found, fmt::format("no topic and no partition here is called {}", text)};
+      return Error{Errc::not_found, fmt::format("no topic or partition matches {}", text)};
     }
     parsed.back() = {name->partition.topic, name->partition.partition};
   }

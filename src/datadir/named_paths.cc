@@ -31,13 +31,13 @@ Result<void> expect_outside(io::FileSystem& fs, const io::Path& to, const io::Pa
   const Result<io::Path> inner = fs.canonical(there);
   const io::Path outer = TRY(fs.canonical(from));
   if (!inner || !(*inner + "/").starts_with(outer + "/")) return {};
-  return Error{Errc::invalid, fmt::format("{} lies in {}, which is copied: name a place outside of it", to, from)};
+  return Error{Errc::invalid, fmt::format("{} is inside {}, the directory being copied. Choose a destination outside it", to, from)};
 }
 
 Result<void> expect_reachable(const io::Path& directory, const io::DirectoryEntry& entry) {
   if (entry.kind != io::DirectoryEntry::Kind::other) return {};
   if (!storage::parse_partition_directory(entry.name) && !entry.name.ends_with(storage::kLogSuffix)) return {};
-  return Error{Errc::invalid, fmt::format("{} is neither a file nor a directory; if it is a link, bring back what it leads to",
+  return Error{Errc::invalid, fmt::format("{} is neither a file nor a directory. If it is a broken link, restore its target",
                                           io::join(directory, entry.name))};
 }
 

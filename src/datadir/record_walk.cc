@@ -55,7 +55,7 @@ Result<EntryFound> entry_at(storage::ForwardReader& reader, FilePosition positio
     return found;
   }
   if (prefix->total_size() > end - position) {
-    found.why = fmt::format("a batch of {} bytes reaches beyond the {} that are left", prefix->total_size(), end - position);
+    found.why = fmt::format("the batch has a size of {} bytes, but only {} bytes remain", prefix->total_size(), end - position);
     return found;
   }
   const auto bytes = TRY(reader.bytes_at(position, static_cast<std::size_t>(prefix->total_size().value)));

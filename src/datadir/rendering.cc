@@ -36,7 +36,7 @@ Result<ByteForm> parse_byte_form(std::string_view name) {
   if (name == "hex") return ByteForm::hex;
   if (name == "base64") return ByteForm::base64;
   if (name == "json") return ByteForm::json;
-  return Error{Errc::invalid, fmt::format("'{}' is none of text, hex, base64, json", name)};
+  return Error{Errc::invalid, fmt::format("'{}' is not a valid format. Use text, hex, base64 or json", name)};
 }
 
 void append_hex(std::string& out, BytesView bytes) {
@@ -129,8 +129,8 @@ Result<ByteVector> parse_base64(std::string_view text) {
 
 Result<TimestampMs> parse_time(std::string_view text, TimestampMs now) {
   const auto wrong = [&] {
-    return Error{Errc::invalid, fmt::format("'{}' is no time: 2026-01-31T23:59:59Z, 2026-01-31T23:59+01:00, "
-                                            "milliseconds, or -2h", text)};
+    return Error{Errc::invalid, fmt::format("'{}' is not a valid time. Use a form such as 2026-01-31T23:59:59Z, "
+                                            "2026-01-31T23:59+01:00, -2h, or milliseconds since 1970", text)};
   };
   if (const auto date = parse_date_time(text)) return *date;
   if (text.size() > 2 && text.front() == '-' && (text.back() < '0' || text.back() > '9')) {
@@ -159,7 +159,8 @@ Result<ByteCount> parse_size(std::string_view text) {
     if (unit != 1) digits.remove_suffix(1);
   }
   const auto count = parse_whole<std::int64_t>(digits);
-  if (!count || *count < 0 || *count > INT64_MAX / unit) return Error{Errc::invalid, fmt::format("'{}' is no size: 512, 64k, 10m, 1g", text)};
+  if (!count || *count < 0 || *count > INT64_MAX / unit) return Error{Errc::invalid, fmt::format(
+      "'{}' is not a valid size. Use a form such as 512, 64k, 10m or 1g", text)};
   return ByteCount{*count * unit};
 }
 

@@ -61,10 +61,11 @@ Error undo(io::FileSystem& fs, const std::vector<io::Path>& made, const Error& w
     const Result<void> removed =
         status && !status->is_directory ? fs.remove_file(path) : fs.remove_directory_tree(path);
     if (!removed) {
-      return Error{why.code, fmt::format("{}; {} is not complete: remove it", why.message(), path)};
+      return Error{why.code, fmt::format("{}; {} is incomplete and could not be cleaned up. Delete it before you try "
+                                         "again", why.message(), path)};
     }
   }
-  return Error{why.code, why.message() + "; what was copied is removed again"};
+  return Error{why.code, why.message() + "; the partial copy was deleted"};
 }
 
 Result<void> on_all_cores(std::size_t count, const std::function<Result<void>(std::size_t)>& work) {

@@ -11,19 +11,22 @@ namespace cordwood::offline {
 
 Result<void> expect_formatted_log_dirs(io::FileSystem& fs, const DataDirectory& data) {
   for (const LogDirOnDisk& log_dir : data.log_dirs) {
-    if (!log_dir.is_whole) return Error{Errc::invalid, fmt::format("the whole log directory is needed, {}, with the partition behind it", log_dir.path)};
+    if (!log_dir.is_whole) return Error{Errc::invalid, fmt::format(
+        "this command needs the whole log directory. Pass {} and give the partition as the next argument", log_dir.path)};
   }
   // Without it, LogManager would write the directory's first files: a mistyped path would look like a new one.
   for (const LogDirOnDisk& log_dir : data.log_dirs) {
     if (log_dir.is_of_zookeeper) {
-      return Error{Errc::unsupported, fmt::format("{} is of a broker in ZooKeeper mode, and neither Cordwood nor Apache Kafka 4 starts on it: cordwood backup, "
-                                                  "then cordwood restore with topics, make a directory that they take",
+      return Error{Errc::unsupported, fmt::format("{} was written in ZooKeeper mode, so neither Cordwood nor Apache "
+                                                  "Kafka 4 can start on it. To convert it, run `cordwood backup` and "
+                                                  "then `cordwood restore` with the topic names",
                                                   log_dir.path)};
     }
     if (log_dir.meta) continue;
     const bool is_there = TRY(fs.exists(io::join(log_dir.path, storage::kMetaProperties)));
-    return Error{Errc::invalid, is_there ? fmt::format("{} cannot be opened without a good meta.properties", log_dir.path)
-                                         : fmt::format("{} is no formatted log directory: it has no meta.properties", log_dir.path)};
+    return Error{Errc::invalid, is_there ? fmt::format("{} cannot be opened, because its meta.properties is invalid "
+                                                       "or unreadable", log_dir.path)
+                                         : fmt::format("{} is not a formatted log directory: it has no meta.properties", log_dir.path)};
   }
   return {};
 }

@@ -5,6 +5,11 @@
 #include "datadir/rendering.h"
 
 namespace cordwood::offline {
+namespace {
+
+constexpr std::string_view kClearLine = "\r\x1b[K";
+
+}  // namespace
 
 Progress::Progress(cli::Session& session, std::string_view what, ByteCount total)
     : session_(session),
@@ -20,8 +25,7 @@ Progress::~Progress() {
 
 void Progress::clear() {
   if (!visible_) return;
-  session_.err.write("\r\x1b[K");
-  session_.err.flush();
+  session_.err.write_verbatim(kClearLine);
   visible_ = false;
 }
 
@@ -35,7 +39,8 @@ void Progress::advance(ByteCount by) {
   const double seconds = static_cast<double>((now - started_).value) / 1e9;
   const double rate = static_cast<double>(done_.value) / seconds;
   const double left = rate > 0 ? static_cast<double>((total_ - done_).value) / rate : 0;
-  session_.err.print("\r\x1b[K{}: {} of {}, {}/s, {:.0f} s left", what_, human_size(done_), human_size(total_),
+  session_.err.write_verbatim(kClearLine);
+  session_.err.print("{}: {} of {}, {}/s, {:.0f} s left", what_, human_size(done_), human_size(total_),
                      human_size({static_cast<std::int64_t>(rate)}), std::max(0.0, left));
   session_.err.flush();
   visible_ = true;

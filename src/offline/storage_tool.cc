@@ -28,26 +28,28 @@ constexpr std::int16_t kOldestVersion = 7;
 constexpr std::int16_t kLatestVersion = 33;
 constexpr std::int16_t kScramFrom = 11;  // 3.5-IV2
 
-constexpr cli::OptionSpec kStorageConfig{.name = "config", .argument = "CONFIG", .help = "the node's configuration file", .letter = 'c', .required = true};
+constexpr cli::OptionSpec kStorageConfig{.name = "config", .argument = "CONFIG", .help = "the node's properties file", .letter = 'c', .required = true};
 constexpr cli::OptionSpec kInfoOptions[] = {kStorageConfig,
-    {.name = "json", .help = "one JSON object instead of text (Cordwood's own)"}};
+    {.name = "json", .help = "print a JSON object instead of text (Cordwood only)"}};
 constexpr cli::OptionSpec kFormatOptions[] = {
     kStorageConfig,
-    {.name = "cluster-id", .argument = "CLUSTER_ID", .help = "the id of the cluster", .letter = 't', .required = true},
-    {.name = "add-scram", .argument = "ADD_SCRAM", .help = "a SCRAM credential for the first records: MECHANISM=[name=…,password=…]", .letter = 'S', .repeatable = true},
-    {.name = "ignore-formatted", .help = "leave directories that are formatted already as they are", .letter = 'g'},
-    {.name = "release-version", .argument = "RELEASE_VERSION", .help = "the metadata.version to begin with", .letter = 'r'},
-    {.name = "feature", .argument = "FEATURE", .help = "name=level of a feature to begin with", .letter = 'f', .repeatable = true},
-    {.name = "standalone", .help = "this controller is the only voter", .letter = 's'},
-    {.name = "no-initial-controllers", .help = "voters are added later", .letter = 'N'},
-    {.name = "initial-controllers", .argument = "INITIAL_CONTROLLERS", .help = "id@host:port:directory of each first voter, separated by commas", .letter = 'I'},
+    {.name = "cluster-id", .argument = "CLUSTER_ID", .help = "cluster id", .letter = 't', .required = true},
+    {.name = "add-scram", .argument = "ADD_SCRAM", .help = "add a SCRAM credential to the bootstrap metadata: "
+                                                           "MECHANISM=[name=…,password=…]", .letter = 'S', .repeatable = true},
+    {.name = "ignore-formatted", .help = "skip directories that are already formatted", .letter = 'g'},
+    {.name = "release-version", .argument = "RELEASE_VERSION", .help = "initial metadata.version", .letter = 'r'},
+    {.name = "feature", .argument = "FEATURE", .help = "initial level of a feature, as NAME=LEVEL", .letter = 'f', .repeatable = true},
+    {.name = "standalone", .help = "make this controller the only voter", .letter = 's'},
+    {.name = "no-initial-controllers", .help = "format without voters, which are added later", .letter = 'N'},
+    {.name = "initial-controllers", .argument = "INITIAL_CONTROLLERS", .help =
+        "comma-separated list of the initial voters, each as id@host:port:directory", .letter = 'I'},
 };
 constexpr std::string_view kFormatControllers[] = {"standalone", "no-initial-controllers", "initial-controllers"};
 constexpr cli::Exclusive kFormatExclusive[] = {{.names = kFormatControllers}};
 constexpr cli::OptionSpec kMappingOptions[] = {
-    {.name = "release-version", .argument = "RELEASE_VERSION", .help = "a metadata.version; the latest by default", .letter = 'r'}};
+    {.name = "release-version", .argument = "RELEASE_VERSION", .help = "metadata.version to look up; defaults to the latest", .letter = 'r'}};
 constexpr cli::OptionSpec kDependencyOptions[] = {
-    {.name = "feature", .argument = "FEATURE", .help = "name=level", .letter = 'f', .repeatable = true, .required = true}};
+    {.name = "feature", .argument = "FEATURE", .help = "a feature and its level, as NAME=LEVEL", .letter = 'f', .repeatable = true, .required = true}};
 
 constexpr cli::Grammar kInfoGrammar{.habit = cli::Habit::argparse4j, .options = kInfoOptions};
 constexpr cli::Grammar kFormatGrammar{.habit = cli::Habit::argparse4j, .options = kFormatOptions, .exclusive = kFormatExclusive};
@@ -55,11 +57,11 @@ constexpr cli::Grammar kMappingGrammar{.habit = cli::Habit::argparse4j, .options
 constexpr cli::Grammar kDependencyGrammar{.habit = cli::Habit::argparse4j, .options = kDependencyOptions};
 constexpr cli::Grammar kUuidGrammar{.habit = cli::Habit::argparse4j};
 constexpr cli::Grammar::Sub kStorageCommands[] = {
-    {"info", "what the log directories are", &kInfoGrammar},
-    {"format", "makes the log directories ready", &kFormatGrammar},
-    {"version-mapping", "the feature levels that belong to a metadata.version", &kMappingGrammar},
-    {"feature-dependencies", "what a feature level needs", &kDependencyGrammar},
-    {"random-uuid", "a new id", &kUuidGrammar},
+    {"info", "show the node's log directories and their metadata", &kInfoGrammar},
+    {"format", "format the node's log directories", &kFormatGrammar},
+    {"version-mapping", "show the feature levels of a metadata.version", &kMappingGrammar},
+    {"feature-dependencies", "show the dependencies of a feature level", &kDependencyGrammar},
+    {"random-uuid", "print a random UUID to use as a cluster id", &kUuidGrammar},
 };
 constexpr cli::Grammar kStorageGrammar{.habit = cli::Habit::argparse4j, .subcommands = kStorageCommands};
 
@@ -533,7 +535,7 @@ extern const cli::Command storage_command;
 const cli::Command storage_command{
     .name = "storage",
     .kafka_name = "kafka-storage",
-    .summary = "make the log directories of a node ready, and tell what they are",
+    .summary = "format a node's log directories, or show their metadata",
     .grammar = &kStorageGrammar,
     .run = run_storage,
 };

@@ -11,11 +11,11 @@ namespace {
 constexpr std::string_view kAboutApiVersions = "This tool helps to retrieve broker version information.";
 
 constexpr OptionSpec kApiVersionsOptions[] = {
-    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to start from", .required = true},
-    {.name = "command-config", .argument = "FILE", .help = "properties of the client"},
-    {.name = "json", .help = "a line of JSON for each broker (Cordwood's own)"},
-    {.name = "version", .help = "print Kafka's version"},
-    {.name = "help", .help = "this text"},
+    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to connect to", .required = true},
+    {.name = "command-config", .argument = "FILE", .help = "file with client properties"},
+    {.name = "json", .help = "print one JSON object per broker (Cordwood only)"},
+    {.name = "version", .help = "print the Kafka version that this command matches"},
+    {.name = "help", .help = "show this help"},
 };
 constexpr Grammar kApiVersionsGrammar{.habit = Habit::joptsimple, .options = kApiVersionsOptions};
 
@@ -65,7 +65,7 @@ int run_api_versions(const Command& self, const Words& words, Session& session) 
 extern const Command broker_api_versions_command{
     .name = "broker-api-versions",
     .kafka_name = "kafka-broker-api-versions",
-    .summary = "print the versions of requests that each broker takes",
+    .summary = "show the API versions that each broker supports",
     .grammar = &kApiVersionsGrammar,
     .run = run_api_versions,
 };

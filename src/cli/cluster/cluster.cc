@@ -16,25 +16,25 @@ namespace cordwood::cli {
 namespace {
 
 #define CORDWOOD_CLUSTER_OPTIONS                                                                                \
-  {.name = "bootstrap-server", .argument = "BOOTSTRAP_SERVER", .help = "brokers to start from", .letter = 'b'}, \
+  {.name = "bootstrap-server", .argument = "BOOTSTRAP_SERVER", .help = "brokers to connect to", .letter = 'b'}, \
       {.name = "bootstrap-controller",                                                                          \
        .argument = "BOOTSTRAP_CONTROLLER",                                                                      \
-       .help = "controllers to start from",                                                                     \
+       .help = "controllers to connect to",                                                                     \
        .letter = 'C'},                                                                                          \
-      {.name = "config", .argument = "CONFIG", .help = "the old name of --command-config"},                     \
-      {.name = "command-config", .argument = "COMMAND_CONFIG", .help = "properties of the client", .letter = 'c'}
+      {.name = "config", .argument = "CONFIG", .help = "deprecated; use --command-config"},                     \
+      {.name = "command-config", .argument = "COMMAND_CONFIG", .help = "file with client properties", .letter = 'c'}
 
-constexpr OptionSpec kJson{.name = "json", .help = "JSON instead of text (Cordwood's own)"};
+constexpr OptionSpec kJson{.name = "json", .help = "print JSON instead of text (Cordwood only)"};
 constexpr OptionSpec kClusterOptions[] = {CORDWOOD_CLUSTER_OPTIONS, kJson};
 constexpr OptionSpec kUnregisterOptions[] = {CORDWOOD_CLUSTER_OPTIONS,
                                              {.name = "id",
                                               .argument = "ID",
-                                              .help = "id of the node",
+                                              .help = "id of the node to unregister",
                                               .letter = 'i',
                                               .required = true,
                                               .number = Number::int32}};
 constexpr OptionSpec kEndpointOptions[] = {
-    CORDWOOD_CLUSTER_OPTIONS, {.name = "include-fenced-brokers", .help = "fenced brokers, too"}, kJson};
+    CORDWOOD_CLUSTER_OPTIONS, {.name = "include-fenced-brokers", .help = "include fenced brokers"}, kJson};
 #undef CORDWOOD_CLUSTER_OPTIONS
 
 constexpr std::string_view kClusterServers[] = {"bootstrap-server", "bootstrap-controller"};
@@ -45,11 +45,11 @@ constexpr Grammar kUnregisterGrammar{
 constexpr Grammar kEndpointsGrammar{
     .habit = Habit::argparse4j, .options = kEndpointOptions, .exclusive = kClusterExclusive};
 constexpr Grammar::Sub kClusterCommands[] = {
-    {"cluster-id", "print the id of the cluster", &kPlainGrammar},
-    {"unregister", "take a broker out of the cluster", &kUnregisterGrammar},
-    {"unregister-controller", "take away the registration of a controller", &kUnregisterGrammar},
-    {"list-endpoints", "print where the brokers listen", &kEndpointsGrammar},
-    {"api-versions", "print the versions of requests that each broker takes", &kPlainGrammar},
+    {"cluster-id", "show the cluster id", &kPlainGrammar},
+    {"unregister", "unregister a broker", &kUnregisterGrammar},
+    {"unregister-controller", "unregister a controller", &kUnregisterGrammar},
+    {"list-endpoints", "list the endpoints of the brokers or controllers", &kEndpointsGrammar},
+    {"api-versions", "show the API versions that each broker supports", &kPlainGrammar},
 };
 constexpr Grammar kClusterGrammar{.habit = Habit::argparse4j, .subcommands = kClusterCommands};
 
@@ -184,7 +184,7 @@ int run_cluster(const Command& self, const Words& words, Session& session) {
 extern const Command cluster_command{
     .name = "cluster",
     .kafka_name = "kafka-cluster",
-    .summary = "print the id, endpoints and versions of a cluster; take nodes out of it",
+    .summary = "show a cluster's id, endpoints and API versions, or unregister a node",
     .grammar = &kClusterGrammar,
     .run = run_cluster,
 };

@@ -20,36 +20,36 @@ namespace cordwood::cli {
 namespace {
 
 constexpr OptionSpec kFeatureToolOptions[] = {
-    {.name = "bootstrap-server", .argument = "BOOTSTRAP_SERVER", .help = "brokers to start from"},
-    {.name = "bootstrap-controller", .argument = "BOOTSTRAP_CONTROLLER", .help = "controllers to start from"},
-    {.name = "command-config", .argument = "COMMAND_CONFIG", .help = "properties of the client"},
+    {.name = "bootstrap-server", .argument = "BOOTSTRAP_SERVER", .help = "brokers to connect to"},
+    {.name = "bootstrap-controller", .argument = "BOOTSTRAP_CONTROLLER", .help = "controllers to connect to"},
+    {.name = "command-config", .argument = "COMMAND_CONFIG", .help = "file with client properties"},
 };
-constexpr OptionSpec kDescribeFeatureOptions[] = {{.name = "node-id", .argument = "NODE_ID", .help = "the broker to ask"},
-                                                {.name = "json", .help = "one JSON array instead of lines (Cordwood's own)"}};
+constexpr OptionSpec kDescribeFeatureOptions[] = {{.name = "node-id", .argument = "NODE_ID", .help = "id of the node to query"},
+                                                {.name = "json", .help = "print a JSON array instead of text (Cordwood only)"}};
 constexpr OptionSpec kUpgradeOptions[] = {
-    {.name = "metadata", .argument = "METADATA", .help = "the old way to name a level of metadata.version"},
-    {.name = "release-version", .argument = "RELEASE_VERSION", .help = "all features as in this release"},
-    {.name = "feature", .argument = "FEATURE", .help = "feature=level", .repeatable = true},
-    {.name = "dry-run", .help = "only check"},
+    {.name = "metadata", .argument = "METADATA", .help = "target level of metadata.version; deprecated, use --release-version"},
+    {.name = "release-version", .argument = "RELEASE_VERSION", .help = "set all features to their levels in this release"},
+    {.name = "feature", .argument = "FEATURE", .help = "a feature and its level, as NAME=LEVEL", .repeatable = true},
+    {.name = "dry-run", .help = "validate the change without applying it"},
 };
 constexpr OptionSpec kDowngradeOptions[] = {
-    {.name = "metadata", .argument = "METADATA", .help = "the old way to name a level of metadata.version"},
-    {.name = "release-version", .argument = "RELEASE_VERSION", .help = "all features as in this release"},
-    {.name = "feature", .argument = "FEATURE", .help = "feature=level", .repeatable = true},
-    {.name = "unsafe", .help = "even where metadata are lost"},
-    {.name = "dry-run", .help = "only check"},
+    {.name = "metadata", .argument = "METADATA", .help = "target level of metadata.version; deprecated, use --release-version"},
+    {.name = "release-version", .argument = "RELEASE_VERSION", .help = "set all features to their levels in this release"},
+    {.name = "feature", .argument = "FEATURE", .help = "a feature and its level, as NAME=LEVEL", .repeatable = true},
+    {.name = "unsafe", .help = "proceed even if metadata is lost"},
+    {.name = "dry-run", .help = "validate the change without applying it"},
 };
 constexpr OptionSpec kDisableOptions[] = {
-    {.name = "feature", .argument = "FEATURE", .help = "a feature to set to level 0", .repeatable = true},
-    {.name = "unsafe", .help = "even where metadata are lost"},
-    {.name = "dry-run", .help = "only check"},
+    {.name = "feature", .argument = "FEATURE", .help = "feature to disable", .repeatable = true},
+    {.name = "unsafe", .help = "proceed even if metadata is lost"},
+    {.name = "dry-run", .help = "validate the change without applying it"},
 };
 constexpr OptionSpec kMappingOptions[] = {
-    {.name = "release-version", .argument = "RELEASE_VERSION", .help = "a release; the newest without it"},
-    {.name = "json", .help = "one JSON object instead of lines (Cordwood's own)"}};
+    {.name = "release-version", .argument = "RELEASE_VERSION", .help = "release to look up; defaults to the latest"},
+    {.name = "json", .help = "print a JSON object instead of text (Cordwood only)"}};
 constexpr OptionSpec kDependencyOptions[] = {
-    {.name = "feature", .argument = "FEATURE", .help = "feature=level", .repeatable = true, .required = true},
-    {.name = "json", .help = "one JSON array instead of lines (Cordwood's own)"}};
+    {.name = "feature", .argument = "FEATURE", .help = "a feature and its level, as NAME=LEVEL", .repeatable = true, .required = true},
+    {.name = "json", .help = "print a JSON array instead of text (Cordwood only)"}};
 
 constexpr Grammar kDescribeFeatureGrammar{.habit = Habit::argparse4j, .options = kDescribeFeatureOptions};
 constexpr Grammar kUpgradeGrammar{.habit = Habit::argparse4j, .options = kUpgradeOptions};
@@ -58,12 +58,12 @@ constexpr Grammar kDisableGrammar{.habit = Habit::argparse4j, .options = kDisabl
 constexpr Grammar kMappingGrammar{.habit = Habit::argparse4j, .options = kMappingOptions};
 constexpr Grammar kDependencyGrammar{.habit = Habit::argparse4j, .options = kDependencyOptions};
 constexpr Grammar::Sub kFeatureCommands[] = {
-    {"describe", "print features and their levels", &kDescribeFeatureGrammar},
-    {"upgrade", "raise levels", &kUpgradeGrammar},
-    {"downgrade", "lower levels", &kDowngradeGrammar},
-    {"disable", "set levels to 0", &kDisableGrammar},
-    {"version-mapping", "print the levels of a release", &kMappingGrammar},
-    {"feature-dependencies", "print what levels of features need", &kDependencyGrammar},
+    {"describe", "show features and their levels", &kDescribeFeatureGrammar},
+    {"upgrade", "raise feature levels", &kUpgradeGrammar},
+    {"downgrade", "lower feature levels", &kDowngradeGrammar},
+    {"disable", "disable features by setting their level to 0", &kDisableGrammar},
+    {"version-mapping", "show the feature levels of a release", &kMappingGrammar},
+    {"feature-dependencies", "show the dependencies of a feature level", &kDependencyGrammar},
 };
 constexpr Grammar kFeaturesGrammar{.habit = Habit::argparse4j, .options = kFeatureToolOptions, .subcommands = kFeatureCommands};
 
@@ -294,7 +294,7 @@ int run_features(const Command& self, const Words& words, Session& session) {
 extern const Command features_command{
     .name = "features",
     .kafka_name = "kafka-features",
-    .summary = "print features of a cluster and change their levels",
+    .summary = "show and change a cluster's feature levels",
     .grammar = &kFeaturesGrammar,
     .run = run_features,
 };

@@ -23,17 +23,20 @@ constexpr std::string_view kAboutElection =
     "and unclean replicas.";
 
 constexpr OptionSpec kElectionOptions[] = {
-    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to start from", .required = true},
-    {.name = "command-config", .argument = "FILE", .help = "properties of the client"},
-    {.name = "admin.config", .argument = "FILE", .help = "the old name of --command-config"},
-    {.name = "election-type", .argument = "TYPE", .help = "preferred: the first replica of each partition; unclean: any, where no in-sync one is alive", .required = true},
-    {.name = "topic", .argument = "TOPIC", .help = "with --partition: one partition"},
-    {.name = "partition", .argument = "NUMBER", .help = "with --topic"},
-    {.name = "path-to-json-file", .argument = "FILE", .help = "{\"partitions\":[{\"topic\":\"t\",\"partition\":0}]}"},
-    {.name = "all-topic-partitions", .help = "every partition of the cluster"},
-    {.name = "json", .help = "one JSON object instead of lines (Cordwood's own)"},
-    {.name = "version", .help = "print Kafka's version"},
-    {.name = "help", .help = "this text"},
+    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to connect to", .required = true},
+    {.name = "command-config", .argument = "FILE", .help = "file with client properties"},
+    {.name = "admin.config", .argument = "FILE", .help = "deprecated; use --command-config"},
+    {.name = "election-type", .argument = "TYPE", .help = "preferred elects the first replica of each partition; "
+                                                          "unclean elects any live replica if no in-sync replica is "
+                                                          "alive", .required = true},
+    {.name = "topic", .argument = "TOPIC", .help = "topic of the partition; requires --partition"},
+    {.name = "partition", .argument = "NUMBER", .help = "partition number; requires --topic"},
+    {.name = "path-to-json-file", .argument = "FILE", .help =
+        "JSON file that lists the partitions: {\"partitions\":[{\"topic\":\"t\",\"partition\":0}]}"},
+    {.name = "all-topic-partitions", .help = "run the election for every partition in the cluster"},
+    {.name = "json", .help = "print a JSON object instead of text (Cordwood only)"},
+    {.name = "version", .help = "print the Kafka version that this command matches"},
+    {.name = "help", .help = "show this help"},
 };
 constexpr Grammar kElectionGrammar{.habit = Habit::joptsimple, .options = kElectionOptions};
 
@@ -212,7 +215,7 @@ int run_leader_election(const Command& self, const Words& words, Session& sessio
 extern const Command leader_election_command{
     .name = "leader-election",
     .kafka_name = "kafka-leader-election",
-    .summary = "have leaders of partitions elected",
+    .summary = "trigger leader elections for partitions",
     .grammar = &kElectionGrammar,
     .run = run_leader_election,
 };

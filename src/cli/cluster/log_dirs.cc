@@ -18,14 +18,14 @@ namespace {
 constexpr std::string_view kAboutLogDirs = "This tool helps to query log directory usage on the specified brokers.";
 
 constexpr OptionSpec kLogDirsOptions[] = {
-    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to start from", .required = true},
-    {.name = "describe", .help = "the one thing that there is to do", .required = true},
-    {.name = "topic-list", .argument = "TOPIC,…", .help = "only these topics"},
-    {.name = "broker-list", .argument = "0,1,…", .help = "only these brokers"},
-    {.name = "command-config", .argument = "FILE", .help = "properties of the client"},
-    {.name = "json", .help = "the line of JSON alone (Cordwood's own)"},
-    {.name = "version", .help = "print Kafka's version"},
-    {.name = "help", .help = "this text"},
+    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to connect to", .required = true},
+    {.name = "describe", .help = "describe the log directories", .required = true},
+    {.name = "topic-list", .argument = "TOPIC,…", .help = "show only these topics"},
+    {.name = "broker-list", .argument = "0,1,…", .help = "show only these brokers"},
+    {.name = "command-config", .argument = "FILE", .help = "file with client properties"},
+    {.name = "json", .help = "print only the JSON, without status messages (Cordwood only)"},
+    {.name = "version", .help = "print the Kafka version that this command matches"},
+    {.name = "help", .help = "show this help"},
 };
 constexpr Grammar kLogDirsGrammar{.habit = Habit::joptsimple, .options = kLogDirsOptions};
 
@@ -112,7 +112,7 @@ int run_log_dirs(const Command& self, const Words& words, Session& session) {
 extern const Command log_dirs_command{
     .name = "log-dirs",
     .kafka_name = "kafka-log-dirs",
-    .summary = "print the log directories of brokers and what lies in them",
+    .summary = "show the brokers' log directories and the size of each partition",
     .grammar = &kLogDirsGrammar,
     .run = run_log_dirs,
 };

@@ -17,32 +17,32 @@ namespace cordwood::cli {
 namespace {
 
 constexpr OptionSpec kQuorumOptions[] = {
-    {.name = "bootstrap-server", .argument = "BOOTSTRAP_SERVER", .help = "brokers to start from"},
-    {.name = "bootstrap-controller", .argument = "BOOTSTRAP_CONTROLLER", .help = "controllers to start from"},
-    {.name = "command-config", .argument = "COMMAND_CONFIG", .help = "properties of the client"},
+    {.name = "bootstrap-server", .argument = "BOOTSTRAP_SERVER", .help = "brokers to connect to"},
+    {.name = "bootstrap-controller", .argument = "BOOTSTRAP_CONTROLLER", .help = "controllers to connect to"},
+    {.name = "command-config", .argument = "COMMAND_CONFIG", .help = "file with client properties"},
 };
 constexpr OptionSpec kDescribeQuorumOptions[] = {
-    {.name = "status", .help = "the quorum in a few lines"},
-    {.name = "replication", .help = "a line for each of its members"},
-    {.name = "human-readable", .help = "with --replication: times as how long ago they were"},
-    {.name = "json", .help = "one JSON object, or with --replication a line for each member (Cordwood's own)"},
+    {.name = "status", .help = "show a summary of the quorum"},
+    {.name = "replication", .help = "show the replication state of each member"},
+    {.name = "human-readable", .help = "with --replication: show times relative to now"},
+    {.name = "json", .help = "print a JSON object, or one per member with --replication (Cordwood only)"},
 };
 constexpr Grammar kDescribeQuorumGrammar{.habit = Habit::argparse4j, .options = kDescribeQuorumOptions};
 constexpr OptionSpec kAddControllerOptions[] = {
-    {.name = "dry-run", .help = "only print what would be done"},
+    {.name = "dry-run", .help = "show the change without applying it"},
 };
 constexpr OptionSpec kRemoveControllerOptions[] = {
     {.name = "controller-id", .argument = "CONTROLLER_ID", .help = "id of the controller", .letter = 'i', .required = true, .number = Number::int32},
-    {.name = "controller-directory-id", .argument = "CONTROLLER_DIRECTORY_ID", .help = "id of its metadata directory", .letter = 'd', .required = true},
-    {.name = "dry-run", .help = "only print what would be done"},
-    {.name = "unregister", .help = "then take its registration away, too"},
+    {.name = "controller-directory-id", .argument = "CONTROLLER_DIRECTORY_ID", .help = "id of the controller's metadata directory", .letter = 'd', .required = true},
+    {.name = "dry-run", .help = "show the change without applying it"},
+    {.name = "unregister", .help = "also unregister the controller"},
 };
 constexpr Grammar kAddControllerGrammar{.habit = Habit::argparse4j, .options = kAddControllerOptions};
 constexpr Grammar kRemoveControllerGrammar{.habit = Habit::argparse4j, .options = kRemoveControllerOptions};
 constexpr Grammar::Sub kQuorumCommands[] = {
-    {"describe", "print the state of the quorum", &kDescribeQuorumGrammar},
-    {"add-controller", "add the controller of the configuration file --command-config to the quorum", &kAddControllerGrammar},
-    {"remove-controller", "take a controller out of the quorum", &kRemoveControllerGrammar},
+    {"describe", "show the state of the quorum", &kDescribeQuorumGrammar},
+    {"add-controller", "add the controller that --command-config describes to the quorum", &kAddControllerGrammar},
+    {"remove-controller", "remove a controller from the quorum", &kRemoveControllerGrammar},
 };
 constexpr std::string_view kQuorumServers[] = {"bootstrap-server", "bootstrap-controller"};
 constexpr Exclusive kQuorumExclusive[] = {{kQuorumServers, true}};
@@ -208,7 +208,7 @@ int run_metadata_quorum(const Command& self, const Words& words, Session& sessio
 extern const Command metadata_quorum_command{
     .name = "metadata-quorum",
     .kafka_name = "kafka-metadata-quorum",
-    .summary = "print the state of the controllers' quorum",
+    .summary = "show the state of the metadata quorum, or change its members",
     .grammar = &kQuorumGrammar,
     .run = run_metadata_quorum,
 };

@@ -24,27 +24,33 @@ namespace {
 constexpr std::string_view kAboutReassignment = "This tool helps to move topic partitions between replicas.";
 
 constexpr OptionSpec kReassignOptions[] = {
-    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to start from"},
-    {.name = "bootstrap-controller", .argument = "HOST:PORT,…", .help = "controllers to start from, for --list and --cancel"},
-    {.name = "command-config", .argument = "FILE", .help = "properties of the client"},
-    {.name = "generate", .help = "print where the partitions of some topics are, and where they could be instead; nothing is changed"},
-    {.name = "execute", .help = "begin to move partitions as a file says"},
-    {.name = "verify", .help = "print how far the moves of a file are; when all are done, limits of speed are taken away"},
-    {.name = "cancel", .help = "give up the moves of a file"},
-    {.name = "list", .help = "print the moves that go on"},
-    {.name = "topics-to-move-json-file", .argument = "FILE", .help = "with --generate: {\"version\":1,\"topics\":[{\"topic\":\"t\"}]}"},
-    {.name = "broker-list", .argument = "0,1,…", .help = "with --generate: the brokers to choose from"},
-    {.name = "reassignment-json-file", .argument = "FILE", .help = "with --execute, --verify, --cancel: {\"version\":1,\"partitions\":[{\"topic\":\"t\",\"partition\":0,\"replicas\":[1],\"log_dirs\":[\"/data\"]}]}; log_dirs may be left out, or name \"any\""},
-    {.name = "throttle", .argument = "BYTES", .help = "with --execute: at most so many bytes a second between brokers", .default_text = "-1"},
-    {.name = "replica-alter-log-dirs-throttle", .argument = "BYTES", .help = "with --execute: at most so many bytes a second between log directories of a broker", .default_text = "-1"},
-    {.name = "timeout", .argument = "MS", .help = "with --execute: how long to wait for moves between log directories to begin", .default_text = "10000"},
-    {.name = "additional", .help = "with --execute: though other moves go on"},
-    {.name = "disallow-replication-factor-change", .help = "with --execute: refuse what would change the number of replicas"},
-    {.name = "preserve-throttles", .help = "with --verify and --cancel: leave limits of speed as they are"},
-    {.name = "disable-rack-aware", .help = "with --generate: do not look at racks"},
-    {.name = "json", .help = "with --list and --verify: one line of JSON (Cordwood's own)"},
-    {.name = "version", .help = "print Kafka's version"},
-    {.name = "help", .help = "this text"},
+    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to connect to"},
+    {.name = "bootstrap-controller", .argument = "HOST:PORT,…", .help = "controllers to connect to, for --list and --cancel"},
+    {.name = "command-config", .argument = "FILE", .help = "file with client properties"},
+    {.name = "generate", .help = "print the current and a proposed assignment for some topics, without applying it"},
+    {.name = "execute", .help = "start the reassignments in --reassignment-json-file"},
+    {.name = "verify", .help = "show the progress of the reassignments in the file, and remove throttles once all are complete"},
+    {.name = "cancel", .help = "cancel the reassignments in the file"},
+    {.name = "list", .help = "list the reassignments in progress"},
+    {.name = "topics-to-move-json-file", .argument = "FILE", .help =
+        "with --generate: JSON file that lists the topics: {\"version\":1,\"topics\":[{\"topic\":\"t\"}]}"},
+    {.name = "broker-list", .argument = "0,1,…", .help = "with --generate: brokers to assign replicas to"},
+    {.name = "reassignment-json-file", .argument = "FILE", .help =
+        "with --execute, --verify or --cancel: JSON file with the assignment: "
+        "{\"version\":1,\"partitions\":[{\"topic\":\"t\",\"partition\":0,\"replicas\":[1],\"log_dirs\":[\"/data\"]}]}; "
+        "log_dirs is optional, and an entry may be \"any\""},
+    {.name = "throttle", .argument = "BYTES", .help = "with --execute: limit traffic between brokers, in bytes per "
+                                                      "second", .default_text = "-1"},
+    {.name = "replica-alter-log-dirs-throttle", .argument = "BYTES", .help =
+        "with --execute: limit traffic between a broker's log directories, in bytes per second", .default_text = "-1"},
+    {.name = "timeout", .argument = "MS", .help = "with --execute: how long to wait for moves between log directories to start", .default_text = "10000"},
+    {.name = "additional", .help = "with --execute: proceed even if other reassignments are in progress"},
+    {.name = "disallow-replication-factor-change", .help = "with --execute: reject an assignment that changes the replication factor"},
+    {.name = "preserve-throttles", .help = "with --verify or --cancel: do not remove throttles"},
+    {.name = "disable-rack-aware", .help = "with --generate: ignore racks"},
+    {.name = "json", .help = "with --list or --verify: print JSON instead of text (Cordwood only)"},
+    {.name = "version", .help = "print the Kafka version that this command matches"},
+    {.name = "help", .help = "show this help"},
 };
 constexpr Grammar kReassignGrammar{.habit = Habit::joptsimple, .options = kReassignOptions};
 
@@ -632,7 +638,7 @@ int run_reassign_partitions(const Command& self, const Words& words, Session& se
 extern const Command reassign_partitions_command{
     .name = "reassign-partitions",
     .kafka_name = "kafka-reassign-partitions",
-    .summary = "move replicas of partitions to other brokers and log directories",
+    .summary = "move partition replicas to other brokers or log directories",
     .grammar = &kReassignGrammar,
     .run = run_reassign_partitions,
 };

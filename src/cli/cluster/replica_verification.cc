@@ -22,24 +22,24 @@ constexpr std::string_view kAboutReplicas = "Validate that all replicas for a se
 constexpr std::string_view kReplicaLogger = "org.apache.kafka.tools.ReplicaVerificationTool";
 
 constexpr OptionSpec kReplicaOptions[] = {
-    {.name = "broker-list", .argument = "HOST:PORT,…", .help = "brokers to start from", .required = true},
-    {.name = "topics-include", .argument = "REGEX", .help = "only topics whose names it fits", .default_text = ".*"},
+    {.name = "broker-list", .argument = "HOST:PORT,…", .help = "brokers to connect to", .required = true},
+    {.name = "topics-include", .argument = "REGEX", .help = "check only topics that match this regular expression", .default_text = ".*"},
     {.name = "time",
      .argument = "TIME",
-     .help = "where to begin: milliseconds since 1970, -1 for the ends, -2 for the starts",
+     .help = "start at this time: milliseconds since 1970, -1 for the latest offsets, or -2 for the earliest",
      .default_text = "-1"},
     {.name = "report-interval-ms",
      .argument = "MS",
-     .help = "how often the largest lag is told",
+     .help = "how often to report the maximum lag",
      .default_text = "30000"},
-    {.name = "fetch-size", .argument = "BYTES", .help = "of each partition in one request", .default_text = "1048576"},
+    {.name = "fetch-size", .argument = "BYTES", .help = "maximum bytes per partition in one fetch", .default_text = "1048576"},
     {.name = "max-wait-ms",
      .argument = "MS",
-     .help = "how long a broker may wait for new records",
+     .help = "how long a fetch may wait for new records",
      .default_text = "1000"},
-    {.name = "json", .help = "a JSON object a line instead (Cordwood's own)"},
-    {.name = "version", .help = "print Kafka's version"},
-    {.name = "help", .help = "this text"},
+    {.name = "json", .help = "print one JSON object per line (Cordwood only)"},
+    {.name = "version", .help = "print the Kafka version that this command matches"},
+    {.name = "help", .help = "show this help"},
 };
 constexpr Grammar kReplicaGrammar{.habit = Habit::joptsimple, .options = kReplicaOptions};
 
@@ -252,7 +252,7 @@ Tried<std::monostate> find_starts(const ReplicaWords& words, client::Cluster& cl
     if (!offset) {
       return 
           JavaError{"java.lang.IllegalArgumentException",
-                    fmt::format("{} has no record of the time {} or later", partition.key.to_string(), words.time)};
+                    fmt::format("{} has no record with timestamp {} or later", partition.key.to_string(), words.time)};
     }
     partition.next = *offset;
   }
@@ -303,10 +303,10 @@ int run_replica_verification(const Command& self, const Words& words, Session& s
 extern const Command replica_verification_command{
     .name = "replica-verification",
     .kafka_name = "kafka-replica-verification",
-    .summary = "compare the replicas of partitions over the network",
+    .summary = "check that the replicas of each partition hold the same data",
     .details =
-        "Deprecated in Kafka. It runs until it is ended. A node of Cordwood has one replica of each partition, which "
-        "'cordwood verify' checks on disk.",
+        "This command is deprecated in Kafka. It runs until you stop it. Cordwood keeps one replica of each "
+        "partition; use 'cordwood verify' to check that replica on disk.",
     .grammar = &kReplicaGrammar,
     .run = run_replica_verification,
 };

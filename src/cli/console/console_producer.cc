@@ -21,44 +21,44 @@ constexpr std::string_view kLineReaderClass = "org.apache.kafka.tools.LineMessag
 constexpr std::size_t kPieceSize = 256 * KiB;
 
 constexpr OptionSpec kProducerOptions[] = {
-    {"batch-size", "BYTES", "how many bytes of records one batch gathers", 0, "16384"},
-    {"bootstrap-server", "HOST:PORT,…", "where the cluster is reached", 0, {}, false, true},
-    {"command-config", "FILE", "properties of the producer, from a file"},
-    {"command-property", "KEY=VALUE", "a property of the producer, before those of the file", 0, {}, true},
+    {"batch-size", "BYTES", "maximum size of a batch", 0, "16384"},
+    {"bootstrap-server", "HOST:PORT,…", "brokers to connect to", 0, {}, false, true},
+    {"command-config", "FILE", "file with producer properties"},
+    {"command-property", "KEY=VALUE", "set a producer property; overrides --command-config", 0, {}, true},
     {"compression-codec",
      "CODEC",
-     "none, gzip, snappy, lz4 or zstd; gzip when no codec is named",
+     "none, gzip, snappy, lz4 or zstd; the option without a value means gzip",
      0,
      {},
      false,
      false,
      true},
-    {"help", {}, "print this"},
-    {"line-reader", "CLASS", "how lines are read; there is one way here", 0, kLineReaderClass},
-    {"max-block-ms", "MS", "how long one record may wait for metadata or for buffer space", 0, "60000"},
-    {"max-memory-bytes", "BYTES", "how much is buffered until it is sent", 0, "33554432"},
-    {"max-partition-memory-bytes", "BYTES", "the old name of --batch-size"},
-    {"message-send-max-retries", "COUNT", "how often a batch is sent again", 0, "3"},
-    {"metadata-expiry-ms", "MS", "after how long metadata are asked for anew", 0, "300000"},
-    {"producer-property", "KEY=VALUE", "the old name of --command-property", 0, {}, true},
-    {"producer.config", "FILE", "the old name of --command-config"},
-    {"property", "KEY=VALUE", "the old name of --reader-property", 0, {}, true},
-    {"reader-config", "FILE", "properties of the line reader, from a file"},
+    {"help", {}, "show this help"},
+    {"line-reader", "CLASS", "reader that parses input lines; only the default is supported", 0, kLineReaderClass},
+    {"max-block-ms", "MS", "how long a send may wait for metadata or buffer space", 0, "60000"},
+    {"max-memory-bytes", "BYTES", "total memory for records that are waiting to be sent", 0, "33554432"},
+    {"max-partition-memory-bytes", "BYTES", "deprecated; use --batch-size"},
+    {"message-send-max-retries", "COUNT", "how many times to retry a failed batch", 0, "3"},
+    {"metadata-expiry-ms", "MS", "how often to refresh metadata", 0, "300000"},
+    {"producer-property", "KEY=VALUE", "deprecated; use --command-property", 0, {}, true},
+    {"producer.config", "FILE", "deprecated; use --command-config"},
+    {"property", "KEY=VALUE", "deprecated; use --reader-property", 0, {}, true},
+    {"reader-config", "FILE", "file with line reader properties"},
     {"reader-property",
      "KEY=VALUE",
-     "parse.key, key.separator, parse.headers, headers.delimiter, headers.separator, headers.key.separator, "
-     "null.marker, ignore.error",
+     "set a line reader property: parse.key, key.separator, parse.headers, headers.delimiter, headers.separator, "
+     "headers.key.separator, null.marker or ignore.error",
      0,
      {},
      true},
-    {"request-required-acks", "ACKS", "0, 1, or all (-1)", 0, "-1"},
-    {"request-timeout-ms", "MS", "how long one request may take", 0, "1500"},
-    {"retry-backoff-ms", "MS", "how long to wait before a batch is sent again", 0, "100"},
-    {"socket-buffer-size", "BYTES", "the size of the socket's buffer", 0, "the kernel's"},
-    {"sync", {}, "wait for each record's answer before the next line"},
-    {"timeout", "MS", "how long a batch that is not full waits for more", 0, "1000"},
-    {"topic", "TOPIC", "where the records go", 0, {}, false, true},
-    {"version", {}, "print the version"},
+    {"request-required-acks", "ACKS", "acknowledgements to wait for: 0, 1 or all (-1)", 0, "-1"},
+    {"request-timeout-ms", "MS", "timeout of each request", 0, "1500"},
+    {"retry-backoff-ms", "MS", "how long to wait before a retry", 0, "100"},
+    {"socket-buffer-size", "BYTES", "size of the socket buffer", 0, "chosen by the kernel"},
+    {"sync", {}, "wait for each record to be acknowledged before sending the next"},
+    {"timeout", "MS", "how long to wait for more records before sending a batch that is not full", 0, "1000"},
+    {"topic", "TOPIC", "topic to write to", 0, {}, false, true},
+    {"version", {}, "print the Kafka version that this command matches"},
 };
 constexpr Grammar kProducerGrammar{.habit = Habit::joptsimple, .options = kProducerOptions};
 
@@ -326,7 +326,7 @@ int run_console_producer(const Command&, const Words& words, Session& session) {
   auto options = producer_options(settings.producer);
   if (!options) return refused(options.error());
   if (!options->transactional_id.empty())
-    return refused(Error{Errc::unsupported, "transactional.id: this command begins no transactions"});
+    return refused(Error{Errc::unsupported, "this command does not support transactions. Remove transactional.id from its properties"});
   auto cluster = client_cluster(settings.producer, session);
   if (!cluster) return refused(cluster.error());
   ProducerLog log(session, cluster->client_id);
@@ -340,7 +340,7 @@ extern const Command console_producer_command;
 const Command console_producer_command{
     .name = "console-producer",
     .kafka_name = "kafka-console-producer",
-    .summary = "send lines of standard input to a topic",
+    .summary = "send each line of standard input to a topic",
     .details = {},
     .grammar = &kProducerGrammar,
     .run = run_console_producer,

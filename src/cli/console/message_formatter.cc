@@ -277,14 +277,14 @@ class CoordinatorFormatter : public MessageFormatter {
     protocol::Decoder key(prefix.rest(), protocol::Form::classic);
     std::optional<std::string> key_json = key_of(type, key);
     if (!key_json) return {};
-    if (!key.ok()) return could_not("the key does not parse");
+    if (!key.ok()) return could_not("the key cannot be parsed");
     std::string value_json = "null";
     if (record.value) {
       ByteReader value_prefix(*record.value);
       std::int16_t version = value_prefix.i16();
-      if (!value_prefix.ok()) return could_not("the value does not parse");
+      if (!value_prefix.ok()) return could_not("the value cannot be parsed");
       auto data = value_of(type, version, value_prefix.rest());
-      if (!data) return could_not("the value does not parse");
+      if (!data) return could_not("the value cannot be parsed");
       value_json = fmt::format("{{\"version\":{},\"data\":{}}}", version, *data);
     }
     out.print("{{\"key\":{{\"type\":{},\"data\":{}}},\"value\":{}}}", type, *key_json, value_json);

@@ -25,48 +25,49 @@ namespace {
 using protocol::ErrorCode;
 
 constexpr OptionSpec kConsumerGroupsOptions[] = {
-    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to start from", .required = true},
-    {.name = "list", .help = "the ids of all consumer groups"},
-    {.name = "describe", .help = "offsets and lag of groups; see --members, --state"},
-    {.name = "delete", .help = "delete groups without members, with their offsets"},
-    {.name = "reset-offsets", .help = "move the offsets of groups without members"},
-    {.name = "delete-offsets", .help = "delete a group's offsets of topics that it does not subscribe to"},
-    {.name = "validate-regex", .argument = "REGEX", .help = "whether brokers would take this regular expression (RE2)"},
-    {.name = "group", .argument = "ID", .help = "a group", .repeatable = true},
-    {.name = "all-groups", .help = "all consumer groups, for --describe, --delete and --reset-offsets"},
+    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to connect to", .required = true},
+    {.name = "list", .help = "list all consumer groups"},
+    {.name = "describe", .help = "show the offsets and lag of groups; see also --members and --state"},
+    {.name = "delete", .help = "delete groups that have no members, with their offsets"},
+    {.name = "reset-offsets", .help = "reset the offsets of groups that have no members"},
+    {.name = "delete-offsets", .help = "delete a group's offsets for topics that it is not subscribed to"},
+    {.name = "validate-regex", .argument = "REGEX", .help = "check whether brokers accept this regular expression (RE2) as a subscription"},
+    {.name = "group", .argument = "ID", .help = "consumer group to act on", .repeatable = true},
+    {.name = "all-groups", .help = "with --describe, --delete or --reset-offsets: act on all consumer groups"},
     {.name = "topic",
      .argument = "TOPIC[:N,…]",
-     .help = "a topic, or some of its partitions, for --reset-offsets and --delete-offsets",
+     .help = "with --reset-offsets or --delete-offsets: topic to act on, optionally with a list of partitions",
      .repeatable = true},
-    {.name = "all-topics", .help = "all topics that the group has offsets of, for --reset-offsets"},
-    {.name = "members", .help = "describe: the members"},
-    {.name = "offsets", .help = "describe: the offsets, which is the default"},
+    {.name = "all-topics", .help = "with --reset-offsets: act on all topics for which the group has offsets"},
+    {.name = "members", .help = "with --describe: show the members"},
+    {.name = "offsets", .help = "with --describe: show the offsets (the default)"},
     {.name = "state",
      .argument = "STATE,…",
-     .help = "describe: the group's state; list: show states, perhaps only these",
+     .help = "with --describe: show the group's state; with --list: show each state, or list only groups in the given states",
      .value_is_optional = true},
-    {.name = "type", .argument = "TYPE,…", .help = "list: show types, perhaps only these", .value_is_optional = true},
-    {.name = "verbose", .help = "describe: more columns"},
-    {.name = "to-earliest", .help = "reset: to the first offset"},
-    {.name = "to-latest", .help = "reset: to the end"},
-    {.name = "to-current", .help = "reset: to the committed offset, or to the end without one"},
-    {.name = "to-offset", .argument = "N", .help = "reset: to this offset"},
-    {.name = "shift-by", .argument = "N", .help = "reset: so many records on, or back when negative"},
+    {.name = "type", .argument = "TYPE,…", .help = "with --list: show each group's type, or list only groups of the "
+                                                   "given types", .value_is_optional = true},
+    {.name = "verbose", .help = "with --describe: show more columns"},
+    {.name = "to-earliest", .help = "reset to the earliest offset"},
+    {.name = "to-latest", .help = "reset to the latest offset"},
+    {.name = "to-current", .help = "reset to the committed offset, or to the latest offset if there is none"},
+    {.name = "to-offset", .argument = "N", .help = "reset to this offset"},
+    {.name = "shift-by", .argument = "N", .help = "move the offsets forward by N, or back if N is negative"},
     {.name = "to-datetime",
      .argument = "TIME",
-     .help = "reset: to the first record at or after this time: YYYY-MM-DDTHH:mm:SS.sss"},
-    {.name = "by-duration", .argument = "DURATION", .help = "reset: to so long ago: P1DT2H3M4S"},
+     .help = "reset to the first record at or after this time, written as YYYY-MM-DDTHH:mm:SS.sss"},
+    {.name = "by-duration", .argument = "DURATION", .help = "reset to this long ago, written as P1DT2H3M4S"},
     {.name = "from-file",
      .argument = "FILE",
-     .help = "reset: as the lines of this file say: [group,]topic,partition,offset"},
-    {.name = "dry-run", .help = "reset: only show, which is the default"},
-    {.name = "execute", .help = "reset: do it"},
-    {.name = "export", .help = "reset: print lines for --from-file"},
-    {.name = "timeout", .argument = "MS", .help = "how long to try each call", .default_text = "30000"},
-    {.name = "command-config", .argument = "FILE", .help = "properties for the client"},
-    {.name = "json", .help = "a line of JSON for each line of the table, and errors on stderr (Cordwood's own)"},
-    {.name = "help", .help = "this text"},
-    {.name = "version", .help = "the version of Kafka that this stands for"},
+     .help = "reset to the offsets in this CSV file, whose rows are [group,]topic,partition,offset"},
+    {.name = "dry-run", .help = "with --reset-offsets: show the new offsets without applying them (the default)"},
+    {.name = "execute", .help = "with --reset-offsets: apply the new offsets"},
+    {.name = "export", .help = "with --reset-offsets: print the new offsets as CSV for --from-file"},
+    {.name = "timeout", .argument = "MS", .help = "timeout of each operation", .default_text = "30000"},
+    {.name = "command-config", .argument = "FILE", .help = "file with client properties"},
+    {.name = "json", .help = "print one JSON object per table row, and errors on stderr (Cordwood only)"},
+    {.name = "help", .help = "show this help"},
+    {.name = "version", .help = "print the Kafka version that this command matches"},
 };
 constexpr Grammar kConsumerGroupsGrammar{.habit = Habit::joptsimple, .options = kConsumerGroupsOptions};
 
@@ -219,6 +220,7 @@ MaybeStop list_groups(GroupsCommand& command) {
     out.write(rows_as_json_lines({"GROUP", "TYPE", "STATE"}, rows));
     return {};
   }
+  for (auto& group : listings) group.group_id = out.one_line(group.group_id);
   if (!with_state && !with_type) {
     for (const auto& group : listings) out.print("{}\n", group.group_id);
     return {};
@@ -263,13 +265,14 @@ MaybeStop delete_groups(GroupsCommand& command) {
     if (!failed.empty()) print_error(command.remarks(), "Deletion of some consumer groups failed:");
     return {};
   }
+  for (std::string& group : done) group = out.one_line(group);
   if (failed.empty()) {
     out.print("Deletion of requested consumer groups ('{}') was successful.\n", fmt::join(done, "', '"));
     return {};
   }
   print_error(command.remarks(), "Deletion of some consumer groups failed:");
   for (const auto& [group, failure] : failed) {
-    out.print("* Group '{}' could not be deleted due to: {}\n", group, client::to_java(failure));
+    out.print("* Group '{}' could not be deleted due to: {}\n", out.one_line(group), out.one_line(client::to_java(failure)));
   }
   if (!done.empty()) out.print("\nThese consumer groups were deleted successfully: '{}'\n", fmt::join(done, "', '"));
   return {};
@@ -404,7 +407,7 @@ std::size_t column_width(std::size_t minimum, std::size_t longest) {
 extern const Command consumer_groups_command{
     .name = "consumer-groups",
     .kafka_name = "kafka-consumer-groups",
-    .summary = "list, describe and delete consumer groups, reset and delete their offsets",
+    .summary = "list, describe and delete consumer groups, and reset their offsets",
     .grammar = &kConsumerGroupsGrammar,
     .run = run_consumer_groups,
 };

@@ -40,14 +40,18 @@ class Table {
       out.write(rows_as_json_lines(rows_.front(), {rows_.begin() + 1, rows_.end()}));
       return;
     }
+    std::vector<std::vector<std::string>> rows = rows_;
+    for (auto& row : rows) {
+      for (std::string& cell : row) cell = out.one_line(cell);
+    }
     out.write("\n");
-    for (const auto& row : rows_) {
+    for (const auto& row : rows) {
       std::string line;
       for (std::size_t i = 0; i < columns_.size(); ++i) {
         const Column& column = columns_[i];
         std::size_t width = column.minimum;
         if (column.grows) {
-          for (std::size_t r = 1; r < rows_.size(); ++r) width = std::max(width, rows_[r][i].size());
+          for (std::size_t r = 1; r < rows.size(); ++r) width = std::max(width, rows[r][i].size());
         }
         line += fmt::format("{}{:<{}}", i == 0 ? "" : " ", row[i], column.filled ? width : 0);
       }
@@ -67,14 +71,15 @@ std::string or_missing(const std::optional<Value>& value) {
 
 // Says on stderr what there is to say of the state. Answers whether there may be something to show.
 bool tell_state(GroupsCommand& command, const GroupDescription& group) {
+  const std::string id = command.session.err.one_line(group.group_id);
   if (group.state == "Dead") {
-    print_error(command.remarks(), fmt::format("Consumer group '{}' does not exist.", group.group_id));
+    print_error(command.remarks(), fmt::format("Consumer group '{}' does not exist.", command.remarks().one_line(group.group_id)));
     return false;
   }
   if (group.state == "Empty") {
-    command.session.err.print("\nConsumer group '{}' has no active members.\n", group.group_id);
+    command.session.err.print("\nConsumer group '{}' has no active members.\n", id);
   } else if (group.state != "Stable") {
-    command.session.err.print("\nWarning: Consumer group '{}' is rebalancing.\n", group.group_id);
+    command.session.err.print("\nWarning: Consumer group '{}' is rebalancing.\n", id);
   }
   return true;
 }

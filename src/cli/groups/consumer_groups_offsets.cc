@@ -277,7 +277,7 @@ class Resetter {
     if (command_.options.has("export")) {
       for (const auto& [group, offsets] : results) {
         for (const auto& [key, offset] : offsets) {
-          if (results.size() > 1) out.print("{},", to_csv_cell(group));
+          if (results.size() > 1) out.print("{},", out.one_line(to_csv_cell(group)));
           out.print("{},{},{}\n", key.topic, key.partition, offset);
         }
       }
@@ -298,13 +298,13 @@ class Resetter {
     std::size_t topic_width = 15;
     for (const auto& [group, offsets] : results) {
       if (offsets.empty()) continue;
-      group_width = std::max(group_width, group.size());
+      group_width = std::max(group_width, out.one_line(group).size());
       for (const auto& [key, offset] : offsets) topic_width = std::max(topic_width, key.topic.size());
     }
     out.print("\n{:<{}} {:<{}} {:<10} {}\n", "GROUP", group_width, "TOPIC", topic_width, "PARTITION", "NEW-OFFSET");
     for (const auto& [group, offsets] : results) {
       for (const auto& [key, offset] : offsets) {
-        out.print("{:<{}} {:<{}} {:<10} {}\n", group, group_width, key.topic, topic_width, key.partition, offset);
+        out.print("{:<{}} {:<{}} {:<10} {}\n", out.one_line(group), group_width, key.topic, topic_width, key.partition, offset);
       }
     }
   }

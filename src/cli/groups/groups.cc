@@ -18,17 +18,17 @@ constexpr std::string_view kAboutGroups = "This tool helps to list groups of all
 
 constexpr std::string_view kGroupTypes[] = {"classic", "consumer", "share", "streams"};
 constexpr OptionSpec kGroupsOptions[] = {
-    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to start from", .required = true},
-    {.name = "command-config", .argument = "FILE", .help = "properties of the client"},
-    {.name = "list", .help = "the one thing that there is to do", .required = true},
-    {.name = "group-type", .argument = "TYPE", .help = "only groups of this type", .choices = kGroupTypes},
-    {.name = "protocol", .argument = "NAME", .help = "only groups whose members speak this protocol: consumer, connect, …"},
-    {.name = "consumer", .help = "only groups of consumers, of both types, and those that only commit offsets"},
-    {.name = "share", .help = "only share groups"},
-    {.name = "streams", .help = "only groups of Kafka Streams"},
-    {.name = "json", .help = "one JSON array instead of a table (Cordwood's own)"},
-    {.name = "version", .help = "print Kafka's version"},
-    {.name = "help", .help = "this text"},
+    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to connect to", .required = true},
+    {.name = "command-config", .argument = "FILE", .help = "file with client properties"},
+    {.name = "list", .help = "list the groups", .required = true},
+    {.name = "group-type", .argument = "TYPE", .help = "list only groups of this type", .choices = kGroupTypes},
+    {.name = "protocol", .argument = "NAME", .help = "list only groups with this protocol type, such as consumer or connect"},
+    {.name = "consumer", .help = "list only consumer groups, including classic groups and groups that only commit offsets"},
+    {.name = "share", .help = "list only share groups"},
+    {.name = "streams", .help = "list only streams groups"},
+    {.name = "json", .help = "print a JSON array instead of a table (Cordwood only)"},
+    {.name = "version", .help = "print the Kafka version that this command matches"},
+    {.name = "help", .help = "show this help"},
 };
 constexpr Grammar kGroupsGrammar{.habit = Habit::joptsimple, .options = kGroupsOptions};
 
@@ -78,9 +78,12 @@ void print_groups(const std::vector<client::GroupListing>& groups, bool json, Se
   }
   constexpr std::size_t kNarrowest = 20;
   std::size_t width = kNarrowest;
-  for (const auto& group : groups) width = std::max(width, group.group_id.size());
+  for (const auto& group : groups) width = std::max(width, session.out.one_line(group.group_id).size());
   session.out.print("{:<{}} {:<20} {:<20}\n", "GROUP", width, "TYPE", "PROTOCOL");
-  for (const auto& group : groups) session.out.print("{:<{}} {:<20} {:<20} \n", group.group_id, width, group.type, group.protocol_type);
+  for (const auto& group : groups) {
+    session.out.print("{:<{}} {:<20} {:<20} \n", session.out.one_line(group.group_id), width, group.type,
+                      session.out.one_line(group.protocol_type));
+  }
 }
 
 // What goes wrong between us and the brokers is told otherwise than what is wrong with the words.

@@ -27,54 +27,54 @@ using protocol::ErrorCode;
 using Producer = protocol::DescribeProducersResponse::Producer;
 
 constexpr OptionSpec kToolOptions[] = {
-    {.name = "version", .help = "the version of Kafka that this stands for", .letter = 'v'},
-    {.name = "command-config", .argument = "FILE", .help = "properties for the client"},
-    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to start from", .required = true},
+    {.name = "version", .help = "print the Kafka version that this command matches", .letter = 'v'},
+    {.name = "command-config", .argument = "FILE", .help = "file with client properties"},
+    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to connect to", .required = true},
 };
 constexpr OptionSpec kListOptions[] = {
     {.name = "duration-filter",
      .argument = "MS",
-     .help = "only those whose transaction is open for longer",
+     .help = "list only transactions that have been open for longer than this",
      .number = Number::int64},
     {.name = "transactional-id-pattern",
      .argument = "REGEX",
-     .help = "only ids that match this regular expression (RE2)"},
-    {.name = "json", .help = "a line of JSON for each line of the table (Cordwood's own)"},
+     .help = "list only transactional ids that match this regular expression (RE2)"},
+    {.name = "json", .help = "print one JSON object per table row (Cordwood only)"},
 };
 constexpr OptionSpec kDescribeOptions[] = {
-    {.name = "transactional-id", .argument = "ID", .help = "the id", .required = true},
-    {.name = "json", .help = "a line of JSON for each line of the table (Cordwood's own)"},
+    {.name = "transactional-id", .argument = "ID", .help = "transactional id", .required = true},
+    {.name = "json", .help = "print one JSON object per table row (Cordwood only)"},
 };
 constexpr OptionSpec kProducersOptions[] = {
-    {.name = "broker-id", .argument = "ID", .help = "ask this replica, not the leader", .number = Number::int32},
-    {.name = "topic", .argument = "TOPIC", .help = "the topic", .required = true},
-    {.name = "partition", .argument = "N", .help = "its partition", .required = true, .number = Number::int32},
-    {.name = "json", .help = "a line of JSON for each line of the table (Cordwood's own)"},
+    {.name = "broker-id", .argument = "ID", .help = "query the replica on this broker instead of the leader", .number = Number::int32},
+    {.name = "topic", .argument = "TOPIC", .help = "topic name", .required = true},
+    {.name = "partition", .argument = "N", .help = "partition number", .required = true, .number = Number::int32},
+    {.name = "json", .help = "print one JSON object per table row (Cordwood only)"},
 };
 constexpr OptionSpec kAbortOptions[] = {
-    {.name = "topic", .argument = "TOPIC", .help = "the topic", .required = true},
-    {.name = "partition", .argument = "N", .help = "its partition", .required = true, .number = Number::int32},
-    {.name = "start-offset", .argument = "OFFSET", .help = "where the transaction begins", .number = Number::int64},
+    {.name = "topic", .argument = "TOPIC", .help = "topic name", .required = true},
+    {.name = "partition", .argument = "N", .help = "partition number", .required = true, .number = Number::int32},
+    {.name = "start-offset", .argument = "OFFSET", .help = "first offset of the transaction", .number = Number::int64},
     {.name = "producer-id",
      .argument = "ID",
-     .help = "its producer, when the offset is not known",
+     .help = "producer id of the transaction, if its first offset is unknown",
      .number = Number::int64},
-    {.name = "producer-epoch", .argument = "EPOCH", .help = "and the producer's epoch", .number = Number::int32},
-    {.name = "coordinator-epoch", .argument = "EPOCH", .help = "and the coordinator's", .number = Number::int32},
+    {.name = "producer-epoch", .argument = "EPOCH", .help = "with --producer-id: producer epoch", .number = Number::int32},
+    {.name = "coordinator-epoch", .argument = "EPOCH", .help = "with --producer-id: coordinator epoch", .number = Number::int32},
 };
 constexpr OptionSpec kHangingOptions[] = {
-    {.name = "broker-id", .argument = "ID", .help = "partitions that this broker has", .number = Number::int32},
+    {.name = "broker-id", .argument = "ID", .help = "search the partitions on this broker", .number = Number::int32},
     {.name = "max-transaction-timeout",
      .argument = "MINUTES",
-     .help = "look at transactions that are older",
+     .help = "consider only transactions that are older than this",
      .default_text = "15",
      .number = Number::int32},
-    {.name = "topic", .argument = "TOPIC", .help = "partitions of this topic"},
-    {.name = "partition", .argument = "N", .help = "this one alone", .number = Number::int32},
-    {.name = "json", .help = "a line of JSON for each line of the table (Cordwood's own)"},
+    {.name = "topic", .argument = "TOPIC", .help = "search the partitions of this topic"},
+    {.name = "partition", .argument = "N", .help = "with --topic: search only this partition", .number = Number::int32},
+    {.name = "json", .help = "print one JSON object per table row (Cordwood only)"},
 };
 constexpr OptionSpec kTerminateOptions[] = {
-    {.name = "transactionalId", .argument = "ID", .help = "the id", .required = true},
+    {.name = "transactionalId", .argument = "ID", .help = "transactional id", .required = true},
 };
 constexpr Grammar kList{.habit = Habit::argparse4j, .options = kListOptions};
 constexpr Grammar kDescribe{.habit = Habit::argparse4j, .options = kDescribeOptions};
@@ -83,12 +83,12 @@ constexpr Grammar kAbort{.habit = Habit::argparse4j, .options = kAbortOptions};
 constexpr Grammar kHanging{.habit = Habit::argparse4j, .options = kHangingOptions};
 constexpr Grammar kTerminate{.habit = Habit::argparse4j, .options = kTerminateOptions};
 constexpr Grammar::Sub kSubs[] = {
-    {"list", "transactional ids", &kList},
-    {"describe", "the state of one transactional id", &kDescribe},
-    {"describe-producers", "producers that write to a partition", &kProducers},
-    {"abort", "write a marker that ends a hanging transaction", &kAbort},
-    {"find-hanging", "transactions that are open and that no coordinator knows", &kHanging},
-    {"forceTerminateTransaction", "end whatever an id has open", &kTerminate},
+    {"list", "list transactional ids and their states", &kList},
+    {"describe", "show the state of a transactional id", &kDescribe},
+    {"describe-producers", "show the active producers of a partition", &kProducers},
+    {"abort", "abort a hanging transaction by writing a marker", &kAbort},
+    {"find-hanging", "find open transactions that no coordinator is tracking", &kHanging},
+    {"forceTerminateTransaction", "end the open transaction of a transactional id", &kTerminate},
 };
 constexpr Grammar kTransactionsGrammar{.habit = Habit::argparse4j, .options = kToolOptions, .subcommands = kSubs};
 
@@ -249,8 +249,11 @@ class Transactions {
 
  private:
   void print_table(std::vector<std::string> headers, std::vector<std::vector<std::string>> rows) {
-    if (options_.has("json")) session_.out.write(rows_as_json_lines(headers, rows));
-    else session_.out.write(tab_table(std::move(headers), std::move(rows)));
+    if (options_.has("json")) return session_.out.write(rows_as_json_lines(headers, rows));
+    for (auto& row : rows) {
+      for (std::string& cell : row) cell = session_.out.one_line(cell);
+    }
+    session_.out.write(tab_table(std::move(headers), std::move(rows)));
   }
   std::optional<std::int64_t> long_of(std::string_view name) const { return *options_.long_value(name); }
   std::optional<std::int32_t> int_of(std::string_view name) const { return *options_.int_value(name); }
@@ -514,7 +517,7 @@ int run_transactions(const Command& self, const Words& words, Session& session) 
 extern const Command transactions_command{
     .name = "transactions",
     .kafka_name = "kafka-transactions",
-    .summary = "list and describe transactional ids, find and end hanging transactions",
+    .summary = "list and describe transactions, and find and abort hanging ones",
     .grammar = &kTransactionsGrammar,
     .run = run_transactions,
 };

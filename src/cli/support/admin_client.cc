@@ -97,7 +97,8 @@ Result<client::ClusterOptions> cluster_options(const Properties& properties, cli
   TRY(check_choice(properties, "client.dns.lookup", kLookups));
   TRY(check_choice(properties, "metrics.recording.level", kLevels));
   if (security != "PLAINTEXT") {
-    return Error{Errc::unsupported, fmt::format("security.protocol={}: only PLAINTEXT is spoken", security)};
+    return Error{Errc::unsupported, fmt::format("security.protocol={} is not supported. Cordwood's commands support "
+                                                "only PLAINTEXT", security)};
   }
   options.client_id = trimmed_property(properties, "client.id", options.client_id);
   TRY(read_number(properties, "request.timeout.ms", "INT", options.request_timeout));

@@ -178,7 +178,7 @@ Result<client::ProducerOptions> producer_options(const Properties& properties) {
                                     : in_range(-131072, 22);
     if (reader.has(key) && !allowed) {
       return Error{Errc::invalid,
-                   fmt::format("Invalid value {} for configuration {}: no level of {}", level, key, codec)};
+                   fmt::format("Invalid value {} for configuration {}: not a valid compression level for {}", level, key, codec)};
     }
     if (reader.has(key)) options.batching.compression.level = level;
   }
@@ -254,7 +254,8 @@ Result<client::ConsumerOptions> consumer_options(const Properties& properties) {
       rest.remove_prefix(std::min(comma + 1, rest.size()));
       auto assignor = client::assignor_from_name(name);
       if (!assignor)
-        return Error{Errc::unsupported, fmt::format("partition.assignment.strategy: {} is not there", name)};
+        return Error{Errc::unsupported, fmt::format("partition.assignment.strategy: the assignor {} was not found. "
+                                                    "Only Kafka's built-in assignors are supported", name)};
       options.group.assignors.push_back(*assignor);
     }
   }

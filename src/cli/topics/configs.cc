@@ -106,7 +106,7 @@ std::string entry_line(const client::ConfigEntry& entry) {
   for (const auto& synonym : entry.synonyms) {
     synonyms.push_back(fmt::format("{}:{}={}", client::name_of(synonym.source), synonym.name, synonym.value.value_or("null")));
   }
-  return fmt::format("  {}={} sensitive={} synonyms={{{}}}\n", entry.name, entry.value.value_or("null"), entry.is_sensitive,
+  return fmt::format("  {}={} sensitive={} synonyms={{{}}}", entry.name, entry.value.value_or("null"), entry.is_sensitive,
                      fmt::join(synonyms, ", "));
 }
 
@@ -159,13 +159,14 @@ Tried<Done> describe_resources(const Options& options, const ConfigEntities& ent
     if (!json && name.empty() && type == ConfigResourceType::broker) {
       session.out.write("Default configs for brokers in the cluster are:\n");
     } else if (!json) {
-      session.out.print("{} configs for {} {} are:\n", show == Show::all ? "All" : "Dynamic", one_of(type_name), name);
+      session.out.print("{} configs for {} {} are:\n", show == Show::all ? "All" : "Dynamic", one_of(type_name),
+                        session.out.one_line(name));
     }
     session.out.flush();
     boost::json::array configs;
     for (const auto& entry : TRY(entries_of(cluster, {type, name}, show))) {
       if (json) configs.push_back(entry_json(entry));
-      else session.out.write(entry_line(entry));
+      else session.out.print("{}\n", session.out.one_line(entry_line(entry)));
     }
     if (json) array.push_back({{"type", one_of(type_name)}, {"name", name}, {"configs", std::move(configs)}});
   }
@@ -289,9 +290,9 @@ int run_configs(const Command& self, const Words& words, Session& session) {
 extern const Command configs_command{
     .name = "configs",
     .kafka_name = "kafka-configs",
-    .summary = "describe and change settings of topics, brokers, groups and others",
-    .details = "--json prints for topics, brokers, loggers, groups and client metrics an array of {type, name, configs: [{name, value, source, "
-               "isSensitive, synonyms: [{source, name, value}]}]}.",
+    .summary = "show and change the settings of topics, brokers, groups and clients",
+    .details = "For topics, brokers, loggers, groups and client metrics, --json prints an array of {type, name, "
+               "configs: [{name, value, source, isSensitive, synonyms: [{source, name, value}]}]}.",
     .grammar = &configs_grammar,
     .run = run_configs,
 };

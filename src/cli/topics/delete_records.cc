@@ -18,12 +18,15 @@ constexpr std::string_view kAboutDeleteRecords =
     "This tool helps to delete records of the given partitions down to the specified offset.";
 
 constexpr OptionSpec kDeleteRecordsOptions[] = {
-    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to start from", .required = true},
-    {.name = "offset-json-file", .argument = "FILE", .help = "{\"partitions\":[{\"topic\":\"t\",\"partition\":0,\"offset\":5}],\"version\":1}; the offset -1 is the high watermark", .required = true},
-    {.name = "command-config", .argument = "FILE", .help = "properties of the client"},
-    {.name = "json", .help = "one JSON array instead of lines (Cordwood's own)"},
-    {.name = "version", .help = "print Kafka's version"},
-    {.name = "help", .help = "this text"},
+    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to connect to", .required = true},
+    {.name = "offset-json-file", .argument = "FILE", .help =
+        "JSON file with the offset to delete up to in each partition: "
+        "{\"partitions\":[{\"topic\":\"t\",\"partition\":0,\"offset\":5}],\"version\":1}; offset -1 means the high "
+        "watermark", .required = true},
+    {.name = "command-config", .argument = "FILE", .help = "file with client properties"},
+    {.name = "json", .help = "print a JSON array instead of text (Cordwood only)"},
+    {.name = "version", .help = "print the Kafka version that this command matches"},
+    {.name = "help", .help = "show this help"},
 };
 constexpr Grammar kDeleteRecordsGrammar{.habit = Habit::joptsimple, .options = kDeleteRecordsOptions};
 
@@ -141,7 +144,7 @@ int run_delete_records(const Command& self, const Words& words, Session& session
 extern const Command delete_records_command{
     .name = "delete-records",
     .kafka_name = "kafka-delete-records",
-    .summary = "delete the records of partitions before an offset",
+    .summary = "delete the records before a given offset",
     .grammar = &kDeleteRecordsGrammar,
     .run = run_delete_records,
 };

@@ -19,25 +19,26 @@ namespace {
 constexpr std::string_view kAbout = "An interactive shell for getting topic-partition offsets.";
 
 constexpr OptionSpec kGetOffsetsOptions[] = {
-    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to start from", .required = true},
-    {.name = "command-config", .argument = "FILE", .help = "properties of the client"},
+    {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to connect to", .required = true},
+    {.name = "command-config", .argument = "FILE", .help = "file with client properties"},
     {.name = "topic",
      .argument = "TOPIC",
-     .help = "a regular expression that names of topics fit; all topics without it"},
-    {.name = "partitions", .argument = "0,1,…", .help = "only these partitions"},
+     .help = "show only topics that match this regular expression"},
+    {.name = "partitions", .argument = "0,1,…", .help = "show only these partitions"},
     {.name = "topic-partitions",
      .argument = "TOPIC:0-3,…",
-     .help = "topics (a regular expression) with a partition or a range, whose upper end is left out; either part may "
-             "be missing"},
+     .help = "show only these topics and partitions; TOPIC is a regular expression, a range excludes its upper "
+             "bound, and either part can be omitted"},
     {.name = "time",
      .argument = "TIME",
-     .help = "milliseconds since 1970: the first record of that time or later; or latest, earliest, max-timestamp, "
-             "earliest-local, latest-tiered, earliest-pending-upload, the same as -1 to -6",
+     .help = "show the first offset at or after this time, in milliseconds since 1970; or one of latest (-1), "
+             "earliest (-2), max-timestamp (-3), earliest-local (-4), latest-tiered (-5) and earliest-pending-upload "
+             "(-6)",
      .default_text = "latest"},
-    {.name = "exclude-internal-topics", .help = "leave out internal topics"},
-    {.name = "json", .help = "one JSON array instead of lines (Cordwood's own)"},
-    {.name = "version", .help = "print Kafka's version"},
-    {.name = "help", .help = "this text"},
+    {.name = "exclude-internal-topics", .help = "exclude internal topics"},
+    {.name = "json", .help = "print a JSON array instead of text (Cordwood only)"},
+    {.name = "version", .help = "print the Kafka version that this command matches"},
+    {.name = "help", .help = "show this help"},
 };
 constexpr Grammar kGetOffsetsGrammar{.habit = Habit::joptsimple, .options = kGetOffsetsOptions};
 
@@ -188,9 +189,10 @@ int run_get_offsets(const Command& self, const Words& words, Session& session) {
 extern const Command get_offsets_command{
     .name = "get-offsets",
     .kafka_name = "kafka-get-offsets",
-    .summary = "print offsets of partitions: ends, starts, or at a time",
+    .summary = "show partition offsets: the latest, the earliest or at a given time",
     .details =
-        "--json prints an array of {topic, partition, offset}, the offset as text: numbers of JavaScript end at 2^53.",
+        "--json prints an array of {topic, partition, offset}. The offset is a string, because JavaScript numbers "
+        "lose precision above 2^53.",
     .grammar = &kGetOffsetsGrammar,
     .run = run_get_offsets,
 };

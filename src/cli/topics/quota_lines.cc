@@ -81,7 +81,7 @@ Tried<Done> describe_credentials(client::Cluster& cluster, const ConfigEntities&
     for (const auto& [mechanism, iterations] : user.credentials) {
       texts.push_back(fmt::format("{}=iterations={}", kScramNames[mechanism == client::ScramMechanism::sha_256 ? 0 : 1], iterations));
     }
-    session.out.print("SCRAM credential configs for user-principal '{}' are {}\n", user.name, fmt::join(texts, ", "));
+    session.out.print("SCRAM credential configs for user-principal '{}' are {}\n", session.out.one_line(user.name), fmt::join(texts, ", "));
   }
   return Done{};
 }
@@ -204,7 +204,7 @@ Tried<Done> describe_quota_entities(client::Cluster& cluster, const ConfigEntiti
   for (const client::Quota& quota : TRY(quotas_of(cluster, entities))) {
     std::vector<std::string> values;
     for (const auto& [name, value] : quota.values) values.push_back(fmt::format("{}={}", name, java_double(value)));
-    session.out.print("Quota configs for {} are {}\n", entity_text(quota), fmt::join(values, ", "));
+    session.out.print("Quota configs for {} are {}\n", session.out.one_line(entity_text(quota)), fmt::join(values, ", "));
   }
   bool users_only = entities.types.size() == 1 && entities.types.front() == "users";
   if (!users_only || is_among(entities.names, "")) return Done{};

@@ -244,9 +244,11 @@ extern const Command topics_command{
     .name = "topics",
     .kafka_name = "kafka-topics",
     .summary = "create, list, describe, alter and delete topics",
-    .details = "--json prints for --list an array of {topic, topic_id, is_internal}, and for --describe an array of {topic, topic_id, "
-               "is_internal, configs: the settings that are not built in, partitions: [{partition, leader (null: none), replicas, isr, "
-               "eligible_leader_replicas, last_known_eligible_leader_replicas}]}.",
+    .details = "With --list, --json prints an array of {topic, topic_id, is_internal}.\n"
+               "With --describe, it prints an array of {topic, topic_id, is_internal, configs, partitions: "
+               "[{partition, leader, replicas, isr, eligible_leader_replicas, "
+               "last_known_eligible_leader_replicas}]}. \"configs\" omits default settings, and \"leader\" is null "
+               "if there is no leader.",
     .grammar = &topics_grammar,
     .run = run_topics,
 };

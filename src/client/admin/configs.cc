@@ -86,7 +86,7 @@ Outcome<std::vector<DescribedConfig>> describe_configs(Cluster& cluster, const s
   for (const ConfigResource& resource : resources) {
     auto found = std::ranges::find(all, resource, &DescribedConfig::resource);
     if (found == all.end()) {
-      return Failure{ErrorCode::UNKNOWN_SERVER_ERROR, fmt::format("The broker said nothing of {}", resource.name)};
+      return Failure{ErrorCode::UNKNOWN_SERVER_ERROR, fmt::format("The broker's response does not include {}", resource.name)};
     }
     ordered.push_back(*found);
   }

@@ -396,7 +396,7 @@ ByteVector encode_subscription(const Subscription& subscription, StickyProtocol 
 
 Result<Subscription> decode_subscription(BytesView bytes) {
   auto message = protocol::consumer::read_subscription(bytes);
-  if (!message) return Error{Errc::corrupt, "a member's subscription does not parse"};
+  if (!message) return Error{Errc::corrupt, "a member's subscription cannot be parsed"};
   Subscription subscription;
   subscription.owned = protocol::consumer::owned_partitions(*message);
   subscription.topics = std::move(message->topics);
@@ -412,7 +412,7 @@ ByteVector encode_assignment(const std::vector<TopicPartition>& partitions) {
 
 Result<std::vector<TopicPartition>> decode_assignment(BytesView bytes) {
   auto partitions = protocol::consumer::read_assigned_partitions(bytes);
-  if (!partitions) return Error{Errc::corrupt, "the assignment does not parse"};
+  if (!partitions) return Error{Errc::corrupt, "the assignment cannot be parsed"};
   return std::move(*partitions);
 }
 

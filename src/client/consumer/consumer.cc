@@ -511,7 +511,7 @@ Outcome<Nothing> Consumer::take(const TopicPartition& partition, const protocol:
                             ? static_cast<std::int8_t>(fetched.batches[record::kMagic])
                             : std::int8_t{2};
     return damaged(partition, state.fetch_position,
-                   magic == 2 ? "it is cut off" : fmt::format("magic {} is not read here", magic));
+                   magic == 2 ? "the batch is truncated" : fmt::format("record format version {} is not supported", magic));
   }
   fetched.batches = fetched.batches.first(whole);
   state.fetched.push_back(std::move(fetched));

@@ -143,7 +143,7 @@ Outcome<Nothing> Producer::commit_transaction() {
   if (idle() && !transaction_failure_) return transactions_->end(TransactionEnd::commit, deadline);
   // Where this fails too, the coordinator aborts at the transaction's time-out.
   (void)transactions_->end(TransactionEnd::abort, deadline);
-  return transaction_failure_.value_or(timed_out("Ended before all records of the transaction were answered."));
+  return transaction_failure_.value_or(timed_out("Stopped before all records of the transaction were acknowledged."));
 }
 
 DeliveryHandler Producer::noting_failure(DeliveryHandler handler) {

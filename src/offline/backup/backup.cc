@@ -29,14 +29,14 @@ using cli::Options;
 using cli::Session;
 
 constexpr cli::OptionSpec kBackupOptions[] = {
-    {.name = "verify", .help = "check a backup against its manifest instead; the one word is the backup"},
-    {.name = "copy", .help = "copy closed segments too, where else they are linked on the same file system"},
-    {.name = "json", .help = "JSON lines"},
-    {.name = "help", .help = "this text", .letter = 'h'},
+    {.name = "verify", .help = "check the backup in DIR against its manifest instead of creating one"},
+    {.name = "copy", .help = "copy closed segments instead of hard-linking them"},
+    {.name = "json", .help = "print one JSON object per line"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kBackupPositionals[] = {
-    {.name = "DIR", .help = "a log directory, several with commas; all of one broker"},
-    {.name = "TO", .help = "where the backup is made: absent or empty", .required = false},
+    {.name = "DIR", .help = "log directory, or a comma-separated list of one broker's directories"},
+    {.name = "TO", .help = "directory for the backup; it must be empty or not exist", .required = false},
 };
 constexpr cli::Grammar kBackupGrammar{.habit = cli::Habit::own, .options = kBackupOptions, .positionals = kBackupPositionals};
 
@@ -115,7 +115,8 @@ class Backup {
     for (int round = 0; copied && data_.in_use(); ++round) {
       const Result<std::size_t> first = begin_again_where_cleaned();
       if (first && *first == tasks_.size()) break;
-      copied = !first ? Result<void>(first.error()) : round < kMostRounds ? copy_from(*first) : Error{Errc::limit, "the broker cleans its logs faster than they are copied"};
+      copied = !first ? Result<void>(first.error()) : round < kMostRounds ? copy_from(*first) : Error{Errc::limit,
+          "the broker is compacting logs faster than they can be copied. Try again later, or stop the broker first"};
     }
     progress.clear();
     if (!copied) return undo(session_.files, made, copied.error());
@@ -149,8 +150,10 @@ class Backup {
       line.end();
       session_.out.write(out);
     } else {
-      session_.out.print("{}, {}, {} of them links; the directories were {}\n", counted(files, "file"), human_size(bytes), linked,
-                         manifest.clean ? "stopped cleanly" : "not stopped cleanly: a start on the backup recovers");
+      session_.out.print("Backed up {} ({}, {} hard-linked). {}\n", counted(files, "file"), human_size(bytes), linked,
+                         manifest.clean ? "The broker was shut down cleanly." :
+                             "The broker was running or was not shut down cleanly, so the first start after a "
+                             "restore runs recovery.");
     }
     return 0;
   }
@@ -271,11 +274,11 @@ Result<int> verify_backup(Session& session, const io::Path& backup, bool json) {
     if (!status) {
       wrong[i] = status.error().message();
     } else if (status->size != file.size) {
-      wrong[i] = fmt::format("{} bytes instead of {}", status->size, file.size);
+      wrong[i] = fmt::format("the size is {} bytes, but the manifest says {}", status->size, file.size);
     } else if (const auto read = copy_file(session.files, path, {}, file.size); !read) {
       wrong[i] = read.error().message();
     } else if (read->crc != file.crc || read->size != file.size) {
-      wrong[i] = fmt::format("its checksum is {:#010x} instead of {:#010x}", read->crc, file.crc);
+      wrong[i] = fmt::format("the checksum is {:#010x}, but the manifest says {:#010x}", read->crc, file.crc);
     }
     const std::lock_guard lock(mu);
     progress.advance(file.size);
@@ -297,7 +300,7 @@ Result<int> verify_backup(Session& session, const io::Path& backup, bool json) {
       session.out.print("{}: {}\n", manifest.files[i].name, wrong[i]);
     }
   }
-  if (!json) session.out.print("{}, {}: {}\n", counted(static_cast<std::int64_t>(manifest.files.size()), "file"), human_size(total), bad == 0 ? "all are as they were" : fmt::format("{} not as it should be", counted(bad, "file")));
+  if (!json) session.out.print("{}, {}: {}\n", counted(static_cast<std::int64_t>(manifest.files.size()), "file"), human_size(total), bad == 0 ? "all match the manifest" : fmt::format("{} failed the check", counted(bad, "file")));
   return bad == 0 ? 0 : 1;
 }
 
@@ -307,24 +310,27 @@ void tell_absent_log_dirs(Session& session, const DataDirectory& data) {
   for (const Uuid& id : registered->second.log_dirs) {
     const auto is_it = [&](const LogDirOnDisk& log_dir) { return log_dir.meta && log_dir.meta->directory_id == id; };
     if (std::ranges::any_of(data.log_dirs, is_it)) continue;
-    session.err.print("cordwood backup: the broker's log directory with directory.id={} is not named, and is left out\n", id.to_string());
+    session.err.print("cordwood backup: the backup is incomplete: the broker also has a log directory with "
+                      "directory.id={}, which was not given\n", id.to_string());
   }
 }
 
 Result<int> backup_directory(const Options& options, Session& session) {
   const std::vector<std::string>& words = options.words();
   if (options.has("verify")) {
-    if (words.size() != 1) return Error{Errc::invalid, "--verify wants one word: the backup"};
+    if (words.size() != 1) return Error{Errc::invalid, "--verify takes one argument: the backup directory"};
     return verify_backup(session, words.front(), options.has("json"));
   }
-  if (words.size() != 2) return Error{Errc::invalid, "it takes two words: what is backed up, and where to"};
+  if (words.size() != 2) return Error{Errc::invalid, "expected two arguments: the log directory and the backup directory"};
   const DataDirectory data = TRY(open_data_directory(session.files, words.front()));
   for (const LogDirOnDisk& log_dir : data.log_dirs) {
-    if (!log_dir.is_whole) return Error{Errc::invalid, fmt::format("a whole log directory is needed: {}", log_dir.path)};
+    if (!log_dir.is_whole) return Error{Errc::invalid, fmt::format(
+        "a single partition cannot be backed up. Pass the whole log directory, {}", log_dir.path)};
     TRY(expect_outside(session.files, words[1], log_dir.path));
   }
   for (const std::string& warning : data.warnings) session.err.print("cordwood backup: {}\n", warning);
-  if (data.in_use()) session.err.print("cordwood backup: a broker is using the directory: the backup is as a crash of it would be\n");
+  if (data.in_use()) session.err.print("cordwood backup: a broker is using the directory, so the backup will look as "
+                                       "if that broker had crashed\n");
   if (data.in_use() && data.image->topic(std::string(broker::metadata::kTransactionState)) != nullptr) {
     session.err.print("cordwood backup: partitions are copied at different moments, so a transaction that ends "
                       "meanwhile may be incomplete or hanging in the backup. To avoid that, stop the broker or its "
@@ -332,8 +338,7 @@ Result<int> backup_directory(const Options& options, Session& session) {
   }
   tell_absent_log_dirs(session, data);
   if (data.metadata_dir.empty() && !data.log_dirs.front().is_of_zookeeper) {
-    session.err.print("cordwood backup: there is no metadata log here. If it is in a separate directory, name that too: "
-                      "DIR,METADATA\n");
+    session.err.print("cordwood backup: no metadata log was found. If it is in a separate directory, pass both: DIR,METADATA\n");
   }
   // Links are the kernel's: another file system under the session has none.
   const bool may_link = !options.has("copy") && dynamic_cast<io::PosixFileSystem*>(&session.files) != nullptr;
@@ -346,9 +351,12 @@ int run_backup(const cli::Command& self, const cli::Words& words, Session& sessi
 
 extern const cli::Command backup_command{
     .name = "backup",
-    .summary = "copy log directories with a manifest, or check such a copy",
-    .details = "Closed segments are hard links where the file system allows it: they take no room until the broker removes its own name. "
-               "A copy of a running broker's directory is what a crash at that time would leave; logs that are cleaned meanwhile are copied again.",
+    .summary = "back up log directories, or verify a backup",
+    .details = "The backup contains a manifest with the size and checksum of every file. Closed segments are "
+               "hard-linked if the file system allows it, so they use no extra space until the broker deletes the "
+               "originals. Use --copy for an independent copy.\n"
+               "You can back up a running broker. The result is what a crash at that moment would leave. Logs that "
+               "are compacted during the backup are copied again.",
     .grammar = &kBackupGrammar,
     .run = run_backup,
 };

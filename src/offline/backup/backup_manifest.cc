@@ -57,7 +57,7 @@ Result<BackupManifest> parse_manifest(std::string_view text) {
   std::int64_t wanted = -1;
   for (int number = 1; !text.empty(); ++number) {
     const std::size_t end = std::min(text.find('\n'), text.size());
-    const auto wrong = [&] { return Error{Errc::corrupt, fmt::format("{}, line {}, makes no sense", kManifest, number)}; };
+    const auto wrong = [&] { return Error{Errc::corrupt, fmt::format("{} line {} is not a valid manifest entry", kManifest, number)}; };
     boost::json::error_code error;
     const boost::json::value value = boost::json::parse(text.substr(0, end), error);
     if (error || value.if_object() == nullptr) return wrong();
@@ -66,7 +66,8 @@ Result<BackupManifest> parse_manifest(std::string_view text) {
     if (number == 1) {
       const auto version = whole_number(line, "cordwood_backup");
       if (!version) return wrong();
-      if (*version != kManifestVersion) return Error{Errc::unsupported, fmt::format("a backup of version {}", *version)};
+      if (*version != kManifestVersion) return Error{Errc::unsupported, fmt::format(
+          "the backup has format version {}, which this release of Cordwood cannot read", *version)};
       const auto log_dirs = whole_number(line, "log_dirs");
       const auto count = whole_number(line, "files");
       const boost::json::value* clean = line.if_contains("clean");
@@ -88,7 +89,7 @@ Result<BackupManifest> parse_manifest(std::string_view text) {
     if (base_offset && next_offset) manifest.files.back().offsets = SegmentOffsets{{*base_offset}, {*next_offset}};
   }
   if (wanted != static_cast<std::int64_t>(manifest.files.size())) {
-    return Error{Errc::corrupt, fmt::format("{} names {} files and tells of {}", kManifest, manifest.files.size(), wanted)};
+    return Error{Errc::corrupt, fmt::format("{} lists {} files, but its header says {}", kManifest, manifest.files.size(), wanted)};
   }
   return manifest;
 }

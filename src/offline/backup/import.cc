@@ -32,13 +32,13 @@ using cli::Options;
 using cli::Session;
 
 constexpr cli::OptionSpec kImportOptions[] = {
-    {.name = "keep-all", .help = "drop the topics' own retention and cleanup.policy, so that no record is removed"},
-    {.name = "json", .help = "JSON lines"},
-    {.name = "help", .help = "this text", .letter = 'h'},
+    {.name = "keep-all", .help = "discard the topics' own retention settings and cleanup.policy, so that no record is deleted"},
+    {.name = "json", .help = "print one JSON object per line"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kImportPositionals[] = {
-    {.name = "DIR", .help = "the log directory that takes them, with its metadata log; its broker is stopped"},
-    {.name = "PARTITION", .help = "a partition directory from elsewhere: …/orders-0", .repeatable = true},
+    {.name = "DIR", .help = "log directory to import into; it must contain the metadata log, and its broker must be stopped"},
+    {.name = "PARTITION", .help = "partition directory to import, such as /mnt/old/orders-0", .repeatable = true},
 };
 constexpr cli::Grammar kImportGrammar{.habit = cli::Habit::own, .options = kImportOptions, .positionals = kImportPositionals};
 
@@ -70,8 +70,8 @@ Result<void> require_all_markers(io::FileSystem& fs, const io::Path& path, const
   const storage::PartitionCheck check = TRY(storage::check_partition(fs, path, context));
   if (!check.first_lost_marker) return {};
   return Error{Errc::corrupt,
-               fmt::format("{}: the segment at offset {} is missing with a transaction marker, so the copy could show "
-                           "aborted records. Run `cordwood repair` on the partition first",
+               fmt::format("{}: the segment at offset {} is missing and contained a transaction marker, so the copy "
+                           "could expose aborted records. Run `cordwood repair` on the partition first",
                            path, *check.first_lost_marker)};
 }
 
@@ -82,21 +82,23 @@ Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirec
     const auto name = storage::parse_partition_directory(io::file_name(path));
     const bool usable = name && (name->kind == storage::PartitionDirectoryName::Kind::current ||
                                  name->kind == storage::PartitionDirectoryName::Kind::stray);
-    if (!usable) return Error{Errc::invalid, fmt::format("{} is no partition directory", path)};
-    if (!TRY(fs.status(path)).is_directory) return Error{Errc::invalid, fmt::format("{} is no directory", path)};
+    if (!usable) return Error{Errc::invalid, fmt::format("{} is not a partition directory: its name must have the "
+                                                         "form TOPIC-PARTITION", path)};
+    if (!TRY(fs.status(path)).is_directory) return Error{Errc::invalid, fmt::format("{} is not a directory", path)};
     if (storage::partition_of_cut(TRY(fs.canonical(path)))) {
-      return Error{Errc::invalid, fmt::format("{} is a cut: cordwood find --format segment makes a partition directory of it", path)};
+      return Error{Errc::invalid, fmt::format("{} holds data that recovery cut off a log. Convert it to a partition "
+                                              "directory first, with `cordwood find --format segment`", path)};
     }
     if (const std::vector<std::string> orphans = TRY(storage::find_orphaned_aborts(fs, path)); !orphans.empty()) {
-      return Error{Errc::corrupt, fmt::format("{}: the segment of {} is missing, so the copy would show aborted records. "
-                                              "Run `cordwood repair` on the partition first", path, orphans.front())};
+      return Error{Errc::corrupt, fmt::format("{}: the segment for {} is missing, so the copy would expose aborted "
+                                              "records. Run `cordwood repair` on the partition first", path, orphans.front())};
     }
     TRY(require_all_markers(fs, path, name->partition));
     Imported source{path, name->partition};
     source.topic_id = TRY(topic_id_of_source(fs, path));
     source.log_dir = TRY(log_dir_of_source(fs, path));
     if (data.image->topic(source.partition.topic) != nullptr) {
-      return Error{Errc::exists, fmt::format("there is a topic {} already", source.partition.topic)};
+      return Error{Errc::exists, fmt::format("topic {} already exists", source.partition.topic)};
     }
     // The producer ids in its records are not renumbered, so they would name this broker's own producers.
     if (source.partition.topic == metadata::kTransactionState && data.image->next_producer_id > 0) {
@@ -104,11 +106,11 @@ Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirec
                                               "producer ids. Import the other partitions without it", path)};
     }
     if (source.topic_id && data.image->topic(*source.topic_id) != nullptr) {
-      return Error{Errc::exists, fmt::format("the topic id {} of {} belongs to topic {} already", source.topic_id->to_string(), path,
+      return Error{Errc::exists, fmt::format("the topic id {} of {} already belongs to topic {}", source.topic_id->to_string(), path,
                                              data.image->topic(*source.topic_id)->name)};
     }
     const io::Path target = io::join(data.first_partition_dir(), source.partition.to_string());
-    if (TRY(fs.exists(target))) return Error{Errc::exists, fmt::format("{} is there already", target)};
+    if (TRY(fs.exists(target))) return Error{Errc::exists, fmt::format("{} already exists", target)};
     for (const Imported& other : sources) {
       if (other.partition == source.partition) return Error{Errc::invalid, fmt::format("{} and {} are the same partition", other.from, path)};
     }
@@ -171,7 +173,7 @@ std::vector<std::shared_ptr<const metadata::Image>> origins_of(Session& session,
     const auto image = read_origin_metadata(session.files, log_dir);
     if (image && *image) origins.push_back(*image);
     if (image) continue;
-    session.err.print("cordwood import: the metadata log in {} is not used: {}\n", log_dir, image.error().message());
+    session.err.print("cordwood import: ignoring the metadata log in {}: {}\n", log_dir, image.error().message());
   }
   return origins;
 }
@@ -213,14 +215,14 @@ Result<void> keep_log_start(io::FileSystem& fs, const Imported& source, storage:
 }
 
 Result<int> import_directories(const Options& options, Session& session) {
-  if (options.words().size() < 2) return Error{Errc::invalid, "no partition directory is named"};
+  if (options.words().size() < 2) return Error{Errc::invalid, "no partition directory was given"};
   io::FileSystem& fs = session.files;
   const DataDirectory data = TRY(open_data_directory(fs, options.words().front()));
   if (data.metadata_dir.empty()) {
-    return Error{Errc::invalid, "there is no metadata log here. If it is in a separate directory, name that too: "
-                                "DIR,METADATA. Format a new directory first (cordwood storage format)"};
+    return Error{Errc::invalid, "no metadata log was found. If it is in a separate directory, pass both: "
+                                "DIR,METADATA. If the directory is new, run `cordwood storage format` first"};
   }
-  if (data.in_use()) return Error{Errc::locked, fmt::format("{} is in use by another process", data.log_dirs.front().path)};
+  if (data.in_use()) return Error{Errc::locked, fmt::format("{} is in use by another process. Stop the broker first", data.log_dirs.front().path)};
   TRY(require_safe_metadata_change(session, data));
   const auto sources = TRY(import_sources(fs, data, {options.words().begin() + 1, options.words().end()}));
   std::vector<io::Path> source_dirs;
@@ -244,11 +246,12 @@ Result<int> import_directories(const Options& options, Session& session) {
     const auto log = TRY(logs->find(source.partition));
     const auto is_hole = [](const storage::RecoveryVerdict& verdict) { return verdict.finding == storage::RecoveryFinding::hole; };
     if (std::ranges::any_of(log->recovery().verdicts, is_hole)) {
-      session.err.print("cordwood import: {} is damaged, and its copy was cut: cordwood repair --output keeps what lies behind\n", source.from);
+      session.err.print("cordwood import: {} is corrupt, so its copy was truncated at the corruption. To keep the "
+                        "later records, import a copy made by `cordwood repair --output`\n", source.from);
       code = 1;
     }
     if (const Result<void> kept = keep_log_start(fs, source, *log); !kept) {
-      session.err.print("cordwood import: {}: deleted records may be back: {}\n", source.partition.to_string(), kept.error().message());
+      session.err.print("cordwood import: {}: deleted records may be visible again: {}\n", source.partition.to_string(), kept.error().message());
     }
     if (!has_coordinator_state) {
       for (const std::string& warning : describe_orphaned_transactions(*log)) {
@@ -265,7 +268,7 @@ Result<int> import_directories(const Options& options, Session& session) {
       line.end();
       session.out.write(out);
     } else {
-      session.out.print("{}: offsets {} to {}, {}, topic id {}\n", source.partition.to_string(),
+      session.out.print("{}: imported with log start {}, log end {}, {}, topic id {}\n", source.partition.to_string(),
                         log->log_start_offset(), log->log_end_offset(), human_size(log->size()), topic_id);
     }
   }
@@ -282,13 +285,14 @@ int run_import(const cli::Command& self, const cli::Words& words, Session& sessi
 
 extern const cli::Command import_command{
     .name = "import",
-    .summary = "make topics of partition directories from elsewhere",
+    .summary = "import partition directories from another broker as topics",
     .details =
-        "The directories are copied into the first log directory and keep their modes. The topics keep their ids; "
-        "no topic of that name or id may exist. If a metadata log lies beside the directories, the topics also "
-        "keep their partition count and their own settings. No default of the broker removes their records: "
-        "unless a topic has its own values, it gets retention.ms=-1, retention.bytes=-1 and "
-        "cleanup.policy=delete. Producer ids that this broker has already handed out are replaced in the copy.",
+        "The partitions are copied into the first log directory and keep their file permissions. The topics keep "
+        "their ids, and the broker must not have a topic with the same name or id. If the source directory has a "
+        "metadata log, the topics also keep their partition count and their own settings.\n"
+        "The broker's defaults never delete imported records: a topic without its own values gets retention.ms=-1, "
+        "retention.bytes=-1 and cleanup.policy=delete. Producer ids that this broker has already assigned are "
+        "replaced in the copy.",
     .grammar = &kImportGrammar,
     .run = run_import,
 };

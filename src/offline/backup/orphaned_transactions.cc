@@ -11,7 +11,7 @@ namespace cordwood::offline {
 std::vector<std::string> describe_orphaned_transactions(const storage::PartitionLog& log) {
   const TopicPartition& partition = log.partition();
   const char* effect = partition.topic == broker::metadata::kConsumerOffsets
-                           ? "Its offsets stay pending, and consumers that ask for stable offsets wait for them"
+                           ? "Its offsets stay pending, which blocks consumers that request stable offsets"
                            : "Consumers with isolation.level=read_committed stop there";
   std::vector<std::string> warnings;
   for (const broker::OpenTransaction& open : broker::open_transactions_in(log)) {

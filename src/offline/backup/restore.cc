@@ -32,15 +32,17 @@ namespace cordwood::offline {
 namespace {
 
 constexpr cli::OptionSpec kRestoreOptions[] = {
-    {.name = "with-groups", .help = "with topics: also restore the committed offsets of all groups"},
+    {.name = "with-groups", .help = "with TOPIC: also restore the committed offsets of all groups"},
     {.name = "keep-all",
-     .help = "with topics: drop their own retention and cleanup.policy, so that no record is removed"},
-    {.name = "json", .help = "JSON lines"},
-    {.name = "help", .help = "this text", .letter = 'h'},
+     .help = "with TOPIC: discard the topics' own retention settings and cleanup.policy, so that no record is deleted"},
+    {.name = "json", .help = "print one JSON object per line"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kRestorePositionals[] = {
-    {.name = "BACKUP", .help = "what backup has made"},
-    {.name = "DIR", .help = "where it goes: absent or empty; as many, with commas, as were backed up"},
+    {.name = "BACKUP", .help = "directory created by 'cordwood backup'"},
+    {.name = "DIR",
+     .help = "log directory to restore into; it must be empty or not exist. For a backup of several "
+             "directories, give the same number, separated by commas"},
     {.name = "TOPIC", .help = "restore only these topics", .required = false, .repeatable = true},
 };
 constexpr cli::Grammar kRestoreGrammar{
@@ -195,7 +197,7 @@ class Restore {
   Result<void> copy_and_check(const BackupFile& entry, const io::Path& to) {
     const CopiedFile copied = TRY(copy_file(fs_, io::join(backup_, entry.name), to, entry.size, CopyUse::broker));
     if (copied.size == entry.size && copied.crc == entry.crc) return {};
-    return Error{Errc::corrupt, fmt::format("{} is not what was backed up", entry.name)};
+    return Error{Errc::corrupt, fmt::format("{} does not match the size and checksum in the manifest", entry.name)};
   }
 
   Result<void> copy_files(const std::function<bool(const BackedUpFile&)>& is_wanted) {
@@ -269,7 +271,7 @@ class Restore {
     for (std::size_t i = 0; i < targets_.size(); ++i) {
       const auto image = read_metadata(i);
       if (image && *image) return Origin{*image, i};
-      if (!image) warn(fmt::format("the metadata log in {} is not used: {}", source(i), image.error().message()));
+      if (!image) warn(fmt::format("ignoring the metadata log in {}: {}", source(i), image.error().message()));
     }
     return std::nullopt;
   }
@@ -326,7 +328,7 @@ class Restore {
       if (!all && all.error().code != Errc::corrupt) return all.error();
       if (!all) {
         // A start treats a corrupt checkpoint as an empty one too.
-        warn(fmt::format("{}; the file is left out", all.error().message()));
+        warn(fmt::format("{}; the file was not restored", all.error().message()));
         continue;
       }
       storage::OffsetsByPartition kept;
@@ -351,17 +353,20 @@ class Restore {
 
 Result<int> restore_backup(const cli::Options& options, cli::Session& session) {
   const std::vector<std::string>& words = options.words();
-  if (words.size() < 2) return Error{Errc::invalid, "it takes two words: the backup, and where it goes"};
+  if (words.size() < 2)
+    return Error{Errc::invalid, "expected two arguments: the backup directory and the directory to restore into"};
   const std::vector<std::string> topics(words.begin() + 2, words.end());
   if (topics.empty() && options.has("keep-all")) {
-    return Error{Errc::invalid,
-                 "--keep-all needs topics: a whole restore changes no settings. Use '*' for all topics."};
+    return Error{
+        Errc::invalid,
+        "--keep-all requires topic names, because a full restore does not change settings. Use '*' for all topics."};
   }
   const BackupManifest manifest = TRY(read_manifest(session.files, words[0]));
   const std::vector<io::Path> targets = named_paths(session.files, words[1]);
   if (targets.size() != static_cast<std::size_t>(manifest.log_dirs)) {
-    return Error{Errc::invalid, fmt::format("the backup is of {} log directories, and {} are named", manifest.log_dirs,
-                                            targets.size())};
+    return Error{Errc::invalid, fmt::format("the number of log directories is {} in the backup but {} on the command "
+                                            "line. Give the same number, separated by commas",
+                                            manifest.log_dirs, targets.size())};
   }
   Restore restore(session, words[0], manifest, targets);
   std::set<TopicPartition> partitions = TRY(restore.choose_partitions(topics));
@@ -389,8 +394,8 @@ Result<int> restore_backup(const cli::Options& options, cli::Session& session) {
     return 0;
   }
   const auto meta = storage::read_meta_properties(session.files, targets.front());
-  session.out.print("{}, {} in {}{}\n", counted(restore.copied_files(), "file"), human_size(restore.copied_bytes()),
-                    words[1],
+  session.out.print("Restored {} ({}) to {}{}\n", counted(restore.copied_files(), "file"),
+                    human_size(restore.copied_bytes()), words[1],
                     meta && *meta ? fmt::format(", for a broker with node.id={}", (*meta)->node_id) : std::string());
   return 0;
 }
@@ -403,14 +408,12 @@ int run_restore(const cli::Command& self, const cli::Words& words, cli::Session&
 
 extern const cli::Command restore_command{
     .name = "restore",
-    .summary = "put a backup back, whole or some topics of it",
+    .summary = "restore a whole backup or selected topics",
     .details =
-        "Every file is compared with its checksum while it is copied, and keeps its mode. Topics that you name keep "
-        "their "
-        "ids. If the backup has a metadata log, they also keep their partition count and their own settings. No "
-        "default "
-        "of the broker removes their records: unless a topic has its own values, it gets retention.ms=-1, "
-        "retention.bytes=-1 and cleanup.policy=delete.",
+        "Every file is checked against the manifest while it is copied, and keeps its permissions.\n"
+        "If you name topics, they keep their ids. If the backup has a metadata log, they also keep their partition "
+        "count and their own settings. The broker's defaults never delete their records: a topic without its own "
+        "values gets retention.ms=-1, retention.bytes=-1 and cleanup.policy=delete.",
     .grammar = &kRestoreGrammar,
     .run = run_restore,
 };

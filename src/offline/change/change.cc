@@ -34,25 +34,28 @@ using cli::Options;
 using cli::Session;
 
 constexpr cli::OptionSpec kChangeOptions[] = {
-    {.name = "config", .argument = "FILE", .help = "server.properties of the broker, for settings that are given there", .letter = 'c'},
-    {.name = "inspector", .argument = "URL", .help = "of a running Cordwood, which is asked to do it: http://HOST:PORT, as its first lines tell", .letter = 'i'},
-    {.name = "token", .argument = "TOKEN", .help = "of that inspector, where it wants one"},
-    {.name = "dry-run", .help = "say what would change, and change nothing", .letter = 'n'},
-    {.name = "json", .help = "JSON lines"},
-    {.name = "help", .help = "this text", .letter = 'h'},
+    {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings", .letter = 'c'},
+    {.name = "inspector", .argument = "URL", .help = "act on a running Cordwood broker through its inspector; the "
+                                                     "broker logs this URL at startup", .letter = 'i'},
+    {.name = "token", .argument = "TOKEN", .help = "access token, if the inspector requires one"},
+    {.name = "dry-run", .help = "show what would change without changing anything", .letter = 'n'},
+    {.name = "json", .help = "print one JSON object per line"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::OptionSpec kCompactOptions[] = {
-    {.name = "config", .argument = "FILE", .help = "server.properties of the broker, for settings that are given there", .letter = 'c'},
-    {.name = "force", .help = "clean also what is not dirty enough", .letter = 'f'},
-    {.name = "inspector", .argument = "URL", .help = "of a running Cordwood, which is asked to do it: http://HOST:PORT, as its first lines tell", .letter = 'i'},
-    {.name = "token", .argument = "TOKEN", .help = "of that inspector, where it wants one"},
-    {.name = "dry-run", .help = "say what would change, and change nothing", .letter = 'n'},
-    {.name = "json", .help = "JSON lines"},
-    {.name = "help", .help = "this text", .letter = 'h'},
+    {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings", .letter = 'c'},
+    {.name = "force", .help = "compact even if the dirty ratio is below min.cleanable.dirty.ratio", .letter = 'f'},
+    {.name = "inspector", .argument = "URL", .help = "act on a running Cordwood broker through its inspector; the "
+                                                     "broker logs this URL at startup", .letter = 'i'},
+    {.name = "token", .argument = "TOKEN", .help = "access token, if the inspector requires one"},
+    {.name = "dry-run", .help = "show what would change without changing anything", .letter = 'n'},
+    {.name = "json", .help = "print one JSON object per line"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kChangePositionals[] = {
-    {.name = "DIR", .help = "a log directory, several with commas; all of one broker. Left out with --inspector", .required = false},
-    {.name = "TOPIC", .help = "or TOPIC:PARTITION; a topic may end in *; all when absent", .required = false, .repeatable = true},
+    {.name = "DIR", .help = "log directory, or a comma-separated list of one broker's directories; omit it with "
+                            "--inspector", .required = false},
+    {.name = "TOPIC", .help = "topic name, prefix followed by *, or TOPIC:PARTITION (default: all topics)", .required = false, .repeatable = true},
 };
 constexpr cli::Grammar kChangeGrammar{.habit = cli::Habit::own, .options = kChangeOptions, .positionals = kChangePositionals};
 constexpr cli::Grammar kCompactGrammar{.habit = cli::Habit::own, .options = kCompactOptions, .positionals = kChangePositionals};
@@ -70,7 +73,7 @@ Result<void> roll_log(const Changing& c, storage::PartitionLog& log, const Parti
   TRY(log.roll());
   const bool rolled = log.segments().size() > before;
   c.tell(log.partition(),
-         rolled ? fmt::format("a new active segment at {}", log.log_end_offset()) : std::string("the active segment is empty and stays"),
+         rolled ? fmt::format("started a new active segment at offset {}", log.log_end_offset()) : std::string("not rolled, because the active segment is empty"),
          [&](JsonLine& line) { line.boolean("rolled", rolled).number("active_base_offset", log.segments().back().base_offset.value); });
   return {};
 }
@@ -90,8 +93,8 @@ Result<void> expect_known_retention(const storage::PartitionLog& log, TimestampM
   }
   if (unknown.empty()) return {};
   return Error{Errc::invalid, fmt::format("segments would be deleted under the default {}, but the broker may be "
-                                          "configured differently. Name its server.properties with --config (an empty "
-                                          "file if it has none).",
+                                          "configured differently. Pass its server.properties with --config (or an "
+                                          "empty file if it has none).",
                                           fmt::join(unknown, " and "))};
 }
 
@@ -103,7 +106,8 @@ Result<void> expect_known_partition(const DataDirectory& data, const PartitionOn
       broker::claim_of(*data.image, meta ? meta->node_id : data.config.node_id, on_disk.partition, on_disk.topic_id);
   if (claim == storage::DirectoryClaim::ours) return {};
   return Error{Errc::invalid, fmt::format("the metadata log does not assign {} to this broker, so its settings are "
-                                          "unknown and nothing is removed. Move it away and use cordwood import.",
+                                          "unknown and nothing is deleted. To serve it, move it out of the log "
+                                          "directory and run `cordwood import`.",
                                           on_disk.directory)};
 }
 
@@ -154,7 +158,7 @@ Result<void> compact_log(const Changing& c, storage::PartitionLog& log, const Pa
   TRY(log.remove_retired_files());
   const storage::PassStatistics& s = pass.statistics;
   c.tell(log.partition(),
-         fmt::format("clean up to offset {}: {} of {} records stay, {} became {}", pass.end, s.records_kept, s.records_read,
+         fmt::format("compacted up to offset {}: kept {} of {} records; the size went from {} to {}", pass.end, s.records_kept, s.records_read,
                      human_size(before), human_size(log.size())),
          [&](JsonLine& line) {
            line.boolean("cleaned", true).number("clean_to_offset", pass.end.value).number("records_read", s.records_read);
@@ -166,7 +170,7 @@ Result<void> compact_log(const Changing& c, storage::PartitionLog& log, const Pa
 // The files were taken away before the log was opened, which has made them anew.
 Result<void> tell_reindexed(const Changing& c, storage::PartitionLog& log, const PartitionOnDisk&) {
   TRY(log.flush());
-  c.tell(log.partition(), fmt::format("the indexes of {} are made anew", counted(static_cast<std::int64_t>(log.segments().size()), "segment")),
+  c.tell(log.partition(), fmt::format("rebuilt the indexes of {}", counted(static_cast<std::int64_t>(log.segments().size()), "segment")),
          [&](JsonLine& line) { line.number("segments", static_cast<std::int64_t>(log.segments().size())); });
   return {};
 }
@@ -179,7 +183,9 @@ Result<void> expect_no_holes(Session& session, const std::vector<const Partition
       const bool is_closed_and_torn = finding.finding == storage::RecoveryFinding::torn_tail && finding.file.ends_with(storage::kLogSuffix) &&
                                       storage::parse_segment_file_name(finding.file).offset < check.checked.back().base;
       if (finding.finding != storage::RecoveryFinding::hole && !is_closed_and_torn) continue;
-      return Error{Errc::corrupt, fmt::format("{} is damaged and would be cut: cordwood repair keeps what can be read, and makes its indexes",
+      return Error{Errc::corrupt, fmt::format("{} is corrupt, and reindexing would truncate the log there. Run "
+                                              "`cordwood repair`, which keeps the readable batches and rebuilds the "
+                                              "indexes",
                                               io::join(partition->directory, finding.file))};
     }
   }
@@ -215,14 +221,16 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
   const auto partitions = TRY(choose(data, choices));
   for (const std::string& warning : data.warnings) session.err.print("cordwood {}: {}\n", command, warning);
   if (std::ranges::any_of(partitions, [](const PartitionOnDisk* p) { return p->partition.topic == kClusterMetadata; })) {
-    return Error{Errc::invalid, "the metadata log is the controller's: it is not changed"};
+    return Error{Errc::invalid, "this command cannot change the metadata log, which the controller manages"};
   }
   // Settings that nobody knows would be taken for the defaults, and records would go that were to stay.
   if (!data.has_metadata && (command == "retain" || command == "compact")) {
-    return Error{Errc::invalid, "there is no metadata log in these directories: the settings of the topics are not known"};
+    return Error{Errc::invalid, "no metadata log was found, so the topics' settings are unknown. If it is in a "
+                                "separate directory, pass both: DIR,METADATA"};
   }
   if (command == "compact" && !options.has("config")) {
-    session.err.write("cordwood compact: without --config the defaults hold for what topics do not set, such as min.compaction.lag.ms=0\n");
+    session.err.write("cordwood compact: no --config was given, so settings that a topic does not override have "
+                      "their defaults, such as min.compaction.lag.ms=0\n");
     session.err.flush();
   }
   if (command == "reindex" && !data.in_use()) TRY(expect_no_holes(session, partitions));
@@ -230,7 +238,7 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
   if (command == "reindex") wish.before_load = [&](storage::LogManager&, const storage::LogEnvironment&) { return remove_indexes(files, partitions); };
   auto opened = OpenedLogs::open(files, session, data, std::move(wish));
   if (!opened && opened.error().code == Errc::locked) {
-    return Error{Errc::locked, fmt::format("{}; a running Cordwood does it when it is asked: cordwood {} --inspector http://HOST:PORT",
+    return Error{Errc::locked, fmt::format("{}; to act on a running Cordwood broker, use `cordwood {} --inspector http://HOST:PORT`",
                                            opened.error().message(), command)};
   }
   const auto logs = TRY(std::move(opened));
@@ -254,7 +262,7 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
   TRY(logs->close());
   if (untouched > 0) {
     session.err.print("cordwood {}: {} {}\n", command, counted(untouched, "partition"),
-                      command == "retain" ? "with nothing that is due: cordwood explain retention says why" : "without compact in cleanup.policy");
+                      command == "retain" ? "had nothing to delete. Run `cordwood explain retention` to see why" : "skipped, because cleanup.policy does not include compact");
   }
   if (dry) session.err.print("cordwood {}: nothing was changed (--dry-run)\n", command);
   return code;
@@ -263,7 +271,8 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
 Result<int> ask_the_broker(const Options& options, Session& session, std::string_view command, const std::string& url) {
   const auto token = options.value("token");
   if (!token) return Error{Errc::invalid, token.error().message};
-  if (options.has("config")) return Error{Errc::invalid, "--config is for directories: a running broker has its own settings"};
+  if (options.has("config")) return Error{Errc::invalid, "--config cannot be used with --inspector, because a "
+                                                         "running broker uses its own settings"};
   RunningChange wanted{.command = command,
                        .inspector = TRY(parse_inspector_address(url)),
                        .choices = options.words(),
@@ -273,7 +282,8 @@ Result<int> ask_the_broker(const Options& options, Session& session, std::string
   if (*token) wanted.inspector.token = **token;
   // Else a directory would be taken for a topic that is not there.
   if (!wanted.choices.empty() && wanted.choices.front().find('/') != std::string::npos) {
-    return Error{Errc::invalid, fmt::format("no directory is named with --inspector, only topics: '{}' is none", wanted.choices.front())};
+    return Error{Errc::invalid, fmt::format("with --inspector, pass only topics and no directory: '{}' is not a "
+                                            "topic name", wanted.choices.front())};
   }
   return change_running(wanted, session);
 }
@@ -282,8 +292,8 @@ Result<int> change_anywhere(const Options& options, Session& session, std::strin
   const auto url = options.value("inspector");
   if (!url) return Error{Errc::invalid, url.error().message};
   if (*url) return ask_the_broker(options, session, command, **url);
-  if (options.has("token")) return Error{Errc::invalid, "--token belongs to --inspector"};
-  if (options.words().empty()) return Error{Errc::invalid, "a log directory is missing, or --inspector for a running broker"};
+  if (options.has("token")) return Error{Errc::invalid, "--token requires --inspector"};
+  if (options.words().empty()) return Error{Errc::invalid, "pass a log directory, or --inspector for a running broker"};
   return change_directory(options, session, command, change);
 }
 
@@ -298,19 +308,21 @@ int run_compact(const cli::Command& self, const cli::Words& words, Session& sess
 int run_reindex(const cli::Command& self, const cli::Words& words, Session& session) { return cli::run_own(self, words, session, reindex_logs); }
 
 constexpr std::string_view kChangeDetails =
-    "Of a directory the broker must be stopped: the .lock of each directory is taken. Logs are opened and closed as a broker does it, so "
-    "that a directory that was not stopped cleanly is recovered first. A running Cordwood does it itself when it is asked by --inspector, "
-    "and was started without any settings or with cordwood.inspector.actions=true; Apache Kafka cannot be asked.";
+    "To change a directory, stop its broker first. The command locks the directory and opens the logs as a broker "
+    "does, so it runs recovery after an unclean shutdown.\n"
+    "To act on a running Cordwood broker, use --inspector. The broker must have been started with "
+    "cordwood.inspector.actions=true or without any settings. This does not work with Apache Kafka.";
 
 }  // namespace
 
-extern const cli::Command roll_command{.name = "roll", .kafka_name = {}, .summary = "begin a new segment in logs of a stopped directory or a running broker",
+extern const cli::Command roll_command{.name = "roll", .kafka_name = {}, .summary = "close the active segment and start a new one",
                                        .details = kChangeDetails, .grammar = &kChangeGrammar, .run = run_roll};
-extern const cli::Command retain_command{.name = "retain", .kafka_name = {}, .summary = "remove what retention takes, of a stopped directory or a running broker",
+extern const cli::Command retain_command{.name = "retain", .kafka_name = {}, .summary =
+    "delete the segments that retention allows, without waiting for the broker's next check",
                                          .details = kChangeDetails, .grammar = &kChangeGrammar, .run = run_retain};
-extern const cli::Command compact_command{.name = "compact", .kafka_name = {}, .summary = "compact logs of a stopped directory or a running broker",
+extern const cli::Command compact_command{.name = "compact", .kafka_name = {}, .summary = "compact logs now, without waiting for the log cleaner",
                                           .details = kChangeDetails, .grammar = &kCompactGrammar, .run = run_compact};
-extern const cli::Command reindex_command{.name = "reindex", .kafka_name = {}, .summary = "make index files anew, of a stopped directory or a running broker",
+extern const cli::Command reindex_command{.name = "reindex", .kafka_name = {}, .summary = "rebuild offset and time indexes",
                                           .details = kChangeDetails, .grammar = &kChangeGrammar, .run = run_reindex};
 
 }  // namespace cordwood::offline

@@ -13,7 +13,8 @@ namespace cordwood::offline {
 namespace {
 
 Error odd_answer(std::string_view field) {
-  return Error{Errc::unsupported, fmt::format("the inspector's answer has no '{}': another version of Cordwood?", field)};
+  return Error{Errc::unsupported, fmt::format("the inspector's response has no valid '{}' field. The broker may be "
+                                              "running a different version of Cordwood", field)};
 }
 
 Result<std::string> text_field(const boost::json::object& object, std::string_view field) {
@@ -132,7 +133,7 @@ class Change {
 
 Result<int> change_running(const RunningChange& change, cli::Session& session) {
   if (change.dry_run && change.command != "retain" && change.command != "compact") {
-    return Error{Errc::invalid, "a running broker can only be asked beforehand what 'retain' and 'compact' would do"};
+    return Error{Errc::invalid, "with --inspector, only 'retain' and 'compact' support --dry-run"};
   }
   InspectorClient inspector(change.inspector, session);
   TRY(inspector.check_broker(change.dry_run ? Wanted::a_look : Wanted::changes));

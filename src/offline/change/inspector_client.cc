@@ -14,7 +14,7 @@ constexpr DurationMs kLookPatience{60'000};
 constexpr DurationMs kChangePatience{6 * 60 * 60 * 1000};
 
 Error no_address(std::string_view text) {
-  return Error{Errc::invalid, fmt::format("'{}' is no address of an inspector: http://HOST:PORT is one", text)};
+  return Error{Errc::invalid, fmt::format("'{}' is not a valid inspector address. Use http://HOST:PORT", text)};
 }
 
 Errc code_of(int status) {
@@ -29,7 +29,7 @@ Errc code_of(int status) {
 
 Result<InspectorAddress> parse_inspector_address(std::string_view text) {
   std::string_view rest = text;
-  if (rest.starts_with("https://")) return Error{Errc::unsupported, "the inspector speaks http, not https"};
+  if (rest.starts_with("https://")) return Error{Errc::unsupported, "the inspector does not support https. Use http://HOST:PORT"};
   if (rest.starts_with("http://")) rest.remove_prefix(std::string_view("http://").size());
   InspectorAddress address;
   const std::size_t path = std::min(rest.find('/'), rest.find('?'));
@@ -72,20 +72,21 @@ Result<boost::json::object> InspectorClient::call(client::HttpCall call, Duratio
   auto reply = client::call_http(address_.server, call, patience, session_.clock, [&] { return !session_.interrupted; });
   const std::string where = address_.server.to_string();
   if (!reply && reply.error().code == Errc::corrupt) {
-    return Error{Errc::unsupported, fmt::format("what answers at {} is no inspector of a Cordwood", where)};
+    return Error{Errc::unsupported, fmt::format("the server at {} is not a Cordwood inspector", where)};
   }
   if (!reply && reply.error().code == Errc::io) {
-    return Error{Errc::io, fmt::format("{}; the inspector of a running Cordwood is asked, whose address its first lines tell "
-                                       "(Apache Kafka has none)", reply.error().message())};
+    return Error{Errc::io, fmt::format("{}; --inspector needs the URL that a running Cordwood broker logs at startup "
+                                       "(Apache Kafka has no inspector)", reply.error().message())};
   }
   if (!reply) return reply.error();
   boost::json::error_code wrong;
   const boost::json::value value = boost::json::parse(reply->body, wrong);
-  if (wrong || !value.is_object()) return Error{Errc::unsupported, fmt::format("what answers at {} is no inspector of a Cordwood", where)};
+  if (wrong || !value.is_object()) return Error{Errc::unsupported, fmt::format("the server at {} is not a Cordwood inspector", where)};
   if (reply->status == 200) return value.as_object();
   const boost::json::value* sentence = value.as_object().if_contains("error");
-  std::string text = sentence != nullptr && sentence->is_string() ? std::string(sentence->as_string()) : fmt::format("status {}", reply->status);
-  if (reply->status == 401) text = fmt::format("{} wants a token: --token TOKEN, as its broker was given or has printed it", where);
+  std::string text = sentence != nullptr && sentence->is_string() ? std::string(sentence->as_string()) : fmt::format("HTTP status {}", reply->status);
+  if (reply->status == 401) text = fmt::format("the inspector at {} requires a token. Pass --token with the token "
+                                               "that the broker was configured with or logged at startup", where);
   return Error{code_of(reply->status), std::move(text)};
 }
 
@@ -101,14 +102,15 @@ Result<void> InspectorClient::check_broker(Wanted wanted) {
   const boost::json::value* mode = about.if_contains("mode");
   const boost::json::value* actions = about.if_contains("actions");
   if (mode == nullptr || !mode->is_string() || actions == nullptr || !actions->is_bool()) {
-    return Error{Errc::unsupported, fmt::format("what answers at {} is no inspector of a Cordwood", where)};
+    return Error{Errc::unsupported, fmt::format("the server at {} is not a Cordwood inspector", where)};
   }
   if (mode->as_string() != "broker") {
-    return Error{Errc::unsupported, fmt::format("{} shows a directory (cordwood inspect): there is no broker that could be asked", where)};
+    return Error{Errc::unsupported, fmt::format("{} is `cordwood inspect` showing a directory, not a running broker", where)};
   }
   if (wanted == Wanted::changes && !actions->as_bool()) {
-    return Error{Errc::unsupported, fmt::format("the broker at {} allows no changes this way: it does when it is started with "
-                                                "cordwood.inspector.actions=true, or without any settings", where)};
+    return Error{Errc::unsupported, fmt::format("the broker at {} does not allow changes through its inspector. "
+                                                "Start it with cordwood.inspector.actions=true, or without any "
+                                                "settings", where)};
   }
   return {};
 }

@@ -14,6 +14,7 @@
 #include "datadir/data_directory.h"
 #include "offline/opened_logs.h"
 #include "datadir/rendering.h"
+#include "offline/check/retention_summary.h"
 #include "offline/check/start_forecast.h"
 #include "offline/check/trial_start.h"
 #include "storage/cleaner/cleanable.h"
@@ -29,17 +30,18 @@ using cli::Options;
 using cli::Session;
 
 constexpr cli::OptionSpec kExplainOptions[] = {
-    {.name = "config", .argument = "FILE", .help = "server.properties of the broker, for settings that are given there", .letter = 'c'},
-    {.name = "at", .argument = "TIME", .help = "as if it were this time: 2026-01-31T23:59:59Z, or milliseconds"},
-    {.name = "offset", .argument = "OFFSET", .help = "lookup: the offset that a reader asks for"},
-    {.name = "timestamp", .argument = "TIME", .help = "lookup: the time whose first record is wanted, written as for --at"},
-    {.name = "json", .help = "JSON lines"},
-    {.name = "help", .help = "this text", .letter = 'h'},
+    {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings", .letter = 'c'},
+    {.name = "at", .argument = "TIME", .help = "evaluate at this time instead of now, such as 2026-01-31T23:59:59Z "
+                                               "or milliseconds since 1970"},
+    {.name = "offset", .argument = "OFFSET", .help = "with lookup: offset to look up"},
+    {.name = "timestamp", .argument = "TIME", .help = "with lookup: find the first record at or after this time, written as for --at"},
+    {.name = "json", .help = "print one JSON object per line"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kExplainPositionals[] = {
     {.name = "WHAT", .help = "retention, compaction, lookup or start"},
-    {.name = "DIR", .help = "a log directory, several with commas"},
-    {.name = "TOPIC", .help = "or TOPIC:PARTITION; a topic may end in *; all when absent", .required = false, .repeatable = true},
+    {.name = "DIR", .help = "log directory, or a comma-separated list of them"},
+    {.name = "TOPIC", .help = "topic name, prefix followed by *, or TOPIC:PARTITION (default: all topics)", .required = false, .repeatable = true},
 };
 constexpr cli::Grammar kExplainGrammar{.habit = cli::Habit::own, .options = kExplainOptions, .positionals = kExplainPositionals};
 
@@ -79,8 +81,9 @@ Result<void> explain_retention_of(const Explaining& e, const storage::PartitionL
   if (!e.json) {
     print_heading(e, log);
     for (const storage::RetentionVerdict& verdict : verdicts) {
-      e.session.out.print("  {}  {}\n", verdict.goes ? "goes " : "stays", storage::describe(verdict));
+      e.session.out.print("  {}\n", storage::describe(verdict));
     }
+    for (const std::string& line : summarize_retention(verdicts, e.now)) e.session.out.print("  {}\n", line);
     return {};
   }
   for (const storage::RetentionVerdict& verdict : verdicts) {
@@ -106,8 +109,8 @@ Result<void> explain_retention_of(const Explaining& e, const storage::PartitionL
 // Of one segment, by the bounds that the verdict names.
 const char* cleaning_standing(const storage::CleaningVerdict& verdict, Offset base, bool active) {
   if (base < verdict.first_dirty) return "clean";
-  if (base < verdict.first_uncleanable) return verdict.is_due() ? "is cleaned" : "dirty";
-  return active ? "active, never cleaned" : "not yet: too young, or a transaction is open in it or below";
+  if (base < verdict.first_uncleanable) return verdict.is_due() ? "dirty, due for compaction" : "dirty";
+  return active ? "active, so it is not compacted until it rolls" : "not compactable yet, because of min.compaction.lag.ms or an open transaction in or before it";
 }
 
 Result<void> explain_compaction_of(const Explaining& e, const storage::PartitionLog& log, const PartitionOnDisk& on_disk) {
@@ -164,14 +167,14 @@ void explain_start_of(const Explaining& e, const storage::PartitionLog& log, con
   }
   const bool clean = e.data.log_dirs[on_disk.log_dir].clean;
   const std::string how = report.segments_recovered > 0
-                              ? fmt::format("{} checked from the recovery point on", counted(report.segments_recovered, "segment is", "segments are"))
-                          : clean ? std::string("opened as it is: it was stopped cleanly")
-                                  : std::string("nothing lies above the recovery point");
+                              ? fmt::format("{} checked, starting at the recovery point", counted(report.segments_recovered, "segment would be", "segments would be"))
+                          : clean ? std::string("no recovery is needed after a clean shutdown")
+                                  : std::string("there is no data to check after the recovery point");
   e.session.out.print("{}: log start {}, log end {}; {}\n", log.partition().to_string(), log.log_start_offset(),
                       log.log_end_offset(), how);
   for (const storage::RecoveryVerdict& verdict : report.verdicts) e.session.out.print("  {}\n", storage::describe(verdict));
-  for (const std::string& file : report.rebuilt_files) e.session.out.print("  {} is made anew\n", file);
-  for (const std::string& file : report.removed_files) e.session.out.print("  {} goes\n", file);
+  for (const std::string& file : report.rebuilt_files) e.session.out.print("  {} would be rebuilt\n", file);
+  for (const std::string& file : report.removed_files) e.session.out.print("  {} would be deleted\n", file);
 }
 
 // What a reader asks for: one of the two.
@@ -185,9 +188,9 @@ void print_trace(const Explaining& e, const storage::PartitionLog& log, const st
   for (const storage::LookupStep& step : trace.steps()) {
     if (step.kind == storage::LookupStepKind::answer) continue;
     e.session.out.print("  {}{}\n", storage::describe(step),
-                        step.reads > 0 ? fmt::format(" ({} bytes in {} reads)", step.bytes, step.reads) : std::string());
+                        step.reads > 0 ? fmt::format(" ({} bytes in {})", step.bytes, counted(step.reads, "read")) : std::string());
   }
-  e.session.out.print("  answer: {}\n", says);
+  e.session.out.print("  result: {}\n", says);
 }
 
 std::string trace_as_json(const storage::LookupTrace& trace) {
@@ -217,8 +220,8 @@ Result<void> explain_lookup_of(const Explaining& e, const storage::PartitionLog&
   std::optional<storage::FoundRecord> record;
   if (target.timestamp) {
     record = TRY(log.find_by_timestamp(*target.timestamp, &trace));
-    says = record ? fmt::format("offset {}, whose time is {}", record->offset, storage::describe_time(record->timestamp))
-                  : fmt::format("no record is as late as {}", storage::describe_time(*target.timestamp));
+    says = record ? fmt::format("offset {}, with timestamp {}", record->offset, storage::describe_time(record->timestamp))
+                  : fmt::format("no record has a timestamp of {} or later", storage::describe_time(*target.timestamp));
   } else {
     storage::ReadOptions read;
     read.from = *target.offset;
@@ -235,7 +238,7 @@ Result<void> explain_lookup_of(const Explaining& e, const storage::PartitionLog&
       says = fmt::format("a batch of {} bytes at position {}", answer->range.size, answer->range.position);
       if (batch) says += fmt::format(", offsets {} to {}", batch->base_offset, batch->last_offset());
     } else {
-      says = fmt::format("nothing: readers see what is below {}", answer->high_watermark);
+      says = fmt::format("no records, because consumers only see offsets below the high watermark {}", answer->high_watermark);
     }
   }
   if (!e.json) {
@@ -265,11 +268,11 @@ void explain_outcome(const Explaining& e, const broker::preflight::Findings& fin
   const auto is_of_topic = [](const PartitionOnDisk& on_disk) { return on_disk.partition.topic != kClusterMetadata; };
   std::string text;
   if (is_rejected) {
-    text = fmt::format("a start is refused: {}", rejection->text());
+    text = fmt::format("the broker would not start: {}", rejection->text());
   } else if (!e.data.has_metadata && std::ranges::any_of(e.data.partitions, is_of_topic)) {
-    text = "there is no metadata log: topics and partitions are taken over from their directories";
+    text = "no metadata log was found, so the broker would adopt the topics and partitions from their directories";
   } else {
-    text = fmt::format("node {} of cluster {}, metadata in {}", trial.broker()->config().node_id,
+    text = fmt::format("the broker would start as node {} of cluster {}, with its metadata in {}", trial.broker()->config().node_id,
                        trial.broker()->controller().cluster_id(),
                        e.data.metadata_dir.empty() ? e.data.log_dirs.front().path : e.data.metadata_dir);
   }
@@ -307,7 +310,8 @@ Result<void> explain_start(const Explaining& e, const std::optional<std::string>
     const auto log = trial.broker()->logs().find(partition->partition);
     const bool is_stray = log == nullptr || (partition->topic_id && log->topic_id() != partition->topic_id);
     if (is_stray) {
-      e.session.out.print("{}: the cluster does not know it: it becomes a stray\n", partition->partition.to_string());
+      e.session.out.print("{}: not in the cluster's metadata, so the broker would rename it to a stray directory and "
+                          "not serve it\n", partition->partition.to_string());
     } else {
       explain_start_of(e, *log, *partition);
     }
@@ -316,7 +320,7 @@ Result<void> explain_start(const Explaining& e, const std::optional<std::string>
   for (const std::string& line : trial.warnings(TrialStart::Phase::whole_start)) {
     std::string escaped;
     append_escaped(escaped, as_bytes(line));
-    e.session.out.print("it would log: {}\n", escaped);
+    e.session.out.print("the broker would log: {}\n", escaped);
   }
   return {};
 }
@@ -341,21 +345,21 @@ Result<void> make_openable(io::OverlayFileSystem& overlay, DataDirectory& data, 
 Result<int> explain_directory(const Options& options, Session& outer) {
   const std::string& what = options.words().front();
   if (what != "retention" && what != "compaction" && what != "lookup" && what != "start") {
-    return Error{Errc::invalid, fmt::format("'{}' is none of retention, compaction, lookup, start", what)};
+    return Error{Errc::invalid, fmt::format("cannot explain '{}'. Choose retention, compaction, lookup or start", what)};
   }
-  if (options.words().size() < 2) return Error{Errc::invalid, "no directory is named"};
+  if (options.words().size() < 2) return Error{Errc::invalid, "no directory was given"};
   const auto config = options.value("config");
   const auto at = options.value("at");
   const auto offset = options.long_value("offset");
-  if (!config || !at) return Error{Errc::invalid, "an option is given twice"};
+  if (!config || !at) return Error{Errc::invalid, "an option was given twice"};
   if (!offset) return Error{Errc::invalid, offset.error().message};
   const auto timestamp = options.value("timestamp");
-  if (!timestamp) return Error{Errc::invalid, "an option is given twice"};
+  if (!timestamp) return Error{Errc::invalid, "an option was given twice"};
   LookupTarget target;
   if (*offset) target.offset = Offset{**offset};
   if (*timestamp) target.timestamp = TRY(parse_time(**timestamp, outer.clock.now()));
   if (what == "lookup" && target.offset.has_value() == target.timestamp.has_value()) {
-    return Error{Errc::invalid, "explain lookup needs --offset or --timestamp, and not both"};
+    return Error{Errc::invalid, "explain lookup requires either --offset or --timestamp, but not both"};
   }
   std::optional<TimestampMs> told;
   if (*at) told = TRY(parse_time(**at, outer.clock.now()));
@@ -369,9 +373,13 @@ Result<int> explain_directory(const Options& options, Session& outer) {
   const auto partitions = TRY(choose(data, choices));
   for (const std::string& warning : data.warnings) session.err.print("cordwood explain: {}\n", warning);
   if (!data.has_metadata && what != "start") {
-    session.err.print("cordwood explain: there is no metadata log here: settings of topics are not known, the broker's are taken\n");
+    session.err.print("cordwood explain: no metadata log was found, so topic overrides are unknown and the broker's "
+                      "settings are assumed\n");
   }
-  if (data.in_use()) session.err.print("cordwood explain: a broker is using the directory: this is how it lies on the disk now\n");
+  if (what == "retention" && !*config && !options.has("json")) {
+    session.err.print("cordwood explain: settings marked (default) may differ on the broker. Pass its server.properties with --config\n");
+  }
+  if (data.in_use()) session.err.print("cordwood explain: a broker is using the directory, so the result may already be out of date\n");
   const Explaining explaining{session, data, clock.now(), options.has("json")};
   if (what == "start") {
     TRY(explain_start(explaining, *config, partitions));
@@ -392,7 +400,7 @@ Result<int> explain_directory(const Options& options, Session& outer) {
     } else {
       explained = explain_compaction_of(explaining, **log, *partition);
     }
-    if (!explained) session.err.print("cordwood explain: passed over: {}\n", explained.error().message());
+    if (!explained) session.err.print("cordwood explain: skipped: {}\n", explained.error().message());
   }
   return 0;
 }
@@ -405,9 +413,13 @@ int run_explain(const cli::Command& self, const cli::Words& words, Session& sess
 
 extern const cli::Command explain_command{
     .name = "explain",
-    .summary = "why segments stay or go, logs are compacted or not, how an offset or a time is found, what a start does",
-    .details = "The broker's own rules are run on the directory, and nothing on the disk is changed; what they decide is printed with "
-               "the setting that decides it and where that was given.",
+    .summary = "explain retention, compaction, an offset lookup or the next broker start",
+    .details = "This command runs the broker's own code on the directory and changes nothing on disk.\n"
+               "'explain retention' shows why each segment is deleted or kept, with the setting that decides it and "
+               "where that setting comes from.\n"
+               "'explain compaction' shows whether each log is due for compaction, and why.\n"
+               "'explain lookup' shows how an offset or a timestamp is found in the indexes and segments.\n"
+               "'explain start' shows what the next start would recover, truncate or reject.",
     .grammar = &kExplainGrammar,
     .run = run_explain,
 };

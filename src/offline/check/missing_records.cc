@@ -45,7 +45,7 @@ class MissingPartitionSearch {
       if (!why) continue;
       storage::CheckFinding finding = missing_range(
           partition, checkpointed(checkpoints.log_starts, partition).value_or(Offset{0}), end.value_or(Offset{0}),
-          *why + "; restore it from a backup, or a start begins an empty log and assigns its offsets again");
+          *why + "; restore it from a backup, or the broker will start with an empty log and reuse its offsets");
       // A crash between the creation of a topic and of its directories leaves neither a directory nor a checkpoint.
       if (!end && !checkpoints.has_clean_shutdown) finding.weight = storage::CheckFinding::Weight::note;
       found.push_back({log_dir, std::move(finding)});
@@ -98,17 +98,17 @@ class MissingPartitionSearch {
 
   std::optional<std::string> why_missing(const io::Path& log_dir, const TopicPartition& partition) const {
     if (!present_.contains(partition)) {
-      return fmt::format("{} this partition, but its directory is gone",
-                         image_ != nullptr ? "the metadata log names" : "the checkpoints name");
+      return fmt::format("{} this partition, but its directory is missing",
+                         image_ != nullptr ? "the metadata log lists" : "the checkpoints list");
     }
     if (image_ == nullptr) return std::nullopt;
     const auto topic_id = storage::read_partition_metadata(fs_, io::join(log_dir, partition.to_string()));
     if (!topic_id || broker::claim_of(*image_, node_, partition, *topic_id) == storage::DirectoryClaim::ours) {
       return std::nullopt;
     }
-    return fmt::format("{} has the topic id {} and the metadata log has {}, so the directory becomes a stray",
-                       storage::kPartitionMetadata, (*topic_id)->to_string(),
-                       image_->topic(partition.topic)->id.to_string());
+    return fmt::format(
+        "{} has topic id {}, but the metadata log has {}, so the broker will rename the directory to a stray",
+        storage::kPartitionMetadata, (*topic_id)->to_string(), image_->topic(partition.topic)->id.to_string());
   }
 
   io::FileSystem& fs_;
@@ -157,8 +157,8 @@ std::vector<storage::CheckFinding> find_missing_segments(const TopicPartition& p
       log_start < segments.front().base) {
     found.push_back(
         missing_range(partition, log_start, segments.front().base,
-                      fmt::format("{} starts the log at {}, but its first segment starts at {}; restore the "
-                                  "deleted segments, or remove the partition's entry from that file",
+                      fmt::format("{} says that the log starts at offset {}, but its first segment starts at {}; "
+                                  "restore the deleted segments, or remove the partition's entry from that file",
                                   storage::kLogStartCheckpoint, log_start, segments.front().base)));
   }
   for (std::size_t i = 1; i < segments.size() && may_have_gaps == MayHaveGaps::no; ++i) {
@@ -175,8 +175,9 @@ std::vector<storage::CheckFinding> find_missing_segments(const TopicPartition& p
   const Offset first_missing = std::max(check.log_end, log_start);
   if (end && first_missing < *end && (segments.empty() || segments.back().is_whole)) {
     found.push_back(missing_range(partition, first_missing, *end,
-                                  fmt::format("the checkpoints say that the log reached offset {}, but it ends at {}; "
-                                              "restore its files from a backup, or a start assigns these offsets again",
+                                  fmt::format("the checkpoints say that the log reached offset {}, but it ends at "
+                                              "{}; restore its files from a backup, or the broker will reuse these "
+                                              "offsets",
                                               *end, check.log_end)));
   }
   return found;

@@ -32,7 +32,7 @@ Result<void> append_range(const io::File& from, FilePosition start, FilePosition
   while (start < end) {
     const std::size_t wanted = std::min<std::size_t>(window.size(), static_cast<std::size_t>((end - start).value));
     const std::size_t count = TRY(from.read_at(start, MutableBytesView(window).first(wanted)));
-    if (count != wanted) return Error{Errc::io, fmt::format("{} became shorter", from.path())};
+    if (count != wanted) return Error{Errc::io, fmt::format("{} was truncated during the repair", from.path())};
     TRY(to.write_at(at, BytesView(window).first(count)));
     start += ByteCount{static_cast<std::int64_t>(count)};
     at += ByteCount{static_cast<std::int64_t>(count)};

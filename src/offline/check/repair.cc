@@ -31,15 +31,15 @@ using cli::Session;
 using storage::segment_file_name;
 
 constexpr cli::OptionSpec kRepairOptions[] = {
-    {.name = "config", .argument = "FILE", .help = "server.properties of the broker, for settings that are given there", .letter = 'c'},
-    {.name = "deep", .help = "leave out batches whose checksum is right and whose records are not"},
-    {.name = "dry-run", .help = "say what would be done, and change nothing", .letter = 'n'},
-    {.name = "help", .help = "this text", .letter = 'h'},
-    {.name = "json", .help = "JSON lines"},
-    {.name = "output", .argument = "DIR", .help = "mend a copy, made here; absent or empty", .letter = 'o'},
-    {.name = "quarantine", .argument = "DIR", .help = "where originals go; by default beside the log directory, under its name with .quarantine behind"},
+    {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings", .letter = 'c'},
+    {.name = "deep", .help = "also parse every record, and drop batches that have a valid checksum but invalid records"},
+    {.name = "dry-run", .help = "show what would change without changing anything", .letter = 'n'},
+    {.name = "help", .help = "show this help", .letter = 'h'},
+    {.name = "json", .help = "print one JSON object per line"},
+    {.name = "output", .argument = "DIR", .help = "repair a copy in this directory, which must be empty or not exist", .letter = 'o'},
+    {.name = "quarantine", .argument = "DIR", .help = "directory for the original files (default: the log directory's path plus .quarantine)"},
 };
-constexpr cli::Positional kRepairPlaces[] = {{.name = "DIR", .help = "a log directory, or partition directories", .repeatable = true}};
+constexpr cli::Positional kRepairPlaces[] = {{.name = "DIR", .help = "log directory or partition directory", .repeatable = true}};
 constexpr cli::Grammar kRepairGrammar{.options = kRepairOptions, .positionals = kRepairPlaces};
 
 constexpr const char* kCheckpoints[] = {storage::kRecoveryPointCheckpoint, storage::kLogStartCheckpoint, storage::kReplicationCheckpoint,
@@ -99,8 +99,10 @@ std::string describe_loss(const storage::LostOffsets& lost, const storage::Salva
   const bool gets_batches = std::ranges::any_of(salvage.segments, [&](const storage::SalvagedSegment& segment) {
     return std::ranges::any_of(segment.runs, is_inside);
   });
-  return fmt::format("offsets {} to {} are lost{}", lost.first, Offset{lost.end->value - 1},
-                     gets_batches ? "" : ": a gap stays");
+  const Offset last{lost.end->value - 1};
+  return fmt::format("{} lost{}",
+                     last == lost.first ? fmt::format("offset {} is", last) : fmt::format("offsets {} to {} are", lost.first, last),
+                     gets_batches ? "" : ", which leaves a gap in the log");
 }
 
 class Repair {
@@ -116,12 +118,13 @@ class Repair {
     if (!quarantine_word) return Error{Errc::invalid, quarantine_word.error().message};
     const std::optional<std::string> output = *output_word;
     quarantine_ = *quarantine_word;
-    if (output && quarantine_) return Error{Errc::invalid, "a copy needs no quarantine: --output or --quarantine"};
+    if (output && quarantine_) return Error{Errc::invalid, "--output and --quarantine cannot be combined, because "
+                                                           "--output does not change the originals"};
     config_ = *config;
     for (const std::string& word : options_.words()) {
       for (const io::Path& path : named_paths(fs_, word)) TRY(add_place(path));
     }
-    if (places_.empty()) return Error{Errc::invalid, "no directory is named"};
+    if (places_.empty()) return Error{Errc::invalid, "no directory was given"};
     if (!output) {
       std::vector<io::Path> log_dirs;
       for (const Place& place : places_) log_dirs.push_back(place.log_dir);
@@ -137,14 +140,15 @@ class Repair {
 
  private:
   Result<void> add_place(const io::Path& path) {
-    if (!TRY(fs_.status(path)).is_directory) return Error{Errc::invalid, fmt::format("{} is no directory", path)};
+    if (!TRY(fs_.status(path)).is_directory) return Error{Errc::invalid, fmt::format("{} is not a directory", path)};
     const auto entries = TRY(fs_.list(path));
     const bool is_partition = std::ranges::any_of(entries, [](const io::DirectoryEntry& entry) {
       return entry.kind == io::DirectoryEntry::Kind::file && storage::parse_segment_file_name(entry.name).offset.has_value();
     });
     if (is_partition) {
       const io::Path log_dir(io::parent_of(path));
-      if (!storage::parse_partition_directory(io::file_name(path))) return Error{Errc::invalid, fmt::format("{} is not called TOPIC-PARTITION", path)};
+      if (!storage::parse_partition_directory(io::file_name(path))) return Error{Errc::invalid, fmt::format(
+          "{} is not a partition directory: its name must have the form TOPIC-PARTITION", path)};
       const auto at = std::ranges::find_if(places_, [&](const Place& place) { return place.log_dir == log_dir && !place.is_whole; });
       if (at != places_.end()) {
         at->partitions.push_back(path);
@@ -160,7 +164,7 @@ class Repair {
       if (is_directory && name && name->kind == storage::PartitionDirectoryName::Kind::current) place.partitions.push_back(io::join(path, entry.name));
     }
     if (place.partitions.empty() && !TRY(fs_.exists(io::join(path, storage::kMetaProperties)))) {
-      return Error{Errc::not_found, fmt::format("{} is no log directory: it has neither meta.properties nor a partition", path)};
+      return Error{Errc::not_found, fmt::format("{} is not a log directory: it contains neither meta.properties nor a partition", path)};
     }
     places_.push_back(std::move(place));
     return {};
@@ -170,7 +174,8 @@ class Repair {
 
   // From here on the copy is what is mended.
   Result<void> copy_to(const io::Path& to) {
-    if (places_.size() != 1) return Error{Errc::invalid, "--output takes one log directory, or partitions of one"};
+    if (places_.size() != 1) return Error{Errc::invalid, "--output requires a single log directory, or partitions of "
+                                                         "a single log directory"};
     if (TRY(fs_.exists(to)) && !TRY(fs_.list(to)).empty()) return Error{Errc::exists, fmt::format("{} is not empty", to)};
     Place& place = places_.front();
     ByteCount total;
@@ -202,7 +207,7 @@ class Repair {
   Result<void> copy_tree(const io::Path& from, const io::Path& to, Inside inside, Progress& progress) {
     TRY(fs_.create_directories(to));
     for (const io::DirectoryEntry& entry : TRY(fs_.list(from))) {
-      if (session_.interrupted) return Error{Errc::closed, "interrupted: the copy is not complete"};
+      if (session_.interrupted) return Error{Errc::closed, "interrupted: the copy is incomplete"};
       const io::Path source = io::join(from, entry.name);
       const io::Path target = io::join(to, entry.name);
       if (may_enter(entry, inside)) {
@@ -225,11 +230,13 @@ class Repair {
     const bool has_lock_file = TRY(fs_.exists(io::join(place.log_dir, storage::kLockFile)));
     if (is_log_dir && !is_dry_ && !makes_copy_) {
       auto taken = fs_.lock(io::join(place.log_dir, storage::kLockFile));
-      if (!taken && taken.error().code == Errc::locked) return Error{Errc::locked, fmt::format("a broker uses {}: stop it, or mend a copy with --output", place.log_dir)};
+      if (!taken && taken.error().code == Errc::locked) return Error{Errc::locked, fmt::format(
+          "a broker is using {}. Stop it, or repair a copy with --output", place.log_dir)};
       lock = TRY(std::move(taken));
     } else if (has_lock_file && !makes_copy_) {
       const Result<bool> locked = fs_.is_locked(io::join(place.log_dir, storage::kLockFile));
-      if (locked && *locked) session_.err.print("cordwood repair: {} is in use: what is being written may look damaged\n", place.log_dir);
+      if (locked && *locked) session_.err.print("cordwood repair: {} is in use, so data that is still being written "
+                                                "may look corrupt\n", place.log_dir);
     }
     quarantine_root_.reset();
     std::map<std::string, CheckpointState> checkpoints;
@@ -239,7 +246,7 @@ class Repair {
       if (auto read = open_data_directory(fs_, place.log_dir, config_)) {
         data = *std::move(read);
       } else {
-        session_.err.print("cordwood repair: settings of topics are not known, the defaults are taken: {}\n", read.error().message());
+        session_.err.print("cordwood repair: using default topic settings, because the real ones cannot be read: {}\n", read.error().message());
       }
       TRY(look_at_meta_properties(place.log_dir));
       for (const char* name : kCheckpoints) checkpoints[name] = TRY(read_checkpoint(io::join(place.log_dir, name)));
@@ -248,7 +255,7 @@ class Repair {
     for (const io::Path& partition : place.partitions) total += TRY(size_below(partition, Inside::partition, storage::kLogSuffix));
     Progress progress(session_, "check", total);
     for (const io::Path& partition : place.partitions) {
-      if (session_.interrupted) return Error{Errc::closed, "interrupted: partitions that were not told were not looked at"};
+      if (session_.interrupted) return Error{Errc::closed, "interrupted: the remaining partitions were not checked"};
       const Result<void> mended = mend_partition(place, partition, data, checkpoints, progress);
       if (!mended) fail(partition, mended.error());
     }
@@ -282,8 +289,9 @@ class Repair {
     const auto meta = storage::read_meta_properties(fs_, log_dir);
     if (meta || meta.error().code == Errc::unsupported) return {};
     if (meta.error().code != Errc::corrupt) return meta.error();
-    fail(log_dir, Error{Errc::corrupt, fmt::format("{}: brokers refuse to start; write it anew with the cluster id and node id of the "
-                                                   "broker (cordwood storage format), which repair cannot know", meta.error().what)});
+    fail(log_dir, Error{Errc::corrupt, fmt::format("{}: the broker will not start, and repair cannot recover the ids "
+                                                   "in this file. Recreate it with `cordwood storage format`, using "
+                                                   "the broker's cluster id and node id", meta.error().what)});
     return {};
   }
 
@@ -296,7 +304,7 @@ class Repair {
         return end == log_ends_.end() ? place.is_whole : entry.second > end->second;
       });
       const std::string why = state.mistake;
-      tell(place.log_dir, fmt::format("{}: {}: written anew with {} of it that can be read", name, why, counted(static_cast<std::int64_t>(state.offsets.size()), "entry", "entries")),
+      tell(place.log_dir, fmt::format("{}: {}: rewritten with {} that could be read", name, why, counted(static_cast<std::int64_t>(state.offsets.size()), "entry", "entries")),
            [&](JsonLine& line) { line.text("action", "write").text("file", name).text("why", why).number("entries", static_cast<std::int64_t>(state.offsets.size())); });
       ++mended_checkpoints_;
       state.is_changed = true;
@@ -338,15 +346,16 @@ class Repair {
     report_findings(plan);
     if (partition.topic == kClusterMetadata) {
       return Error{Errc::unsupported,
-                   "the metadata log is not repaired, because no broker can replay it with a gap. Restore it from a "
-                   "backup, or move it away: a start then takes over all partitions, but topic settings, ACLs and "
+                   "the metadata log cannot be repaired, because no broker can replay it with a gap. Restore it from "
+                   "a backup, or move it away. The broker then adopts all partitions, but topic settings, ACLs and "
                    "users are lost"};
     }
     tell_plan(plan);
     has_lost_ = has_lost_ || plan.loses_something();
     if (!is_dry_) {
       const Result<void> mended = carry_out_plan(place, plan, data, checkpoints);
-      if (!mended) return Error{mended.error().code, mended.error().message() + "; it is not mended: what it held is where it was, or in the quarantine"};
+      if (!mended) return Error{mended.error().code, mended.error().message() +
+          "; the partition was not repaired. Its data is still in place or in the quarantine directory"};
     }
     ++mended_;
     // None of them may tell of offsets that the log has not any more.
@@ -387,7 +396,7 @@ class Repair {
     if (at == state.offsets.end() || at->second <= plan.salvage.log_end) return;
     at->second = plan.salvage.log_end;
     state.is_changed = true;
-    tell(plan.directory, fmt::format("{}: the log ends at {}", name, plan.salvage.log_end),
+    tell(plan.directory, fmt::format("{}: lowered to the log end offset {}", name, plan.salvage.log_end),
          [&](JsonLine& line) { line.text("action", "write").text("file", name).number("offset", plan.salvage.log_end.value); });
   }
 
@@ -410,10 +419,10 @@ class Repair {
     log_ends_[plan.partition] = repaired.log_end;
     for (const storage::CheckFinding& finding : repaired.check.findings) {
       if (finding.weight != storage::CheckFinding::Weight::damage) continue;
-      fail(directory, Error{Errc::corrupt, fmt::format("still damaged: {}", storage::describe(finding))});
+      fail(directory, Error{Errc::corrupt, fmt::format("still corrupt: {}", storage::describe(finding))});
     }
     tell(directory,
-         fmt::format("mended: offsets {} to {}, {} in {}, {}", repaired.log_start, repaired.log_end, counted(repaired.check.records, "record"),
+         fmt::format("repaired: log start {}, log end {}, {} in {}, {}", repaired.log_start, repaired.log_end, counted(repaired.check.records, "record"),
                      counted(repaired.check.batches, "batch", "batches"), counted(repaired.check.segments, "segment")),
          [&](JsonLine& line) {
            line.text("action", "mended").number("log_start", repaired.log_start.value).number("log_end", repaired.log_end.value);
@@ -434,14 +443,16 @@ class Repair {
   void tell_plan(const PartitionRepair& plan) {
     const io::Path& directory = plan.directory;
     if (!plan.half_done.empty()) {
-      tell(directory, fmt::format("a cleaning that was interrupted is brought to its end: {}", counted(static_cast<std::int64_t>(plan.half_done.size()), "file")),
+      tell(directory, fmt::format("completing an interrupted compaction ({})", counted(static_cast<std::int64_t>(plan.half_done.size()), "file")),
            [&](JsonLine& line) { line.text("action", "complete").number("files", static_cast<std::int64_t>(plan.half_done.size())); });
     }
     for (const storage::LeftOut& out : plan.salvage.left_out) {
       const std::string file = segment_file_name(out.file, storage::kLogSuffix);
-      const std::string what = out.batches == 0 ? std::string("cannot be read")
-                                                : fmt::format("{} whole batches, of offsets between {} and {}, that have no place here", out.batches, *out.first_offset, *out.last_offset);
-      tell(directory, fmt::format("{}: bytes {} to {} are left out: {}", file, out.start, out.end, what), [&](JsonLine& line) {
+      const std::string what = out.batches == 0 ? std::string("they cannot be read")
+                                                : fmt::format(
+                                                    "{} intact batches with offsets between {} and {} do not fit "
+                                                    "into the log's offset order", out.batches, *out.first_offset, *out.last_offset);
+      tell(directory, fmt::format("{}: bytes {} to {} are dropped: {}", file, out.start, out.end, what), [&](JsonLine& line) {
         line.text("action", "leave-out").text("file", file).number("position", out.start.value).number("bytes", (out.end - out.start).value).number("batches", out.batches);
       });
     }
@@ -457,24 +468,24 @@ class Repair {
     }
     for (const std::string& name : plan.set_aside) {
       const bool again = std::ranges::binary_search(plan.made_anew, name);
-      tell(directory, fmt::format("{}: {}", name, again ? "made anew" : "removed"), [&](JsonLine& line) { line.text("action", again ? "make-anew" : "remove").text("file", name); });
+      tell(directory, fmt::format("{}: {}", name, again ? "rebuilt" : "deleted"), [&](JsonLine& line) { line.text("action", again ? "make-anew" : "remove").text("file", name); });
     }
     for (const std::string& name : plan.made_anew) {
       if (std::ranges::binary_search(plan.set_aside, name)) continue;
-      tell(directory, fmt::format("{}: made", name), [&](JsonLine& line) { line.text("action", "make").text("file", name); });
+      tell(directory, fmt::format("{}: created", name), [&](JsonLine& line) { line.text("action", "make").text("file", name); });
     }
   }
 
   void tell_segment(const PartitionRepair& plan, const storage::SalvagedSegment& segment) {
     const std::string file = segment_file_name(segment.base, storage::kLogSuffix);
-    std::string text = fmt::format("{}: written anew, {} bytes", file, segment.size());
+    std::string text = fmt::format("{}: rewritten with {} bytes", file, segment.size());
     std::string runs = "[";
     for (const storage::SalvagedRun& run : segment.runs) {
       if (run.added) continue;
       const std::string source = segment_file_name(run.file, storage::kLogSuffix);
-      text += fmt::format("; bytes {} to {}{}, offsets {} to {}, {}", run.start, run.end, run.file == segment.base ? "" : " of " + source, run.first_offset,
+      text += fmt::format("; keeps bytes {} to {}{} (offsets {} to {}, {})", run.start, run.end, run.file == segment.base ? "" : " of " + source, run.first_offset,
                           run.last_offset, counted(run.batches, "batch", "batches"));
-      if (run.is_corrected) text += " (the offset in the file was damaged)";
+      if (run.is_corrected) text += " with a corrected base offset";
       if (runs.size() > 1) runs += ',';
       JsonLine line(runs);
       line.text("file", source).number("position", run.start.value).number("bytes", (run.end - run.start).value).number("first_offset", run.first_offset.value);
@@ -509,7 +520,7 @@ class Repair {
                          "isolation.level=read_uncommitted before compaction removes them",
                          batch.producer_id);
     }
-    tell(directory, fmt::format("{}: offset {} gets {}", file, offset, what), [&](JsonLine& line) {
+    tell(directory, fmt::format("{}: offset {} is filled with {}", file, offset, what), [&](JsonLine& line) {
       line.text("action", "add").text("file", file).number("offset", offset.value).text("batch", kind);
       if (batch.kind != Kind::empty_batch) line.number("producer_id", batch.producer_id);
     });
@@ -531,7 +542,7 @@ class Repair {
       }
       TRY(fs_.create_directories(*quarantine_root_));
       TRY(fs_.sync_directory(all));
-      tell(place.log_dir, fmt::format("originals go to {}", *quarantine_root_), [&](JsonLine& line) { line.text("action", "quarantine").text("path", *quarantine_root_); });
+      tell(place.log_dir, fmt::format("the original files are saved in {}", *quarantine_root_), [&](JsonLine& line) { line.text("action", "quarantine").text("path", *quarantine_root_); });
     }
     return std::optional(below.empty() ? *quarantine_root_ : io::join(*quarantine_root_, below));
   }
@@ -561,13 +572,13 @@ class Repair {
   void say_in_the_end() {
     std::string text = counted(looked_at_, "partition") + ": ";
     if (mended_ + mended_checkpoints_ == 0) {
-      text += has_failed_ ? "nothing was mended" : "nothing is damaged";
+      text += has_failed_ ? "nothing was repaired" : "no corruption found";
     } else {
       std::string what = mended_ > 0 ? fmt::format("{}", mended_) : std::string();
       if (mended_checkpoints_ > 0) what += (what.empty() ? "" : " and ") + counted(mended_checkpoints_, "checkpoint file");
-      text += fmt::format("{} {}; {}", what, is_dry_ ? "would be mended" : "mended", has_lost_ ? "what could not be read is lost, as told above" : "nothing is lost");
+      text += fmt::format("{} {}; {}", what, is_dry_ ? "would be repaired" : "repaired", has_lost_ ? "unreadable data is lost (see above)" : "no data is lost");
     }
-    if (has_failed_) text += "; not all is well, as told above";
+    if (has_failed_) text += "; some problems remain (see the errors)";
     session_.out.print("{}\n", text);
     if (is_dry_) session_.err.print("cordwood repair: nothing was changed (--dry-run)\n");
   }
@@ -600,12 +611,14 @@ int run_repair(const cli::Command& self, const cli::Words& words, Session& sessi
 extern const cli::Command repair_command;
 const cli::Command repair_command{
     .name = "repair",
-    .summary = "mend damaged log directories or partition directories",
-    .details = "First: cordwood repair --dry-run DIR, which says byte by byte and offset by offset what would be kept and what is lost. The broker "
-               "must be stopped: the .lock is taken. Every batch that can be read stays, with its bytes and offsets; what cannot be read becomes a gap; "
-               "indexes, transaction indexes, snapshots, epochs and checkpoints are made to fit. Originals go beside the log directory, into "
-               "DIR.quarantine/000001/, or with --output a copy is mended. Exit code 0: nothing is damaged, or all is mended and nothing lost; 1: mended, "
-               "and something could not be read; 2: something could not be mended or looked at.",
+    .summary = "repair corrupt logs and keep every readable batch",
+    .details = "Stop the broker, then run 'cordwood repair --dry-run DIR' to see which bytes and offsets would be "
+               "kept or lost.\n"
+               "Every readable batch keeps its bytes and offsets, and unreadable data leaves a gap. Indexes, "
+               "producer snapshots, leader epochs and checkpoints are updated to match. The original files are saved "
+               "next to the log directory, in DIR.quarantine/000001/. With --output, a copy is repaired instead.\n"
+               "The exit code is 0 if nothing was corrupt or no data was lost, 1 if the repair lost data, and 2 if "
+               "something could not be repaired or checked.",
     .grammar = &kRepairGrammar,
     .run = run_repair,
 };

@@ -23,11 +23,11 @@ broker::preflight::Findings open_transactions_of(const storage::PartitionLog& lo
   for (const storage::ProducerEntry& producer : producers) {
     findings.push_back(
         {broker::preflight::Impact::note, "open_transaction", log.directory(),
-         fmt::format("{} is held by an open transaction of producer {} from offset {}; consumers with read_committed "
-                     "get nothing beyond it",
+         fmt::format("{} has an open transaction of producer {} that starts at offset {}; read_committed consumers "
+                     "cannot read past it",
                      log.partition().to_string(), producer.producer_id, *producer.current_txn_first_offset),
-         "A running broker ends it if __transaction_state knows it. Otherwise abort it with `kafka-transactions "
-         "abort`."});
+         "A running broker ends the transaction if it is recorded in __transaction_state. Otherwise abort it with "
+         "`kafka-transactions abort`."});
   }
   return findings;
 }
@@ -55,7 +55,7 @@ void add_start_warnings(const TrialStart& trial, const io::Path& directory, Star
   if (lines.size() > kMaxWarnings) {
     const std::size_t omitted = lines.size() - kMaxWarnings;
     lines.resize(kMaxWarnings);
-    lines.push_back(fmt::format("WARN `cordwood explain start` shows {} more", omitted));
+    lines.push_back(fmt::format("WARN run `cordwood explain start` to see {} more", omitted));
   }
   for (const std::string& line : lines) {
     forecast.findings.push_back(
@@ -78,7 +78,9 @@ void add_future_strays(io::FileSystem& fs, const broker::Config& config, const b
       if (claim != storage::DirectoryClaim::stray) continue;
       forecast.findings.push_back(
           {broker::preflight::Impact::warning, "unknown_partition", path,
-           fmt::format("{} is not in the metadata log, so a start renames it to a stray and does not serve it", path),
+           fmt::format(
+               "{} is not in the metadata log, so the broker will rename it to a stray directory and not serve it",
+               path),
            "To serve it, move it out of the log directory and use `cordwood import`."});
     }
   }
@@ -168,7 +170,7 @@ broker::preflight::Findings find_open_transactions(cli::Session& session, const 
 }
 
 std::string finding_as_text(const broker::preflight::Finding& finding) {
-  const char* label = finding.rejects_start()                             ? "a start is refused"
+  const char* label = finding.rejects_start()                             ? "the broker would not start"
                       : finding.impact == broker::preflight::Impact::note ? "note"
                                                                           : "warning";
   // The text quotes names and values from the files, which must not reach a terminal raw.

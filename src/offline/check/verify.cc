@@ -29,13 +29,14 @@ namespace {
 using storage::CheckFinding;
 
 constexpr cli::OptionSpec kVerifyOptions[] = {
-    {.name = "config", .argument = "FILE", .help = "server.properties of the broker, to check it too", .letter = 'c'},
-    {.name = "deep", .help = "look at every record too; compressed batches are inflated"},
-    {.name = "help", .help = "this text", .letter = 'h'},
-    {.name = "json", .help = "a JSON object a line: one for each thing found, one for each partition"},
-    {.name = "threads", .argument = "N", .help = "look at so many partitions at a time; as many as there are cores by default"},
+    {.name = "config", .argument = "FILE", .help = "the broker's server.properties, which is checked too", .letter = 'c'},
+    {.name = "deep", .help = "also decompress and parse every record"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
+    {.name = "json", .help = "print one JSON object per finding and one per partition"},
+    {.name = "threads", .argument = "N", .help = "number of partitions to check in parallel (default: one per core)"},
 };
-constexpr cli::Positional kVerifyPlaces[] = {{.name = "DIR|FILE", .help = "a log directory, a partition directory, or a file of one", .repeatable = true}};
+constexpr cli::Positional kVerifyPlaces[] = {{.name = "DIR|FILE", .help =
+    "log directory, partition directory, or a single file in either", .repeatable = true}};
 constexpr cli::Grammar kVerifyGrammar{.options = kVerifyOptions, .positionals = kVerifyPlaces};
 
 struct VerifyTask {
@@ -92,10 +93,10 @@ class Verify {
     for (const std::string& word : options_.words()) {
       if (std::vector<io::Path> list = named_paths(session_.files, word); !list.empty()) lists.push_back(std::move(list));
     }
-    if (lists.empty()) return Error{Errc::invalid, "no directory and no file is named"};
+    if (lists.empty()) return Error{Errc::invalid, "no directory or file was given"};
     auto threads = options_.int_value("threads");
     if (!threads) return Error{Errc::invalid, threads.error().message};
-    if (threads->has_value() && **threads < 1) return Error{Errc::invalid, "--threads must be 1 or more"};
+    if (threads->has_value() && **threads < 1) return Error{Errc::invalid, "--threads must be at least 1"};
     const auto config_file = options_.value("config");
     if (!config_file) return Error{Errc::invalid, config_file.error().message};
     for (const std::vector<io::Path>& list : lists) add_list(list);
@@ -103,18 +104,20 @@ class Verify {
     const auto cores = available_cpus();
     look(threads->value_or(cores));
     if (!is_json_) {
-      std::string outcome = damages_ > 0 ? counted(damages_, "damaged place") : "";
-      if (is_start_rejected_) outcome += outcome.empty() ? "a start is refused" : "; a start is refused";
-      if (outcome.empty() && !could_not_look_) outcome = "no damage";
-      if (could_not_look_) outcome += outcome.empty() ? "not all could be looked at" : "; not all could be looked at";
-      if (has_zookeeper_directory_) outcome += "; Cordwood cannot start on a directory of a broker in ZooKeeper mode";
+      std::string outcome = damages_ > 0 ? counted(damages_, "problem") : "";
+      if (is_start_rejected_) outcome += outcome.empty() ? "the broker would not start" : "; the broker would not start";
+      if (outcome.empty() && !could_not_look_) outcome = "no corruption found";
+      if (could_not_look_) outcome += outcome.empty() ? "some data could not be checked" : "; some data could not be checked";
+      if (has_zookeeper_directory_) outcome += "; Cordwood cannot start on a directory written in ZooKeeper mode";
       session_.out.print("{}, {}, {}: {}\n", counted(static_cast<std::int64_t>(tasks_.size()), "partition"), counted(batches_, "batch", "batches"),
                          human_size(ByteCount{bytes_}), outcome);
     }
     const std::int64_t missing = std::ssize(forecast_.missing_partitions);
-    if (damages_ > missing && !is_json_) session_.err.print("cordwood verify: `cordwood repair --dry-run` says what of it can be kept\n");
+    if (damages_ > missing && !is_json_) session_.err.print("cordwood verify: run `cordwood repair --dry-run` to see "
+                                                            "what a repair would keep\n");
     if (missing > 0 && !is_json_) {
-      session_.err.print("cordwood verify: repair cannot bring back a missing partition; put a copy back before a start\n");
+      session_.err.print("cordwood verify: repair cannot recover a missing partition. Restore it from a backup "
+                         "before you start the broker\n");
     }
     if (could_not_look_) return 2;
     return damages_ > 0 || is_start_rejected_ ? 1 : 0;
@@ -185,7 +188,8 @@ class Verify {
     if (!status->is_directory) {
       const io::Path directory(io::parent_of(place));
       if (is_file_of_a_log_dir(io::file_name(place))) return look_at_file_of_log_dir(directory, io::file_name(place));
-      if (!is_file_of_a_log(io::file_name(place))) return fail(place, Error{Errc::invalid, "by its name no file of a log"});
+      if (!is_file_of_a_log(io::file_name(place))) return fail(place, Error{Errc::invalid,
+          "the file name is not that of a segment, index, snapshot, checkpoint or metadata file"});
       add_partition(directory, facts_of(io::Path(io::parent_of(directory)), Say::no), std::string(io::file_name(place)));
       return;
     }
@@ -203,7 +207,7 @@ class Verify {
     }
     const bool is_log_dir = std::ranges::any_of(*entries, [](const io::DirectoryEntry& entry) { return entry.name == storage::kMetaProperties; });
     if (!is_log_dir && std::ranges::none_of(*entries, [&](const io::DirectoryEntry& entry) { return is_partition_with_files(place, entry); })) {
-      return fail(place, Error{Errc::not_found, "no log directory: it has neither meta.properties nor a partition with files of a log"});
+      return fail(place, Error{Errc::not_found, "not a log directory: it contains neither meta.properties nor a partition with log files"});
     }
     const DirectoryFacts facts = facts_of(place, Say::yes);
     log_dirs_.back().push_back(place);
@@ -250,7 +254,7 @@ class Verify {
     const Result<bool> locked = session_.files.is_locked(io::join(directory, storage::kLockFile));
     facts.is_in_use = locked && *locked;
     if (facts.is_in_use && say == Say::yes) {
-      session_.err.print("cordwood verify: {} is in use: what is being written may look unfinished\n", directory);
+      session_.err.print("cordwood verify: {} is in use, so data that is still being written may look incomplete\n", directory);
     }
     facts.checkpoints = std::make_shared<const Checkpoints>(Checkpoints::read(session_.files, directory));
     if (say == Say::no) return facts;
@@ -262,8 +266,8 @@ class Verify {
     if (name == storage::kMetaProperties && read_zookeeper_meta_properties(session_.files, directory)) {
       has_zookeeper_directory_ = true;
       return found(directory, {.weight = CheckFinding::Weight::note, .file = std::string(name), .finding = storage::RecoveryFinding::unreadable,
-                               .why = "the file of a broker in ZooKeeper mode; to serve its topics, run `cordwood backup` "
-                                      "and then `cordwood restore` with their names",
+                               .why = "written by a broker in ZooKeeper mode; to serve its topics, run `cordwood "
+                                      "backup` and then `cordwood restore` with their names",
                                .at_next_start = storage::RecoveryAction::refused});
     }
     const auto finding = storage::check_file_of_log_dir(session_.files, directory, name);
@@ -361,12 +365,15 @@ int run_verify(const cli::Command& self, const cli::Words& words, cli::Session& 
 extern const cli::Command verify_command;
 const cli::Command verify_command{
     .name = "verify",
-    .summary = "look for damage in log directories, partition directories or files",
-    .details = "Reads only. Every batch's checksum and offsets, both indexes, producer snapshots, epochs and checkpoints; for each thing found "
-               "it says what the next start would do about it. Log directories are also compared with their checkpoints "
-               "and metadata log, and a start is tried in memory; name a separate metadata directory too. Directories that "
-               "are joined with commas must belong to one broker. Exit code 0: "
-               "no damage, 1: damage, or a start is refused, 2: something could not be looked at.",
+    .summary = "check log directories, partitions or files for corruption",
+    .details = "This command changes nothing. It checks the checksum and offsets of every batch, the indexes, "
+               "producer snapshots, leader epochs and checkpoints. Each finding says what the next broker start "
+               "would do about it.\n"
+               "For whole log directories, it also compares the partitions with the checkpoints and the metadata "
+               "log, and simulates a start in memory. If the metadata log has its own directory, pass that too. "
+               "Directories that are joined with commas must belong to one broker.\n"
+               "The exit code is 0 if nothing is corrupt, 1 if something is corrupt or the broker would not start, "
+               "and 2 if something could not be checked.",
     .grammar = &kVerifyGrammar,
     .run = run_verify,
 };

@@ -17,26 +17,29 @@ namespace {
 constexpr std::string_view kDumpStringDecoder = "org.apache.kafka.tools.api.StringDecoder";
 
 constexpr cli::OptionSpec kDumpOptions[] = {
-    {.name = "cluster-metadata-decoder", .help = "show the records as those of __cluster_metadata; with contents"},
-    {.name = "deep-iteration", .help = "a line for each record, and not for each batch alone"},
-    {.name = "files", .argument = "FILE,…", .help = "the files: .log, .index, .timeindex, .txnindex, .snapshot, .checkpoint", .required = true},
-    {.name = "help", .help = "this text"},
-    {.name = "index-sanity-check", .help = "check index files as a broker does when it starts, and print no entries"},
-    {.name = "key-decoder-class", .argument = "CLASS", .help = "StringDecoder, IntegerDecoder, LongDecoder or DefaultDecoder of org.apache.kafka.tools.api; with contents",
+    {.name = "cluster-metadata-decoder", .help = "decode the records as __cluster_metadata records and print them"},
+    {.name = "deep-iteration", .help = "print a line for each record as well as for each batch"},
+    {.name = "files", .argument = "FILE,…", .help = "files to dump: .log, .index, .timeindex, .txnindex, .snapshot "
+                                                    "or .checkpoint", .required = true},
+    {.name = "help", .help = "show this help"},
+    {.name = "index-sanity-check", .help = "check index files as a broker does at startup, without printing their entries"},
+    {.name = "key-decoder-class", .argument = "CLASS", .help =
+        "print keys with this class from org.apache.kafka.tools.api: StringDecoder, IntegerDecoder, LongDecoder or "
+        "DefaultDecoder",
      .default_text = kDumpStringDecoder, .value_is_optional = true},
-    {.name = "json", .help = "JSON lines instead of text (Cordwood's own)"},
-    {.name = "max-bytes", .argument = "BYTES", .help = "look at so many bytes of each .log at most", .default_text = "2147483647"},
+    {.name = "json", .help = "print one JSON object per line (Cordwood only)"},
+    {.name = "max-bytes", .argument = "BYTES", .help = "read at most this many bytes of each .log file", .default_text = "2147483647"},
     {.name = "max-message-size", .argument = "BYTES", .help = "size of the largest batch that an index may point to", .default_text = "5242880"},
-    {.name = "offsets-decoder", .help = "show the records as those of __consumer_offsets; with contents"},
-    {.name = "print-data-log", .help = "records with keys and values"},
-    {.name = "remote-log-metadata-decoder", .help = "show the records as those of __remote_log_metadata; with contents"},
-    {.name = "share-group-state-decoder", .help = "show the records as those of __share_group_state; with contents"},
-    {.name = "skip-record-metadata", .help = "of each record only key and value; nothing of control records"},
-    {.name = "transaction-log-decoder", .help = "show the records as those of __transaction_state; with contents"},
-    {.name = "value-decoder-class", .argument = "CLASS", .help = "as key-decoder-class, for values", .default_text = kDumpStringDecoder,
+    {.name = "offsets-decoder", .help = "decode the records as __consumer_offsets records and print them"},
+    {.name = "print-data-log", .help = "print the key and value of each record"},
+    {.name = "remote-log-metadata-decoder", .help = "decode the records as __remote_log_metadata records and print them"},
+    {.name = "share-group-state-decoder", .help = "decode the records as __share_group_state records and print them"},
+    {.name = "skip-record-metadata", .help = "print only the key and value of each record, and skip control records"},
+    {.name = "transaction-log-decoder", .help = "decode the records as __transaction_state records and print them"},
+    {.name = "value-decoder-class", .argument = "CLASS", .help = "print values with this class; see --key-decoder-class", .default_text = kDumpStringDecoder,
      .value_is_optional = true},
-    {.name = "verify-index-only", .help = "compare index files with their .log, and print no entries"},
-    {.name = "version", .help = "the version of Kafka that this tool behaves like"},
+    {.name = "verify-index-only", .help = "compare index files with their .log file, without printing their entries"},
+    {.name = "version", .help = "print the Kafka version that this command matches"},
 };
 
 constexpr cli::Grammar kDumpGrammar{.habit = cli::Habit::joptsimple, .usage = "--files FILE,… [options]", .options = kDumpOptions};
@@ -292,7 +295,7 @@ extern const cli::Command dump_log_command;
 const cli::Command dump_log_command{
     .name = "dump-log",
     .kafka_name = "kafka-dump-log",
-    .summary = "the files of a log as text: batches, records, index entries, snapshots",
+    .summary = "print the contents of segment, index and snapshot files",
     .grammar = &kDumpGrammar,
     .run = run_dump_log,
 };

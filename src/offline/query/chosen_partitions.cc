@@ -8,8 +8,7 @@ Result<ChosenPartitions> open_chosen(cli::Session& session, std::string_view com
   chosen.partitions = TRY(choose(chosen.data, {words.begin() + 1, words.end()}));
   for (const std::string& warning : chosen.data.warnings) session.err.print("cordwood {}: {}\n", command, warning);
   if (chosen.data.in_use())
-    session.err.print("cordwood {}: a broker is using the directory: what it writes meanwhile may be missing\n",
-                      command);
+    session.err.print("cordwood {}: a broker is using the directory, so the newest records may be missing\n", command);
   return chosen;
 }
 

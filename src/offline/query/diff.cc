@@ -23,15 +23,15 @@ using cli::Options;
 using cli::Session;
 
 constexpr cli::OptionSpec kDiffOptions[] = {
-    {.name = "bytes", .help = "compare batches byte by byte instead of records", .letter = 'b'},
-    {.name = "limit", .argument = "N", .help = "print at most so many differences of a partition", .letter = 'n', .default_text = "20"},
-    {.name = "json", .help = "JSON lines"},
-    {.name = "help", .help = "this text", .letter = 'h'},
+    {.name = "bytes", .help = "compare batches byte by byte instead of comparing records", .letter = 'b'},
+    {.name = "limit", .argument = "N", .help = "print at most this many differences per partition", .letter = 'n', .default_text = "20"},
+    {.name = "json", .help = "print one JSON object per line"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kDiffPositionals[] = {
-    {.name = "A", .help = "a log directory, several with commas, or a partition directory"},
-    {.name = "B", .help = "the other one"},
-    {.name = "TOPIC", .help = "or TOPIC:PARTITION; a topic may end in *; all when absent", .required = false, .repeatable = true},
+    {.name = "A", .help = "log directory, comma-separated list of them, or partition directory"},
+    {.name = "B", .help = "directory to compare it with, in the same form"},
+    {.name = "TOPIC", .help = "topic name, prefix followed by *, or TOPIC:PARTITION (default: all topics)", .required = false, .repeatable = true},
 };
 constexpr cli::Grammar kDiffGrammar{.habit = cli::Habit::own, .options = kDiffOptions, .positionals = kDiffPositionals};
 
@@ -209,10 +209,10 @@ class Comparison {
 
  private:
   void tell(const TopicPartition& partition, const PartitionDifference& result) {
-    for (const std::string& warning : result.warnings) session_.err.print("cordwood diff: passed over: {}\n", warning);
+    for (const std::string& warning : result.warnings) session_.err.print("cordwood diff: skipped: {}\n", warning);
     for (const auto& [name, damaged] : {std::pair("A", result.damaged_a), std::pair("B", result.damaged_b)}) {
       if (damaged > ByteCount{0}) {
-        session_.err.print("cordwood diff: {} in {}: {} bytes could not be read and count as absent\n", partition.to_string(), name, damaged);
+        session_.err.print("cordwood diff: {} in {}: {} bytes could not be read, so their records count as missing\n", partition.to_string(), name, damaged);
       }
     }
     for (const Difference& difference : result.shown) {
@@ -241,7 +241,7 @@ class Comparison {
 };
 
 Result<int> diff_directories(const Options& options, Session& session) {
-  if (options.words().size() < 2) return Error{Errc::invalid, "two directories are compared"};
+  if (options.words().size() < 2) return Error{Errc::invalid, "expected two directories to compare"};
   auto limit = options.long_value("limit");
   if (!limit) return Error{Errc::invalid, limit.error().message};
   const std::vector<std::string> choices(options.words().begin() + 2, options.words().end());
@@ -284,7 +284,7 @@ Result<int> diff_directories(const Options& options, Session& session) {
   const bool differs = comparison.run(pairs);
   for (const auto& [partition, pair] : pairs) {
     if (pair.first->is_readable && pair.second->is_readable) continue;
-    session.err.print("cordwood diff: {}: not all of it can be read\n", partition.to_string());
+    session.err.print("cordwood diff: {}: some files could not be read\n", partition.to_string());
     return 2;
   }
   if (session.interrupted || !comparison.is_complete()) return 2;
@@ -299,8 +299,11 @@ int run_diff(const cli::Command& self, const cli::Words& words, Session& session
 
 extern const cli::Command diff_command{
     .name = "diff",
-    .summary = "which records of two directories differ",
-    .details = "Exit codes: 0 nothing differs, 1 something does, 2 it could not be told.",
+    .summary = "compare the records in two directories",
+    .details = "Records are compared offset by offset: timestamp, key, value and headers. Batching and compression "
+               "only matter with --bytes.\n"
+               "The exit code is 0 if nothing differs, 1 if something differs, and 2 if the comparison could not be "
+               "completed.",
     .grammar = &kDiffGrammar,
     .run = run_diff,
 };

@@ -15,12 +15,12 @@ using cli::Options;
 using cli::Session;
 
 constexpr cli::OptionSpec kDuOptions[] = {
-    {.name = "partitions", .help = "a line for each partition instead of each topic", .letter = 'p'},
-    {.name = "bytes", .help = "sizes in bytes", .letter = 'b'},
-    {.name = "json", .help = "JSON lines"},
-    {.name = "help", .help = "this text", .letter = 'h'},
+    {.name = "partitions", .help = "show each partition instead of each topic", .letter = 'p'},
+    {.name = "bytes", .help = "print sizes in bytes", .letter = 'b'},
+    {.name = "json", .help = "print one JSON object per line"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
 };
-constexpr cli::Positional kDuPositionals[] = {{.name = "DIR", .help = "a log directory, several with commas"}};
+constexpr cli::Positional kDuPositionals[] = {{.name = "DIR", .help = "log directory, or a comma-separated list of them"}};
 constexpr cli::Grammar kDuGrammar{.habit = cli::Habit::own, .options = kDuOptions, .positionals = kDuPositionals};
 
 // Bytes by what they are for.
@@ -130,7 +130,7 @@ Result<int> du_directory(const Options& options, Session& session) {
   const bool bytes = options.has("bytes");
   const auto shown = [&](ByteCount size) { return bytes ? fmt::format("{}", size) : human_size(size); };
   if (!options.has("json")) {
-    session.out.print("{:>12} {:>12} {:>12} {:>12} {:>12} {:>12}  {}\n", "TOTAL", "LOG", "INDEX", "SNAPSHOTS", "LEAVING", "OTHER", "NAME");
+    session.out.print("{:>12} {:>12} {:>12} {:>12} {:>12} {:>12}  {}\n", "TOTAL", "LOG", "INDEX", "SNAPSHOTS", "TEMPORARY", "OTHER", "NAME");
     sorted.emplace_back(fmt::format("all: {}, {}", counted(all.partitions, "partition"), counted(all.segments, "segment")), all);
   }
   for (const auto& [name, sizes] : sorted) {
@@ -162,8 +162,9 @@ int run_du(const cli::Command& self, const cli::Words& words, Session& session) 
 
 extern const cli::Command du_command{
     .name = "du",
-    .summary = "what takes the room in log directories",
-    .details = "LEAVING is what the broker removes by itself later: -delete directories, .deleted, .cleaned and .swap files.",
+    .summary = "show disk usage by topic and partition",
+    .details = "The TEMPORARY column counts files that the broker cleans up by itself: -delete directories and "
+               ".deleted, .cleaned and .swap files.",
     .grammar = &kDuGrammar,
     .run = run_du,
 };

@@ -24,36 +24,39 @@ constexpr std::string_view kFindByteForms[] = {"text", "hex", "base64", "json"};
 constexpr std::string_view kFindFormats[] = {"text", "json", "csv", "raw", "segment"};
 
 constexpr cli::OptionSpec kFindOptions[] = {
-    {.name = "key", .argument = "KEY", .help = "records with exactly this key", .letter = 'k'},
-    {.name = "key-form", .argument = "FORM", .help = "how KEY is written", .default_text = "text", .choices = kFindByteForms},
-    {.name = "key-matches", .argument = "REGEX", .help = "records whose key matches, anywhere in it"},
-    {.name = "value-matches", .argument = "REGEX", .help = "records whose value matches, anywhere in it", .letter = 'm'},
+    {.name = "key", .argument = "KEY", .help = "match records with exactly this key", .letter = 'k'},
+    {.name = "key-form", .argument = "FORM", .help = "encoding of the --key argument", .default_text = "text", .choices = kFindByteForms},
+    {.name = "key-matches", .argument = "REGEX", .help = "match records whose key contains a match for this regular expression"},
+    {.name = "value-matches", .argument = "REGEX", .help = "match records whose value contains a match for this "
+                                                           "regular expression", .letter = 'm'},
     {.name = "regex-bytes", .help = "match regular expressions against bytes instead of UTF-8 characters"},
-    {.name = "header", .argument = "NAME[=VALUE]", .help = "records with this header", .repeatable = true},
-    {.name = "from-time", .argument = "TIME", .help = "not older: 2026-01-31T23:59:59Z (or +01:00), milliseconds, or -2h"},
-    {.name = "to-time", .argument = "TIME", .help = "older than this"},
-    {.name = "from-offset", .argument = "OFFSET", .help = "from this offset on"},
-    {.name = "to-offset", .argument = "OFFSET", .help = "below this offset"},
-    {.name = "producer-id", .argument = "ID", .help = "records of this producer"},
-    {.name = "min-size", .argument = "SIZE", .help = "key and value together at least so many bytes"},
-    {.name = "max-size", .argument = "SIZE", .help = "key and value together at most so many bytes"},
-    {.name = "tombstones", .help = "records without a value"},
-    {.name = "committed", .help = "leave out records of aborted and open transactions"},
-    {.name = "control", .help = "transaction markers and other control records too"},
-    {.name = "limit", .argument = "N", .help = "stop after so many records", .letter = 'n'},
-    {.name = "count", .help = "print how many there are instead of the records", .letter = 'c'},
-    {.name = "format", .argument = "FORMAT", .help = "how records are printed", .letter = 'f', .default_text = "text", .choices = kFindFormats},
-    {.name = "json", .help = "the same as --format json"},
-    {.name = "keys", .argument = "FORM", .help = "how keys are printed", .default_text = "text", .choices = kFindByteForms},
-    {.name = "values", .argument = "FORM", .help = "how values are printed", .default_text = "text", .choices = kFindByteForms},
-    {.name = "no-decode", .help = "records of internal topics as bytes"},
-    {.name = "verbatim", .help = "with csv or raw: do not guard formulas or escape control characters"},
-    {.name = "to", .argument = "DIR", .help = "with --format segment: where the partition directories are made"},
-    {.name = "help", .help = "this text", .letter = 'h'},
+    {.name = "header", .argument = "NAME[=VALUE]", .help = "match records with this header", .repeatable = true},
+    {.name = "from-time", .argument = "TIME", .help = "match records at or after this time: 2026-01-31T23:59:59Z (or "
+                                                      "+01:00), milliseconds since 1970, or -2h"},
+    {.name = "to-time", .argument = "TIME", .help = "match records before this time"},
+    {.name = "from-offset", .argument = "OFFSET", .help = "match records at or after this offset"},
+    {.name = "to-offset", .argument = "OFFSET", .help = "match records before this offset"},
+    {.name = "producer-id", .argument = "ID", .help = "match records from this producer"},
+    {.name = "min-size", .argument = "SIZE", .help = "match records whose key and value total at least this size"},
+    {.name = "max-size", .argument = "SIZE", .help = "match records whose key and value total at most this size"},
+    {.name = "tombstones", .help = "match records with a null value"},
+    {.name = "committed", .help = "exclude records of aborted and open transactions"},
+    {.name = "control", .help = "include transaction markers and other control records"},
+    {.name = "limit", .argument = "N", .help = "stop after this many records", .letter = 'n'},
+    {.name = "count", .help = "print only the number of matching records", .letter = 'c'},
+    {.name = "format", .argument = "FORMAT", .help = "output format", .letter = 'f', .default_text = "text", .choices = kFindFormats},
+    {.name = "json", .help = "same as --format json"},
+    {.name = "keys", .argument = "FORM", .help = "output format of keys", .default_text = "text", .choices = kFindByteForms},
+    {.name = "values", .argument = "FORM", .help = "output format of values", .default_text = "text", .choices = kFindByteForms},
+    {.name = "no-decode", .help = "do not decode the records of internal topics"},
+    {.name = "verbatim", .help = "with --format csv or raw: do not escape formulas or control characters"},
+    {.name = "to", .argument = "DIR", .help = "with --format segment: directory to create the partition directories in"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kFindPositionals[] = {
-    {.name = "DIR", .help = "a log directory, several with commas, or a partition directory"},
-    {.name = "TOPIC", .help = "or TOPIC:PARTITION; a topic may end in *; all but the metadata log when absent", .required = false, .repeatable = true},
+    {.name = "DIR", .help = "log directory, comma-separated list of them, or partition directory"},
+    {.name = "TOPIC", .help = "topic name, prefix followed by *, or TOPIC:PARTITION (default: all topics except the "
+                              "metadata log)", .required = false, .repeatable = true},
 };
 constexpr cli::Grammar kFindGrammar{.habit = cli::Habit::own, .options = kFindOptions, .positionals = kFindPositionals};
 
@@ -64,6 +67,7 @@ struct FindWish {
   bool committed_only = false;
   bool count_only = false;
   bool as_segment = false;
+  bool verbatim = false;  // control characters reach a terminal
   std::string to;
 };
 
@@ -131,8 +135,9 @@ Result<FindWish> find_wish(const Options& options, const Session& session) {
   wish.print.decode_internal = !options.has("no-decode");
   wish.print.guard_formulas = !options.has("verbatim");
   wish.print.for_terminal = session.out.is_terminal() && !options.has("verbatim");
+  wish.verbatim = options.has("verbatim") && (format == "csv" || format == "raw");
   wish.to = TRY(text("to")).value_or("");
-  if (wish.as_segment && wish.to.empty()) return Error{Errc::invalid, "--format segment needs --to DIR"};
+  if (wish.as_segment && wish.to.empty()) return Error{Errc::invalid, "--format segment requires --to DIR"};
   return wish;
 }
 
@@ -248,7 +253,12 @@ class FindOutput {
     } else if (!wish_.count_only && wanted > 0) {
       progress_.clear();
       if (wish_.print.form == RecordForm::csv && !std::exchange(headed_, true)) session_.out.write(csv_heading());
-      session_.out.write(std::string_view(part.text).substr(0, part.ends[static_cast<std::size_t>(wanted - 1)]));
+      const std::string_view text = std::string_view(part.text).substr(0, part.ends[static_cast<std::size_t>(wanted - 1)]);
+      if (wish_.verbatim) {
+        session_.out.write_verbatim(text);
+      } else {
+        session_.out.write(text);
+      }
     }
     const bool enough = wish_.limit && found_ >= *wish_.limit;
     return enough || session_.out.failed() ? record::Walk::stop : record::Walk::go_on;
@@ -256,21 +266,22 @@ class FindOutput {
 
   Result<int> finish(const PiecePlan& plan) {
     progress_.clear();
-    for (const std::string& warning : plan.warnings()) session_.err.print("cordwood find: passed over: {}\n", warning);
+    for (const std::string& warning : plan.warnings()) session_.err.print("cordwood find: skipped: {}\n", warning);
     if (error_) return *error_;
     if (wish_.as_segment) {
       TRY(extract_.finish(session_.files));
-      session_.out.print("{} in {}\n", counted(found_, "record"), wish_.to);
+      session_.out.print("Wrote {} to {}\n", counted(found_, "record"), wish_.to);
     }
     if (wish_.count_only) session_.out.print("{}\n", found_);
-    if (deleted_ > 0) session_.err.print("cordwood find: below the log start, and served to nobody: {}\n", counted(deleted_, "record"));
+    if (deleted_ > 0) session_.err.print("cordwood find: this includes {} below the log start offset, which "
+                                         "consumers cannot read\n", counted(deleted_, "record"));
     const bool marks_records = !wish_.count_only && !wish_.as_segment &&
                                (wish_.print.form == RecordForm::text || wish_.print.form == RecordForm::json);
     if (uncommitted_ > 0 && !marks_records) {
-      session_.err.print("cordwood find: this includes {} of aborted or open transactions; --committed leaves those out\n",
+      session_.err.print("cordwood find: this includes {} of aborted or open transactions; use --committed to exclude them\n",
                          counted(uncommitted_, "record"));
     }
-    if (damaged_ > ByteCount{0}) session_.err.print("cordwood find: {} bytes could not be read as batches\n", damaged_);
+    if (damaged_ > ByteCount{0}) session_.err.print("cordwood find: {} bytes in total could not be read as batches\n", damaged_);
     return plan.is_complete() && !has_failed_ ? 0 : 2;
   }
 
@@ -280,11 +291,11 @@ class FindOutput {
     progress_.clear();
     const io::Path file = piece.partition->log_file(piece.on_disk());
     for (const Damage& damage : part.damage) {
-      session_.err.print("cordwood find: passed over: {} bytes of {} at {}: {}\n", damage.size, file, damage.position, damage.why);
+      session_.err.print("cordwood find: skipped {} bytes of {} at position {}: {}\n", damage.size, file, damage.position, damage.why);
       damaged_ += damage.size;
     }
     if (!part.error) return;
-    session_.err.print("cordwood find: passed over: {}: {}\n", file, part.error->message());
+    session_.err.print("cordwood find: skipped part of {}: {}\n", file, part.error->message());
     has_failed_ = true;
   }
 
@@ -327,13 +338,17 @@ int run_find(const cli::Command& self, const cli::Words& words, Session& session
 
 extern const cli::Command find_command{
     .name = "find",
-    .summary = "search the records of log directories",
-    .details = "Files are only read, also beside a running broker. Damaged parts are passed over and told on stderr.\n"
-               "With --format segment whole batches or what is wanted of them go to DIR/TOPIC-PARTITION, with their offsets; "
-               "transactional records become plain ones there, so add --committed to keep aborted records out.\n"
-               "Text and JSON mark the records of aborted and open transactions.\n"
-               "Regular expressions (RE2) match UTF-8 characters, or bytes if they contain an escape from \\x80 to \\xff.\n"
-               "In CSV a null is a field without quotes, and text that a spreadsheet would run as a formula gets a leading '.",
+    .summary = "search for records by key, value, header, time or offset",
+    .details = "This command only reads the directory, so it also works while a broker is running. It skips corrupt "
+               "data and reports it on stderr. A record must match all the filters that you give.\n"
+               "Text and JSON output mark the records of aborted and open transactions.\n"
+               "--format segment writes the matching records, with their offsets, to TOPIC-PARTITION directories "
+               "under --to. Transactional records become plain records there, so add --committed to exclude aborted "
+               "ones.\n"
+               "Regular expressions (RE2) match UTF-8 characters, or bytes if they contain an escape from \\x80 to "
+               "\\xff.\n"
+               "In CSV output, a null is an empty field without quotes, and text that a spreadsheet would run as a "
+               "formula gets a leading apostrophe.",
     .grammar = &kFindGrammar,
     .run = run_find,
 };

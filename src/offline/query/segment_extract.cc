@@ -68,7 +68,7 @@ Result<void> SegmentExtract::write(io::FileSystem& fs, const io::Path& to, const
     for (const io::DirectoryEntry& entry : TRY(fs.list(target.directory))) {
       if (entry.name.ends_with(storage::kLogSuffix)) {
         targets_.erase(at);
-        return Error{Errc::exists, fmt::format("{} holds a log already", io::join(to, partition.partition.to_string()))};
+        return Error{Errc::exists, fmt::format("{} already contains a log. Choose another directory for --to", io::join(to, partition.partition.to_string()))};
       }
     }
     if (partition.topic_id) TRY(storage::write_partition_metadata(fs, target.directory, *partition.topic_id));

@@ -22,14 +22,15 @@ using cli::Options;
 using cli::Session;
 
 constexpr cli::OptionSpec kStatOptions[] = {
-    {.name = "segments", .help = "a part for each segment too", .letter = 's'},
-    {.name = "top", .argument = "N", .help = "the N keys with the most records of each partition", .letter = 't'},
-    {.name = "json", .help = "JSON lines"},
-    {.name = "help", .help = "this text", .letter = 'h'},
+    {.name = "segments", .help = "also show statistics for each segment", .letter = 's'},
+    {.name = "top", .argument = "N", .help = "show the N most frequent keys of each partition", .letter = 't'},
+    {.name = "json", .help = "print one JSON object per line"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kStatPositionals[] = {
-    {.name = "DIR", .help = "a log directory, several with commas, or a partition directory"},
-    {.name = "TOPIC", .help = "or TOPIC:PARTITION; a topic may end in *; all but the metadata log when absent", .required = false, .repeatable = true},
+    {.name = "DIR", .help = "log directory, comma-separated list of them, or partition directory"},
+    {.name = "TOPIC", .help = "topic name, prefix followed by *, or TOPIC:PARTITION (default: all topics except the "
+                              "metadata log)", .required = false, .repeatable = true},
 };
 constexpr cli::Grammar kStatGrammar{.habit = cli::Habit::own, .options = kStatOptions, .positionals = kStatPositionals};
 
@@ -314,10 +315,10 @@ class StatReport {
     const io::Path file = piece.partition->log_file(piece.on_disk());
     if (!part.damage.empty() || part.error) progress_.clear();
     for (const Damage& damage : part.damage) {
-      session_.err.print("cordwood stat: passed over: {} bytes of {} at {}: {}\n", damage.size, file, damage.position, damage.why);
+      session_.err.print("cordwood stat: skipped {} bytes of {} at position {}: {}\n", damage.size, file, damage.position, damage.why);
     }
     if (!part.error) return;
-    session_.err.print("cordwood stat: passed over: {}: {}\n", file, part.error->message());
+    session_.err.print("cordwood stat: skipped part of {}: {}\n", file, part.error->message());
     has_failed_ = true;
   }
 
@@ -331,38 +332,38 @@ class StatReport {
     out.print("{}\n", name);
     out.print("  size         {} in {}, {}\n", human_size(t.bytes), counted(t.segments, "segment"), counted(t.batches, "batch", "batches"));
     if (t.first_offset) out.print("  offsets      {} to {}\n", *t.first_offset, *t.last_offset);
-    out.print("  records      {}; {} without a value, {} without a key\n", t.records, t.tombstones, t.without_key);
+    out.print("  records      {} ({} with a null value, {} with a null key)\n", t.records, t.tombstones, t.without_key);
     if (t.control_batches + t.transactional_batches > 0) {
-      out.print("  transactions {} batches, {} of them markers\n", t.transactional_batches, t.control_batches);
+      out.print("  transactions {} batches, including {} markers\n", t.transactional_batches, t.control_batches);
     }
     if (t.transactional_batches > 0) {
       out.print("  outcomes     {} committed or outside transactions, {} aborted, {} open\n",
                 counted(t.records - t.aborted_records - t.open_records, "record"), t.aborted_records, t.open_records);
     }
     if (t.batches > 0) {
-      out.print("  batches      {} to {} bytes, {:.1f} records each\n", t.smallest_batch, t.largest_batch,
+      out.print("  batches      {} to {} bytes, {:.1f} records on average\n", t.smallest_batch, t.largest_batch,
                 static_cast<double>(t.records) / static_cast<double>(std::max<std::int64_t>(1, t.batches - t.control_batches)));
     }
     for (const auto& [codec, count] : t.batches_by_codec) out.print("  codec        {}: {}\n", codec, counted(count, "batch", "batches"));
     if (t.stored_compressed > ByteCount{0}) {
-      out.print("  compressed   {} bytes of keys and values in {} ({:.2f} to 1)\n", t.inflated, t.stored_compressed,
+      out.print("  compression  {} bytes of keys and values stored in {} bytes (ratio {:.2f})\n", t.inflated, t.stored_compressed,
                 static_cast<double>(t.inflated.value) / static_cast<double>(t.stored_compressed.value));
     }
     if (t.last_time.value != INT64_MIN) {
-      out.print("  times        {} to {}; {} out of order, {} in the future, {} without\n", storage::describe_time(t.first_time),
+      out.print("  timestamps   {} to {} ({} out of order, {} in the future, {} missing)\n", storage::describe_time(t.first_time),
                 storage::describe_time(t.last_time), t.out_of_order, t.future, t.without_time);
     }
     if (!t.records_by_producer.empty()) out.print("  producers    {}\n", t.records_by_producer.size());
     if (keys != nullptr && keys->keys() > 0) {
-      out.print("  keys         {}, {} of them deleted; {} bytes live, {} superseded\n", keys->keys(), keys->deleted(), keys->live(), keys->dead());
-      if (keys->beyond() > 0) out.print("               {} bytes of further keys were not looked at: too many for the memory\n", keys->beyond());
+      out.print("  keys         {} distinct, {} deleted; {} bytes live, {} bytes superseded\n", keys->keys(), keys->deleted(), keys->live(), keys->dead());
+      if (keys->beyond() > 0) out.print("               too many distinct keys to track: {} bytes are not included above\n", keys->beyond());
       for (const auto& [key, count] : keys->top()) {
         std::string shown;
         append_escaped(shown, as_bytes(key));
         out.print("  top key      {}: {}\n", shown, counted(count, "record"));
       }
     }
-    if (t.damaged > ByteCount{0}) out.print("  damaged      {} bytes\n", t.damaged);
+    if (t.damaged > ByteCount{0}) out.print("  corrupt      {} bytes\n", t.damaged);
   }
 
   void print_json(const char* level, const std::string& name, const StatTotals& t, const StatKeys* keys) {
@@ -435,7 +436,7 @@ Result<int> stat_directory(const Options& options, Session& session) {
                    return session.out.failed() ? record::Walk::stop : record::Walk::go_on;
                  });
   report.finish();
-  for (const std::string& warning : plan.warnings()) session.err.print("cordwood stat: passed over: {}\n", warning);
+  for (const std::string& warning : plan.warnings()) session.err.print("cordwood stat: skipped: {}\n", warning);
   if (const std::optional<Error> error = outcomes.error()) {
     session.err.print("cordwood stat: transactions count as open if their marker cannot be read: {}\n", error->message());
     return 2;
@@ -449,9 +450,10 @@ int run_stat(const cli::Command& self, const cli::Words& words, Session& session
 
 extern const cli::Command stat_command{
     .name = "stat",
-    .summary = "what is in logs: records, keys, codecs, producers, times",
-    .details = "Live bytes are those of the last record of each key, superseded ones those of the others: what a complete compaction "
-               "would remove. Records of aborted transactions count as superseded.\nA partition without a record is left out.",
+    .summary = "show statistics on records, keys, compression, producers and timestamps",
+    .details = "Live bytes belong to the latest record of each key. Superseded bytes belong to older records and to "
+               "aborted transactions, and a complete compaction would remove them.\n"
+               "Empty partitions are not shown.",
     .grammar = &kStatGrammar,
     .run = run_stat,
 };
