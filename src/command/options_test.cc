@@ -77,11 +77,11 @@ TEST(OwnOptions, KnowLettersAndPositionals) {
 TEST(OwnOptions, TellMistakes) {
   EXPECT_EQ(parse(kOwn, {"--tpoic", "a"}).error().message, "unknown option '--tpoic'");
   EXPECT_EQ(parse(kOwn, {"-x", "dir"}).error().message, "unknown option '-x'");
-  EXPECT_EQ(parse(kOwn, {"dir", "--topic"}).error().message, "'--topic' needs NAME behind it");
-  EXPECT_EQ(parse(kOwn, {"dir", "--list=1"}).error().message, "'--list' takes no value");
-  EXPECT_EQ(parse(kOwn, {"dir", "--colour", "blue"}).error().message, "'--colour blue': choose one of red, green");
-  EXPECT_EQ(parse(kOwn, {}).error().message, "DIR is missing");
-  EXPECT_EQ(parse(kOwn, {"a", "b"}).error().message, "'b' is one word too many");
+  EXPECT_EQ(parse(kOwn, {"dir", "--topic"}).error().message, "'--topic' requires a value (NAME)");
+  EXPECT_EQ(parse(kOwn, {"dir", "--list=1"}).error().message, "'--list' does not take a value");
+  EXPECT_EQ(parse(kOwn, {"dir", "--colour", "blue"}).error().message, "'--colour blue' is not valid. Choose one of: red, green");
+  EXPECT_EQ(parse(kOwn, {}).error().message, "the DIR argument is missing");
+  EXPECT_EQ(parse(kOwn, {"a", "b"}).error().message, "unexpected argument 'b'");
   EXPECT_TRUE(parse(kOwn, {"--help"}));
   EXPECT_EQ(parse(kOwn, {"--", "--list"})->words(), (std::vector<std::string>{"--list"}));
 }

@@ -55,13 +55,13 @@ TEST(DataDirectory, IsRefusedWhereNothingOfKafkasLies) {
   put_file(fs, "/etc/dbus-1/session.conf", "x");
   const CommandRun run = run_command(stat_command, {"/etc"}, fs);
   EXPECT_EQ(run.code, 1);
-  EXPECT_EQ(run.err, "cordwood stat: /etc is no log directory: it has neither meta.properties nor a partition with a segment\n");
+  EXPECT_EQ(run.err, "cordwood stat: /etc is not a log directory: it contains neither meta.properties nor a partition with a segment\n");
 }
 
 TEST(DataDirectory, APartitionIsNamedAsItsDirectoryToo) {
   EXPECT_EQ(look(stat_command, "idempotent", {"/data", "g-idem-0"}).out, look(stat_command, "idempotent", {"/data", "g-idem:0"}).out);
   EXPECT_EQ(look(stat_command, "idempotent", {"/data", "g-idem-7"}).err,
-            "cordwood stat: no topic and no partition here is called g-idem-7\n");
+            "cordwood stat: no topic or partition matches g-idem-7\n");
 }
 
 TEST(Verify, SaysWhatIsNoFileOfALog) {
@@ -69,9 +69,9 @@ TEST(Verify, SaysWhatIsNoFileOfALog) {
   put_file(fs, "/etc/dbus-1/session.conf", "x");
   const CommandRun run = run_command(verify_command, {"/etc", "/etc/dbus-1/session.conf"}, fs);
   EXPECT_EQ(run.code, 2);
-  EXPECT_EQ(run.out, "0 partitions, 0 batches, 0 B: not all could be looked at\n");
-  EXPECT_THAT(run.err, HasSubstr("cordwood verify: /etc: no log directory: it has neither meta.properties nor a partition"));
-  EXPECT_THAT(run.err, HasSubstr("cordwood verify: /etc/dbus-1/session.conf: by its name no file of a log\n"));
+  EXPECT_EQ(run.out, "0 partitions, 0 batches, 0 B: some data could not be checked\n");
+  EXPECT_THAT(run.err, HasSubstr("cordwood verify: /etc: not a log directory: it contains neither meta.properties nor a partition"));
+  EXPECT_THAT(run.err, HasSubstr("cordwood verify: /etc/dbus-1/session.conf: the file name is not that of a segment, index, snapshot, checkpoint or metadata file\n"));
 }
 
 TEST(Stat, TellsRecordsKeysAndTimes) {
@@ -192,13 +192,13 @@ TEST(ZooKeeperDirectory, IsReadAndTakenOver) {
   put_file(fs, "/data/meta.properties", "#\nbroker.id=4\nversion=0\ncluster.id=05qp18nGTTqXVsLUgYM8Sw\n");
   const CommandRun verified = run_command(verify_command, {"/data"}, fs);
   EXPECT_EQ(verified.code, 0) << verified.out;
-  EXPECT_THAT(verified.out, HasSubstr("of a broker in ZooKeeper mode"));
+  EXPECT_THAT(verified.out, HasSubstr("written by a broker in ZooKeeper mode"));
   EXPECT_EQ(run_command(stat_command, {"/data"}, fs).err, "");
   const CommandRun lookup = run_command(explain_command, {"lookup", "/data", "--offset", "30"}, fs);
-  EXPECT_THAT(lookup.out, HasSubstr("answer: a batch of 179 bytes")) << lookup.err;
+  EXPECT_THAT(lookup.out, HasSubstr("result: a batch of 179 bytes")) << lookup.err;
   const CommandRun start = run_command(explain_command, {"start", "/data"}, fs);
   EXPECT_EQ(start.code, 1);
-  EXPECT_THAT(start.err, HasSubstr("neither Cordwood nor Apache Kafka 4 starts on it"));
+  EXPECT_THAT(start.err, HasSubstr("neither Cordwood nor Apache Kafka 4 can start on it"));
   ASSERT_EQ(run_command(backup_command, {"/data", "/backup"}, fs).code, 0);
   ASSERT_EQ(run_command(restore_command, {"/backup", "/back", "g-size"}, fs).code, 0);
   const CommandRun taken = run_command(explain_command, {"start", "/back"}, fs);
@@ -250,7 +250,8 @@ TEST(Diff, NamesWhatIsMissing) {
 TEST(Explain, RetentionSaysWhySegmentsStay) {
   const CommandRun run = look(explain_command, "rolled-size", {"retention", "/data"});
   EXPECT_EQ(run.code, 0) << run.err;
-  EXPECT_THAT(run.out, HasSubstr("goes "));
+  EXPECT_THAT(run.out, HasSubstr("Result: 5 segments (5.3 KiB) will be deleted"));
+  EXPECT_THAT(run.err, HasSubstr("Pass its server.properties with --config"));
   EXPECT_THAT(run.out, HasSubstr("retention.ms"));
   EXPECT_THAT(run.err, HasSubstr("no metadata log"));
 }
@@ -271,7 +272,7 @@ TEST(Explain, LookupTellsTheStepsOfTheSearch) {
   EXPECT_THAT(run.out, HasSubstr("offset 30 is between log start 0 and log end 89\n"));
   EXPECT_THAT(run.out, HasSubstr("segment 22 has the largest base offset that is not above it\n"));
   EXPECT_THAT(run.out, HasSubstr("batch headers of 00000000000000000022.log are read, positions 0 to "));
-  EXPECT_THAT(run.out, HasSubstr("answer: a batch of 179 bytes at position 353, offsets 29 to 32\n"));
+  EXPECT_THAT(run.out, HasSubstr("result: a batch of 179 bytes at position 353, offsets 29 to 32\n"));
   EXPECT_THAT(look(explain_command, "rolled-size", {"lookup", "/data", "--offset", "99999999"}).out, HasSubstr("is not in ["));
   EXPECT_EQ(look(explain_command, "rolled-size", {"lookup", "/data"}).code, 1);
   EXPECT_EQ(look(explain_command, "rolled-size", {"lookup", "/data", "--offset", "1", "--timestamp", "1"}).code, 1);
@@ -284,7 +285,7 @@ TEST(Explain, LookupInAPartitionAlone) {
   fs.remove_file("/data/meta.properties").value();
   for (const std::vector<std::string>& words : {std::vector<std::string>{"lookup", "/data/g-size-0", "--offset", "30"}, {"lookup", "/data", "--offset", "30"}}) {
     const CommandRun run = run_command(explain_command, words, fs);
-    EXPECT_THAT(run.out, HasSubstr("answer: a batch of 179 bytes at position 353, offsets 29 to 32\n")) << run.err;
+    EXPECT_THAT(run.out, HasSubstr("result: a batch of 179 bytes at position 353, offsets 29 to 32\n")) << run.err;
   }
   EXPECT_FALSE(fs.exists("/data/meta.properties").value());
 }
@@ -293,9 +294,9 @@ TEST(Explain, LookupByTime) {
   const CommandRun run = look(explain_command, "rolled-size", {"lookup", "/data", "--timestamp", "1"});
   EXPECT_EQ(run.code, 0) << run.err;
   EXPECT_THAT(run.out, HasSubstr("times are searched from the log start 0 to the log end 89\n"));
-  EXPECT_THAT(run.out, HasSubstr("answer: offset 0, whose time is "));
+  EXPECT_THAT(run.out, HasSubstr("result: offset 0, with timestamp "));
   EXPECT_THAT(look(explain_command, "rolled-size", {"lookup", "/data", "--timestamp", "2100-01-01"}).out,
-              HasSubstr("answer: no record is as late as 2100-01-01"));
+              HasSubstr("result: no record has a timestamp of 2100-01-01"));
   const CommandRun json = look(explain_command, "rolled-size", {"lookup", "/data", "--timestamp", "1", "--json"});
   EXPECT_THAT(json.out, HasSubstr("\"kind\":\"bounds\""));
   EXPECT_THAT(json.out, HasSubstr("\"found_offset\":0"));
@@ -367,13 +368,13 @@ TEST(Change, WantsADirectoryOrAnInspector) {
     std::vector<std::string> words;
     const char* says;
   } kCases[] = {
-      {{}, "a log directory is missing, or --inspector for a running broker"},
-      {{"/data", "--token", "x"}, "--token belongs to --inspector"},
-      {{"--inspector", "https://localhost"}, "the inspector speaks http, not https"},
-      {{"--inspector", "localhost:nine"}, "'localhost:nine' is no address of an inspector: http://HOST:PORT is one"},
-      {{"--inspector", "localhost", "/data"}, "no directory is named with --inspector, only topics: '/data' is none"},
-      {{"--inspector", "localhost", "--config", "x"}, "--config is for directories: a running broker has its own settings"},
-      {{"--inspector", "localhost", "--dry-run"}, "a running broker can only be asked beforehand what 'retain' and 'compact' would do"},
+      {{}, "pass a log directory, or --inspector for a running broker"},
+      {{"/data", "--token", "x"}, "--token requires --inspector"},
+      {{"--inspector", "https://localhost"}, "the inspector does not support https. Use http://HOST:PORT"},
+      {{"--inspector", "localhost:nine"}, "'localhost:nine' is not a valid inspector address. Use http://HOST:PORT"},
+      {{"--inspector", "localhost", "/data"}, "with --inspector, pass only topics and no directory: '/data' is not a topic name"},
+      {{"--inspector", "localhost", "--config", "x"}, "--config cannot be used with --inspector, because a running broker uses its own settings"},
+      {{"--inspector", "localhost", "--dry-run"}, "with --inspector, only 'retain' and 'compact' support --dry-run"},
   };
   for (const auto& c : kCases) {
     io::MemFileSystem fs;
@@ -387,7 +388,7 @@ TEST(Change, RemovesNothingWhereTheSettingsAreNotKnown) {
   for (const cli::Command* command : {&retain_command, &compact_command}) {
     const CommandRun run = look(*command, "rolled-size", {"/data"});
     EXPECT_EQ(run.code, 1);
-    EXPECT_THAT(run.err, HasSubstr("settings of the topics are not known"));
+    EXPECT_THAT(run.err, HasSubstr("the topics' settings are unknown"));
   }
 }
 
@@ -415,7 +416,7 @@ TEST(Backup, VerifyFindsEveryKindOfDamage) {
   std::string flipped = whole;
   flipped[100] ^= 1;
   put_file(fs, log, flipped);
-  EXPECT_THAT(verify().out, HasSubstr("its checksum is"));
+  EXPECT_THAT(verify().out, HasSubstr("the checksum is"));
   EXPECT_EQ(verify().code, 1);
   EXPECT_EQ(run_command(restore_command, {"/backup", "/back"}, fs).code, 1) << "damage is not restored";
   put_file(fs, log, whole.substr(1));
@@ -446,7 +447,7 @@ TEST(Import, MakesATopicOfADirectory) {
   load_golden(fs, "fresh-kraft");
   const CommandRun run = run_command(import_command, {"/data", "/elsewhere/g-idem-0"}, fs);
   ASSERT_EQ(run.code, 0) << run.err;
-  EXPECT_THAT(run.out, HasSubstr("g-idem-0: offsets 0 to 67, "));
+  EXPECT_THAT(run.out, HasSubstr("g-idem-0: imported with log start 0, log end 67, "));
   const DataDirectory data = open_data_directory(fs, "/data").value();
   const auto topic = data.image->topic(std::string("g-idem"));
   ASSERT_NE(topic, nullptr);
@@ -507,7 +508,7 @@ TEST(Backup, LeavesNothingWhenItFails) {
   put_file(fs, "/backup/0/g-idem-0/00000000000000000000.log", "x");
   const CommandRun run = run_command(restore_command, {"/backup", "/back"}, fs);
   EXPECT_EQ(run.code, 1);
-  EXPECT_THAT(run.err, HasSubstr("is not what was backed up; what was copied is removed again\n"));
+  EXPECT_THAT(run.err, HasSubstr("does not match the size and checksum in the manifest; the partial copy was deleted\n"));
   EXPECT_TRUE(fs.list("/back").value().empty());
 }
 

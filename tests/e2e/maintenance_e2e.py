@@ -84,16 +84,16 @@ def says_what_is_wrong(broker, url):
     code, out, err = ask("roll", data)
     check_equal((code, out), (1, ""), "roll of a directory in use")
     check("cordwood roll --inspector http://HOST:PORT" in err and data in err, err)
-    check_equal(ask("roll", "--inspector", url, "nonsense"), (1, "", "cordwood roll: no topic and no partition here is called nonsense\n"), "a topic that is not there")
+    check_equal(ask("roll", "--inspector", url, "nonsense"), (1, "", "cordwood roll: no topic or partition matches nonsense\n"), "a topic that is not there")
     check_equal(ask("roll", "--inspector", url, data)[:2], (1, ""), "a directory and an inspector")
     code, _, err = ask("reindex", "--inspector", url, "--dry-run")
-    check("beforehand" in err and code == 1, err)
+    check("support --dry-run" in err and code == 1, err)
     # The broker's own port speaks another language, which ends the connection.
     code, _, err = ask("roll", "--inspector", f"http://{broker.address()}")
-    check_equal((code, err), (1, f"cordwood roll: what answers at {broker.address()} is no inspector of a Cordwood\n"), "a port of Kafka's protocol")
+    check_equal((code, err), (1, f"cordwood roll: the server at {broker.address()} is not a Cordwood inspector\n"), "a port of Kafka's protocol")
     nobody = harness.free_port()
     code, _, err = ask("roll", "--inspector", f"127.0.0.1:{nobody}")
-    check(code == 1 and "Connection refused" in err and "Apache Kafka has none" in err, err)
+    check(code == 1 and "Connection refused" in err and "Apache Kafka has no inspector" in err, err)
 
 
 def main():
@@ -109,13 +109,13 @@ def main():
             check_equal(broker.stop(), 0, "exit code of the broker")
         # Not dirty enough, and forced: the same on the stopped directory.
         out = own("compact", os.path.join(folder, "data"), "--force", "states")
-        check(out.startswith("states-0: clean up to offset 60: 3 of 33 records stay"), f"compact of a directory: {out}")
+        check(out.startswith("states-0: compacted up to offset 60: kept 3 of 33 records"), f"compact of a directory: {out}")
         closed = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.token": "a-secret-of-sixteen-letters"}
         with harness.Cordwood(folder, overrides=closed, name="closed") as broker:
             broker.start()
             port = inspector_port(broker)
             code, _, err = ask("roll", "--inspector", f"127.0.0.1:{port}")
-            check(code == 1 and f"127.0.0.1:{port} wants a token: --token TOKEN" in err, err)
+            check(code == 1 and f"127.0.0.1:{port} requires a token. Pass --token" in err, err)
             for words in (["--inspector", f"127.0.0.1:{port}", "--token", closed["cordwood.inspector.token"]],
                           ["--inspector", f"http://127.0.0.1:{port}/?token={closed['cordwood.inspector.token']}"]):
                 code, _, err = ask("roll", *words)
@@ -125,7 +125,7 @@ def main():
         with Inspect(folder) as inspect:
             inspect.start(os.path.join(folder, "data"))
             code, _, err = ask("roll", "--inspector", f"127.0.0.1:{inspect.port}")
-            check(code == 1 and "there is no broker that could be asked" in err, err)
+            check(code == 1 and "not a running broker" in err, err)
 
 
 if __name__ == "__main__":

@@ -135,7 +135,7 @@ def repair_of_a_healthy_broker():
     lay("fresh-kraft")
     for suffix in ("index", "timeindex"):
         pathlib.Path(f"data/__cluster_metadata-0/{0:020}.{suffix}").touch()
-    check("nothing is damaged" in run("repair data"), "the verdict")
+    check("no corruption found" in run("repair data"), "the verdict")
 
 
 @case
@@ -220,14 +220,14 @@ def repair_leaves_a_kill_to_the_next_start():
     os.remove("data/.kafka_cleanshutdown")
     os.truncate(f"data/g-plain-0/{0:020}.timeindex", 0)
     run("verify data")
-    check("nothing is damaged" in run("repair data"), "the verdict")
+    check("no corruption found" in run("repair data"), "the verdict")
 
 
 @case
 def find_tells_of_deleted_records():
     lay("plain")
     pathlib.Path("data/log-start-offset-checkpoint").write_text("0\n1\ng-plain 0 7\n")
-    check("served to nobody: 7 records" in run("find data --count"), "the remark")
+    check("7 records below the log start offset" in run("find data --count"), "the remark")
 
 
 @case
@@ -242,8 +242,8 @@ def an_export_to_a_full_disk_fails():
 def backup_tells_of_a_log_directory_that_is_left_out():
     with harness.Cordwood(os.getcwd(), ["a", "b"]) as broker:
         broker.start().stop()
-    check("left out" in run("backup a half"), "of one")
-    check("left out" not in run("backup a,b whole"), "of both")
+    check("the backup is incomplete" in run("backup a half"), "of one")
+    check("the backup is incomplete" not in run("backup a,b whole"), "of both")
 
 
 @case

@@ -125,7 +125,7 @@ def test_copy_of_a_directory_and_its_restored_parts(staged_broker, cordwood, sta
     with inspect(tmp_path / "whole", tmp_path) as base:
         check_scene(base)
     report = cordwood("verify", "whole").stdout
-    assert "payments-0 is held by an open transaction" in report
+    assert "payments-0 has an open transaction" in report
     assert "warning" not in report
 
     # Without __transaction_state, the open transaction hangs until the printed commands are run.

@@ -195,7 +195,7 @@ def test_topics_are_restored_although_the_metadata_log_is_corrupt(cordwood, star
     write_old_topic(start_broker, {"retention.ms": "1000"})
     cordwood("backup", "old", "saved")
     os.truncate(tmp_path / f"saved/0/__cluster_metadata-0/{0:020}.log", 300)
-    assert "is not used" in cordwood("restore", "saved", "new", "users").stderr
+    assert "ignoring the metadata log" in cordwood("restore", "saved", "new", "users").stderr
     with Client(start_broker("new")) as client:
         assert client.own_configs("users") == PROTECTED
         assert client.values("users") == [b"value"]

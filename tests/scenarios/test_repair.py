@@ -204,7 +204,7 @@ def test_the_evidence_of_an_abort_outlives_a_start_without_its_segment(cordwood,
     segment(data, "g-txn", 61).unlink()  # It held the ABORT marker of offsets 28 to 60.
     start_broker("target").stop()
     imported = cordwood("import", "target", data / "g-txn-0", check=False)
-    assert imported.returncode == 1 and "would show aborted records" in imported.stderr
+    assert imported.returncode == 1 and "would expose aborted records" in imported.stderr
 
     broker = start_broker(data, settings=KEEP_RECORDS)
     assert broker.stop() == 0
@@ -234,10 +234,10 @@ def test_an_abort_stays_hidden_when_its_segment_is_deleted(cordwood, golden, sta
         assert verified.returncode == 1 and "offsets 61 to 78 (a transaction of producer 3" in verified.stdout
     start_broker("target").stop()
     imported = cordwood("import", "target", data / "g-txn-0", check=False)
-    assert imported.returncode == 1 and "could show aborted records" in imported.stderr
+    assert imported.returncode == 1 and "could expose aborted records" in imported.stderr
 
     plan = cordwood("repair", "--dry-run", data, check=False).stdout
-    assert "offset 61 gets an ABORT marker for producer 3" in plan and "a gap stays" not in plan
+    assert "offset 61 is filled with an ABORT marker for producer 3" in plan and "leaves a gap" not in plan
     assert repair(cordwood, data, 1) == [(61, 79)]
     forget_all_but_the_batches(data)
     # The deleted segment also held the open transaction that kept consumers from the last, committed one.

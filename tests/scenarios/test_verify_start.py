@@ -79,9 +79,9 @@ def test_verify_foretells_whether_a_start_succeeds(damage, data, cordwood, start
             start_broker(copy).kill()
         except harness.TestFailure:
             assert verified.returncode == 1, name
-            assert re.search(f"a start is refused: .*{re.escape(name)}", verified.stdout), verified.stdout
+            assert re.search(f"the broker would not start: .*{re.escape(name)}", verified.stdout), verified.stdout
         else:
-            assert "a start is refused" not in verified.stdout, name
+            assert "the broker would not start" not in verified.stdout, name
 
 
 def test_partition_in_two_directories_is_found_by_the_trial_start(start_broker, cordwood, tmp_path):
@@ -121,7 +121,7 @@ def test_gap_below_the_cleaner_offset_is_a_note(data, cordwood):
     remove_segment(data / "orders-0", 1)
     (data / "cleaner-offset-checkpoint").write_text("0\n1\norders 0 2\n")
     assert "orders-0: missing, offsets 1 to 1" in cordwood("verify", data).stdout
-    assert "nothing is damaged" in cordwood("repair", data).stdout
+    assert "no corruption found" in cordwood("repair", data).stdout
 
 
 def test_directories_joined_with_commas_must_start_together(data, golden, cordwood, start_broker):
@@ -147,7 +147,7 @@ def test_repair_prints_no_plan_for_the_metadata_log(data, cordwood, fingerprint)
     log.write_bytes(content)
     before = fingerprint(log.parent)
     repaired = cordwood("repair", "--json", data, check=False)
-    assert repaired.returncode == 2 and "the metadata log is not repaired" in repaired.stderr
+    assert repaired.returncode == 2 and "the metadata log cannot be repaired" in repaired.stderr
     assert {json.loads(line)["action"] for line in repaired.stdout.splitlines()} == {"found"}
     assert fingerprint(log.parent) == before
 
@@ -176,7 +176,7 @@ def test_open_transaction_is_named(golden, cordwood):
     data = golden("kill-txn-before")
     for place in (data, data / "g-kill-txn-0"):
         output = cordwood("verify", place).stdout
-        assert len(re.findall(r"g-kill-txn-0 is held by an open transaction .* from offset 54", output)) == 1, output
+        assert len(re.findall(r"g-kill-txn-0 has an open transaction .* starts at offset 54", output)) == 1, output
 
 
 def test_a_partition_that_a_start_would_not_serve_is_named(data, cordwood):
@@ -188,11 +188,11 @@ def test_a_partition_that_a_start_would_not_serve_is_named(data, cordwood):
 def test_repair_is_not_recommended_for_a_missing_partition(data, cordwood):
     shutil.rmtree(data / "orders-0")
     advice = cordwood("verify", data, check=False).stderr
-    assert "put a copy back" in advice and "--dry-run" not in advice
+    assert "Restore it from a backup" in advice and "--dry-run" not in advice
 
 
 @pytest.mark.parametrize("options", [[], ["--json"]])
 def test_a_start_does_not_restore_a_missing_partition(options, data, cordwood):
     shutil.rmtree(data / "orders-0")
-    (line,) = (line for line in cordwood("verify", data, *options, check=False).stdout.splitlines() if "gone" in line)
+    (line,) = (line for line in cordwood("verify", data, *options, check=False).stdout.splitlines() if "its directory is missing" in line)
     assert "not restored" in line and "passed over" not in line

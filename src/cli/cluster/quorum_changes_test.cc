@@ -78,7 +78,7 @@ TEST(RefusedTools, SayWhatTheyAreAndFail) {
     EXPECT_EQ(command.run(command, {"--help"}, test.session), 1);
     EXPECT_EQ(test.out.text(), "");
     EXPECT_TRUE(test.err.text().starts_with(std::string(command.kafka_name) + ": ")) << test.err.text();
-    EXPECT_TRUE(command.summary.starts_with("is refused: ")) << command.name;
+    EXPECT_TRUE(command.summary.starts_with("not available: ")) << command.name;
   }
 }
 

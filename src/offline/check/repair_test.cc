@@ -37,7 +37,7 @@ TEST(Verify, FindsNothingInAGoodDirectory) {
   EXPECT_EQ(run.code, 0) << run.out;
   EXPECT_EQ(run.err, "");
   EXPECT_TRUE(holds(run.out, "1 partition, ")) << run.out;
-  EXPECT_TRUE(holds(run.out, ": no damage\n")) << run.out;
+  EXPECT_TRUE(holds(run.out, ": no corruption found\n")) << run.out;
 }
 
 TEST(Verify, NamesFileBytesAndOffsets) {
@@ -47,7 +47,7 @@ TEST(Verify, NamesFileBytesAndOffsets) {
   EXPECT_EQ(run.code, 1);
   EXPECT_TRUE(holds(run.out, kMiddle + ": hole at ")) << run.out;
   EXPECT_TRUE(holds(run.out, "at the next start: passed over; Kafka serves it: clients find the damage\n")) << run.out;
-  EXPECT_TRUE(holds(run.out, ": 1 damaged place\n")) << run.out;
+  EXPECT_TRUE(holds(run.out, ": 1 problem\n")) << run.out;
   // The same of the partition, and of the file; not of another one.
   EXPECT_EQ(world.verify({kPartition}).code, 1);
   EXPECT_EQ(world.verify({kMiddle}).code, 1);
@@ -68,7 +68,7 @@ TEST(Repair, LeavesAGoodDirectoryAlone) {
   const auto before = files_below(world.fs, "/data");
   const CommandRun run = world.repair({"/data"});
   EXPECT_EQ(run.code, 0) << run.out << run.err;
-  EXPECT_EQ(run.out, "1 partition: nothing is damaged\n");
+  EXPECT_EQ(run.out, "1 partition: no corruption found\n");
   auto after = files_below(world.fs, "/data");
   after.erase("/data/.lock");
   auto expected = before;
@@ -84,7 +84,7 @@ TEST(Repair, OnlySaysItWithDryRun) {
   const CommandRun dry = world.repair({"--dry-run", "/data"});
   EXPECT_EQ(dry.code, 1);
   EXPECT_EQ(files_below(world.fs, "/"), before);
-  EXPECT_TRUE(holds(dry.out, "are lost: a gap stays\n")) << dry.out;
+  EXPECT_TRUE(holds(dry.out, "are lost, which leaves a gap in the log\n")) << dry.out;
   EXPECT_TRUE(holds(dry.out, "00000000000000000044.index: made anew\n")) << dry.out;
   // And then it is done.
   const CommandRun run = world.repair({"/data"});
@@ -154,7 +154,7 @@ TEST(Repair, PutsADamagedOffsetRight) {
   put_file(world.fs, kMiddle, bad);
   const CommandRun run = world.repair({"/data"});
   EXPECT_EQ(run.code, 0) << run.out << run.err;
-  EXPECT_TRUE(holds(run.out, "the offset in the file was damaged")) << run.out;
+  EXPECT_TRUE(holds(run.out, "with a corrected base offset")) << run.out;
   EXPECT_EQ(world.content(kMiddle), good);
 }
 
@@ -164,7 +164,7 @@ TEST(Repair, RefusesWhatABrokerUses) {
   const auto lock = world.fs.lock("/data/.lock").value();
   const CommandRun run = world.repair({"/data"});
   EXPECT_EQ(run.code, 2);
-  EXPECT_TRUE(holds(run.err, "a broker uses /data")) << run.err;
+  EXPECT_TRUE(holds(run.err, "a broker is using /data")) << run.err;
 }
 
 }  // namespace

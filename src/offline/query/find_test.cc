@@ -68,7 +68,7 @@ TEST(Find, DecodesInternalTopics) {
 TEST(Find, GoesOnBehindDamageAndTellsIt) {
   const CommandRun run = find_in("flip-closed-before", {"--count"});
   EXPECT_EQ(run.out, "95\n");
-  EXPECT_THAT(run.err, HasSubstr("passed over: 83 bytes of /data/g-flip-closed-0/00000000000000000044.log at 142"));
+  EXPECT_THAT(run.err, HasSubstr("skipped 83 bytes of /data/g-flip-closed-0/00000000000000000044.log at position 142"));
 }
 
 TEST(Find, RefusesWhatMakesNoSense) {
