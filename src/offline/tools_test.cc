@@ -77,7 +77,7 @@ TEST(Verify, SaysWhatIsNoFileOfALog) {
 TEST(Stat, TellsRecordsKeysAndTimes) {
   const std::string text = look(stat_command, "idempotent", {"/data", "--top", "1"}).out;
   EXPECT_THAT(text, HasSubstr("g-idem-0\n"));
-  EXPECT_THAT(text, HasSubstr("  records      67; "));
+  EXPECT_THAT(text, HasSubstr("  records      67 ("));
   EXPECT_THAT(text, HasSubstr("  top key      k"));
   const std::string json = look(stat_command, "compacted-after-1", {"/data", "--json"}).out;
   EXPECT_THAT(json, HasSubstr("\"records\":25,"));
@@ -250,7 +250,7 @@ TEST(Diff, NamesWhatIsMissing) {
 TEST(Explain, RetentionSaysWhySegmentsStay) {
   const CommandRun run = look(explain_command, "rolled-size", {"retention", "/data"});
   EXPECT_EQ(run.code, 0) << run.err;
-  EXPECT_THAT(run.out, HasSubstr("Result: 5 segments (5.3 KiB) will be deleted"));
+  EXPECT_THAT(run.out, HasSubstr("Segment 0 is kept because its newest timestamp is"));
   EXPECT_THAT(run.err, HasSubstr("Pass its server.properties with --config"));
   EXPECT_THAT(run.out, HasSubstr("retention.ms"));
   EXPECT_THAT(run.err, HasSubstr("no metadata log"));
@@ -324,7 +324,7 @@ TEST(Change, RollBeginsASegmentAndKeepsTheRecords) {
   const std::string before = records_of(fs, "/data");
   const CommandRun run = run_command(roll_command, {"/data"}, fs);
   EXPECT_EQ(run.code, 0) << run.err;
-  EXPECT_EQ(run.out, "g-idem-0: a new active segment at 67\n");
+  EXPECT_EQ(run.out, "g-idem-0: started a new active segment at offset 67\n");
   EXPECT_TRUE(fs.exists("/data/g-idem-0/00000000000000000067.log").value());
   EXPECT_TRUE(fs.exists("/data/.kafka_cleanshutdown").value());
   EXPECT_EQ(records_of(fs, "/data"), before);
@@ -420,7 +420,7 @@ TEST(Backup, VerifyFindsEveryKindOfDamage) {
   EXPECT_EQ(verify().code, 1);
   EXPECT_EQ(run_command(restore_command, {"/backup", "/back"}, fs).code, 1) << "damage is not restored";
   put_file(fs, log, whole.substr(1));
-  EXPECT_THAT(verify().out, HasSubstr("bytes instead of"));
+  EXPECT_THAT(verify().out, HasSubstr("bytes, but the manifest says"));
   fs.remove_file(log).value();
   EXPECT_EQ(verify().code, 1);
   put_file(fs, log, whole);

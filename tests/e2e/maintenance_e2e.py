@@ -109,7 +109,7 @@ def main():
             check_equal(broker.stop(), 0, "exit code of the broker")
         # Not dirty enough, and forced: the same on the stopped directory.
         out = own("compact", os.path.join(folder, "data"), "--force", "states")
-        check(out.startswith("states-0: compacted up to offset 60: kept 3 of 33 records"), f"compact of a directory: {out}")
+        check(out.startswith("states-0: compacted up to offset 60, keeping 3 of 33 records"), f"compact of a directory: {out}")
         closed = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.token": "a-secret-of-sixteen-letters"}
         with harness.Cordwood(folder, overrides=closed, name="closed") as broker:
             broker.start()

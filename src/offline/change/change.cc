@@ -66,6 +66,7 @@ struct Changing : ChangeReport {
   bool force = false;
   bool has_broker_settings = false;
   std::int64_t& untouched;  // partitions of which nothing is told, since nothing is due
+  bool is_dry_run = false;
 };
 
 Result<void> roll_log(const Changing& c, storage::PartitionLog& log, const PartitionOnDisk&) {
@@ -73,7 +74,7 @@ Result<void> roll_log(const Changing& c, storage::PartitionLog& log, const Parti
   TRY(log.roll());
   const bool rolled = log.segments().size() > before;
   c.tell(log.partition(),
-         rolled ? fmt::format("started a new active segment at offset {}", log.log_end_offset()) : std::string("not rolled, because the active segment is empty"),
+         rolled ? fmt::format("{} a new active segment at offset {}", c.is_dry_run ? "would start" : "started", log.log_end_offset()) : std::string("not rolled, because the active segment is empty"),
          [&](JsonLine& line) { line.boolean("rolled", rolled).number("active_base_offset", log.segments().back().base_offset.value); });
   return {};
 }
@@ -158,7 +159,8 @@ Result<void> compact_log(const Changing& c, storage::PartitionLog& log, const Pa
   TRY(log.remove_retired_files());
   const storage::PassStatistics& s = pass.statistics;
   c.tell(log.partition(),
-         fmt::format("compacted up to offset {}: kept {} of {} records; the size went from {} to {}", pass.end, s.records_kept, s.records_read,
+         fmt::format("{} up to offset {}, keeping {} of {} records ({} before, {} after)",
+                     c.is_dry_run ? "would compact" : "compacted", pass.end, s.records_kept, s.records_read,
                      human_size(before), human_size(log.size())),
          [&](JsonLine& line) {
            line.boolean("cleaned", true).number("clean_to_offset", pass.end.value).number("records_read", s.records_read);
@@ -170,7 +172,8 @@ Result<void> compact_log(const Changing& c, storage::PartitionLog& log, const Pa
 // The files were taken away before the log was opened, which has made them anew.
 Result<void> tell_reindexed(const Changing& c, storage::PartitionLog& log, const PartitionOnDisk&) {
   TRY(log.flush());
-  c.tell(log.partition(), fmt::format("rebuilt the indexes of {}", counted(static_cast<std::int64_t>(log.segments().size()), "segment")),
+  c.tell(log.partition(), fmt::format("{} the indexes of {}", c.is_dry_run ? "would rebuild" : "rebuilt",
+                                      counted(static_cast<std::int64_t>(log.segments().size()), "segment")),
          [&](JsonLine& line) { line.number("segments", static_cast<std::int64_t>(log.segments().size())); });
   return {};
 }
@@ -243,7 +246,7 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
   }
   const auto logs = TRY(std::move(opened));
   std::int64_t untouched = 0;
-  const Changing changing{{session, command, options.has("json")}, data, *logs, options.has("force"), options.has("config"), untouched};
+  const Changing changing{{session, command, options.has("json")}, data, *logs, options.has("force"), options.has("config"), untouched, dry};
   int code = 0;
   for (const PartitionOnDisk* partition : partitions) {
     if (session.interrupted) break;

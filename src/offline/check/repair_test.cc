@@ -85,7 +85,7 @@ TEST(Repair, OnlySaysItWithDryRun) {
   EXPECT_EQ(dry.code, 1);
   EXPECT_EQ(files_below(world.fs, "/"), before);
   EXPECT_TRUE(holds(dry.out, "are lost, which leaves a gap in the log\n")) << dry.out;
-  EXPECT_TRUE(holds(dry.out, "00000000000000000044.index: made anew\n")) << dry.out;
+  EXPECT_TRUE(holds(dry.out, "00000000000000000044.index: rebuilt\n")) << dry.out;
   // And then it is done.
   const CommandRun run = world.repair({"/data"});
   EXPECT_EQ(run.code, 1) << run.err;

@@ -47,7 +47,7 @@ RetentionObstacle obstacle_within_limits(const storage::RetentionVerdict& verdic
     causes.push_back(fmt::format("without it the partition would hold {}, which is less than retention.bytes ({})",
                                  human_size(verdict.log_size_left), human_size(verdict.limits.retention_bytes)));
   }
-  std::string remedy = "To delete it sooner, set a lower retention.ms or retention.bytes on the topic.";
+  std::string remedy = "To delete old records sooner, set a lower retention.ms or retention.bytes on the topic.";
   if (verdict.segment.active) {
     remedy =
         "Retention deletes only whole segments, and new records are still added to this one. To delete old records "
