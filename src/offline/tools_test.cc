@@ -146,7 +146,7 @@ TEST_F(HalfDoneCleaning, IsReadByEveryTool) {
   const CommandRun verified = run_command(verify_command, {"/data"}, fs_);
   EXPECT_EQ(verified.code, 0) << verified.out;
   EXPECT_THAT(verified.out, Not(HasSubstr(".swap")));
-  EXPECT_THAT(verified.out, HasSubstr("/00000000000000000022.log.deleted: odd name (left over from a deletion, a cleaning or a swap); at the next start: removed\n"));
+  EXPECT_THAT(verified.out, HasSubstr("/00000000000000000022.log.deleted: unexpected file name (left over from a deletion, a compaction or a segment swap); at the next start: removed\n"));
   const std::string before = records_of(fs_, "/data");
   ASSERT_EQ(run_command(roll_command, {"/data"}, fs_).code, 0);
   ASSERT_TRUE(fs_.exists(kLog).value());
@@ -270,7 +270,7 @@ TEST(Explain, LookupTellsTheStepsOfTheSearch) {
   const CommandRun run = look(explain_command, "rolled-size", {"lookup", "/data", "--offset", "30"});
   EXPECT_EQ(run.code, 0) << run.err;
   EXPECT_THAT(run.out, HasSubstr("offset 30 is between log start 0 and log end 89\n"));
-  EXPECT_THAT(run.out, HasSubstr("segment 22 has the largest base offset that is not above it\n"));
+  EXPECT_THAT(run.out, HasSubstr("segment 22 has the largest base offset at or below the target\n"));
   EXPECT_THAT(run.out, HasSubstr("batch headers of 00000000000000000022.log are read, positions 0 to "));
   EXPECT_THAT(run.out, HasSubstr("result: a batch of 179 bytes at position 353, offsets 29 to 32\n"));
   EXPECT_THAT(look(explain_command, "rolled-size", {"lookup", "/data", "--offset", "99999999"}).out, HasSubstr("is not in ["));
@@ -293,7 +293,7 @@ TEST(Explain, LookupInAPartitionAlone) {
 TEST(Explain, LookupByTime) {
   const CommandRun run = look(explain_command, "rolled-size", {"lookup", "/data", "--timestamp", "1"});
   EXPECT_EQ(run.code, 0) << run.err;
-  EXPECT_THAT(run.out, HasSubstr("times are searched from the log start 0 to the log end 89\n"));
+  EXPECT_THAT(run.out, HasSubstr("the search by timestamp covers offsets from the log start 0 to the log end 89\n"));
   EXPECT_THAT(run.out, HasSubstr("result: offset 0, with timestamp "));
   EXPECT_THAT(look(explain_command, "rolled-size", {"lookup", "/data", "--timestamp", "2100-01-01"}).out,
               HasSubstr("result: no record has a timestamp of 2100-01-01"));

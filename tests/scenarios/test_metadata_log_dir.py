@@ -115,7 +115,7 @@ def test_kafka_and_cordwood_take_turns(start, tmp_path, wait_until):
 
 
 def test_backup_knows_a_separate_metadata_directory(stopped_with_a_record, cordwood):
-    assert "were stopped cleanly" in cordwood("backup", "d,m", "whole").stdout
+    assert "The broker was shut down cleanly" in cordwood("backup", "d,m", "whole").stdout
     assert "DIR,METADATA" in cordwood("backup", "d", "partial").stderr
 
 

@@ -102,7 +102,7 @@ def test_unsafe_metadata_stops_every_writer(case, data, golden, rejection, cordw
         assert done.returncode != 0 and cause in done.stderr, done
     verified = cordwood("verify", data, check=False)
     assert verified.returncode == 1
-    (line,) = (line for line in verified.stdout.splitlines() if line.startswith("a start is refused: "))
+    (line,) = (line for line in verified.stdout.splitlines() if line.startswith("the broker would not start: "))
     assert cause in line
     assert line in cordwood("explain", "start", data).stdout
     assert fingerprint(data) == before

@@ -95,7 +95,7 @@ def test_partition_in_two_directories_is_found_by_the_trial_start(start_broker, 
     (partition,) = first.glob("orders-*")
     shutil.copytree(partition, second / partition.name)
     verified = cordwood("verify", first, second, check=False)
-    assert verified.returncode == 1 and f"{partition.name} is found in both" in verified.stdout
+    assert verified.returncode == 1 and f"{partition.name} exists in both" in verified.stdout
 
 
 def test_deleted_last_segment(golden, cordwood):
@@ -195,4 +195,4 @@ def test_repair_is_not_recommended_for_a_missing_partition(data, cordwood):
 def test_a_start_does_not_restore_a_missing_partition(options, data, cordwood):
     shutil.rmtree(data / "orders-0")
     (line,) = (line for line in cordwood("verify", data, *options, check=False).stdout.splitlines() if "its directory is missing" in line)
-    assert "not restored" in line and "passed over" not in line
+    assert "not restored" in line and "passed over" not in line and "left unchanged" not in line

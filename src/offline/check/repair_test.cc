@@ -45,8 +45,8 @@ TEST(Verify, NamesFileBytesAndOffsets) {
   world.flip(kMiddle, 100);
   const CommandRun run = world.verify({"/data"});
   EXPECT_EQ(run.code, 1);
-  EXPECT_TRUE(holds(run.out, kMiddle + ": hole at ")) << run.out;
-  EXPECT_TRUE(holds(run.out, "at the next start: passed over; Kafka serves it: clients find the damage\n")) << run.out;
+  EXPECT_TRUE(holds(run.out, kMiddle + ": corrupt range at position ")) << run.out;
+  EXPECT_TRUE(holds(run.out, "at the next start: left unchanged; Kafka serves it, so clients receive corrupt data\n")) << run.out;
   EXPECT_TRUE(holds(run.out, ": 1 problem\n")) << run.out;
   // The same of the partition, and of the file; not of another one.
   EXPECT_EQ(world.verify({kPartition}).code, 1);
