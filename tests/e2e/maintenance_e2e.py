@@ -44,10 +44,10 @@ def rolls_and_retains(broker, url):
     filled = next(p for p in ("orders-0", "orders-1") if os.path.getsize(os.path.join(broker.dirs[0], p, f"{0:020}.log")) > 0)
     empty = "orders-1" if filled == "orders-0" else "orders-0"
     said = dict(line.split(": ", 1) for line in own("roll", "--inspector", url, "orders").splitlines())
-    check_equal(said, {filled: "A new active segment begins at 10.", empty: "The active segment is empty and stays."}, "roll")
+    check_equal(said, {filled: "Started a new active segment at offset 10.", empty: "The active segment is empty, so it was not rolled."}, "roll")
     check_equal(segments(broker, filled), [f"{0:020}.log", f"{10:020}.log"], "segments after the roll")
     line = json.loads(own("roll", "--inspector", url, "--json", filled))
-    check_equal(line, {"command": "roll", "topic": "orders", "partition": int(filled[-1]), "says": "The active segment is empty and stays."}, "roll --json")
+    check_equal(line, {"command": "roll", "topic": "orders", "partition": int(filled[-1]), "says": "The active segment is empty, so it was not rolled."}, "roll --json")
 
     check_equal(own("retain", "--inspector", url), "", "retention where all may stay")
     # Of all partitions: the metadata log is shown by the inspector, and is nobody's to change.
@@ -59,7 +59,7 @@ def rolls_and_retains(broker, url):
     check_equal(len(segments(broker, filled)), 2, "segments after the dry run")
     line = json.loads(own("retain", "--inspector", url, "--json"))
     check_equal((line["topic"], line["removed_segments"]), ("orders", 1), "retain --json")
-    check(line["says"].startswith("1 segments with "), f"retain: {line}")
+    check(line["says"].startswith("Deleted 1 segment ("), f"retain: {line}")
     check_equal(segments(broker, filled), [f"{10:020}.log"], "segments after retention")
 
 
@@ -72,11 +72,11 @@ def compacts_and_reindexes(broker, url):
     check_equal((code, err), (0, "cordwood compact: nothing was changed (--dry-run)\n"), f"compact --dry-run: {out}")
     check_equal(len(consume(broker, "states")), 30, "records after the dry run")
     out = own("compact", "--inspector", url, "--force", "states")
-    check(out.startswith("states-0: Offsets 0 to 3") and "3 of 30 records stay" in out, f"compact: {out}")
+    check(out.startswith("states-0: Compacted offsets 0 to 3") and "kept 3 of 30 records" in out, f"compact: {out}")
     check_equal(sorted(consume(broker, "states")), ["k0\tv27", "k1\tv28", "k2\tv29"], "records after the compaction")
     check_equal(json.loads(own("compact", "--inspector", url, "--json", "states"))["cleaned"], False, "a second compaction")
     out = own("reindex", "--inspector", url, "states*")
-    check(out.startswith("states-0: Both indexes of ") and out.count("\n") == 1, f"reindex: {out}")
+    check(out.startswith("states-0: Rebuilt the offset and time indexes of ") and out.count("\n") == 1, f"reindex: {out}")
 
 
 def says_what_is_wrong(broker, url):
