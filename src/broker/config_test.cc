@@ -216,7 +216,7 @@ log.retention.check.interval.ms=300000
   EXPECT_EQ(config->controller_listener, (ListenerAddress{"CONTROLLER", "PLAINTEXT", "localhost", 9093}));
   EXPECT_EQ(config->num_network_threads, 3);
   EXPECT_EQ(config->num_partitions, 2);
-  EXPECT_TRUE(logger.contains("WARN key 'num.io.threads' in server.properties line 11 has no effect: Cordwood does not act on it"));
+  EXPECT_TRUE(logger.contains("WARN key 'num.io.threads' in server.properties line 11 has no effect in Cordwood"));
   EXPECT_TRUE(logger.contains("WARN key 'socket.send.buffer.bytes' in server.properties line 12 has no effect"));
   for (const std::string& line : logger.lines()) EXPECT_NE(line.find("has no effect"), std::string::npos) << line;
 }
@@ -309,10 +309,10 @@ TEST(Config, RefusesBadValuesInKafkasWords) {
 
 TEST(Config, RefusesWhatWouldNotStandAlone) {
   EXPECT_EQ(fault_of({{"process.roles", "broker"}}, Errc::unsupported),
-            "process.roles=broker: Cordwood is a broker and its own controller; it joins no other cluster yet "
-            "(process.roles=broker,controller)");
+            "process.roles=broker: Cordwood runs as a single node that is also the controller, so it needs "
+            "process.roles=broker,controller");
   EXPECT_EQ(fault_of({{"controller.quorum.voters", "1@a:1,2@b:1"}}, Errc::unsupported),
-            "controller.quorum.voters=1@a:1,2@b:1: Cordwood is a cluster of one node and joins no quorum of 2");
+            "controller.quorum.voters=1@a:1,2@b:1: Cordwood runs as a single node and cannot join a quorum of 2");
   EXPECT_EQ(fault_of({{"listeners", "SSL://a:1"}}, Errc::unsupported),
             "listener SSL uses security protocol SSL, but Cordwood supports only PLAINTEXT");
 }

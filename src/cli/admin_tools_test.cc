@@ -165,7 +165,7 @@ constexpr Command kSample{.name = "sample", .kafka_name = "kafka-sample", .summa
 TEST(Completion, KnowsCommandsAndOptions) {
   CommandList commands({&kSample});
   std::string bash = bash_completion(commands);
-  EXPECT_NE(bash.find("compgen -W 'broker sample' --"), std::string::npos) << bash;
+  EXPECT_NE(bash.find("compgen -W 'sample' --"), std::string::npos) << bash;
   EXPECT_NE(bash.find("sample|kafka-sample|kafka-sample.sh) words='--file-name' ;;"), std::string::npos) << bash;
   EXPECT_NE(bash.find("complete -o default -F _cordwood cordwood kafka-sample kafka-sample.sh\n"), std::string::npos) << bash;
   std::string zsh = zsh_completion(commands);
@@ -173,7 +173,6 @@ TEST(Completion, KnowsCommandsAndOptions) {
   EXPECT_NE(zsh.find("'sample:do what it'\\''s for'"), std::string::npos) << zsh;
   EXPECT_EQ(fish_completion(commands),
             "# Completion of Cordwood's commands for fish, under their own and Kafka's names.\n"
-            "complete -c cordwood -n __fish_use_subcommand -f -a broker -d 'run a broker'\n"
             "complete -c cordwood -n __fish_use_subcommand -f -a sample -d 'do what it\\'s for'\n"
             "complete -c kafka-sample.sh -w kafka-sample\n"
             "complete -c cordwood -n '__fish_seen_subcommand_from sample' -l file-name -s f -r -d 'a file'\n"
@@ -182,7 +181,7 @@ TEST(Completion, KnowsCommandsAndOptions) {
 
 TEST(ManPage, IsRoff) {
   EXPECT_EQ(man_page(kSample, "1.0"),
-            ".TH CORDWOOD\\-sample 1 \"\" \"Cordwood 1.0\"\n.SH NAME\ncordwood sample \\- do what it's for\n.SH SYNOPSIS\n"
+            ".TH CORDWOOD\\-sample 1 \"\" \"Cordwood 1.0\"\n.SH NAME\ncordwood\\-sample \\- do what it's for\n.SH SYNOPSIS\n"
             "\\fBcordwood sample\\fR [\\fIOPTIONS\\fR]\n.br\n\\fBkafka\\-sample\\fR ... (Apache Kafka's name)\n.SH OPTIONS\n"
             ".TP\n\\fB\\-f\\fR, \\fB\\-\\-file\\-name\\fR \\fIFILE\\fR\na file (required).\n");
 }

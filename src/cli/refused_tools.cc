@@ -15,7 +15,8 @@ int refuse(const Command& self, const Words&, Session& session) {
 }
 
 constexpr Command refused(std::string_view name, std::string_view kafka_name, std::string_view summary, std::string_view answer) {
-  return {.name = name, .kafka_name = kafka_name, .summary = summary, .details = answer, .grammar = &kRefusedGrammar, .run = refuse};
+  return {.name = name, .kafka_name = kafka_name, .summary = summary, .details = answer, .grammar = &kRefusedGrammar, .run = refuse,
+          .is_available = false};
 }
 
 constexpr std::string_view kNeedsJava = "not available: needs Java";

@@ -26,6 +26,8 @@ struct Command {
   // Reads `words` (those behind the command's name), does the work, and answers the exit code. What goes wrong is told on
   // session.err by the command itself, in the way of the tool that it stands for. `self` is this declaration.
   int (*run)(const Command& self, const Words& words, Session& session) = nullptr;
+  // False for a script of Kafka that only explains why Cordwood lacks it. Help, man pages and completion omit it.
+  bool is_available = true;
 };
 
 // The commands of all folders, for whoever lists them (install-links, completion, man pages, `cordwood help`).

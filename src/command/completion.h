@@ -16,5 +16,7 @@ std::string fish_completion(const CommandList& commands);
 
 // A manual page in roff's man macros.
 std::string man_page(const Command& command, std::string_view version);
+// cordwood(1): the broker's options and the list of commands.
+std::string overview_man_page(const CommandList& commands, std::string_view version);
 
 }  // namespace cordwood::cli

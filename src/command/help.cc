@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
+
 namespace cordwood::cli {
 namespace {
 
@@ -21,7 +23,27 @@ std::string usage_line(const Command& command) {
   return line + "\n";
 }
 
+// Breaks one paragraph at spaces. Lines after the first are indented, and a paragraph that fits is unchanged.
+std::string fill_paragraph(std::string_view text, std::size_t indent, std::size_t columns) {
+  constexpr std::size_t kMinWidth = 30;
+  const std::size_t width = std::max(columns > indent ? columns - indent : 0, kMinWidth);
+  std::string filled;
+  while (text.size() > width) {
+    std::size_t space = text.rfind(' ', width);
+    if (space == std::string_view::npos) space = text.find(' ');
+    if (space == std::string_view::npos) break;
+    filled += fmt::format("{}\n{:{}}", text.substr(0, space), "", indent);
+    text.remove_prefix(space + 1);
+  }
+  return fmt::format("{}{}\n", filled, text);
+}
+
 }  // namespace
+
+std::string help_row(std::string_view name, std::size_t name_width, std::string_view text, std::size_t columns) {
+  constexpr std::size_t kMargins = 4;
+  return fmt::format("  {:<{}}  {}", name, name_width, fill_paragraph(text, name_width + kMargins, columns));
+}
 
 std::string help_text(const Command& command, std::size_t columns) {
   const Grammar& grammar = *command.grammar;
@@ -29,16 +51,21 @@ std::string help_text(const Command& command, std::size_t columns) {
   if (!command.kafka_name.empty()) text += fmt::format("       {} ... (Apache Kafka's name)\n", command.kafka_name);
   if (!grammar.subcommands.empty()) {
     text += "\ncommands:\n";
-    for (const Grammar::Sub& sub : grammar.subcommands) text += fmt::format("  {:<22}{}\n", sub.name, sub.summary);
+    for (const Grammar::Sub& sub : grammar.subcommands) text += help_row(sub.name, 20, sub.summary, columns);
   }
   if (!grammar.positionals.empty()) {
     text += "\n";
     std::size_t width = 10;
     for (const Positional& each : grammar.positionals) width = std::max(width, each.name.size());
-    for (const Positional& each : grammar.positionals) text += fmt::format("  {:<{}}  {}\n", each.name, width, each.help);
+    for (const Positional& each : grammar.positionals) text += help_row(each.name, width, each.help, columns);
   }
   if (!grammar.options.empty()) text += "\noptions:\n" + option_table(grammar, columns);
-  if (!command.details.empty()) text += fmt::format("\n{}\n", command.details);
+  if (command.details.empty()) return text;
+  text += "\n";
+  for (const std::string_view paragraph : split_at(command.details, '\n')) {
+    // An indented line is an example or a table row, which must stay in one piece.
+    text += paragraph.starts_with(' ') ? fmt::format("{}\n", paragraph) : fill_paragraph(paragraph, 0, columns);
+  }
   return text;
 }
 

@@ -7,6 +7,9 @@
 
 namespace cordwood::cli {
 
+// Returns "  NAME  text\n", with `name` padded to `name_width` and `text` wrapped at `columns`.
+std::string help_row(std::string_view name, std::size_t name_width, std::string_view text, std::size_t columns);
+
 // Name, summary, usage, options, sub-commands, details.
 std::string help_text(const Command& command, std::size_t columns);
 

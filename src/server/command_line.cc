@@ -45,20 +45,15 @@ constexpr cli::Command kBroker{
     .name = "broker",
     .summary = "run a broker",
     .details =
-        "The word 'broker' is optional. Without any settings, the broker listens on\n"
-        "127.0.0.1:9092 and serves the web inspector at http://127.0.0.1:9192/.\n"
-        "\n"
-        "Settings have Apache Kafka's names, such as listeners, advertised.listeners and\n"
-        "log.dirs. Without FILE, the broker reads KAFKA_* variables and CLUSTER_ID as the\n"
-        "apache/kafka container image does: KAFKA_NUM_PARTITIONS sets num.partitions.\n"
-        "Values may contain ${env:NAME} and ${file:PATH:KEY} placeholders.\n"
-        "\n"
-        "The inspector has three settings: cordwood.inspector.listener (HOST:PORT, or\n"
-        "empty to turn it off), cordwood.inspector.token and cordwood.inspector.actions\n"
-        "(true allows changes from the page).\n"
-        "\n"
-        "SIGTERM or SIGINT stops the broker cleanly. A second signal ends it immediately.\n"
-        "If NOTIFY_SOCKET is set, the broker reports its state to systemd.",
+        "Without any settings, the broker stores its data in ./cordwood-data, listens on 127.0.0.1:9092 and serves the "
+        "web inspector at http://127.0.0.1:9192/. The word 'broker' in the command is optional.\n\n"
+        "Settings have Apache Kafka's names, such as listeners, advertised.listeners and log.dirs. Without FILE, the "
+        "broker reads KAFKA_* variables and CLUSTER_ID as the apache/kafka container image does: KAFKA_NUM_PARTITIONS "
+        "sets num.partitions. Values may contain ${env:NAME} and ${file:PATH:KEY} placeholders.\n\n"
+        "The inspector has three settings: cordwood.inspector.listener (HOST:PORT, or empty to turn it off), "
+        "cordwood.inspector.token, and cordwood.inspector.actions (true allows changes from the page).\n\n"
+        "SIGTERM or SIGINT stops the broker cleanly, and a second signal ends it immediately. If NOTIFY_SOCKET is set, "
+        "the broker reports its state to systemd.",
     .grammar = &kBrokerGrammar,
 };
 

@@ -49,9 +49,7 @@ Result<client::HostPort> address_to_check(const cli::Options& options, cli::Sess
     command = arguments_of_container_broker(session.files);
   }
   if (options.has("port")) command.port = TRY(parse_port(options.values("port").back()));
-  MemoryLogger quiet;
-  const BrokerSettings settings = TRY(load_broker_settings(command, {session.files, variables}, std::nullopt, quiet));
-  const broker::ListenerAddress& listener = settings.config.listeners.front();
+  const broker::ListenerAddress listener = TRY(first_client_listener(command, {session.files, variables}));
   if (listener.port == 0) return Error{Errc::invalid, "the broker picks a free port; pass that port with --port"};
   return client::HostPort{local_host_of(listener), listener.port};
 }

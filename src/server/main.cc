@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/text/log_escape.h"
+#include "base/text/strings.h"
 #include "server/command_line.h"
 #include "server/run_broker.h"
 #include "server/run_command.h"
@@ -21,7 +22,11 @@ int print(const std::string& text) {
 }
 
 int complain(const cordwood::Error& error) {
-  std::fprintf(stderr, "cordwood: %s\n", cordwood::escape_for_log(error.message()).c_str());
+  // The preflight check reports each finding on a line of its own.
+  const std::string text = "cordwood: " + error.message();
+  for (const std::string_view line : cordwood::split_at(text, '\n')) {
+    std::fprintf(stderr, "%s\n", cordwood::escape_for_log(line).c_str());
+  }
   return 1;
 }
 

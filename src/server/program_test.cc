@@ -126,7 +126,7 @@ TEST(Program, ShowsHelpAndVersion) {
   EXPECT_THAT(broker.rest(), HasSubstr("--override KEY=VALUE"));
   EXPECT_EQ(broker.wait(), 0);
   Program version({"--version"}, folder.path());
-  EXPECT_THAT(version.rest(), testing::MatchesRegex("cordwood [0-9]+\\.[0-9]+\\.[0-9]+\n"));
+  EXPECT_THAT(version.rest(), testing::MatchesRegex("cordwood [0-9]+\\.[0-9]+\\.[0-9]+ \\(.+\\)\n"));
   EXPECT_EQ(version.wait(), 0);
 }
 
@@ -135,7 +135,7 @@ TEST(Program, RefusesAnUnknownCommandInOneSentence) {
   Program program({"frobnicate"}, folder.path());
   EXPECT_EQ(program.rest(), "");
   EXPECT_EQ(program.wait(), 1);
-  EXPECT_EQ(program.errors(), "cordwood: unknown command 'frobnicate'; 'cordwood --help' shows what there is\n");
+  EXPECT_EQ(program.errors(), "cordwood: unknown command 'frobnicate'; see 'cordwood --help' for the list of commands\n");
 }
 
 TEST(Program, IsReadyAnswersAndStopsCleanly) {

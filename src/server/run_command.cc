@@ -103,7 +103,9 @@ std::optional<int> run_command(const std::string& program, const std::vector<std
 
 std::vector<std::string> commands_near(std::string_view misspelt) {
   std::vector<std::string_view> names = {"version"};
-  for (const cli::Command* command : all_commands().all()) names.push_back(command->name);
+  for (const cli::Command* command : all_commands().all()) {
+    if (command->is_available) names.push_back(command->name);
+  }
   return cli::nearest_names(misspelt, names);
 }
 

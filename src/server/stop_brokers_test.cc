@@ -31,6 +31,18 @@ TEST_F(NodeIdOfProcess, ComesFromOverridesThenTheFileThenTheDefault) {
   EXPECT_EQ(id({"bin/kafka-server-start.sh", "-daemon", "/etc/kafka.properties"}).value(), NodeId{3});
 }
 
+TEST_F(NodeIdOfProcess, ComesFromTheEnvironmentOfThatProcess) {
+  const Variables variables = {{"KAFKA_NODE_ID", "6"}, {"ID", "8"}};
+  const auto id_with_variables = [&](const std::vector<std::string>& words) {
+    return node_id_of_process(fs_, "/proc/7", words, variables).value();
+  };
+  EXPECT_EQ(id_with_variables({"cordwood", "--port", "9093"}), NodeId{6});
+  EXPECT_EQ(id_with_variables({"cordwood", "server.properties"}), NodeId{2});
+  EXPECT_EQ(id_with_variables({"cordwood", "--override", "node.id=${env:ID}"}), NodeId{8});
+  EXPECT_EQ(id_with_variables({"cordwood", "--override", "node.id=${file:/etc/kafka.properties:broker.id}"}),
+            NodeId{3});
+}
+
 TEST_F(NodeIdOfProcess, IsNotGuessed) {
   write("/proc/7/root/dev/stdin", "node.id=8\n");
   EXPECT_FALSE(id({"cordwood", "broker", "/dev/stdin"}));

@@ -62,7 +62,7 @@ def others_work_meanwhile(folder):
     broker.start()
     took = time.monotonic() - began
     check(1.9 < took < 20, f"ready after {took:.1f} s, the grace is 2 s")
-    check("; 1 partition still recovers" in broker.output(), "the ready line does not say that a partition recovers")
+    check("; 1 partition is still recovering" in broker.output(), "the ready line does not say that a partition recovers")
 
     late = {}
 

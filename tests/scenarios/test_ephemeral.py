@@ -41,10 +41,14 @@ def test_an_ephemeral_broker_serves_its_topics_and_leaves_nothing(tmp_path, temp
             "orders-2",
             "plain-0",
         ]
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(ready["inspector_url"] + "ready") as page:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+            ready["inspector_url"] + "ready"
+        ) as page:
             assert page.status == 200
         broker.tool("console-producer", "--topic", "orders", stdin="hello\n")
-        assert broker.tool("console-consumer", "--topic", "orders", "--from-beginning", "--max-messages", "1") == "hello\n"
+        assert (
+            broker.tool("console-consumer", "--topic", "orders", "--from-beginning", "--max-messages", "1") == "hello\n"
+        )
         # Ctrl-C and a fixture's cleanup arrive together.
         broker.process.send_signal(signal.SIGINT)
         broker.stop()
@@ -77,7 +81,9 @@ def test_an_explicit_directory_is_kept_and_topics_are_created_once(tmp_path):
         broker.stop()
     with BrokerProcess(tmp_path, *flags, "--topic", "orders:5") as broker:
         assert broker.tool("topics", "--describe", "--topic", "orders").splitlines()[0] == before
-        assert broker.tool("console-consumer", "--topic", "orders", "--from-beginning", "--max-messages", "1") == "first\n"
+        assert (
+            broker.tool("console-consumer", "--topic", "orders", "--from-beginning", "--max-messages", "1") == "first\n"
+        )
         assert "already exists with a partition count of 2" in broker.log
 
 
@@ -158,7 +164,9 @@ def test_a_missing_notification_socket_only_causes_a_warning(tmp_path):
 def test_health_finds_the_broker_by_port_file_or_variable(tmp_path, cordwood):
     with BrokerProcess(tmp_path, *JSON_ON_ANY_PORT) as broker:
         address = broker.ready["bootstrap_servers"]
-        (tmp_path / "server.properties").write_text(f"listeners=PLAINTEXT://{address}\n")
+        (tmp_path / "server.properties").write_text(
+            f"listeners=PLAINTEXT://{address}\ncordwood.inspector.token=${{file:unreadable:token}}\n"
+        )
         for arguments, variables in [
             (["--port", address.split(":")[1]], {}),
             (["server.properties"], {}),
@@ -174,7 +182,9 @@ def test_health_fails_without_a_ready_broker(listens, cordwood):
         other.bind(("127.0.0.1", 0))
         if listens:
             other.listen()
-        done = cordwood("health", "--port", other.getsockname()[1], "--timeout-ms", "100", check=False, env=environment())
+        done = cordwood(
+            "health", "--port", other.getsockname()[1], "--timeout-ms", "100", check=False, env=environment()
+        )
     assert (done.returncode, done.stdout) == (1, "")
     assert re.fullmatch(r"cordwood health: the broker at 127\.0\.0\.1:\d+ is not ready .*\n", done.stderr)
 

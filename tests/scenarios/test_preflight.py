@@ -162,13 +162,13 @@ def test_groups_of_unserved_types_are_reported_by_verify(golden, cordwood):
 
 
 def test_placeholder_is_not_taken_for_a_directory_name(rejection, cordwood, tmp_path):
-    assert "log.dirs=${env:DATA}" in rejection("${env:DATA}", settings={"config.providers": "env"})
+    assert "cannot resolve ${env:DATA} in log.dirs" in rejection("${env:DATA}", settings={"config.providers": "env"})
     (tmp_path / "server.properties").write_text(
         "config.providers=env\nlog.dirs=${env:DATA}\nnode.id=1\nprocess.roles=broker,controller\n"
         "controller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n"
     )
     done = cordwood("storage", "format", "-c", "server.properties", "-t", "A" * 21 + "Q", "--standalone", check=False)
-    assert done.returncode == 1 and "placeholders" in done.stderr
+    assert done.returncode == 1 and "the environment variable DATA is not set" in done.stderr
     assert not (tmp_path / "${env:DATA}").exists()
 
 

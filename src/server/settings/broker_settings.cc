@@ -143,6 +143,23 @@ Result<void> choose_cluster_id(const SettingSources& sources, broker::Config& co
   return {};
 }
 
+bool uses_container_defaults(const RunBroker& command, const Variables& variables) {
+  return command.properties_file.empty() && is_in_container(variables);
+}
+
+// Applies the flags, the placeholders and the defaults to the user's settings.
+Result<void> complete_settings(const RunBroker& command, const SettingSources& sources, SettingList& settings,
+                               Logger& logger) {
+  if (command.ephemeral) apply_ephemeral(command, sources.variables, settings);
+  if (command.data_dir) settings.push_back({"log.dirs", *command.data_dir, "--data-dir"});
+  const auto variable = [&](std::string_view name) { return find_variable(sources.variables, name); };
+  TRY(broker::configs::resolve_placeholders(settings, {sources.files, variable, sources.locate}));
+  derive_listeners(settings, logger);
+  if (uses_container_defaults(command, sources.variables)) add_container_defaults(sources.files, settings);
+  if (command.port) apply_port(*command.port, settings);
+  return {};
+}
+
 }  // namespace
 
 bool is_in_container(const Variables& variables) {
@@ -167,20 +184,14 @@ Result<std::vector<Setting>> read_user_settings(const RunBroker& command, const 
 Result<BrokerSettings> load_broker_settings(const RunBroker& command, const SettingSources& sources,
                                             const std::optional<io::Path>& temporary_directory, Logger& logger) {
   const bool reads_environment = command.properties_file.empty();
-  const bool has_container_defaults = reads_environment && is_in_container(sources.variables);
+  const bool has_container_defaults = uses_container_defaults(command, sources.variables);
   SettingList settings = TRY(read_user_settings(command, sources, logger));
   const bool has_no_settings =
       reads_environment && command.overrides.empty() && std::ranges::none_of(settings, has_effect);
   const bool chooses_inspector = find_setting(settings, "cordwood.inspector.listener") != nullptr;
 
-  if (command.ephemeral) apply_ephemeral(command, sources.variables, settings);
+  TRY(complete_settings(command, sources, settings, logger));
   if (temporary_directory) settings.push_back({"log.dirs", *temporary_directory, "--ephemeral"});
-  if (command.data_dir) settings.push_back({"log.dirs", *command.data_dir, "--data-dir"});
-  const auto variable = [&](std::string_view name) { return find_variable(sources.variables, name); };
-  TRY(broker::configs::resolve_placeholders(settings, {sources.files, variable, sources.locate}));
-  derive_listeners(settings, logger);
-  if (has_container_defaults) add_container_defaults(sources.files, settings);
-  if (command.port) apply_port(*command.port, settings);
 
   BrokerSettings result{TRY(broker::Config::from_settings(settings, logger)),
                         has_container_defaults && !chooses_inspector};
@@ -188,6 +199,17 @@ Result<BrokerSettings> load_broker_settings(const RunBroker& command, const Sett
   if (has_no_settings && !has_container_defaults) result.config.inspector_actions = true;
   if (reads_environment) TRY(choose_cluster_id(sources, result.config, logger));
   return result;
+}
+
+Result<broker::ListenerAddress> first_client_listener(const RunBroker& command, const SettingSources& sources) {
+  MemoryLogger quiet;
+  SettingList settings = TRY(read_user_settings(command, sources, quiet));
+  std::erase_if(settings, [](const Setting& each) {
+    const bool is_needed = each.key.contains("listener") || each.key.starts_with("config.providers");
+    return !is_needed || each.key.starts_with("cordwood.");
+  });
+  TRY(complete_settings(command, sources, settings, quiet));
+  return TRY(broker::Config::from_settings(settings, quiet)).listeners.front();
 }
 
 std::string local_host_of(const broker::ListenerAddress& listener) {

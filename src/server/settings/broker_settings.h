@@ -47,6 +47,9 @@ Result<std::vector<broker::Setting>> read_user_settings(const RunBroker& command
 Result<BrokerSettings> load_broker_settings(const RunBroker& command, const SettingSources& sources,
                                             const std::optional<io::Path>& temporary_directory, Logger& logger);
 
+// Reads only the listener settings, so a caller need not have access to the broker's secrets.
+Result<broker::ListenerAddress> first_client_listener(const RunBroker& command, const SettingSources& sources);
+
 // The host at which a client on this machine reaches `listener`.
 std::string local_host_of(const broker::ListenerAddress& listener);
 

@@ -27,15 +27,14 @@ bool is_broker_key(std::string_view key) {
   return broker::configs::find_broker_key(key) != nullptr || broker::configs::has_free_name(key);
 }
 
-// Clients share many keys with the broker, and their values need not suit it: KAFKA_REQUEST_TIMEOUT_MS=30s. An invalid
-// value may stop the start only if the broker would have used it.
+// An application's variables can have the names of broker settings, and values that do not suit a broker:
+// KAFKA_REQUEST_TIMEOUT_MS=30s, KAFKA_COMPRESSION_TYPE=none. They must not stop the start.
 bool is_meant_for_another_program(const broker::Setting& setting) {
   const broker::configs::BrokerKey* key = broker::configs::find_broker_key(setting.key);
   if (key == nullptr || setting.value.contains("${")) return false;
   if (broker::configs::read_config_value(*key, setting.value)) return false;
-  // A producer's "none" is "uncompressed" for a broker.
-  const bool is_producer_codec = setting.key == "compression.type" && equals_ignoring_case(setting.value, "none");
-  return key->effect == broker::configs::Effect::ignored || is_producer_codec;
+  constexpr std::string_view kAlsoClientKeys[] = {"compression.type", "connections.max.idle.ms", "fetch.max.bytes"};
+  return key->effect == broker::configs::Effect::ignored || std::ranges::count(kAlsoClientKeys, setting.key) > 0;
 }
 
 }  // namespace

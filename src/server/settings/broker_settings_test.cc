@@ -1,0 +1,127 @@
+#include "server/settings/broker_settings.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "io/memory_file_system.h"
+#include "server/settings/container_defaults.h"
+#include "server/settings/kafka_variables.h"
+
+namespace cordwood::server::broker_settings_test {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+
+class LoadBrokerSettings : public testing::Test {
+ protected:
+  void write(const io::Path& path, std::string_view text) {
+    fs_.create_directories(io::Path(io::parent_of(path))).value();
+    io::write_file_atomically(fs_, path, as_bytes(text)).value();
+  }
+  Result<BrokerSettings> load(const Variables& variables, const RunBroker& command = {}) {
+    const auto temporary = needs_temporary_directory(command) ? std::optional<io::Path>("/tmp/new") : std::nullopt;
+    return load_broker_settings(command, {fs_, variables}, temporary, logger_);
+  }
+  broker::Config config(const Variables& variables, const RunBroker& command = {}) {
+    return load(variables, command).value().config;
+  }
+  broker::Config in_container(Variables variables = {}) {
+    variables["CORDWOOD_CONTAINER"] = "1";
+    return config(variables);
+  }
+
+  io::MemFileSystem fs_;
+  MemoryLogger logger_;
+};
+
+// The expected keys are those that Kafka 4.4.0's KafkaDockerWrapper writes.
+TEST(KeyOfVariable, FollowsTheKafkaImage) {
+  EXPECT_EQ(key_of_variable("KAFKA_A__B___C____D_____E"), "a_b-c-.d-_e");
+  EXPECT_EQ(key_of_variable("KAFKA_KAFKA_METRICS_REPORTERS"), "kafka.metrics.reporters");
+  EXPECT_EQ(key_of_variable("KAFKA_lower_Case"), "lower.case");
+}
+
+TEST_F(LoadBrokerSettings, UnrelatedVariablesKeepTheDefaults) {
+  const broker::Config loaded =
+      config({{"KAFKA_PORT", "tcp://x:1"}, {"KAFKA_LOG_DIRZ", "/x"}, {"KAFKA_COMPRESSION_TYPE", "none"}});
+  EXPECT_TRUE(loaded.given.empty());
+  EXPECT_EQ(loaded.listeners, broker::Config().listeners);
+  EXPECT_EQ(loaded.inspector_actions, true);
+  EXPECT_TRUE(logger_.contains("KAFKA_LOG_DIRZ is not a broker setting and is ignored; did you mean KAFKA_LOG_DIRS?"));
+}
+
+TEST_F(LoadBrokerSettings, OnlyTheEverydayFlagsKeepTheInspectorActionsOn) {
+  EXPECT_EQ(config({}, {.data_dir = "d", .port = 1}).inspector_actions, true);
+  EXPECT_EQ(config({{"KAFKA_NUM_PARTITIONS", "2"}}).inspector_actions, std::nullopt);
+  EXPECT_EQ(config({{"KAFKA_CORDWOOD_INSPECTOR_ACTIONS", "false"}}).inspector_actions, false);
+  EXPECT_EQ(in_container().inspector_actions, std::nullopt);
+}
+
+TEST_F(LoadBrokerSettings, ListenersFollowTheAdvertisedOnes) {
+  const Variables variables = {{"KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://kafka:29092"}, {"KAFKA_LISTENERS", ""}};
+  EXPECT_EQ(config(variables).given.at("listeners"), "PLAINTEXT://0.0.0.0:29092");
+}
+
+TEST_F(LoadBrokerSettings, ThePortFlagChangesTheFirstClientListener) {
+  write("/s.properties",
+        "controller.listener.names=c\nlisteners=C://:1,A://[::1]:2,B://:3\nadvertised.listeners=B://b:3,A://a:2\n"
+        "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT,C:PLAINTEXT\n");
+  RunBroker command{.properties_file = "/s.properties", .port = 7};
+  EXPECT_EQ(config({}, command).given.at("listeners"), "C://:1,A://[::1]:7,B://:3");
+  EXPECT_EQ(config({}, command).given.at("advertised.listeners"), "B://b:3,A://a:7");
+  command.overrides = {{"advertised.listeners", "A://proxy:443"}};
+  EXPECT_EQ(config({}, command).given.at("advertised.listeners"), "A://proxy:443");
+}
+
+TEST_F(LoadBrokerSettings, EphemeralReplacesTheDirectoriesOfAFileButNotOfAnOverride) {
+  write("/s.properties", "log.dirs=/data\nmetadata.log.dir=/meta\nlisteners=PLAINTEXT://:9092\n");
+  RunBroker command{.properties_file = "/s.properties", .ephemeral = true};
+  const broker::Config loaded = config({}, command);
+  EXPECT_THAT(loaded.log_dirs, ElementsAre("/tmp/new"));
+  EXPECT_EQ(loaded.metadata_log_dir, "");
+  EXPECT_EQ(loaded.listeners.front().port, 0);
+  command.overrides = {{"log.dir", "/kept"}};
+  EXPECT_THAT(config({}, command).log_dirs, ElementsAre("/kept"));
+}
+
+TEST_F(LoadBrokerSettings, TheContainerReadsTheFallbackFileOnlyWithoutOtherSettings) {
+  write(kFallbackPropertiesFile, "num.partitions=2\n");
+  EXPECT_EQ(in_container({{"KAFKA_OPTS", "-Dx"}}).num_partitions, 2);
+  EXPECT_EQ(in_container({{"KAFKA_NODE_ID", "5"}}).num_partitions, 1);
+  write(kMountedPropertiesFile, "num.partitions=3\nnode.id=4\n");
+  const broker::Config loaded = in_container({{"KAFKA_NODE_ID", "5"}});
+  EXPECT_EQ(loaded.num_partitions, 3);
+  EXPECT_EQ(loaded.node_id, NodeId{5});
+  EXPECT_EQ(config({}).num_partitions, 1) << "outside the container, neither file is read";
+}
+
+TEST_F(LoadBrokerSettings, TheContainerFindsAMountedVolumeAndKeepsItsClusterId) {
+  EXPECT_THAT(in_container().log_dirs, ElementsAre("/var/lib/kafka/data"));
+  EXPECT_EQ(in_container().cluster_id, kImageClusterId);
+  fs_.create_directories("/tmp/kafka-logs").value();
+  EXPECT_THAT(in_container().log_dirs, ElementsAre("/tmp/kafka-logs"));
+  write("/var/lib/kafka/data/meta.properties", "version=1\nnode.id=1\ncluster.id=mine\n");
+  EXPECT_THAT(in_container().log_dirs, ElementsAre("/var/lib/kafka/data"));
+  EXPECT_EQ(in_container().cluster_id, std::nullopt);
+}
+
+TEST_F(LoadBrokerSettings, AnErrorNamesTheSettingInForce) {
+  write("/s.properties", "num.partitions=1\nnum.partitions=0\n");
+  RunBroker command{.properties_file = "/s.properties"};
+  EXPECT_THAT(load({}, command).error().what, testing::EndsWith("at least 1; change it in /s.properties line 2"));
+  command.overrides = {{"num.partitions", "x"}};
+  EXPECT_THAT(load({}, command).error().what, testing::EndsWith("; change it in --override"));
+  EXPECT_THAT(load({}, {.properties_file = "/absent"}).error().what, HasSubstr("cannot read the properties file"));
+}
+
+TEST(ApplyLogLevel, SetsTheMinimumSeverity) {
+  MemoryLogger logger;
+  apply_log_level({{"KAFKA_LOG4J_ROOT_LOGLEVEL", "loud"}}, logger);
+  EXPECT_EQ(logger.minimum(), Severity::info);
+  apply_log_level({{"KAFKA_LOG4J_ROOT_LOGLEVEL", "warn"}}, logger);
+  EXPECT_EQ(logger.minimum(), Severity::warn);
+}
+
+}  // namespace
+}  // namespace cordwood::server::broker_settings_test
