@@ -18,6 +18,7 @@ import pytest
 from broker_process import TIMEOUT, BrokerProcess, environment
 
 NO_INSPECTOR = ["--override", "cordwood.inspector.listener="]
+FIRST_RECORD = ["--from-beginning", "--max-messages", "1"]
 JSON_ON_ANY_PORT = ["--port", "0", "--log-format", "json", *NO_INSPECTOR]
 
 
@@ -41,14 +42,11 @@ def test_an_ephemeral_broker_serves_its_topics_and_leaves_nothing(tmp_path, temp
             "orders-2",
             "plain-0",
         ]
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
-            ready["inspector_url"] + "ready"
-        ) as page:
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with opener.open(ready["inspector_url"] + "ready") as page:
             assert page.status == 200
         broker.tool("console-producer", "--topic", "orders", stdin="hello\n")
-        assert (
-            broker.tool("console-consumer", "--topic", "orders", "--from-beginning", "--max-messages", "1") == "hello\n"
-        )
+        assert broker.tool("console-consumer", "--topic", "orders", *FIRST_RECORD) == "hello\n"
         # Ctrl-C and a fixture's cleanup arrive together.
         broker.process.send_signal(signal.SIGINT)
         broker.stop()
@@ -81,9 +79,7 @@ def test_an_explicit_directory_is_kept_and_topics_are_created_once(tmp_path):
         broker.stop()
     with BrokerProcess(tmp_path, *flags, "--topic", "orders:5") as broker:
         assert broker.tool("topics", "--describe", "--topic", "orders").splitlines()[0] == before
-        assert (
-            broker.tool("console-consumer", "--topic", "orders", "--from-beginning", "--max-messages", "1") == "first\n"
-        )
+        assert broker.tool("console-consumer", "--topic", "orders", *FIRST_RECORD) == "first\n"
         assert "already exists with a partition count of 2" in broker.log
 
 

@@ -103,7 +103,7 @@ void check_stored_settings(const Config& config, const metadata::Image& image, c
                      "should be kept",
                      metadata_log, count_of(stored.unsafe.size(), "stored retention setting"), list_of(stored.unsafe)),
          "Start Kafka and set a plain, valid value with kafka-configs. Cordwood does not resolve "
-         "placeholders of config providers."});
+         "placeholders in stored settings."});
   }
   if (!stored.unparsable.empty()) {
     findings.push_back({Impact::warning, "invalid_setting", metadata_log,
