@@ -44,11 +44,11 @@ TEST(KeyOfVariable, FollowsTheKafkaImage) {
 
 TEST_F(LoadBrokerSettings, UnrelatedVariablesKeepTheDefaults) {
   const broker::Config loaded =
-      config({{"KAFKA_PORT", "tcp://x:1"}, {"KAFKA_LOG_DIRZ", "/x"}, {"KAFKA_COMPRESSION_TYPE", "none"}});
+      config({{"KAFKA_PORT", "tcp://x:1"}, {"KAFKA_LOGS_DIRS", "/x"}, {"KAFKA_COMPRESSION_TYPE", "none"}});
   EXPECT_TRUE(loaded.given.empty());
   EXPECT_EQ(loaded.listeners, broker::Config().listeners);
   EXPECT_EQ(loaded.inspector_actions, true);
-  EXPECT_TRUE(logger_.contains("KAFKA_LOG_DIRZ is not a broker setting and is ignored; did you mean KAFKA_LOG_DIRS?"));
+  EXPECT_TRUE(logger_.contains("KAFKA_LOGS_DIRS is not a broker setting and is ignored; did you mean KAFKA_LOG_DIRS?"));
 }
 
 TEST_F(LoadBrokerSettings, OnlyTheEverydayFlagsKeepTheInspectorActionsOn) {
