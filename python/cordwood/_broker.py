@@ -1,0 +1,223 @@
+"""The Broker class."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from cordwood._binary import binary_path
+from cordwood._process import BrokerProcess
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+
+class BrokerError(RuntimeError):
+    """The broker failed to start or stop, or is in the wrong state for the call. `log` holds its log."""
+
+    def __init__(self, message: str, log: str = "") -> None:
+        super().__init__(message)
+        self.log = log
+
+
+class Broker:
+    """A single-node Kafka-compatible broker in a child process. Use it in a `with` statement, or call start and stop.
+
+    A broker that is not stopped runs until the interpreter exits. Any thread may use it, but only one at a time.
+
+    Args:
+        topics: The topics to create, as names with partition counts, or as names alone for `num.partitions`.
+        settings: Broker settings by Kafka's names. KAFKA_* environment variables are ignored.
+        data_dir: A data directory, which is kept. The default is a temporary one that is removed on stop.
+        port: The client port on 127.0.0.1. The default is a free port.
+        timeout: How many seconds to wait for the start, and for the stop.
+        binary: Another cordwood binary than the one in this package.
+    """
+
+    def __init__(
+        self,
+        topics: Mapping[str, int] | Iterable[str] = (),
+        *,
+        settings: Mapping[str, object] | None = None,
+        data_dir: str | os.PathLike[str] | None = None,
+        port: int | None = None,
+        timeout: float = 60,
+        binary: str | os.PathLike[str] | None = None,
+    ) -> None:
+        if not timeout > 0:
+            raise ValueError(f"timeout must be a positive number of seconds, not {timeout!r}")
+        settings = settings or {}
+        self._command = [os.fspath(binary or binary_path()), "broker", "--ephemeral"]
+        self._command += [f"--topic={topic}" for topic in _topic_arguments(topics)]
+        self._command += [f"--override={key}={_setting_text(key, value)}" for key, value in settings.items()]
+        if data_dir is not None:
+            self._command.append(f"--data-dir={Path(data_dir).absolute()}")
+        self._keeps_data = data_dir is not None or "log.dirs" in settings or "log.dir" in settings
+        self._advertises_own_port = "advertised.listeners" not in settings
+        self._port = port
+        self._timeout = timeout
+        self._process: BrokerProcess | None = None  # From start() to stop().
+        self._earlier_log = ""
+        self._ready: dict[str, Any] | None = None
+
+    def start(self) -> Self:
+        """Returns once the topics exist and the broker serves requests. A later start uses the same port again.
+
+        Raises BrokerError with the broker's own message if it cannot start.
+        """
+        if self.running:
+            raise BrokerError("the broker is already running")
+        self.kill()
+        process = self._process = BrokerProcess()
+        try:
+            self._ready = self._launch(process)
+        except BaseException:
+            self.kill()
+            raise
+        if self._advertises_own_port:
+            self._port = self.port
+        return self
+
+    def _launch(self, process: BrokerProcess) -> dict[str, Any]:
+        binary = self._command[0]
+        try:
+            process.launch(self._command if self._port is None else [*self._command, f"--port={self._port}"])
+        except OSError as error:
+            raise BrokerError(f"cannot run {binary}: {error}") from None
+        try:
+            line = process.read_line(self._timeout)
+        except TimeoutError:
+            raise _error(f"the broker was not ready after {self._timeout:g} s", process) from None
+        if not line:
+            process.close()
+            raise _error(f"the broker did not start ({_describe_exit(process.exit_code)})", process)
+        try:
+            ready = json.loads(line)
+        except ValueError:
+            ready = None
+        if not isinstance(ready, dict) or "bootstrap_servers" not in ready:
+            raise BrokerError(f"{binary} printed {line[:200]!r} instead of Cordwood's ready line", process.log)
+        return ready
+
+    def stop(self) -> None:
+        """Stops the broker cleanly and removes its temporary directory. Does nothing if it is not started.
+
+        Raises BrokerError, after cleaning up, if the broker crashed, failed or did not stop in time.
+        """
+        process = self._process
+        if process is None:
+            return
+        try:
+            in_time = process.close(self._timeout)
+        finally:
+            self.kill()
+        if not in_time:
+            raise _error(f"the broker did not stop within {self._timeout:g} s and was killed", process)
+        # A test may send SIGKILL on purpose.
+        if process.exit_code not in (0, -signal.SIGKILL):
+            raise _error(f"the broker failed ({_describe_exit(process.exit_code)})", process)
+
+    def kill(self) -> None:
+        """Ends the broker with SIGKILL, as in a crash, and removes its temporary directory."""
+        if self._process is not None:
+            self._process.close(timeout=0)
+            self._earlier_log, self._process = self.log, None
+
+    def restart(self) -> None:
+        """Stops the broker and starts it again with the same port and data. This needs `data_dir`."""
+        if not self._keeps_data:
+            raise BrokerError("restart() needs data_dir, because a temporary directory is removed on stop")
+        self.stop()
+        self.start()
+
+    def __enter__(self) -> Self:
+        return self if self.running else self.start()
+
+    def __exit__(self, exception_type: type[BaseException] | None, *_: object) -> None:
+        try:
+            self.stop()
+        except BrokerError:
+            if exception_type is None:  # Otherwise this error would hide the one from the `with` block.
+                raise
+
+    def __repr__(self) -> str:
+        return f"<cordwood.Broker at {self.bootstrap_servers}>" if self.running else "<cordwood.Broker, not running>"
+
+    @property
+    def running(self) -> bool:
+        return self._process is not None and self._process.is_running
+
+    @property
+    def log(self) -> str:
+        """Everything that the broker has logged, across restarts. It stays available after the stop."""
+        return self._earlier_log + (self._process.log if self._process else "")
+
+    @property
+    def bootstrap_servers(self) -> str:
+        """The address for clients, such as "127.0.0.1:41235"."""
+        return str(self._reported("bootstrap_servers"))
+
+    @property
+    def port(self) -> int:
+        return int(self.bootstrap_servers.rpartition(":")[2])
+
+    @property
+    def inspector_url(self) -> str | None:
+        """The address of the web inspector, or None if it is turned off. It changes with each start."""
+        url = self._reported("inspector_url")
+        return None if url is None else str(url)
+
+    @property
+    def cluster_id(self) -> str:
+        return str(self._reported("cluster_id"))
+
+    @property
+    def data_dir(self) -> Path:
+        return Path(self._reported("data_dir"))
+
+    @property
+    def pid(self) -> int:
+        return int(self._reported("pid"))
+
+    @property
+    def version(self) -> str:
+        return str(self._reported("version"))
+
+    def _reported(self, field: str) -> Any:
+        if self._ready is None:
+            raise BrokerError("the broker has not been started; use it in a `with` statement or call start()")
+        return self._ready[field]
+
+
+def _topic_arguments(topics: Mapping[str, int] | Iterable[str]) -> list[str]:
+    if isinstance(topics, Mapping):
+        return [f"{name}:{partitions}" for name, partitions in topics.items()]
+    return [topics] if isinstance(topics, str) else list(topics)
+
+
+def _setting_text(key: str, value: object) -> str:
+    if value is None:
+        raise TypeError(f"the setting {key} is None; leave it out for the default, or use '' for an empty value")
+    if isinstance(value, bool):
+        return str(value).lower()
+    if isinstance(value, (list, tuple)):
+        return ",".join(_setting_text(key, item) for item in value)
+    return str(value)
+
+
+def _describe_exit(code: int | None) -> str:
+    return f"signal {-code}, {signal.strsignal(-code)}" if code and code < 0 else f"exit code {code}"
+
+
+def _error(summary: str, process: BrokerProcess) -> BrokerError:
+    """A broker that exits with an error gives the reason in its last line."""
+    log = process.log
+    last_line = log.rstrip().rpartition("\n")[2].removeprefix("cordwood: ")
+    if not last_line:
+        return BrokerError(summary, log)
+    is_reason = (process.exit_code or 0) > 0
+    return BrokerError(f"{summary}{': ' if is_reason else '; its last log line is: '}{last_line}", log)
