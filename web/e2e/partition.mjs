@@ -271,7 +271,11 @@ await run('retention', {}, async (page) => {
     await settle(page);
   });
   const told = page.locator('.readers li');
-  expect('each group says what it would lose', (await told.count()) === Math.min(shown.groups.length, 20));
+  // On a running broker, a group may have made its first commit since this script started.
+  await soon(
+    'each group says what it would lose',
+    async () => (await told.count()) === Math.min((await ask(api)).groups.length, 20),
+  );
   const verdict = page.locator('#verdict');
   await soon('it says that it only asks', async () => (await verdict.textContent()) === 'What retention would do');
   const bytes = new URL(page.url()).searchParams.get('retention_bytes');
