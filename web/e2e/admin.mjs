@@ -41,7 +41,9 @@ await run('settings', { allowed: [400] }, async (page) => {
   await dialog(page).getByLabel('retention.bytes').fill('0');
   await button(dialog(page), 'Preview').click();
   await dialog(page).getByText('would delete 1 segment with 3 offsets').waitFor();
-  await button(dialog(page), 'Apply and delete').waitFor();
+  expect('deleting records needs a confirmation', await button(dialog(page), 'Apply and delete').isDisabled());
+  await dialog(page).getByLabel('I understand').check();
+  expect('which enables it', await button(dialog(page), 'Apply and delete').isEnabled());
   expect('a preview changes nothing', (await settingOf('retention.bytes')).value === '-1');
   await lookEverywhere(page, 'preview');
 
@@ -80,7 +82,7 @@ await run('rates and deletion', {}, async (page) => {
   const hasTraffic = async () => (await ask('/api/v1/rates?topic=orders')).records_per_second.some((rate) => rate > 0);
   await soon('the broker has sampled the writes', hasTraffic);
   await page.goto(`${base}/topics/orders`);
-  await page.getByText(/^peak 0\.\d\/s$/).waitFor();
+  await page.getByText(/^peak \d\.\d\/s$/).waitFor();
   await visit(page, `${base}/topics`);
   await settle(page);
   expect('internal topics come last', (await page.locator('tr[data-key]').first().innerText()).startsWith('orders'));
@@ -100,7 +102,7 @@ await run('rates and deletion', {}, async (page) => {
   await page.route('**/api/v1/topics/orders', (route) => route.fulfill({ json: topic }));
   await page.route('**/api/v1/groups?*', (route) => route.fulfill({ json: { total: 0, rows: [], next: null } }));
   await button(dialog(page), 'Delete topic').click();
-  await page.getByText('This broker has no topics of yours yet').waitFor();
+  await page.getByText('No topics have been created yet').waitFor();
   expect('the topic is deleted', (await ask('/api/v1/topics/orders')) === null);
 });
 

@@ -19,7 +19,7 @@
 <section class="section first" aria-labelledby="first-record">
   <h2 id="first-record">Send your first record</h2>
   <p>
-    {topic === undefined ? 'This broker has no topics of yours yet.' : 'This topic is empty.'} Point any Kafka client at
+    {topic === undefined ? 'No topics have been created yet.' : 'This topic is empty.'} Point any Kafka client at
     <code>{address}</code>, or run:
   </p>
   <pre>{commands.join('\n')}</pre>

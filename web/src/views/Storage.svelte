@@ -37,7 +37,7 @@
     { id: 'policy', label: 'Cleanup', width: '130px', wide: true, from: 'The topic’s cleanup.policy.' },
     { id: 'size', label: 'Size', width: '96px', narrow: '86px', number: true, from: 'The size of its .log files.' },
     { id: 'share', label: 'Share', width: '72px', narrow: '62px', number: true, from: 'Its share of all logs.' },
-    { id: 'bar', label: 'Share of all logs', width: '30%', wide: true },
+    { id: 'bar', label: 'Relative size', width: '30%', wide: true },
   ];
 </script>
 

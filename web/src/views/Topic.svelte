@@ -236,7 +236,7 @@
         from="Brokers keep their own state in this topic. It cannot be changed from here."
       />{/if}
     {#if subject.actions && value !== null && !value.internal}
-      <div class="actions" role="group" aria-label="Actions">
+      <div class="actions" class:wide={tab !== ''} role="group" aria-label="Actions">
         <button type="button" onclick={() => (dialog = 'produce')}>Produce a record…</button>
         <button type="button" onclick={() => (dialog = 'partitions')}>Add partitions…</button>
         <button type="button" onclick={() => (dialog = 'maintain')}>Roll, retain, compact…</button>

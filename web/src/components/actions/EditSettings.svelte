@@ -30,12 +30,18 @@
   const changes = $derived(changesOf(settings, typed));
   const preview = $derived(previewed?.changes === JSON.stringify(changes) ? previewed.preview : null);
   const needsPreview = $derived(preview === null && changes.some((change) => isRetentionSetting(change.name)));
-  const deletes = $derived((preview?.deleted_segments ?? 0) > 0);
+  const deletes = $derived(
+    preview !== null &&
+      preview.deleted_segments + preview.unchecked_partitions + (preview.compaction?.records_removed ?? 0) > 0,
+  );
+  // Without it, pressing Enter twice would apply a change whose preview nobody has read.
+  let confirmed = $state(false);
 
   async function submit(): Promise<void> {
     const body = { changes };
     doing.reset();
     previewing.reset();
+    confirmed = false;
     if (needsPreview) {
       await previewing.run(() => api.previewSettings({ topic }, body));
       if (previewing.done !== null) previewed = { changes: JSON.stringify(body.changes), preview: previewing.done };
@@ -69,7 +75,7 @@
   action={doing.done !== null ? null : needsPreview ? 'Preview' : deletes ? 'Apply and delete' : 'Apply'}
   destructive={deletes}
   busy={doing.busy || previewing.busy}
-  ready={changes.length > 0}
+  ready={changes.length > 0 && (confirmed || !deletes)}
   onsubmit={() => void submit()}
   {onclose}
 >
@@ -89,6 +95,11 @@
   {/if}
   {#snippet result()}
     {#if preview !== null}<RetentionPreview {preview} />{/if}
+    {#if deletes}
+      <label class="confirm"
+        ><input type="checkbox" bind:checked={confirmed} /> I understand that this deletes records</label
+      >
+    {/if}
     <Outcome doing={previewing.error === null ? doing : { done: null, error: previewing.error }} />
   {/snippet}
 </Dialog>
@@ -99,6 +110,11 @@
     grid-template-columns: 236px minmax(0, 1fr) 72px;
     align-items: center;
     gap: 2px 8px;
+  }
+  .confirm {
+    flex-direction: row !important;
+    align-items: center;
+    margin-top: 8px;
   }
   summary {
     cursor: pointer;

@@ -1,21 +1,25 @@
 <!-- What a change of settings would delete. -->
 <script lang="ts">
+  import { onMount } from 'svelte';
   import type { SettingsPreview } from '../../lib/api';
   import { bytes, count, duration, offset, plural } from '../../lib/format';
   import Note from '../common/Note.svelte';
 
   const { preview }: { preview: SettingsPreview } = $props();
 
+  let box = $state<HTMLElement>();
+  onMount(() => box?.scrollIntoView({ block: 'nearest' }));
+
   const kListed = 6;
   const limits = $derived(
     preview.cleanup_policy.includes('delete')
       ? `, ${preview.retention_ms === '-1' ? 'no age limit' : `an age limit of ${duration(Number(preview.retention_ms))}`}` +
-          ` and ${preview.retention_bytes.startsWith('-') ? 'no size limit' : `${bytes(Number(preview.retention_bytes))} per partition`}`
+          ` and ${preview.retention_bytes.startsWith('-') ? 'no size limit' : `a size limit of ${bytes(Number(preview.retention_bytes))} per partition`}`
       : '',
   );
 </script>
 
-<div class="section">
+<div class="section" bind:this={box}>
   <p>After this change, the topic has the cleanup policy “{preview.cleanup_policy}”{limits}.</p>
   {#if preview.deleted_segments > 0}
     <Note kind="damaged">

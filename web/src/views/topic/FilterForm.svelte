@@ -70,6 +70,9 @@
     flex-direction: row;
     align-items: center;
   }
+  .check input {
+    margin-block: 0;
+  }
   @media (max-width: 640px) {
     .short {
       flex: 1 1 150px;
