@@ -10,7 +10,8 @@ const matches = (page) => page.locator('li.match');
 if ((await ask('/api/v1/about')).mode === 'directory') {
   await run('a directory', {}, async (page) => {
     await page.goto(`${base}/topics/g-txn?tab=search`);
-    await page.getByText('Search complete').waitFor();
+    await button(page, 'Find more').click();
+    await page.getByText('Search complete: 75 matches').waitFor();
     for (const mark of ['aborted', 'uncommitted'])
       expect(`${mark} records are marked`, (await matches(page).getByText(mark, { exact: true }).count()) > 0);
     expect('there is nothing to follow', (await page.getByRole('link', { name: 'Follow' }).count()) === 0);

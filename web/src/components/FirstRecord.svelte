@@ -22,7 +22,7 @@
     {topic === undefined ? 'No topics have been created yet.' : 'This topic is empty.'} Point any Kafka client at
     <code>{address}</code>, or run:
   </p>
-  <pre>{commands.join('\n')}</pre>
+  {#each commands as command (command)}<pre>{command}</pre>{/each}
 </section>
 
 <style>
@@ -33,7 +33,7 @@
   }
   pre {
     margin: 0;
-    padding: 8px 10px;
+    padding: 5px 10px;
     border: 1px solid var(--line);
     background: var(--ground);
     white-space: pre-wrap;

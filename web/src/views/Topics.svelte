@@ -261,6 +261,12 @@
     color: var(--ink-3);
     font-size: var(--text-small);
   }
+  @media (max-width: 640px) {
+    .section-head > :global(input) {
+      flex: 1;
+      width: 0;
+    }
+  }
   .sized {
     position: relative;
     display: block;
