@@ -18,11 +18,11 @@ USUAL = {
     "sudo": '"$@"',
     "sleep": "",
 }
-MISSING_ISAL = 'case "$*" in *libisal-dev) exit 1 ;; *) printf "installed " ;; esac'
+MISSING_RE2 = 'case "$*" in *libre2-dev) exit 1 ;; *) printf "installed " ;; esac'
 
 
-def on(machine, prepare=lambda folder: None, home="home"):
-    """Runs `./dev build` there: its exit code, what it said, what was called."""
+def on(machine, prepare=lambda folder: None, home="home", arguments=("build",)):
+    """Runs `./dev ARGUMENTS` there: its exit code, what it said, what was called."""
     with tempfile.TemporaryDirectory(prefix="cordwood-dev-") as folder:
         clone, bin_, calls = (os.path.join(folder, name) for name in ("my clone", "bin", "calls"))
         os.mkdir(clone)
@@ -34,8 +34,9 @@ def on(machine, prepare=lambda folder: None, home="home"):
             with open(path, "w", encoding="ascii") as f:
                 f.write(f'#!/bin/bash\necho "{name} $*" CCACHE_DIR=$CCACHE_DIR >> {calls}\n{does}\n')
             os.chmod(path, 0o755)
+        open(calls, "w", encoding="ascii").close()
         prepare(clone)
-        done = subprocess.run(["./dev", "build"], cwd=clone, capture_output=True, text=True, timeout=60, check=False,
+        done = subprocess.run(["./dev", *arguments], cwd=clone, capture_output=True, text=True, timeout=60, check=False,
                               env={"PATH": f"{bin_}:/usr/bin:/bin", "HOME": os.path.join(folder, home)})
         with open(calls, encoding="ascii") as f:
             return done.returncode, done.stderr.replace(clone, "CLONE"), f.read().replace(clone, "CLONE")
@@ -53,34 +54,61 @@ def another_place(clone):
             f.write("CMAKE_HOME_DIRECTORY:INTERNAL=/elsewhere\n")
 
 
+def check_package():
+    def add_sysroot_script(clone):
+        os.mkdir(os.path.join(clone, "tools"))
+        os.symlink("/bin/true", os.path.join(clone, "tools/arm64_sysroot.sh"))
+
+    def package(processor, *options):
+        return on({"uname": f"echo {processor}", "python3": ""}, prepare=add_sysroot_script, arguments=("package", *options))
+
+    for processor, options, expected in [
+        ("x86_64", [], "build/release build/arm64"),
+        ("aarch64", [], "build/release"),
+        ("x86_64", ["--arch", "arm64"], "build/arm64"),
+        ("x86_64", ["--arch=native", "--format", "deb", "--format=image"], "--format=deb --format=image build/release"),
+    ]:
+        code, said, calls = package(processor, *options)
+        check(code == 0 and f"packaging/package.py {expected} CCACHE" in calls, f"package {options} on {processor}", said, calls)
+
+    for options, message in [
+        (["--arch", "sparc"], "unknown architecture 'sparc'"),
+        (["--arch"], "--arch needs a value"),
+        (["--format", "rpm"], "unknown format 'rpm'"),
+        (["deb"], "unknown option 'deb'"),
+    ]:
+        code, said, calls = package("x86_64", *options)
+        check(code == 1 and message in said and "ninja" not in calls, f"package {options} fails before it builds", said, calls)
+
+
 def main():
     code, said, calls = on({})
     check(code == 0 and "apt-get" not in calls, "a machine that has everything is left alone", said, calls)
 
-    code, said, calls = on({"dpkg-query": MISSING_ISAL})
-    check(code == 0 and "install -y --no-install-recommends --no-remove libisal-dev" in calls, "what is missing is installed", said, calls)
+    code, said, calls = on({"dpkg-query": MISSING_RE2})
+    check(code == 0 and "install -y --no-install-recommends --no-remove libre2-dev" in calls, "what is missing is installed", said, calls)
 
-    code, said, calls = on({"dpkg-query": 'case "$*" in *libisal-dev) printf "half-configured " ;; *) printf "installed " ;; esac'})
-    check(code == 0 and "--no-remove libisal-dev" in calls, "so is what an interrupted installation has left", said, calls)
+    code, said, calls = on({"dpkg-query": 'case "$*" in *libre2-dev) printf "half-configured " ;; *) printf "installed " ;; esac'})
+    check(code == 0 and "--no-remove libre2-dev" in calls, "so is what an interrupted installation has left", said, calls)
 
     code, said, calls = on({"dpkg-query": "printf 'installed installed '"})
     check(code == 0 and "apt-get" not in calls, "a package of two architectures is there", said, calls)
 
     busy = '[ -e "$HOME/free" ] || { touch "$HOME/free"; echo "E: Could not get lock /var/lib/apt/lists/lock." >&2; exit 100; }'
-    code, said, calls = on({"dpkg-query": MISSING_ISAL, "apt-get": busy})
+    code, said, calls = on({"dpkg-query": MISSING_RE2, "apt-get": busy})
     check(code == 0 and said.count("waiting for apt") == 1, "apt is waited for", said, calls)
 
-    code, said, calls = on({"dpkg-query": MISSING_ISAL, "apt-get": 'case "$*" in *update*) echo "E: no such source" >&2; exit 100 ;; esac'})
+    code, said, calls = on({"dpkg-query": MISSING_RE2, "apt-get": 'case "$*" in *update*) echo "E: no such source" >&2; exit 100 ;; esac'})
     check(code == 0 and "install" in calls, "a source that fails does not stop it", said, calls)
 
-    code, said, calls = on({"dpkg-query": MISSING_ISAL, "apt-get": 'case "$*" in *install*) echo "E: remove is disabled." >&2; exit 100 ;; esac'})
-    check(code == 1 and "remove is disabled" in said and "apt-get install libisal-dev" in said, "why it cannot go on", said, calls)
+    code, said, calls = on({"dpkg-query": MISSING_RE2, "apt-get": 'case "$*" in *install*) echo "E: remove is disabled." >&2; exit 100 ;; esac'})
+    check(code == 1 and "remove is disabled" in said and "apt-get install libre2-dev" in said, "why it cannot go on", said, calls)
 
-    code, said, calls = on({"dpkg-query": MISSING_ISAL, "id": "echo 1000", "sudo": "exit 1"})
-    check(code == 1 and "apt-get install libisal-dev" in said, "what an administrator would have to do", said, calls)
+    code, said, calls = on({"dpkg-query": MISSING_RE2, "id": "echo 1000", "sudo": "exit 1"})
+    check(code == 1 and "apt-get install libre2-dev" in said, "what an administrator would have to do", said, calls)
 
     code, said, calls = on({}, prepare=another_place)
-    check(code == 0 and "another place" in said and "cmake --preset release" in calls, "a copied clone is built anew", said, calls)
+    check(code == 0 and "another source directory" in said and "cmake --preset release" in calls, "a copied clone is built anew", said, calls)
 
     code, said, calls = on({}, home="calls")  # a file: nobody can write below it
     check(code == 0 and "CCACHE_DIR=CLONE/build/ccache" in calls, "who has no home has the cache in the clone", said, calls)
@@ -89,8 +117,9 @@ def main():
         "cmake": USUAL["cmake"] + '; case "$*" in *PAGE=OFF*) ;; *) echo CORDWOOD_PAGE:BOOL=ON >> build/release/CMakeCache.txt ;; esac',
         "ninja": 'case "$*" in *page_packages*) echo "npm error ENOTFOUND"; exit 1 ;; *) touch build/release/cordwood ;; esac'}
     code, said, calls = on(without_network)
-    check(code == 0 and "ENOTFOUND" in said and "without the page" in said and "CORDWOOD_PAGE=OFF" in calls,
+    check(code == 0 and "ENOTFOUND" in said and "without the inspector's page" in said and "CORDWOOD_PAGE=OFF" in calls,
           "without npm's registry there is a broker without the page", said, calls)
+    check_package()
     print("passed")
 
 

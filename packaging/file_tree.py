@@ -1,0 +1,77 @@
+"""The contents of a package, written so that the same contents always give the same bytes."""
+
+import gzip
+import io
+import os
+import tarfile
+from dataclasses import dataclass
+from pathlib import Path, PurePosixPath
+
+
+@dataclass(frozen=True)
+class Entry:
+    kind: bytes  # tarfile.REGTYPE, DIRTYPE or SYMTYPE.
+    mode: int
+    content: bytes = b""  # A file's data, or a link's target.
+    uid: int = 0
+
+
+class FileTree:
+    """Files, directories and links by relative path. Missing parent directories are added with mode 755.
+
+    Every entry has the modification time `mtime` and group root. The owner is root unless a directory names another.
+    """
+
+    def __init__(self, mtime: int) -> None:
+        self.mtime = mtime
+        self.entries: dict[str, Entry] = {}
+
+    def add_file(self, path: str, content: bytes | str | Path, mode: int = 0o644) -> None:
+        data = content.read_bytes() if isinstance(content, Path) else content
+        self._add(path, Entry(tarfile.REGTYPE, mode, data.encode() if isinstance(data, str) else data))
+
+    def add_link(self, path: str, target: str) -> None:
+        self._add(path, Entry(tarfile.SYMTYPE, 0o777, target.encode()))
+
+    def add_directory(self, path: str, mode: int = 0o755, uid: int = 0) -> None:
+        self._add(path, Entry(tarfile.DIRTYPE, mode, uid=uid))
+
+    def files(self) -> dict[str, bytes]:
+        return {path: entry.content for path, entry in sorted(self.entries.items()) if entry.kind == tarfile.REGTYPE}
+
+    def to_tar(self) -> bytes:
+        buffer = io.BytesIO()
+        with tarfile.open(fileobj=buffer, mode="w", format=tarfile.GNU_FORMAT) as archive:
+            for path, entry in sorted(self.entries.items()):
+                info = tarfile.TarInfo(path)
+                info.type, info.mode, info.uid, info.mtime = entry.kind, entry.mode, entry.uid, self.mtime
+                if entry.kind == tarfile.SYMTYPE:
+                    info.linkname = entry.content.decode()
+                else:
+                    info.size = len(entry.content)
+                archive.addfile(info, io.BytesIO(entry.content))
+        return buffer.getvalue()
+
+    def to_tar_gz(self, level: int) -> bytes:
+        return gzip.compress(self.to_tar(), level, mtime=0)
+
+    def write_to(self, directory: Path) -> None:
+        """Creates `directory` with the entries in it. They belong to the current user."""
+        entries = [(".", Entry(tarfile.DIRTYPE, 0o755)), *sorted(self.entries.items())]
+        for path, entry in entries:
+            target = directory / path
+            if entry.kind == tarfile.SYMTYPE:
+                target.symlink_to(entry.content.decode())
+                continue
+            if entry.kind == tarfile.DIRTYPE:
+                target.mkdir()
+            else:
+                target.write_bytes(entry.content)
+            target.chmod(entry.mode)
+        for path, _ in entries:
+            os.utime(directory / path, (self.mtime, self.mtime), follow_symlinks=False)
+
+    def _add(self, path: str, entry: Entry) -> None:
+        for parent in PurePosixPath(path).parents[:-1]:
+            self.entries.setdefault(str(parent), Entry(tarfile.DIRTYPE, 0o755))
+        self.entries[path] = entry
