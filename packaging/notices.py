@@ -10,10 +10,8 @@ from common import SOURCE, PackagingError
 FILE_NAME = "THIRD-PARTY-NOTICES.txt"
 WEB = SOURCE / "web"
 COMMON_LICENSES = Path("/usr/share/common-licenses")
-# The package in `import ... from "name/path"`, `import "name"` or `export ... from "name"`.
-IMPORT = re.compile(
-    r"""^\s*(?:import|export|\})\s(?:[^'"\n]*from\s)?['"]((?:@[\w.-]+/)?\w[\w.-]*)[/'"]""", re.MULTILINE
-)
+# The package in `from "name/path"`, `import "name"` or `import("name")`, at the start of a line or after code.
+IMPORT = re.compile(r"""(?m)^[^*/\n]*\b(?:from |import |import\()['"]((?:@[\w.-]+/)?\w[\w.-]*)[/'"]""")
 
 # Maps the title of a notice to its text.
 Notices = dict[str, str]
@@ -24,9 +22,7 @@ def of_debian_packages(packages: list[str], root: Path = Path("/")) -> Notices:
     for package in packages:
         file = root / "usr/share/doc" / package / "copyright"
         if not file.is_file():
-            raise PackagingError(
-                f"{file} is missing; reinstall the package with: apt-get install --reinstall {package}"
-            )
+            raise PackagingError(f"{file} is missing; run: apt-get install --reinstall {package}")
         notices[f"{package} (Debian)"] = file.read_text(errors="replace")
     return notices
 

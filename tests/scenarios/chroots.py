@@ -18,7 +18,10 @@ root=$1 ready=$2 access=$3; shift 3
 mount --bind -o "$access" "$root" "$root"
 mount -t proc proc "$root/proc"
 mount -t tmpfs -o mode=755 dev "$root/dev"
-for device in null zero random urandom; do touch "$root/dev/$device"; mount --bind "/dev/$device" "$root/dev/$device"; done
+for device in null zero random urandom; do
+  touch "$root/dev/$device"
+  mount --bind "/dev/$device" "$root/dev/$device"
+done
 ln -s /proc/self/fd "$root/dev/fd"
 while [ "$1" != -- ]; do mount --bind "$1" "$root$2"; shift 2; done; shift
 ip link set lo up
