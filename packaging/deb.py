@@ -9,7 +9,7 @@ from string import Template
 
 import elf
 import notices
-from common import PACKAGING, PackagingError, run
+from common import PACKAGING, SOURCE, PackagingError, run
 from file_tree import FileTree
 from payload import Payload, Settings
 
@@ -41,6 +41,7 @@ def _broker_package(payload: Payload, settings: Settings) -> Path:
     for shell, script in payload.commands.completions.items():
         tree.add_file(COMPLETION_PATHS[shell], script)
     tree.add_file(f"usr/share/doc/cordwood/{notices.FILE_NAME}.gz", _gzip(payload.notices.encode()))
+    tree.add_file("usr/share/doc/cordwood/examples/alerts.yml", SOURCE / "examples/prometheus/alerts.yml")
     tree.add_file("usr/share/lintian/overrides/cordwood", FILES / "cordwood.lintian-overrides")
     depends = [f"libc6 (>= {elf.minimum_glibc(payload.binary)})", "passwd"]
     return _finish("cordwood", tree, depends, payload, settings)
