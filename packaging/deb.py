@@ -68,9 +68,10 @@ def _library_package(payload: Payload, settings: Settings) -> Path:
 def _finish(name: str, tree: FileTree, depends: list[str], payload: Payload, settings: Settings) -> Path:
     """Adds the documentation and control files that every package has, and builds the package."""
     version, architecture = payload.build.version, payload.build.architecture.debian
+    author = settings.maintainer if "<" in settings.maintainer else f"{settings.maintainer} <>"
     changelog = (
         f"cordwood ({version}) unstable; urgency=medium\n\n  * Cordwood {version}.\n\n"
-        f" -- {settings.maintainer}  {formatdate(settings.mtime).replace('-0000', '+0000')}\n"
+        f" -- {author}  {formatdate(settings.mtime).replace('-0000', '+0000')}\n"
     )
     tree.add_file(f"usr/share/doc/{name}/changelog.gz", _gzip(changelog.encode()))
     tree.add_file(f"usr/share/doc/{name}/copyright", FILES / "copyright")

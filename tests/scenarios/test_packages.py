@@ -88,7 +88,7 @@ def test_tarball_has_one_stripped_binary_that_root_owns(packages, tarball):
 
 
 def test_debug_symbols_are_found_beside_the_binary(tarball):
-    address = re.search(r"^(\w+) T main$", output_of("nm", tarball / "cordwood.debug"), re.MULTILINE)[1]
+    address = re.search(r"^(\w+) [Tt] main$", output_of("nm", tarball / "cordwood.debug"), re.MULTILINE)[1]
     assert output_of("addr2line", "--functions", "-e", tarball / "cordwood", address).split()[0] == "main"
 
 
@@ -268,7 +268,7 @@ def test_tarball_serves_in_a_bare_debian(debian, wait_until):
         check_round_trip(debian)
         assert "orders" in debian.run("kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--list").stdout
         fetch = "import urllib.request as r; print(r.urlopen('http://127.0.0.1:9192/').read())"
-        assert "/assets/" in debian.run("python3", "-c", fetch).stdout
+        assert "/assets/" in debian.run("python3", "-c", fetch).stdout, "the inspector's page is missing"
 
 
 @pytest.mark.long
