@@ -203,7 +203,7 @@ TEST(Adoption, RefusesWhatCannotBeNamed) {
     Directories directories({"/a"});
     directories.add_partition("/a/orders-0", kOrders);
     directories.add_partition("/a/orders-1", kOffsets);
-    EXPECT_THAT(directories.fault(), HasSubstr("another partition of orders to"));
+    EXPECT_THAT(directories.fault(), HasSubstr("another partition of orders has"));
   }
   {
     Directories directories({"/a", "/b"});

@@ -497,7 +497,7 @@ TEST(Controller, RefusesWhatWouldEndInDataBeingHidden) {
          ASSERT_TRUE(fs.remove_file("/data/bootstrap.checkpoint"));
          ASSERT_TRUE(fs.create_directories("/data/orders-0"));
        },
-       Errc::invalid, "/data/orders-0 has no partition.metadata, so its topic has no id"},
+       Errc::invalid, "/data/orders-0 has neither a partition.metadata file nor a segment"},
       {"the metadata is gone, and partitions disagree about their topic",
        [](auto& fs, auto&) {
          ASSERT_TRUE(fs.remove_directory_tree("/data/__cluster_metadata-0"));
