@@ -35,7 +35,7 @@ ON_GOLDEN = ["partition", "search", "shell"] if harness.LONG else ["partition", 
 ON_DAMAGED = ["partition", "shell"]
 ON_BIG = ["zoom"]
 # These also run on other data. Without CORDWOOD_LONG=1 they leave out the dark and phone layouts here.
-REPEATS = {("golden", "partition"), ("damaged", "shell")}
+REPEATS = {("golden", "partition"), ("damaged", "partition"), ("damaged", "shell")}
 BIG_BATCHES = 100_000
 FLIGHTS_A_SECOND = 500
 

@@ -193,7 +193,7 @@ export async function script(name) {
   const base = (process.argv[2] ?? 'http://127.0.0.1:5173').replace(/\/$/, '');
   const browser = await open();
   const failures = [];
-  const tabs = new Map(); // window size -> the page that all runs of this size share
+  const tabs = new Map(); // window width -> the page that all runs of this width share
   let checks = 0;
   const began = Date.now();
   let slowest = { ms: 0, path: '' };
@@ -234,11 +234,12 @@ export async function script(name) {
       const start = Date.now();
       const { size = kDesktop, theme = 'light', allowed = [] } = options;
       if (kIsRepeat && (size === kPhone || theme === 'dark')) return;
-      if (!tabs.has(size)) tabs.set(size, await newPage(browser, options));
-      const { page, context, problems, expected } = tabs.get(size);
+      if (!tabs.has(size.width)) tabs.set(size.width, await newPage(browser, options));
+      const { page, context, problems, expected } = tabs.get(size.width);
       expected.statuses = allowed;
       fully.set(page, theme === 'light');
-      await page.emulateMedia({ colorScheme: theme });
+      // Animations are drawn in software, which costs more than the checks. The long run keeps them.
+      await page.emulateMedia({ colorScheme: theme, reducedMotion: kIsLong ? 'no-preference' : 'reduce' });
       await page.setViewportSize(size);
       page.setDefaultTimeout(20_000);
       try {
@@ -250,7 +251,7 @@ export async function script(name) {
         expect(`${part} has no task over 100 ms`, long.length === 0, `${long.join(', ')} ms`);
       for (const problem of problems) fail(`${what}: ${problem}`);
       // A page that stayed open would go on drawing live numbers.
-      await resetPage(tabs.get(size), base);
+      await resetPage(tabs.get(size.width), base);
       if (process.env.TIMES) console.log(`${what}: ${((Date.now() - start) / 1000).toFixed(1)} s`);
     },
     look,

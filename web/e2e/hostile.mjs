@@ -1,6 +1,6 @@
 // Records and names meant to break a page: node e2e/hostile.mjs BASE. A broker has a topic `hostile` with them (tests/e2e/page_e2e.py).
 // Each look at them shows text: no element of theirs, no script, no window of theirs, and the words around stay in their order.
-import { kPhone, script, settle, visit } from './browser.mjs';
+import { kIsLong, kPhone, script, settle, visit } from './browser.mjs';
 
 const { base, ask, run, look, expect, soon, quick, end } = await script('hostile');
 
@@ -57,7 +57,8 @@ for (const size of [undefined, kPhone]) {
       await clean(page, `${tab}, ${where}`);
       if (tab === 'search') await look(page, `${tab}, ${where}`);
     }
-    for (const row of rows) {
+    // These checks do not depend on the layout, so only the long run repeats them on a phone.
+    for (const row of size === undefined || kIsLong ? rows : []) {
       await visit(page, `${base}/topics/hostile/0?tab=life&offset=${row.offset}`);
       await page.getByLabel(`Life of record ${row.offset}`, { exact: true }).waitFor();
       await page.locator('.story > li').first().waitFor();
