@@ -4,6 +4,7 @@
 #   bench/run.sh offline|console [OPTIONS]   the commands: tools on files; the console producer and consumer
 #   bench/run.sh inspector [OPTIONS]         the inspector: how long it takes to show much, and what it costs the broker
 #   bench/run.sh coordinators [OPTIONS]      transactions and offset commits, over the network
+#   bench/run.sh fixture [OPTIONS]           starting and stopping a broker from Python
 # CORDWOOD_KAFKA_LIBS names the folder of Apache Kafka's jars.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
@@ -17,9 +18,9 @@ case ${1:-} in
     ninja -C build/bench cordwood bench/coordinator_load >/dev/null
     CORDWOOD_BINARY=build/bench/cordwood exec python3 bench/coordinators.py "${@:2}"
     ;;
-  inspector)
+  inspector | fixture)
     ninja -C build/bench cordwood >/dev/null
-    CORDWOOD_BINARY=build/bench/cordwood exec python3 bench/inspector.py "${@:2}"
+    CORDWOOD_BINARY=build/bench/cordwood exec python3 "bench/$1.py" "${@:2}"
     ;;
 esac
 ninja -C build/bench cordwood bench/make_batches bench/append_bench bench/lookup_bench bench/open_bench bench/compaction_bench \

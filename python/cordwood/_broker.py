@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 class BrokerError(RuntimeError):
     """The broker failed to start or stop, or is in the wrong state for the call. `log` holds its log."""
 
+    __module__ = "cordwood"  # Tracebacks show the public name.
+
     def __init__(self, message: str, log: str = "") -> None:
         super().__init__(message)
         self.log = log

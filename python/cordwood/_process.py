@@ -5,6 +5,7 @@ from __future__ import annotations
 import atexit
 import contextlib
 import os
+import re
 import select
 import shutil
 import signal
@@ -13,9 +14,9 @@ import tempfile
 import time
 
 # These would configure the broker, or make it report to the service manager of the tests.
-_IGNORED_VARIABLES = ("CLUSTER_ID", "CORDWOOD_CONTAINER", "NOTIFY_SOCKET")
+_IGNORED_VARIABLES = re.compile("KAFKA_.*|CLUSTER_ID|CORDWOOD_CONTAINER|NOTIFY_SOCKET")
 _STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
-_ABORT_GRACE_SECONDS = 2.0
+_STOP_SECONDS = 10.0
 
 _open_processes: set[BrokerProcess] = set()
 
@@ -47,9 +48,7 @@ class BrokerProcess:
         _open_processes.add(self)
 
     def launch(self, command: list[str]) -> None:
-        environment = {
-            k: v for k, v in os.environ.items() if not k.startswith("KAFKA_") and k not in _IGNORED_VARIABLES
-        }
+        environment = {name: value for name, value in os.environ.items() if not _IGNORED_VARIABLES.fullmatch(name)}
         reader, writer = os.pipe()
         try:
             with contextlib.suppress(FileNotFoundError):  # Some container images have no shell.
@@ -113,7 +112,7 @@ class BrokerProcess:
             received += chunk
         return received.partition(b"\n")[0] + b"\n"
 
-    def close(self, timeout: float = _ABORT_GRACE_SECONDS) -> bool:
+    def close(self, timeout: float = _STOP_SECONDS) -> bool:
         """Stops the process and releases everything. Returns False if it had to be killed after `timeout` seconds."""
         try:
             if timeout > 0 and self.is_owned and self.is_running:
