@@ -46,8 +46,10 @@ def missing_packages(with_page: bool) -> list[str]:
     programs = {**PROGRAMS, **(PAGE_PROGRAMS if with_page else {})}
     missing = [package for program, package in programs.items() if not shutil.which(program)]
     if not _compiler("-dumpversion"):
-        headers = [package for header, package in HEADERS.items() if not Path("/usr/include", header).exists()]
-        return ["g++", *missing, *headers, BOOST_JSON]
+        missing += [package for header, package in HEADERS.items() if not Path("/usr/include", header).exists()]
+        if not any(Path("/usr/lib").glob("*/libboost_json.a")):
+            missing.append(BOOST_JSON)
+        return ["g++", *missing]
     probe = "".join(f'#if !__has_include(<{header}>)\n"{package}"\n#endif\n' for header, package in HEADERS.items())
     missing += _compiler("-E", "-P", "-x", "c++", "-", source=probe).replace('"', "").split()
     if not os.path.isabs(_compiler("-print-file-name=libboost_json.a")):

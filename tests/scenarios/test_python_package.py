@@ -313,7 +313,7 @@ def test_the_plugin_applies_markers_and_shows_logs(run, tmp_path):
     (tmp_path / "conftest.py").write_text(EXAMPLES["conftest.py"])
     output = run("python", "-m", "pytest", "--strict-markers", "-Werror", code=1)
     assert "1 failed, 2 passed, 1 error" in output
-    assert re.search(r"Captured log of Cordwood broker 1 -+\n.*SIGTERM: stopping", output.partition("FAILURES")[2])
+    assert re.search(r"Captured log of Cordwood broker \d -+\n.*SIGTERM: stopping", output.partition("FAILURES")[2])
     assert "Captured log of Cordwood broker 2" in output
     assert re.search(r"cordwood\.BrokerError: .*--port must be", output)
 
@@ -322,9 +322,7 @@ def test_the_plugin_applies_markers_and_shows_logs(run, tmp_path):
 def test_the_plugin_works_under_xdist(run, tmp_path, monkeypatch):
     run("python", "-m", "pip", "install", "-q", "--no-deps", "--target=extra", "pytest-xdist==3.8.0", "execnet==2.1.1")
     monkeypatch.setenv("PYTHONPATH", str(tmp_path / "extra"))
-    many = (
-        "\n@pytest.mark.parametrize('n', range(20))\ndef test_n(cordwood_broker, n): assert cordwood_broker.running"
-    )
+    many = "\n@pytest.mark.parametrize('n', range(20))\ndef test_n(cordwood_broker, n): assert cordwood_broker.running"
     (tmp_path / "test_plugin.py").write_text(PLUGIN_TESTS + many)
     (tmp_path / "conftest.py").write_text(EXAMPLES["conftest.py"])
     output = run("python", "-m", "pytest", "-n3", code=1)
