@@ -194,5 +194,6 @@ def test_repair_is_not_recommended_for_a_missing_partition(data, cordwood):
 @pytest.mark.parametrize("options", [[], ["--json"]])
 def test_a_start_does_not_restore_a_missing_partition(options, data, cordwood):
     shutil.rmtree(data / "orders-0")
-    (line,) = (line for line in cordwood("verify", data, *options, check=False).stdout.splitlines() if "its directory is missing" in line)
+    output = cordwood("verify", data, *options, check=False).stdout
+    (line,) = (line for line in output.splitlines() if "its directory is missing" in line)
     assert "not restored" in line and "passed over" not in line and "left unchanged" not in line
