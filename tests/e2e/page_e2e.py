@@ -28,14 +28,19 @@ import inspector as bench  # noqa: E402
 WEB = os.path.join(harness.ROOT, "web")
 GOLDEN = os.path.join(harness.ROOT, "tests/golden/kafka-4.4.0")
 # What each script looks at. The demos are the same everywhere.
-ON_BROKER = ["shell", "partition", "live", "actions", "hostile"]
+ON_BROKER = ["shell", "partition", "live", "actions"]
 ON_EMPTY = ["admin", "search", "demos"]
+ON_HOSTILE = ["hostile"]
 ON_GROWING = ["live"]
 ON_GOLDEN = ["partition", "search", "shell"] if harness.LONG else ["partition", "search"]
 ON_DAMAGED = ["partition", "shell"]
 ON_BIG = ["zoom"]
-# These also run on other data. Without CORDWOOD_LONG=1 they leave out the dark and phone layouts here.
-REPEATS = {("golden", "partition"), ("damaged", "partition"), ("damaged", "shell")}
+# These scripts run in full on the broker. Without CORDWOOD_LONG=1, only the runs that depend on the data are repeated on a directory.
+EVERYDAY_RUNS = {} if harness.LONG else {
+    ("golden", "partition"): "^(overview|records|look-?up)$",
+    ("damaged", "partition"): "^(tabs light|overview|segment map|batch)$",
+    ("damaged", "shell"): "^(topics?|groups|about) light$",
+}
 BIG_BATCHES = 100_000
 FLIGHTS_A_SECOND = 500
 
@@ -83,10 +88,10 @@ class Turns:
 TURNS = Turns()
 
 
-def node(script, address, *words, repeat=False):
+def node(script, address, *words, runs=""):
     def run():
         return subprocess.run(["node", os.path.join("e2e", f"{script}.mjs"), address, *words], cwd=WEB, capture_output=True, text=True,
-                              timeout=900, check=False, env={**os.environ, "REPEAT": str(int(repeat))})
+                              timeout=900, check=False, env={**os.environ, "RUNS": runs})
 
     with TURNS.beside_others():
         done = run()
@@ -103,7 +108,7 @@ def node(script, address, *words, repeat=False):
 def look(scripts, address, what, chosen):
     for script in scripts:
         if not chosen or script in chosen:
-            print(f"{what}: {node(script, address, repeat=(what, script) in REPEATS)}", flush=True)
+            print(f"{what}: {node(script, address, runs=EVERYDAY_RUNS.get((what, script), ''))}", flush=True)
 
 
 class Flights(harness.Process):
@@ -265,7 +270,6 @@ def broker_under_load(folder):
 def on_broker(folder, chosen):
     with broker_under_load(folder) as broker:
         fill_playground(broker.address())
-        fill_hostile(broker.address())
         look(ON_BROKER, inspector_address(broker), "broker", chosen)
         with Inspect(folder, "cordwood-data") as inspect:
             look(ON_GROWING, inspect.start(), "growing", chosen)
@@ -281,20 +285,18 @@ def on_coordinators(folder, chosen):
 
 
 def on_empty_broker(folder, chosen):
-    if chosen and not set(chosen) & set(ON_EMPTY):
+    if chosen and not set(chosen) & set(ON_EMPTY + ON_HOSTILE):
         return
-    settings = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.actions": "true"}
+    settings = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.actions": "true", "group.initial.rebalance.delay.ms": "0"}
     with harness.Cordwood(folder, ["empty-data"], settings, name="empty") as broker:
         broker.start()
         look(ON_EMPTY, inspector_address(broker), "empty", chosen)
-
-
-def on_quiet_brokers(folder, chosen):
-    on_empty_broker(folder, chosen)
-    on_coordinators(folder, chosen)
+        fill_hostile(broker.address())
+        look(ON_HOSTILE, inspector_address(broker), "hostile", chosen)
 
 
 def on_directories(folder, chosen):
+    on_coordinators(folder, chosen)
     for make, what, scripts in [(lambda at: golden_copy(at, "golden"), "golden", ON_GOLDEN), (damaged_copy, "damaged", ON_DAMAGED),
                                 (big_copy, "big", ON_BIG), (huge_directory, "huge", ["huge"]), (many_directory, "many", ["many"])]:
         if chosen and not set(chosen) & set(scripts):
@@ -341,7 +343,7 @@ def main():
             failures.append(failure)
 
     with harness.workspace("page") as folder:
-        parts = [shots] if chosen[:1] == ["shots"] else [on_broker, on_quiet_brokers, on_directories]
+        parts = [shots] if chosen[:1] == ["shots"] else [on_broker, on_empty_broker, on_directories]
         if chosen and chosen[0] != "shots" and not set(chosen) & set(ON_BROKER):
             parts.remove(on_broker)
         threads = [threading.Thread(target=part, args=(body, folder)) for body in parts]

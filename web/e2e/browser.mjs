@@ -8,8 +8,8 @@ const axeSource = readFileSync(createRequire(import.meta.url).resolve('axe-core/
 export const kDesktop = { width: 1280, height: 860 };
 export const kPhone = { width: 390, height: 844 };
 export const kIsLong = Boolean(process.env.CORDWOOD_LONG);
-/** The script also runs on other data. This run leaves the dark and phone layouts to that one. */
-export const kIsRepeat = process.env.REPEAT === '1' && !kIsLong;
+/** RUNS selects the runs of a script by name. */
+const kSelectedRuns = new RegExp(process.env.RUNS ?? '');
 
 // Chromium heeds only the last such list, so this repeats what Playwright needs of its own.
 const kDisabledFeatures = [
@@ -233,7 +233,7 @@ export async function script(name) {
     async run(what, options, body) {
       const start = Date.now();
       const { size = kDesktop, theme = 'light', allowed = [] } = options;
-      if (kIsRepeat && (size === kPhone || theme === 'dark')) return;
+      if (!kSelectedRuns.test(what)) return;
       if (!tabs.has(size.width)) tabs.set(size.width, await newPage(browser, options));
       const { page, context, problems, expected } = tabs.get(size.width);
       expected.statuses = allowed;
@@ -289,6 +289,7 @@ export async function script(name) {
     },
     async end() {
       await browser.close();
+      if (tabs.size === 0) fail(`no run matches ${kSelectedRuns}`);
       const seconds = Math.round((Date.now() - began) / 1000);
       const opened = slowest.ms === 0 ? '' : `; slowest to open: ${slowest.path}, ${slowest.ms} ms`;
       console.log(`${name}: ${checks} checks, ${failures.length} failures, ${seconds} s${opened}`);

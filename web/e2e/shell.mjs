@@ -1,6 +1,6 @@
 // Clicks through the frame of the page and the views of topics and groups: node e2e/shell.mjs BASE
 // Works with the fixtures of `vite dev`, with a broker and with `cordwood inspect`; what a view needs and is not there is left out.
-import { kIsRepeat, kPhone, script, settle, visit } from './browser.mjs';
+import { kPhone, script, settle, visit } from './browser.mjs';
 
 const { base, ask, run, look, quick, expect, soon, end } = await script('shell');
 
@@ -128,9 +128,6 @@ await run('stale addresses', { allowed: [404] }, async (page) => {
     await look(page, path);
   }
 });
-
-// The rest does not depend on the data.
-if (kIsRepeat) await end();
 
 await run('theme', {}, async (page) => {
   await page.goto(`${base}/about`);
