@@ -104,7 +104,8 @@ Result<void> check_together(const Config& config) {
     auto retention = configs::effective_broker_value(config, nothing_dynamic, key);
     if (!retention) continue;
     if (retention->integer == 0) {
-      return Error{Errc::invalid, "log.retention.ms must be unlimited (-1) or, equal or greater than 1"};
+      const std::string synonym = key == std::string_view("log.retention.ms") ? "" : fmt::format(", but {} is 0", key);
+      return Error{Errc::invalid, "log.retention.ms must be unlimited (-1) or, equal or greater than 1" + synonym};
     }
     break;
   }

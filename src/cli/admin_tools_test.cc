@@ -181,7 +181,7 @@ TEST(Completion, KnowsCommandsAndOptions) {
 
 TEST(ManPage, IsRoff) {
   EXPECT_EQ(man_page(kSample, "1.0"),
-            ".TH CORDWOOD\\-sample 1 \"\" \"Cordwood 1.0\"\n.SH NAME\ncordwood\\-sample \\- do what it's for\n.SH SYNOPSIS\n"
+            ".TH CORDWOOD\\-sample 1 \"\" \"Cordwood 1.0\"\n.nh\n.ad l\n.SH NAME\ncordwood\\-sample \\- do what it's for\n.SH SYNOPSIS\n"
             "\\fBcordwood sample\\fR [\\fIOPTIONS\\fR]\n.br\n\\fBkafka\\-sample\\fR ... (Apache Kafka's name)\n.SH OPTIONS\n"
             ".TP\n\\fB\\-f\\fR, \\fB\\-\\-file\\-name\\fR \\fIFILE\\fR\na file (required).\n");
 }

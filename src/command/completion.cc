@@ -258,7 +258,7 @@ std::string fish_completion(const CommandList& commands) {
 }
 
 std::string man_page(const Command& command, std::string_view version) {
-  std::string page = fmt::format(".TH CORDWOOD\\-{} 1 \"\" \"Cordwood {}\"\n", roff(command.name), roff(version));
+  std::string page = fmt::format(".TH CORDWOOD\\-{} 1 \"\" \"Cordwood {}\"\n.nh\n.ad l\n", roff(command.name), roff(version));
   page += fmt::format(".SH NAME\ncordwood\\-{} \\- {}\n.SH SYNOPSIS\n\\fBcordwood {}\\fR", roff(command.name), roff(command.summary),
                       roff(command.name));
   const Grammar& grammar = *command.grammar;
@@ -286,7 +286,7 @@ std::string man_page(const Command& command, std::string_view version) {
 }
 
 std::string overview_man_page(const CommandList& commands, std::string_view version) {
-  std::string page = fmt::format(".TH CORDWOOD 1 \"\" \"Cordwood {}\"\n", roff(version));
+  std::string page = fmt::format(".TH CORDWOOD 1 \"\" \"Cordwood {}\"\n.nh\n.ad l\n", roff(version));
   page += ".SH NAME\ncordwood \\- an Apache Kafka broker and its tools in one program\n"
           ".SH SYNOPSIS\n\\fBcordwood\\fR [\\fIFILE\\fR] [\\fIOPTIONS\\fR]\n.br\n"
           "\\fBcordwood\\fR \\fICOMMAND\\fR [\\fIOPTIONS\\fR]\n"

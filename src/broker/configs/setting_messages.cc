@@ -119,7 +119,9 @@ std::string redact_substitutions(std::string_view message, const std::vector<Set
 
 std::string explain_setting_error(std::string_view message, const std::vector<Setting>& settings) {
   std::vector<std::string_view> origins;
-  for (const Setting* setting : settings_named_in(message, settings)) {
+  // An error about one listener names the listener instead of the key.
+  const std::string_view subject = message.starts_with("listener ") ? "listeners" : message;
+  for (const Setting* setting : settings_named_in(subject, settings)) {
     if (!setting->origin.empty() && std::ranges::count(origins, setting->origin) == 0)
       origins.push_back(setting->origin);
   }

@@ -112,6 +112,10 @@ TEST_F(LoadBrokerSettings, AnErrorNamesTheSettingInForce) {
   EXPECT_THAT(load({}, command).error().what, testing::EndsWith("at least 1; change it in /s.properties line 2"));
   command.overrides = {{"num.partitions", "x"}};
   EXPECT_THAT(load({}, command).error().what, testing::EndsWith("; change it in --override"));
+  EXPECT_THAT(load({{"KAFKA_LISTENERS", "SSL://:1"}}).error().what,
+              testing::EndsWith("; change it in KAFKA_LISTENERS"));
+  EXPECT_THAT(load({{"KAFKA_LOG_RETENTION_HOURS", "0"}}).error().what,
+              testing::EndsWith("in KAFKA_LOG_RETENTION_HOURS"));
   EXPECT_THAT(load({}, {.properties_file = "/absent"}).error().what, HasSubstr("cannot read the properties file"));
 }
 
