@@ -132,11 +132,12 @@ def test_a_source_distribution_configures_like_the_release_preset(with_ccache, t
         if with_ccache or program.name != "ccache":
             (tmp_path / "bin" / program.name).symlink_to(program)
     program = "import source_build; source_build.configure(with_page=False)"
-    run(sys.executable, "-c", program, cwd=source / "python", env={"PATH": str(tmp_path / "bin")})
+    env = {"PATH": str(tmp_path / "bin")}
+    run(sys.executable, "-c", program, cwd=source / "python", env=env)
     assert ("ccache" in run("ninja", "-t", "commands", "cordwood", cwd=source / "build/release")) == with_ccache
-    commands = (source / "build/release/compile_commands.json").read_text()
-    run("cmake", "--preset", "release", "--fresh", "-DCORDWOOD_TESTS=OFF", "-DCORDWOOD_PAGE=OFF", cwd=source)
-    assert commands == (source / "build/release/compile_commands.json").read_text()
+    commands = (source / "build/release/compile_commands.json").read_text().splitlines()
+    run("cmake", "--preset", "release", "--fresh", "-DCORDWOOD_TESTS=OFF", "-DCORDWOOD_PAGE=OFF", cwd=source, env=env)
+    assert commands == (source / "build/release/compile_commands.json").read_text().splitlines()
 
 
 @pytest.mark.long
