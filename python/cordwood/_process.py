@@ -11,6 +11,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import threading
 import time
 
 # These would configure the broker, or make it report to the service manager of the tests.
@@ -42,12 +43,33 @@ class BrokerProcess:
         self._directory = os.path.join(tempfile.gettempdir(), f"cordwood-{os.urandom(8).hex()}")
         self._log_file = tempfile.TemporaryFile()  # noqa: SIM115 (closed by close())
         self._final_log = ""
+        self._launch_lock = threading.Lock()
+        self._is_closing = False  # Guarded by _launch_lock.
         # The broker keeps ignoring a signal that it inherits as ignored.
         usable = (number for number in _STOP_SIGNALS if signal.getsignal(number) != signal.SIG_IGN)
         self.stop_signal = next(usable, signal.SIGKILL)
         _open_processes.add(self)
 
     def launch(self, command: list[str]) -> None:
+        """Starts the process, without waiting until it is ready."""
+        errors: list[Exception] = []
+
+        def spawn() -> None:
+            with self._launch_lock:
+                try:
+                    if not self._is_closing:
+                        self._spawn(command)
+                except Exception as error:
+                    errors.append(error)
+
+        # Popen loses its child if it is interrupted, and KeyboardInterrupt is raised only in the main thread.
+        thread = threading.Thread(target=spawn, name="cordwood-launch")
+        thread.start()
+        thread.join()
+        if errors:
+            raise errors[0]
+
+    def _spawn(self, command: list[str]) -> None:
         environment = {name: value for name, value in os.environ.items() if not _IGNORED_VARIABLES.fullmatch(name)}
         reader, writer = os.pipe()
         try:
@@ -115,6 +137,9 @@ class BrokerProcess:
     def close(self, timeout: float = _STOP_SECONDS) -> bool:
         """Stops the process and releases everything. Returns False if it had to be killed after `timeout` seconds."""
         try:
+            if self.is_owned:
+                with self._launch_lock:
+                    self._is_closing = True
             if timeout > 0 and self.is_owned and self.is_running:
                 assert self._broker and self._broker.stdout
                 self._broker.send_signal(self.stop_signal)

@@ -206,8 +206,7 @@ def test_a_crash_is_reported_unless_it_would_hide_another_error(tmp_path, wait_u
 
 
 def test_ctrl_c_during_the_start_leaves_nothing(run, tmp_path):
-    # The signal may arrive before Popen returns. A real broker then exits because nobody reads its ready line.
-    binary = fake_binary(tmp_path, 'mkdir "$TMPDIR/data"; kill -INT $PPID; while printf x; do sleep 0.05; done')
+    binary = fake_binary(tmp_path, 'mkdir "$TMPDIR/data"; kill -INT $PPID; exec sleep 600')
     program = f"""if True:
         import cordwood, os, signal
         signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -217,6 +216,29 @@ def test_ctrl_c_during_the_start_leaves_nothing(run, tmp_path):
             print("interrupted", os.listdir(os.environ["TMPDIR"]))
     """
     assert run("python", "-c", program) == "interrupted []\n"
+
+
+def test_an_interrupt_at_any_moment_of_the_start_leaves_nothing(run):
+    program = """if True:
+        import cordwood, os, signal, tempfile
+        signal.signal(signal.SIGALRM, signal.default_int_handler)
+        directory = tempfile.gettempdir()
+        for step in range(1, 41):
+            broker = cordwood.Broker(["orders"])
+            try:
+                signal.setitimer(signal.ITIMER_REAL, step / 5000)
+                broker.start()
+                signal.setitimer(signal.ITIMER_REAL, 0)
+            except KeyboardInterrupt:
+                pass
+            broker.kill()
+            assert not os.listdir(directory)
+        try:
+            print("a child remains:", os.waitpid(-1, os.WNOHANG))
+        except ChildProcessError:
+            print("no child remains")
+    """
+    assert run("python", "-c", program).endswith("no child remains\n")
 
 
 def test_a_broker_outlives_the_thread_that_started_it(cordwood):
