@@ -137,7 +137,7 @@
     leader_epochs: null,
     partition_metadata: null,
     deleted: 'deleted',
-    cleaned: 'going',
+    cleaned: null,
     damaged: 'damaged',
     other: null,
   };
