@@ -10,9 +10,9 @@
 #include <cstring>
 
 #if defined(__x86_64__)
-#include <nmmintrin.h>
-#include <wmmintrin.h>
+#include <immintrin.h>
 #define CORDWOOD_CRC_INSTRUCTIONS [[gnu::target("sse4.2,pclmul")]]
+#define CORDWOOD_FOLD_INSTRUCTIONS [[gnu::target("avx512f,vpclmulqdq")]]
 #elif defined(__aarch64__)
 #include <arm_acle.h>
 #include <arm_neon.h>
@@ -50,11 +50,10 @@ std::uint32_t crc32_ieee_by_zlib(std::uint32_t before, BytesView bytes) {
 
 constexpr std::uint32_t kCrcOne = 0x80000000;  // The polynomial 1.
 
-template <typename T>
-T crc_load(const std::byte* at) {
-  T value;
-  std::memcpy(&value, at, sizeof value);
-  return value;
+std::uint64_t crc_load(const std::byte* at) {
+  std::uint64_t word = 0;
+  std::memcpy(&word, at, sizeof word);
+  return word;
 }
 
 #if defined(__x86_64__)
@@ -69,28 +68,52 @@ CORDWOOD_CRC_INSTRUCTIONS std::uint64_t carryless_product(std::uint64_t a, std::
   return _mm_cvtsi128_si64(_mm_clmulepi64_si128(_mm_cvtsi64_si128(a), _mm_cvtsi64_si128(b), 0));
 }
 
-// x86 has no instruction for the IEEE polynomial. Instead, each 16-byte word is multiplied so that it can be added to the word
-// 64 bytes later without changing the checksum. zlib computes the checksum of what is left.
-CORDWOOD_CRC_INSTRUCTIONS std::uint32_t crc32_ieee_by_instructions(BytesView bytes) {
-  constexpr std::uint32_t kPolynomial = 0xedb88320;
-  constexpr std::size_t kStride = 64;
-  constexpr std::uint32_t kLowFactor = crc_shift(kCrcOne, 8 * kStride + 31, kPolynomial);
-  constexpr std::uint32_t kHighFactor = crc_shift(kCrcOne, 8 * kStride - 33, kPolynomial);
-  if (bytes.size() < 2 * kStride) return crc32_ieee_by_zlib(0, bytes);
-  const __m128i factors = _mm_set_epi64x(kHighFactor, kLowFactor);
-  __m128i words[kStride / 16];
-  std::memcpy(words, bytes.data(), kStride);
-  words[0] ^= _mm_cvtsi32_si128(-1);  // The initial state.
-  const std::byte* at = bytes.data() + kStride;
-  for (std::size_t strides = bytes.size() / kStride - 1; strides > 0; --strides) {
-#pragma GCC unroll 4
-    for (__m128i& word : words) {
-      word = _mm_clmulepi64_si128(word, factors, 0x00) ^ _mm_clmulepi64_si128(word, factors, 0x11) ^ crc_load<__m128i>(at);
-      at += sizeof word;
-    }
+// Returns a 64-byte word that, added to the one `kDistance` bytes after `word`, has the same effect on the checksum as `word`.
+template <std::uint32_t kPolynomial, std::size_t kDistance>
+CORDWOOD_FOLD_INSTRUCTIONS __m512i crc_moved_forward(__m512i word) {
+  constexpr std::int64_t kLow = crc_shift(kCrcOne, 8 * kDistance + 31, kPolynomial);
+  constexpr std::int64_t kHigh = crc_shift(kCrcOne, 8 * kDistance - 33, kPolynomial);
+  const __m512i factors = {kLow, kHigh, kLow, kHigh, kLow, kHigh, kLow, kHigh};
+  return _mm512_clmulepi64_epi128(word, factors, 0x00) ^ _mm512_clmulepi64_epi128(word, factors, 0x11);
+}
+
+constexpr std::size_t kMinFoldedBytes = 1024;
+
+bool can_fold_crc(BytesView bytes) {
+  return bytes.size() >= kMinFoldedBytes && __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("vpclmulqdq");
+}
+
+// Consumes all whole 64-byte words of `bytes`. Returns one word that leads from state 0 to where they lead from `state`.
+template <std::uint32_t kPolynomial>
+CORDWOOD_FOLD_INSTRUCTIONS std::array<std::byte, 64> fold_crc(std::uint32_t state, BytesView& bytes) {
+  const std::byte* at = bytes.data();
+  const std::byte* const end = at + bytes.size();
+  __m512i first = _mm512_loadu_si512(at) ^ __m512i{state};
+  __m512i second = _mm512_loadu_si512(at + 64);
+  __m512i third = _mm512_loadu_si512(at + 128);
+  __m512i last = _mm512_loadu_si512(at + 192);
+  for (at += 256; end - at >= 256; at += 256) {
+    first = crc_moved_forward<kPolynomial, 256>(first) ^ _mm512_loadu_si512(at);
+    second = crc_moved_forward<kPolynomial, 256>(second) ^ _mm512_loadu_si512(at + 64);
+    third = crc_moved_forward<kPolynomial, 256>(third) ^ _mm512_loadu_si512(at + 128);
+    last = crc_moved_forward<kPolynomial, 256>(last) ^ _mm512_loadu_si512(at + 192);
   }
-  const std::uint32_t folded = crc32_ieee_by_zlib(~0U, BytesView(reinterpret_cast<const std::byte*>(words), kStride));
-  return crc32_ieee_by_zlib(folded, bytes.last(bytes.size() % kStride));
+  last ^= crc_moved_forward<kPolynomial, 192>(first) ^ crc_moved_forward<kPolynomial, 128>(second) ^
+          crc_moved_forward<kPolynomial, 64>(third);
+  for (; end - at >= 64; at += 64) last = crc_moved_forward<kPolynomial, 64>(last) ^ _mm512_loadu_si512(at);
+  bytes = BytesView(at, end);
+  std::array<std::byte, 64> folded;
+  _mm512_storeu_si512(folded.data(), last);
+  _mm256_zeroupper();  // g++ omits this below -O2, and SSE code would then run slowly.
+  return folded;
+}
+
+// x86 has no checksum instruction for this polynomial.
+std::uint32_t crc32_ieee_by_instructions(BytesView bytes) {
+  constexpr std::uint32_t kIeeePolynomial = 0xedb88320;
+  if (!can_fold_crc(bytes)) return crc32_ieee_by_zlib(0, bytes);
+  const auto folded = fold_crc<kIeeePolynomial>(~0U, bytes);
+  return crc32_ieee_by_zlib(crc32_ieee_by_zlib(~0U, folded), bytes);
 }
 
 #else
@@ -107,7 +130,7 @@ CORDWOOD_CRC_INSTRUCTIONS std::uint64_t carryless_product(std::uint64_t a, std::
 
 CORDWOOD_CRC_INSTRUCTIONS std::uint32_t crc32_ieee_by_instructions(BytesView bytes) {
   std::uint32_t state = ~0U;
-  for (; bytes.size() >= 8; bytes = bytes.subspan(8)) state = __crc32d(state, crc_load<std::uint64_t>(bytes.data()));
+  for (; bytes.size() >= 8; bytes = bytes.subspan(8)) state = __crc32d(state, crc_load(bytes.data()));
   return crc32_ieee_by_zlib(~state, bytes);
 }
 
@@ -126,9 +149,9 @@ CORDWOOD_CRC_INSTRUCTIONS std::uint64_t crc32c_in_lanes(std::uint64_t state, Byt
     const std::byte* at = bytes.data();
 #pragma GCC unroll 8
     for (std::size_t i = 0; i < kLaneBytes; i += 8) {
-      state = crc32c_word(state, crc_load<std::uint64_t>(at + i));
-      second = crc32c_word(second, crc_load<std::uint64_t>(at + kLaneBytes + i));
-      third = crc32c_word(third, crc_load<std::uint64_t>(at + 2 * kLaneBytes + i));
+      state = crc32c_word(state, crc_load(at + i));
+      second = crc32c_word(second, crc_load(at + kLaneBytes + i));
+      third = crc32c_word(third, crc_load(at + 2 * kLaneBytes + i));
     }
     state = third ^ crc32c_word(0, carryless_product(state, kPastTwoLanes) ^ carryless_product(second, kPastOneLane));
   }
@@ -136,10 +159,17 @@ CORDWOOD_CRC_INSTRUCTIONS std::uint64_t crc32c_in_lanes(std::uint64_t state, Byt
 }
 
 CORDWOOD_CRC_INSTRUCTIONS std::uint32_t crc32c_by_instructions(std::uint64_t state, BytesView bytes) {
+#ifdef CORDWOOD_FOLD_INSTRUCTIONS
+  if (can_fold_crc(bytes)) {
+    const auto folded = fold_crc<kCastagnoliPolynomial>(static_cast<std::uint32_t>(state), bytes);
+    state = 0;
+    for (std::size_t i = 0; i < folded.size(); i += 8) state = crc32c_word(state, crc_load(&folded[i]));
+  }
+#endif
   state = crc32c_in_lanes<4096>(state, bytes);
   state = crc32c_in_lanes<256>(state, bytes);
   state = crc32c_in_lanes<64>(state, bytes);
-  for (; bytes.size() >= 8; bytes = bytes.subspan(8)) state = crc32c_word(state, crc_load<std::uint64_t>(bytes.data()));
+  for (; bytes.size() >= 8; bytes = bytes.subspan(8)) state = crc32c_word(state, crc_load(bytes.data()));
   auto result = static_cast<std::uint32_t>(state);
   for (std::byte byte : bytes) result = crc32c_byte(result, std::to_integer<std::uint8_t>(byte));
   return result;
