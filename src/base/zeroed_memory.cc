@@ -1,6 +1,7 @@
 #include "base/zeroed_memory.h"
 
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <utility>
@@ -28,9 +29,9 @@ ZeroedMemory& ZeroedMemory::operator=(ZeroedMemory&& other) noexcept {
 }
 
 void ZeroedMemory::release(std::size_t begin, std::size_t end) {
-  constexpr std::size_t kPage = 4096;
-  begin = (begin + kPage - 1) / kPage * kPage;
-  end = std::min(end, size_) / kPage * kPage;
+  const auto page = static_cast<std::size_t>(::getpagesize());
+  begin = (begin + page - 1) / page * page;
+  end = std::min(end, size_) / page * page;
   if (begin < end) ::madvise(static_cast<char*>(data_) + begin, end - begin, MADV_DONTNEED);
 }
 

@@ -7,6 +7,8 @@
 #include <cstring>
 #include <vector>
 
+#include "io/mapping_guard.h"
+
 namespace cordwood::io::memory {
 
 namespace {
@@ -56,8 +58,10 @@ void Region::write(std::int64_t position, BytesView bytes) {
 void Region::zero(std::int64_t begin, std::int64_t end) {
   end = std::min(end, touched_end_);
   if (begin >= end) return;
-  std::int64_t first_page = std::min(round_up(begin, kPage), end);
-  std::int64_t last_page = std::max(round_down(end, kPage), first_page);
+  // madvise() works on the kernel's pages, which may be 16 or 64 KiB on arm64.
+  const auto page = static_cast<std::int64_t>(page_size());
+  std::int64_t first_page = std::min(round_up(begin, page), end);
+  std::int64_t last_page = std::max(round_down(end, page), first_page);
   std::memset(data_ + begin, 0, static_cast<std::size_t>(first_page - begin));
   if (last_page > first_page) {
     ::madvise(data_ + first_page, static_cast<std::size_t>(last_page - first_page), MADV_DONTNEED);
