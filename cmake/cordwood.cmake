@@ -3,7 +3,11 @@
 include(${CMAKE_CURRENT_LIST_DIR}/precompiled_headers.cmake)
 
 add_library(cordwood_settings INTERFACE)
-set(options -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers -Werror -fno-omit-frame-pointer)
+set(options -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers)
+if(CORDWOOD_WERROR)
+  list(APPEND options -Werror)
+endif()
+list(APPEND options -fno-omit-frame-pointer)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # The headers of libstdc++ 12 use what they call deprecated (std::stable_sort does), and clang says so.
   list(APPEND options -Wthread-safety -Wno-gnu-statement-expression -Wno-deprecated-declarations
@@ -15,10 +19,21 @@ else()
 endif()
 # __FILE__ is the same wherever the clone lies, and so are the objects: the compiler cache serves every clone.
 list(APPEND options -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
-# Ours alone, and not of those who use the installed libraries.
-target_compile_options(cordwood_settings INTERFACE "$<BUILD_INTERFACE:${options}>")
-target_include_directories(cordwood_settings INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/src>
-                           $<INSTALL_INTERFACE:include/cordwood>)
+if(CORDWOOD_DISTRIBUTION)
+  list(APPEND options -ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
+endif()
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+  # Behave as on x86-64, where char is signed and a multiplication and an addition are rounded separately.
+  # -Wno-psabi silences notes about a calling convention that changed in g++ 10.
+  list(APPEND options -fsigned-char -ffp-contract=off -Wno-psabi)
+endif()
+# These options are not passed on to projects that use the libraries.
+if(PROJECT_IS_TOP_LEVEL)
+  target_compile_options(cordwood_settings INTERFACE "$<BUILD_INTERFACE:${options}>")
+else()
+  add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:${options}>")
+endif()
+target_include_directories(cordwood_settings INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/src>)
 target_compile_features(cordwood_settings INTERFACE cxx_std_23)
 if(CORDWOOD_SANITIZE)
   target_compile_options(cordwood_settings INTERFACE -fsanitize=${CORDWOOD_SANITIZE} -fno-sanitize-recover=all)
@@ -26,9 +41,12 @@ if(CORDWOOD_SANITIZE)
   target_compile_options(cordwood_settings INTERFACE $<BUILD_INTERFACE:-fno-pie>)
   target_link_options(cordwood_settings INTERFACE -fsanitize=${CORDWOOD_SANITIZE} $<BUILD_INTERFACE:-no-pie>)
 endif()
-find_program(CORDWOOD_MOLD mold)
-if(CORDWOOD_MOLD)
-  target_link_options(cordwood_settings INTERFACE $<BUILD_INTERFACE:-fuse-ld=mold>)
+# Debian's cross compiler does not find mold, and a parent project chooses its own linker.
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CROSSCOMPILING)
+  find_program(CORDWOOD_MOLD mold)
+  if(CORDWOOD_MOLD)
+    target_link_options(cordwood_settings INTERFACE $<BUILD_INTERFACE:-fuse-ld=mold>)
+  endif()
 endif()
 
 # cordwood_join_sources(<target>): with CORDWOOD_UNITY, compiles the target's files in groups. Most of the time for a single

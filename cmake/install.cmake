@@ -1,18 +1,22 @@
-# cmake --install build/release --prefix DIR: the program, and the engine as libraries with their headers, which other projects
-# find by find_package(cordwood) and link as cordwood::storage, cordwood::node and so on. examples/embed does.
+# Installation has two components. `runtime` is the program. `development` is the libraries with their headers and the files for
+# find_package(cordwood); see docs/embedding.md. Nothing that is installed names an absolute path, so it can be moved.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
-set(engine base io record protocol storage net broker node)
-install(TARGETS cordwood RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT runtime)
+list(TRANSFORM public_libraries PREPEND cordwood_ OUTPUT_VARIABLE targets)
+if(CORDWOOD_PROGRAM)
+  install(TARGETS cordwood RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT runtime)
+  # Building the program is enough to install everything.
+  add_dependencies(cordwood cordwood_cordwood)
+endif()
+
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
-set(targets cordwood_settings cordwood_broker_records cordwood_build_info)
-set_target_properties(cordwood_build_info PROPERTIES EXPORT_NAME build_info)
-set_target_properties(cordwood_settings PROPERTIES EXPORT_NAME settings)
-set_target_properties(cordwood_broker_records PROPERTIES EXPORT_NAME broker_records)
+target_include_directories(cordwood_settings INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/cordwood>)
+target_include_directories(cordwood_cordwood INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+install(FILES ${PROJECT_SOURCE_DIR}/src/cordwood/cordwood.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/cordwood)
+set(engine ${public_folders})
+list(REMOVE_ITEM engine cordwood)  # Its other headers are private.
 foreach(folder IN LISTS engine)
-  list(APPEND targets cordwood_${folder})
-  set_target_properties(cordwood_${folder} PROPERTIES EXPORT_NAME ${folder})
   foreach(root ${PROJECT_SOURCE_DIR}/src ${PROJECT_BINARY_DIR}/generated)
     install(DIRECTORY ${root}/${folder} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/cordwood OPTIONAL
             FILES_MATCHING PATTERN "*.h" PATTERN "*.inc" PATTERN "*_testing.h" EXCLUDE)

@@ -28,6 +28,7 @@ LAYERS = {
     "net": {"base", "protocol"},
     "broker": {"base", "io", "record", "protocol", "storage"},
     "node": {"base", "io", "storage", "net", "broker"},
+    "cordwood": {"base", "io", "record", "protocol", "storage", "broker", "node"},
     "client": {"base", "record", "protocol", "net"},
     "command": {"base", "io"},
     "datadir": {"base", "io", "record", "protocol", "storage", "broker"},
@@ -46,6 +47,7 @@ EXTRA = {
     ("inspector", "node/metrics.h"),
     ("inspector", "node/monitoring_options.h"),
     ("inspector", "node/monitoring_service.h"),
+    ("inspector", "node/storage_usage.h"),
 }
 # Limits within a row: (prefix of the including file, prefix of the header, prefixes of files that are exempt, remedy).
 # Tests are exempt from all of them.

@@ -1,4 +1,4 @@
-# Programs with the engine inside. Build them against an installed one:
+# Programs that embed Cordwood; see docs/embedding.md. To build them against an installation:
 #
 #   ./dev build && cmake --install build/release --prefix ~/cordwood
 #   cmake -S examples/embed -B /tmp/embed -DCMAKE_PREFIX_PATH=~/cordwood && cmake --build /tmp/embed
@@ -7,6 +7,13 @@ project(embed LANGUAGES CXX)
 
 find_package(cordwood REQUIRED)
 
+add_executable(orders orders.cc)
+target_link_libraries(orders PRIVATE cordwood::cordwood)
+
+add_executable(serve serve.cc)
+target_link_libraries(serve PRIVATE cordwood::cordwood)
+
+# These two use the layers below the entry header.
 add_executable(one_log one_log.cc)
 target_link_libraries(one_log cordwood::storage)
 

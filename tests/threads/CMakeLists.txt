@@ -10,6 +10,8 @@ foreach(test ${tests})
     list(APPEND threaded ${test})
   endif()
 endforeach()
+# Its header declares cordwood::Record, which would be ambiguous in the tests that use cordwood::client.
+set_source_files_properties(${CMAKE_SOURCE_DIR}/src/cordwood/concurrency_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 cordwood_test(threads_test SOURCES ${threaded} ${helpers} DEPS cordwood_broker cordwood_net cordwood_client cordwood_inspector
-              cordwood_node cordwood_offline
+              cordwood_node cordwood_offline cordwood_cordwood
               cordwood_broker_records_metadata_record_testing cordwood_broker_records_group_record_testing LABELS threads TIMEOUT 600)
