@@ -102,7 +102,7 @@ TEST_F(ConfigProviders, NeedNotResolveOverriddenKeysOrKeysWithoutEffect) {
 
 TEST_F(ConfigProviders, KeepResolvedTextOutOfMessages) {
   EXPECT_THAT(
-      messages("num.partitions", " hunter2 "),
+      messages("num.partitions", "hunter2"),
       HasSubstr(
           "Invalid value ${env:S} for configuration num.partitions: Not a number of type INT; change it in f line 1"));
   EXPECT_THAT(messages("num.partitions", "${env:A}"), HasSubstr("Invalid value ${env:S}"));
@@ -113,7 +113,7 @@ TEST_F(ConfigProviders, KeepResolvedTextOutOfMessages) {
       {"log.dirs", "\"hunter2\""},
       {"log.dirs", "~hunter2"},
       {"listener.security.protocol.map", "A:hunter2"},
-      {"compression.type", "hunter2"},
+      {"compression.type", " hunter2 "},
       {"group.consumer.assignors", "hunter2"},
   };
   for (const auto& [key, secret] : cases) {
