@@ -195,7 +195,7 @@ def records_come_back_from_a_cut():
     check("--format segment" in run(f"import broker {cut}", 1), "the remedy")
     run(f"find {cut} --format segment --to saved")
     run("verify saved/g-flip-closed-0")
-    check("offsets 48 to 96" in run("import broker saved/g-flip-closed-0"), "imported")
+    check("log start 48, log end 96" in run("import broker saved/g-flip-closed-0"), "imported")
 
 
 @case

@@ -195,7 +195,7 @@ def test_a_lost_abort_stays_hidden_although_the_index_files_were_deleted(cordwoo
     for path in data.glob(f"g-txn-0/{deleted}"):
         path.unlink()
     put(segment(data, "g-txn", 8), 626, 0xFF)  # the ABORT marker at offset 18
-    assert "offset 18 gets an ABORT marker" in cordwood("repair", data, check=False).stdout
+    assert "offset 18 is filled with an ABORT marker" in cordwood("repair", data, check=False).stdout
     assert cordwood("find", data, "--committed").stdout == committed
 
 

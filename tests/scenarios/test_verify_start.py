@@ -111,8 +111,8 @@ def test_deleted_middle_segment_is_an_error_until_it_is_repaired(data, cordwood)
     verified = cordwood("verify", data, check=False)
     assert verified.returncode == 1 and verified.stdout.count("missing, offsets 1 to 1") == 1
     repaired = cordwood("repair", data, check=False)
-    assert repaired.returncode == 1 and "offsets 1 to 1 are lost\n" in repaired.stdout
-    assert "offset 1 gets an empty batch" in repaired.stdout
+    assert repaired.returncode == 1 and "offset 1 is lost\n" in repaired.stdout
+    assert "offset 1 is filled with an empty batch" in repaired.stdout
     assert "missing" not in cordwood("verify", data).stdout
     assert cordwood("find", data, "orders", "--count").stdout == "2\n"
 
