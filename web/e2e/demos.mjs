@@ -1,6 +1,6 @@
 // Plays every guided demo to its end and checks what its last step shows: node e2e/demos.mjs BASE
 // The demos are the same on a broker and on `cordwood inspect` of any directory: the engine runs them in memory.
-import { script, settle, visit } from './browser.mjs';
+import { kIsLong, script, settle, visit } from './browser.mjs';
 
 const { base, ask, run, look, quick, expect, end } = await script('demos');
 
@@ -56,7 +56,8 @@ for (const [number, row] of demos.entries()) {
     const demo = await ask(`/api/v1/demos/${row.name}`);
     expect(`${row.name} has the steps of the list`, demo.steps.length === row.steps);
     const problem = (at) => `${row.name}, step ${at + 1} of ${demo.steps.length}`;
-    await page.clock.install(); // reading takes minutes
+    const plays = kIsLong || number === 0; // all demos share one player
+    if (plays) await page.clock.install(); // reading takes minutes
     await page.goto(`${base}/demos/${row.name}`);
     await page.locator('#step').waitFor();
     await settle(page);
@@ -93,16 +94,21 @@ for (const [number, row] of demos.entries()) {
       await look(page, problem(strange));
     }
     // Played from the start to the end by itself.
-    await page.keyboard.press('Home');
-    await page.getByText(`step 1 of ${demo.steps.length}`).waitFor();
-    await page.getByLabel('speed').selectOption('4');
-    await page.getByRole('button', { name: 'Play', exact: true }).click();
-    expect(`${row.name} plays`, (await page.getByRole('button', { name: 'Pause', exact: true }).count()) === 1);
-    for (let i = 1; i < demo.steps.length; i += 1) {
-      await page.clock.fastForward(6000); // more than the longest step at this speed
-      await page.getByText(`step ${i + 1} of ${demo.steps.length}`).waitFor();
+    if (plays) {
+      await page.keyboard.press('Home');
+      await page.getByText(`step 1 of ${demo.steps.length}`).waitFor();
+      await page.getByLabel('speed').selectOption('4');
+      await page.getByRole('button', { name: 'Play', exact: true }).click();
+      expect(`${row.name} plays`, (await page.getByRole('button', { name: 'Pause', exact: true }).count()) === 1);
+      for (let i = 1; i < demo.steps.length; i += 1) {
+        await page.clock.fastForward(6000); // more than the longest step at this speed
+        await page.getByText(`step ${i + 1} of ${demo.steps.length}`).waitFor();
+      }
+      await page.getByRole('button', { name: 'Play', exact: true }).waitFor();
+    } else {
+      await page.keyboard.press('End');
+      await page.getByText(`step ${demo.steps.length} of ${demo.steps.length}`).waitFor();
     }
-    await page.getByRole('button', { name: 'Play', exact: true }).waitFor();
     const last = await text(page);
     for (const words of ends[row.name] ?? []) expect(`${row.name} ends with: ${words}`, last.includes(words));
     expect(
