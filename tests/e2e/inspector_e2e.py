@@ -317,7 +317,7 @@ def inspects_a_damaged_directory(folder):
 
 def refuses_foreign_directories(folder):
     for words, expected in [([os.path.join(folder, "nowhere")], "nowhere"), ([harness.ROOT + "/src"], "is not a log directory"),
-                            ([os.path.join(GOLDEN, "plain/data"), "--port", "99999"], "not a valid port"),
+                            ([os.path.join(GOLDEN, "plain/data"), "--port", "99999"], "--port must be 0 to 65535"),
                             ([os.path.join(GOLDEN, "plain/data"), "--token", "a b"], "token")]:
         done = subprocess.run([harness.binary(), "inspect", *words], capture_output=True, text=True, timeout=60, check=False)
         check_equal(done.returncode, 1, f"inspect {words}: {done.stdout} {done.stderr}")
