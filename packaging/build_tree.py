@@ -33,11 +33,11 @@ class BuildTree:
     def linked_libraries(self) -> list[Path]:
         """Returns the third-party libraries that the link command names. The compiler adds its own runtime."""
         libraries = []
-        for word in shlex.split(self._ninja_tool("commands", "-s", "cordwood")):
+        for word in shlex.split(self._ninja_tool("commands", "-s", "cordwood").replace(",--no-whole-archive", "")):
             if word.startswith("-l"):
                 libraries.append(Path(f"lib{word[2:]}.so"))
             elif re.search(r"lib[^/]+\.(a|so[.\d]*)$", word) and "libcordwood" not in word:
-                libraries.append(self.path / word)
+                libraries.append(self.path / word.removeprefix("-Wl,--whole-archive,"))
         return libraries
 
     def included_headers(self) -> list[str]:

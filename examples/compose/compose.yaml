@@ -2,6 +2,8 @@
 #
 # Programs on this machine connect to localhost:9092, and other services in this file to cordwood:19092.
 # `docker compose logs cordwood` shows the address of the inspector, with its access token.
+name: cordwood
+
 services:
   cordwood:
     image: localhost/cordwood:0.1.0

@@ -14,7 +14,11 @@ SYSTEM_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 # Runs as process 1 of new namespaces, so the mounts and ports disappear when it exits.
 SETUP = """
 set -e
-root=$1 ready=$2 access=$3; shift 3
+root=$1 ready=$2 access=$3 template=$4; shift 4
+if [ -n "$template" ]; then
+  mount -t tmpfs -o mode=755 root "$root"
+  cp -a "$template/." "$root"
+fi
 mount --bind -o "$access" "$root" "$root"
 mount -t proc proc "$root/proc"
 mount -t tmpfs -o mode=755 dev "$root/dev"
@@ -23,7 +27,7 @@ for device in null zero random urandom; do
   mount --bind "/dev/$device" "$root/dev/$device"
 done
 ln -s /proc/self/fd "$root/dev/fd"
-while [ "$1" != -- ]; do mount --bind "$1" "$root$2"; shift 2; done; shift
+while [ "$1" != -- ]; do mkdir -p "$root$2"; mount --bind "$1" "$root$2"; shift 2; done; shift
 ip link set lo up
 touch "$ready"
 exec "$@"
@@ -52,20 +56,30 @@ def debian_root():
 class Chroot:
     """Runs `command` as process 1 inside `root`, with private mount, network, process and host name namespaces.
 
-    `user` is "UID:GID". `mounts` maps a path inside the root to the directory or file that is mounted there.
+    `user` is "UID:GID". `mounts` maps a path inside the root to the directory that is mounted there.
+    With `template`, the root is a copy of that directory in memory, which tests reach through the attribute `root`.
     """
 
     def __init__(
-        self, root, command=("sleep", "3600"), *, user="0:0", env=None, mounts=None, workdir="/", read_only=False
+        self,
+        root,
+        command=("sleep", "3600"),
+        *,
+        user="0:0",
+        env=None,
+        mounts=None,
+        workdir="/",
+        read_only=False,
+        template="",
     ):
-        self.root, self.user, self.workdir = Path(root), user, workdir
+        self.root, self.mount_point, self.user, self.workdir = Path(root), root, user, workdir
         self.env = env or {"PATH": SYSTEM_PATH}
         self.log = self.root.with_suffix(".log")
         ready = self.root.with_suffix(".ready")
         ready.unlink(missing_ok=True)
         pairs = [part for inside, outside in (mounts or {}).items() for part in (outside, inside)]
         unshare = ["unshare", "--mount", "--net", "--uts", "--pid", "--fork", "--kill-child"]
-        setup = ["sh", "-c", SETUP, "sh", self.root, ready, "ro" if read_only else "rw", *pairs, "--"]
+        setup = ["sh", "-c", SETUP, "sh", self.root, ready, "ro" if read_only else "rw", template, *pairs, "--"]
         with self.log.open("w") as log:
             self.process = subprocess.Popen(
                 [*unshare, *setup, *self._chroot(command)], stdin=subprocess.DEVNULL, stdout=log, stderr=log
@@ -75,6 +89,8 @@ class Chroot:
             assert self.process.poll() is None or ready.exists(), self.output()
             assert time.monotonic() < deadline, "the chroot was not set up within 60 s"
             time.sleep(0.01)
+        if template:
+            self.root = Path(f"/proc/{self.process.pid}/root{root}")
 
     def __enter__(self):
         return self
@@ -88,7 +104,7 @@ class Chroot:
     def _chroot(self, command, user=None, env=None):
         variables = [f"{name}={value}" for name, value in (env or self.env).items()]
         uid, gid = (user or self.user).split(":")
-        enter = [shutil.which("unshare"), f"--root={self.root}", f"--wd={self.workdir}", "-S", uid, "-G", gid]
+        enter = [shutil.which("unshare"), f"--root={self.mount_point}", f"--wd={self.workdir}", "-S", uid, "-G", gid]
         return ["env", "-i", *variables, *enter, "--", *command]
 
     def _enter(self, command, **identity):

@@ -190,7 +190,7 @@ def test_packages_are_reproducible(tmp_path):
 
 @pytest.mark.long
 def test_dist_has_no_path_of_this_machine():
-    for package in DIST.glob("*cordwood*"):
+    for package in (DIST / name for name in (DIST / "SHA256SUMS").read_text().split()[1::2]):
         if package.suffix == ".whl":
             with zipfile.ZipFile(package) as wheel:
                 content = b"".join(wheel.read(name) for name in wheel.namelist())
@@ -204,7 +204,9 @@ def test_dist_has_no_path_of_this_machine():
 @pytest.mark.long
 def test_documented_glibc_version_is_sufficient(tmp_path):
     documented = int(re.search(r"glibc 2\.(\d+) or later", (ROOT / "docs/installing.md").read_text())[1])
-    for archive in DIST.glob("cordwood-*-linux-*64.tar.gz"):
+    archives = list(DIST.glob("cordwood-*-linux-*64.tar.gz"))
+    assert archives
+    for archive in archives:
         binary = unpack(archive, tmp_path) / archive.name.removesuffix(".tar.gz") / "cordwood"
         needed = re.findall(r"GLIBC_2\.(\d+)", output_of("readelf", "--version-info", binary))
         assert max(map(int, needed)) <= documented
@@ -214,13 +216,11 @@ def test_documented_glibc_version_is_sufficient(tmp_path):
 def debian(tmp_path):
     """A fresh Debian 12 without a compiler or a network. Its working directory has dist/, as a checkout would."""
     root = tmp_path / "debian"
-    output_of("cp", "-a", debian_root(), root)
-    (root / "root/dist").mkdir()
-    (root / "etc/hosts").write_text("127.0.0.1 localhost\n")
-    with Chroot(root, mounts={"/root/dist": DIST}, workdir="/root") as chroot:
+    root.mkdir()
+    with Chroot(root, template=debian_root(), mounts={"/root/dist": DIST}, workdir="/root") as chroot:
+        (chroot.root / "etc/hosts").write_text("127.0.0.1 localhost\n")
         assert chroot.run("sh", "-c", "command -v cc || command -v g++ || command -v java", check=False).stdout == ""
         yield chroot
-    shutil.rmtree(root)
 
 
 def run_documented(chroot, heading, block=0):
@@ -246,8 +246,9 @@ def running_service(chroot, wait_until):
     user = ":".join(chroot.run("getent", "passwd", unit_setting(chroot.root, "User")).stdout.split(":")[2:4])
     path = chroot.root / "run/notify"
     path.unlink(missing_ok=True)
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notifications, contextlib.chdir(path.parent):
-        notifications.bind(path.name)  # The absolute path can be too long for a socket.
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notifications:
+        with contextlib.chdir(path.parent):
+            notifications.bind(path.name)  # The absolute path can be too long for a socket.
         notifications.settimeout(60)
         path.chmod(0o666)
         command = shlex.split(unit_setting(chroot.root, "ExecStart"))
@@ -329,7 +330,8 @@ def test_program_builds_against_the_dev_package(tmp_path):
         "cmake", "-GNinja", "-S", ROOT / "examples/embed", "-B", tmp_path, f"-DCMAKE_PREFIX_PATH={tmp_path}/root/usr"
     )
     output_of("ninja", "-C", tmp_path, "one_log")
-    assert output_of(tmp_path / "one_log", tmp_path / "data")
+    assert "hello" in output_of(tmp_path / "one_log", tmp_path / "greetings-0", "hello")
+    output_of("apt-get", "install", "--simulate", DIST / DEV_DEB)
 
 
 @pytest.mark.long
@@ -349,6 +351,8 @@ def test_arm64_tarball_serves_under_qemu_and_x86_64_reads_its_data(debian, wait_
     with running(debian, arm64, wait_until):
         check_round_trip(debian, arm64)
     run_documented(debian, "Tarball")
+    notices = [(debian.root / "root" / folder / "THIRD-PARTY-NOTICES.txt").read_text() for folder in (name, BASE_NAME)]
+    assert notices[0].partition("=====")[0] == notices[1].partition("=====")[0]
     debian.run("cordwood", "verify", "cordwood-data")
     with running(debian, ["cordwood"], wait_until):
         assert consume(debian) == ["first", "second"]
