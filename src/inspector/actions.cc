@@ -7,6 +7,7 @@
 #include <chrono>
 
 #include "broker/config.h"
+#include "broker/metadata/topic_name.h"
 #include "client/admin/configs.h"
 #include "client/admin/groups.h"
 #include "client/producer/producer.h"
@@ -128,7 +129,7 @@ Result<api::Done> Actions::produce(const api::ProduceQuery& query, const api::Pr
 }
 
 Result<api::Done> Actions::add_partitions(const api::AddPartitionsQuery& query, const api::PartitionCount& body) {
-  TRY(check_not_internal(query.topic));
+  if (broker::metadata::is_internal_topic(query.topic)) TRY(check_not_internal(query.topic));
   const std::int32_t partitions = TRY(checked_partition_count(body.partitions));
   QuietListener listener;
   client::Cluster cluster(TRY(cluster_options()), clock_, listener);

@@ -283,7 +283,8 @@ def test_deb_serves_in_a_bare_debian_and_never_removes_data(debian, wait_until, 
     with running_service(debian, wait_until):
         check_round_trip(debian)
         assert "orders" in debian.run("bash", "-lc", "kafka-topics --bootstrap-server localhost:9092 --list").stdout
-    assert "WARN" not in debian.output()
+    # How full this machine's disk is does not matter here.
+    assert [line for line in debian.output().splitlines() if "WARN" in line and "file system's" not in line] == []
     stored = fingerprint(data)
 
     # An installed Kafka keeps its names.

@@ -38,6 +38,7 @@ bool has_placeholder(const std::map<std::string, std::string>& given, std::strin
 }
 
 Result<void> reject_placeholders(const std::map<std::string, std::string>& given) {
+  if (!given.contains("config.providers")) return {};
   for (const auto& [name, value] : given) {
     const BrokerKey* key = find_broker_key(name);
     if (key == nullptr || key->effect == Effect::ignored || !has_placeholder(given, value)) continue;

@@ -27,7 +27,7 @@ std::vector<Placeholder> find_placeholders(const std::map<std::string, std::stri
 // Returns true if find_placeholders() finds one.
 bool has_placeholder(const std::map<std::string, std::string>& given, std::string_view value);
 
-// Fails with Errc::unsupported if a broker key that Cordwood acts on has a placeholder.
+// Fails with Errc::unsupported if config.providers is set and a broker key that Cordwood acts on has a placeholder.
 Result<void> reject_placeholders(const std::map<std::string, std::string>& given);
 
 }  // namespace cordwood::broker::configs

@@ -94,8 +94,9 @@ Result<void> expect_known_retention(const storage::PartitionLog& log, TimestampM
   }
   if (unknown.empty()) return {};
   return Error{Errc::invalid, fmt::format("segments would be deleted under the default {}, but the broker may be "
-                                          "configured differently. Pass its server.properties with --config (or an "
-                                          "empty file if it has none).",
+                                          "configured differently. Pass its server.properties with --config. If it "
+                                          "takes settings from KAFKA_* variables or --override, write them into the file "
+                                          "first; an empty file means the defaults.",
                                           fmt::join(unknown, " and "))};
 }
 

@@ -22,6 +22,10 @@ using broker::Setting;
 
 constexpr ByteCount kMaxPropertiesFileSize{16 * MiB};
 
+bool is_from_variable(const Setting& setting) {
+  return setting.origin.starts_with("KAFKA_");
+}
+
 io::Path locate_file(const SettingSources& sources, const io::Path& path) {
   return sources.locate ? sources.locate(path) : path;
 }
@@ -56,6 +60,47 @@ Result<SettingList> read_environment(const SettingSources& sources, Logger& logg
   return settings;
 }
 
+// An override also replaces the variables that give the same thing under another key, which might otherwise win.
+void drop_overridden_variables(const RunBroker& command, const Variables& variables, SettingList& settings) {
+  const auto is_overridden = [&](std::string_view key) {
+    return std::ranges::any_of(command.overrides, [&](const auto& each) { return each.first == key; });
+  };
+  const auto drop = [&](std::string_view key) {
+    std::erase_if(settings, [&](const Setting& each) { return is_from_variable(each) && each.key == key; });
+  };
+  const std::vector<std::vector<std::string_view>> synonyms = {
+      {"log.dirs", "log.dir"},
+      {"node.id", "broker.id"},
+      {"log.retention.ms", "log.retention.minutes", "log.retention.hours"},
+      {"log.roll.ms", "log.roll.hours"},
+      {"log.roll.jitter.ms", "log.roll.jitter.hours"}};
+  for (const auto& keys : synonyms) {
+    if (std::ranges::any_of(keys, is_overridden)) std::ranges::for_each(keys, drop);
+  }
+  // Outside a container, the variable probably describes another broker.
+  if (is_overridden("listeners") && !is_in_container(variables)) drop("advertised.listeners");
+}
+
+// A variable that was meant for another program can hide the data of earlier starts.
+void warn_if_default_directory_is_hidden(io::FileSystem& files, const SettingList& settings,
+                                         const broker::Config& config, Logger& logger) {
+  const auto chosen = std::ranges::find_if(settings.rbegin(), settings.rend(), [](const Setting& each) {
+    return each.key == "log.dirs" || each.key == "log.dir";
+  });
+  if (chosen == settings.rend() || !is_from_variable(*chosen)) return;
+  const io::Path usual = broker::Config().log_dirs.front();
+  const auto meta = storage::read_meta_properties(files, usual);
+  if (!meta || !meta->has_value()) return;
+  const auto is_usual = [&](const io::Path& each) {
+    const Result<io::Path> left = files.canonical(each);
+    const Result<io::Path> right = files.canonical(usual);
+    return left && right && *left == *right;
+  };
+  if (std::ranges::any_of(config.log_dirs, is_usual)) return;
+  logger.warn("{} selects {}, so the data in {} is not served; unset the variable to use that data", chosen->origin,
+              fmt::join(config.log_dirs, ","), usual);
+}
+
 // A file or a variable that was meant for a permanent broker must not make a test use its data or its ports.
 void apply_ephemeral(const RunBroker& command, const Variables& variables, SettingList& settings) {
   const auto drop = [&](std::initializer_list<std::string_view> keys) {
@@ -78,14 +123,15 @@ void apply_ephemeral(const RunBroker& command, const Variables& variables, Setti
   }
 }
 
-void derive_listeners(SettingList& settings, Logger& logger) {
+void derive_listeners(const Variables& variables, SettingList& settings, Logger& logger) {
   const Setting* advertised = find_setting(settings, "advertised.listeners");
   if (advertised == nullptr || advertised->origin != "KAFKA_ADVERTISED_LISTENERS") return;
   if (find_setting(settings, "listeners") != nullptr) return;
-  logger.info("KAFKA_LISTENERS is not set, so the ports of KAFKA_ADVERTISED_LISTENERS are opened on all interfaces");
   Setting listeners = *advertised;
   listeners.key = "listeners";
-  listeners.value = listeners_from_advertised(advertised->value);
+  listeners.value = listeners_from_advertised(
+      advertised->value, is_in_container(variables) ? LoopbackHosts::replace : LoopbackHosts::keep);
+  logger.info("KAFKA_LISTENERS is not set, so the broker listens on the ports of KAFKA_ADVERTISED_LISTENERS");
   settings.push_back(std::move(listeners));
 }
 
@@ -121,7 +167,8 @@ bool has_effect(const Setting& setting) {
   return key != nullptr && key->effect != broker::configs::Effect::ignored;
 }
 
-Result<void> choose_cluster_id(const SettingSources& sources, broker::Config& config, Logger& logger) {
+Result<void> choose_cluster_id(const SettingSources& sources, const SettingList& settings, broker::Config& config,
+                               Logger& logger) {
   const std::string wanted(java_trimmed(find_variable(sources.variables, "CLUSTER_ID").value_or("")));
   bool is_formatted = false;
   for (const io::Path& directory : config.log_dirs) {
@@ -130,6 +177,12 @@ Result<void> choose_cluster_id(const SettingSources& sources, broker::Config& co
     if (meta && !meta->has_value()) continue;
     is_formatted = true;
     if (!meta || wanted.empty() || (*meta)->cluster_id == wanted) continue;
+    // Many programs use this name, so it stops only a broker that is configured through the environment.
+    if (!is_in_container(sources.variables) && std::ranges::none_of(settings, is_from_variable)) {
+      logger.warn("CLUSTER_ID is ignored, because the data in {} belongs to cluster {}", directory,
+                  (*meta)->cluster_id);
+      return {};
+    }
     return Error{Errc::invalid, fmt::format("CLUSTER_ID is {0}, but the data in {1} belongs to cluster {2}; set "
                                             "CLUSTER_ID={2}, unset it, or use another data directory",
                                             wanted, directory, (*meta)->cluster_id)};
@@ -154,7 +207,7 @@ Result<void> complete_settings(const RunBroker& command, const SettingSources& s
   if (command.data_dir) settings.push_back({"log.dirs", *command.data_dir, "--data-dir"});
   const auto variable = [&](std::string_view name) { return find_variable(sources.variables, name); };
   TRY(broker::configs::resolve_placeholders(settings, {sources.files, variable, sources.locate}));
-  derive_listeners(settings, logger);
+  derive_listeners(sources.variables, settings, logger);
   if (uses_container_defaults(command, sources.variables)) add_container_defaults(sources.files, settings);
   if (command.port) apply_port(*command.port, settings);
   return {};
@@ -177,6 +230,7 @@ Result<std::vector<Setting>> read_user_settings(const RunBroker& command, const 
                                                 Logger& logger) {
   SettingList settings = TRY(command.properties_file.empty() ? read_environment(sources, logger)
                                                              : read_settings_file(sources, command.properties_file));
+  if (command.properties_file.empty()) drop_overridden_variables(command, sources.variables, settings);
   for (const auto& [key, value] : command.overrides) settings.push_back({key, value, std::string(kOverrideOrigin)});
   return settings;
 }
@@ -197,7 +251,8 @@ Result<BrokerSettings> load_broker_settings(const RunBroker& command, const Sett
                         has_container_defaults && !chooses_inspector};
   // The everyday flags keep the broker on loopback, so the inspector behaves as it does without them.
   if (has_no_settings && !has_container_defaults) result.config.inspector_actions = true;
-  if (reads_environment) TRY(choose_cluster_id(sources, result.config, logger));
+  if (reads_environment) TRY(choose_cluster_id(sources, settings, result.config, logger));
+  if (reads_environment) warn_if_default_directory_is_hidden(sources.files, settings, result.config, logger);
   return result;
 }
 

@@ -63,6 +63,42 @@ TEST_F(LoadBrokerSettings, ListenersFollowTheAdvertisedOnes) {
   EXPECT_EQ(config(variables).given.at("listeners"), "PLAINTEXT://0.0.0.0:29092");
 }
 
+TEST_F(LoadBrokerSettings, ALoopbackAddressIsOpenedToOtherMachinesOnlyInAContainer) {
+  const Variables variables = {{"KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://localhost:9092"}};
+  EXPECT_EQ(config(variables).given.at("listeners"), "PLAINTEXT://localhost:9092");
+  EXPECT_EQ(in_container(variables).given.at("listeners"), "PLAINTEXT://0.0.0.0:9092");
+}
+
+TEST_F(LoadBrokerSettings, AnOverrideReplacesTheVariablesOfItsSynonyms) {
+  const Variables variables = {{"KAFKA_LOG_DIRS", "/other"},
+                               {"KAFKA_LOG_RETENTION_MS", "60000"},
+                               {"KAFKA_NODE_ID", "1"},
+                               {"KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://kafka:9092"}};
+  const RunBroker command{.overrides = {{"log.dir", "/data"},
+                                        {"log.retention.hours", "-1"},
+                                        {"broker.id", "2"},
+                                        {"listeners", "PLAINTEXT://127.0.0.1:9093"}}};
+  EXPECT_EQ(config(variables, command).given, config({}, command).given);
+}
+
+TEST_F(LoadBrokerSettings, AnotherClusterIdStopsOnlyABrokerThatIsConfiguredByVariables) {
+  write("/data/meta.properties", "version=1\nnode.id=1\ncluster.id=mine\n");
+  EXPECT_EQ(config({{"CLUSTER_ID", "prod-eu-1"}}, {.data_dir = "/data"}).cluster_id, std::nullopt);
+  EXPECT_TRUE(logger_.contains("CLUSTER_ID is ignored, because the data in /data belongs to cluster mine"));
+  EXPECT_THAT(load({{"CLUSTER_ID", "prod-eu-1"}, {"KAFKA_LOG_DIRS", "/data"}}).error().what,
+              HasSubstr("set CLUSTER_ID=mine"));
+}
+
+TEST_F(LoadBrokerSettings, WarnsIfAVariableHidesTheDefaultDirectory) {
+  const io::Path usual = broker::Config().log_dirs.front();
+  write(io::join(usual, "meta.properties"), "version=1\nnode.id=1\ncluster.id=mine\n");
+  EXPECT_THAT(config({{"KAFKA_LOG_DIR", usual}}).log_dirs, ElementsAre(usual));
+  EXPECT_THAT(config({{"KAFKA_LOG_DIR", "/logs"}}, {.data_dir = "/data"}).log_dirs, ElementsAre("/data"));
+  EXPECT_FALSE(logger_.contains("is not served"));
+  EXPECT_THAT(config({{"KAFKA_LOG_DIR", "/logs"}}).log_dirs, ElementsAre("/logs"));
+  EXPECT_TRUE(logger_.contains("KAFKA_LOG_DIR selects /logs, so the data in ./cordwood-data is not served"));
+}
+
 TEST_F(LoadBrokerSettings, ThePortFlagChangesTheFirstClientListener) {
   write("/s.properties",
         "controller.listener.names=c\nlisteners=C://:1,A://[::1]:2,B://:3\nadvertised.listeners=B://b:3,A://a:2\n"

@@ -89,12 +89,15 @@ Result<std::vector<broker::Setting>> settings_from_variables(const Variables& va
   return settings;
 }
 
-std::string listeners_from_advertised(std::string_view advertised) {
+std::string listeners_from_advertised(std::string_view advertised, LoopbackHosts loopback) {
   std::vector<std::string> listeners = broker::configs::split_list(advertised);
   for (std::string& listener : listeners) {
     const std::size_t scheme = listener.find("://");
     const std::size_t port = listener.rfind(':');
-    if (scheme != std::string::npos && port > scheme) listener.replace(scheme + 3, port - scheme - 3, "0.0.0.0");
+    if (scheme == std::string::npos || port <= scheme) continue;
+    const std::string host = to_ascii_lower(listener.substr(scheme + 3, port - scheme - 3));
+    const bool is_loopback = host == "localhost" || host.starts_with("127.") || host == "[::1]";
+    if (!is_loopback || loopback == LoopbackHosts::replace) listener.replace(scheme + 3, host.size(), "0.0.0.0");
   }
   return fmt::format("{}", fmt::join(listeners, ","));
 }

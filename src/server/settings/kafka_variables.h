@@ -21,8 +21,11 @@ std::string key_of_variable(std::string_view name);
 // that it ignored, but no values. Fails only if the value of a broker setting is not valid properties text.
 Result<std::vector<broker::Setting>> settings_from_variables(const Variables& variables, Logger& logger);
 
-// Returns `advertised` with every host replaced by 0.0.0.0: the image's default for KAFKA_LISTENERS.
-std::string listeners_from_advertised(std::string_view advertised);
+enum class LoopbackHosts { replace, keep };
+
+// Returns `advertised` with the hosts replaced by 0.0.0.0: the image's default for KAFKA_LISTENERS. Outside a
+// container, a loopback host should be kept, because nobody meant to open that port to other machines.
+std::string listeners_from_advertised(std::string_view advertised, LoopbackHosts loopback);
 
 // Applies KAFKA_LOG4J_ROOT_LOGLEVEL to `logger`.
 void apply_log_level(const Variables& variables, Logger& logger);

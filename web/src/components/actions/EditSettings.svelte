@@ -32,7 +32,8 @@
   const needsPreview = $derived(preview === null && changes.some((change) => isRetentionSetting(change.name)));
   const deletes = $derived(
     preview !== null &&
-      preview.deleted_segments + preview.unchecked_partitions + (preview.compaction?.records_removed ?? 0) > 0,
+      (preview.deleted_segments + preview.unchecked_partitions + (preview.compaction?.records_removed ?? 0) > 0 ||
+        preview.compaction?.complete === false),
   );
   // Without it, pressing Enter twice would apply a change whose preview nobody has read.
   let confirmed = $state(false);
