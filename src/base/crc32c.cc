@@ -166,10 +166,15 @@ CORDWOOD_CRC_INSTRUCTIONS std::uint32_t crc32c_by_instructions(std::uint64_t sta
     for (std::size_t i = 0; i < folded.size(); i += 8) state = crc32c_word(state, crc_load(&folded[i]));
   }
 #endif
-  state = crc32c_in_lanes<4096>(state, bytes);
-  state = crc32c_in_lanes<256>(state, bytes);
-  state = crc32c_in_lanes<64>(state, bytes);
-  for (; bytes.size() >= 8; bytes = bytes.subspan(8)) state = crc32c_word(state, crc_load(bytes.data()));
+  if (bytes.size() >= 3 * 64) {
+    state = crc32c_in_lanes<4096>(state, bytes);
+    state = crc32c_in_lanes<256>(state, bytes);
+    state = crc32c_in_lanes<64>(state, bytes);
+  }
+  const std::size_t words = bytes.size() / 8;
+#pragma GCC unroll 4
+  for (std::size_t i = 0; i < words; ++i) state = crc32c_word(state, crc_load(bytes.data() + 8 * i));
+  bytes = bytes.subspan(8 * words);
   auto result = static_cast<std::uint32_t>(state);
   for (std::byte byte : bytes) result = crc32c_byte(result, std::to_integer<std::uint8_t>(byte));
   return result;

@@ -92,7 +92,9 @@ class Exchange {
   // In the layout of another version than the request's.
   template <class Message>
   void answer_as(const Message& message, std::int16_t version) {
+    constexpr std::size_t kTypicalResponseBytes = 128;
     protocol::Encoder encoder(Message::form(version));
+    encoder.reserve(kTypicalResponseBytes);
     encoder.i32(correlation_id_);
     const bool has_tags = protocol::response_header_form(Message::kApiKey, version) == protocol::Form::flexible;
     if (has_tags) encoder.uvarint(0);

@@ -133,6 +133,7 @@ void Encoder::records(const Records& v) {
     writer_.bytes(v.bytes);
     return;
   }
+  if (done_.pieces.empty()) done_.pieces.reserve(3);  // the bytes before the range, the range, and the bytes after it
   finish_piece();
   done_.pieces.emplace_back(v.range);
 }

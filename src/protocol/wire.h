@@ -83,6 +83,9 @@ class Encoder {
   explicit Encoder(Form form) : form_(form) {}
   Form form() const { return form_; }
 
+  // Allocates space for the first `size` bytes at once. Otherwise the buffer grows in steps, starting at one byte.
+  void reserve(std::size_t size) { writer_.buffer().reserve(size); }
+
   void boolean(bool v) { writer_.i8(v ? 1 : 0); }
   void i8(std::int8_t v) { writer_.i8(v); }
   void i16(std::int16_t v) { writer_.i16(v); }

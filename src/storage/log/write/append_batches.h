@@ -63,6 +63,8 @@ class GatheredRun {
   GatheredRun(const RollCandidate& active, Offset log_end, const LogConfig& config, const ProducerState& producers,
               TimestampMs now);
 
+  // Makes space for `count` batches, or for as many as one run can hold.
+  void reserve(std::size_t count);
   // Stamps the batch. Returns false if it cannot join the run, which must not be extended after that.
   bool add(MutableBytesView batch, LeaderEpoch leader_epoch, AppendOrigin origin);
   std::vector<BatchToAppend> take() && { return std::move(batches_); }

@@ -256,6 +256,7 @@ std::vector<BatchToAppend> LogAppender::gather(std::span<const MutableBytesView>
   if (!candidate) return {};
   GatheredRun gathered(*candidate, segments_.end().offset, context_.locked_config(), ledger_.producers(),
                        context_.clock().now());
+  gathered.reserve(batches.size());
   for (std::size_t i = 0; i < batches.size(); ++i) {
     // A batch that takes part in a verification is appended alone.
     if (!rules.empty() || ledger_.verifications().size() > 0) {
