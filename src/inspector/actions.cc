@@ -12,6 +12,7 @@
 #include "client/admin/groups.h"
 #include "client/producer/producer.h"
 #include "client/admin/topics.h"
+#include "datadir/rendering.h"
 #include "inspector/settings_preview.h"
 
 namespace cordwood::inspector {
@@ -249,8 +250,8 @@ Result<api::Done> Actions::compact(const TopicPartition& partition) {
     return done;
   }
   const storage::PassStatistics& s = run->statistics;
-  done.says = fmt::format("Compacted offsets {} to {}: kept {} of {} records, and reduced {} bytes to {}.", run->from, run->to, s.records_kept,
-                          s.records_read, s.bytes_read, s.bytes_written);
+  done.says = fmt::format("Compacted offsets {} to {}: kept {} of {}, and reduced {} bytes to {}.", run->from, run->to, s.records_kept,
+                          offline::counted(s.records_read, "record"), s.bytes_read, s.bytes_written);
   return done;
 }
 

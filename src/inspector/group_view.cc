@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "datadir/rendering.h"
+
 namespace cordwood::inspector {
 namespace {
 
@@ -17,8 +19,8 @@ const storage::RetentionVerdict* verdict_of(const std::vector<storage::Retention
 
 std::string jump(Offset from, Offset to) {
   if (from == to) return fmt::format("stays at offset {}", to);
-  if (to > from) return fmt::format("resumes at offset {}, skipping {} offsets", to, (to - from).value);
-  return fmt::format("goes back to offset {} and reads {} offsets again", to, (from - to).value);
+  if (to > from) return fmt::format("resumes at offset {}, skipping {}", to, offline::counted((to - from).value, "offset"));
+  return fmt::format("goes back to offset {} and reads {} again", to, offline::counted((from - to).value, "offset"));
 }
 
 }  // namespace
@@ -46,8 +48,9 @@ api::GroupOffset view_offset(const GroupCommit& commit, const PartitionBounds& b
   if (commit.offset < start) {
     view.standing = api::OffsetStanding::behind_start;
     view.says = fmt::format(
-        "The group's next offset is {}, but the log starts at {}. {} offsets were deleted before the group read them.",
-        commit.offset, start, (start - commit.offset).value);
+        "The group's next offset is {}, but the log starts at {}. {} deleted before the group read {}.",
+        commit.offset, start, offline::counted((start - commit.offset).value, "offset was", "offsets were"),
+        (start - commit.offset).value == 1 ? "it" : "them");
     view.none = "throws OffsetOutOfRangeException, and the application must choose an offset";
   } else if (commit.offset > end) {
     view.standing = api::OffsetStanding::beyond_end;
@@ -92,8 +95,8 @@ api::GroupOffset view_offset(const GroupCommit& commit, const PartitionBounds& b
         }
       }
       if (!verdict->goes && verdict->goes_after) {
-        view.says += fmt::format(" retention.bytes will delete its next record once another {} bytes are written.",
-                                 *verdict->goes_after);
+        view.says += fmt::format(" retention.bytes will delete its next record once another {} written.",
+                                 offline::counted(verdict->goes_after->value, "byte is", "bytes are"));
         if (!view.warned && verdict->goes_after->value <= verdict->limits.retention_bytes.value / 10) {
           view.warned = true;
           // That may be long before what the time rule says, and nobody knows when.

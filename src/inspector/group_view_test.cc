@@ -47,6 +47,9 @@ TEST(GroupView, SaysWhatAResetWouldDo) {
   EXPECT_EQ(view.none, "throws OffsetOutOfRangeException, and the application must choose an offset");
   const api::GroupOffset beyond = view_offset(at(20), bounds(6, 16), {}, kNow);
   EXPECT_EQ(beyond.earliest, "goes back to offset 6 and reads 14 offsets again");
+  const api::GroupOffset by_one = view_offset(at(5), bounds(6, 16), {}, kNow);
+  EXPECT_EQ(by_one.earliest, "resumes at offset 6, skipping 1 offset");
+  EXPECT_TRUE(by_one.says.contains(" 1 offset was deleted before the group read it.")) << by_one.says;
   EXPECT_EQ(view_offset(at(8), bounds(6, 16), {}, kNow).earliest,
             "has no effect, because offset 8 is in range and the consumer resumes there");
 }

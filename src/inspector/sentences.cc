@@ -1,5 +1,9 @@
 #include "inspector/sentences.h"
 
+#include <fmt/format.h>
+
+#include <array>
+#include <cmath>
 #include <cstddef>
 
 namespace cordwood::inspector {
@@ -37,6 +41,18 @@ std::string with_separators(std::string_view text) {
     at = end;
   }
   return out;
+}
+
+std::string size_words(ByteCount size) {
+  if (size.value < 1024) return fmt::format("{} B", size.value);
+  constexpr std::array kUnits{"KiB", "MiB", "GiB", "TiB", "PiB"};
+  double scaled = static_cast<double>(size.value) / 1024;
+  std::size_t unit = 0;
+  for (; unit + 1 < kUnits.size() && scaled >= 999.5; ++unit) scaled /= 1024;
+  const int decimals = scaled < 9.995 ? 2 : scaled < 99.95 ? 1 : 0;
+  // JavaScript rounds a tie up, and fmt rounds it to even.
+  const double factor = std::pow(10.0, decimals);
+  return fmt::format("{:.{}f} {}", std::round(scaled * factor) / factor, decimals, kUnits[unit]);
 }
 
 }  // namespace cordwood::inspector

@@ -27,5 +27,14 @@ TEST(Sentences, WriteNumbersAsThePageDoes) {
   }
 }
 
+TEST(Sentences, WriteSizesAsThePageDoes) {
+  EXPECT_EQ(size_words(ByteCount{1023}), "1023 B");
+  EXPECT_EQ(size_words(ByteCount{1152}), "1.13 KiB");
+  EXPECT_EQ(size_words(ByteCount{10240}), "10.0 KiB");
+  EXPECT_EQ(size_words(ByteCount{500 * KiB}), "500 KiB");
+  EXPECT_EQ(size_words(ByteCount{1018 * KiB}), "0.99 MiB");
+  EXPECT_EQ(size_words(ByteCount{50 * GiB}), "50.0 GiB");
+}
+
 }  // namespace
 }  // namespace cordwood::inspector::sentences_test

@@ -7,6 +7,7 @@
 #include "base/crc32c.h"
 #include "inspector/api.h"
 #include "inspector/page_assets.h"
+#include "inspector/token_page.h"
 #include "node/metrics.h"
 
 namespace cordwood::inspector {
@@ -40,6 +41,26 @@ std::string place_of_this_site(std::string_view target) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || std::string_view("/-._~%").find(c) != std::string_view::npos;
   });
   return is_plain && path.starts_with('/') && !path.starts_with("//") ? std::string(path) : "/";
+}
+
+std::string query_escaped(std::string_view text) {
+  std::string escaped;
+  for (const char c : text) {
+    const bool is_plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+                          std::string_view("-._~").contains(c);
+    escaped += is_plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
+  }
+  return escaped;
+}
+
+// Returns "?a=1&b=2", or an empty string if there are no other parameters.
+std::string query_without_token(const net::Target& target) {
+  std::string query;
+  for (const auto& [name, value] : target.query) {
+    if (name == "token") continue;
+    query += fmt::format("{}{}={}", query.empty() ? '?' : '&', query_escaped(name), query_escaped(value));
+  }
+  return query;
 }
 
 constexpr std::string_view kNoPage =
@@ -85,6 +106,12 @@ Service::Service(ServiceParts parts, GuardRules rules)
 
 HttpAnswer Service::error_answer(int status, const std::string& message) const { return problem_answer(status, message); }
 
+HttpAnswer Service::answer_without_token(const HttpRequest& request, std::string_view path,
+                                         const node::Refusal& refusal) const {
+  if (std::optional<HttpAnswer> page = token_page_answer(request.method, path)) return *std::move(page);
+  return error_answer(refusal.status, refusal.why);
+}
+
 HttpAnswer Service::answer_other_route(const GuardedRequest& request) {
   const bool is_api = request.path.starts_with("/api/") || request.path == "/api";
   if (is_api) return answer_api(request.http, request.target);
@@ -96,7 +123,7 @@ HttpAnswer Service::answer_other_route(const GuardedRequest& request) {
   if (request.had_token_in_query && !rules().token.empty()) {
     // From now on the browser has it, and the address without it can be shown around.
     HttpAnswer answer = text_answer(303, "");
-    answer.headers.emplace_back("Location", place_of_this_site(request.http.target));
+    answer.headers.emplace_back("Location", place_of_this_site(request.http.target) + query_without_token(request.target));
     answer.headers.emplace_back("Set-Cookie", fmt::format("{}={}; Path=/; HttpOnly; SameSite=Strict", node::token_cookie_name(rules().port), rules().token));
     return answer;
   }

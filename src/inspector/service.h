@@ -41,6 +41,8 @@ class Service : public node::MonitoringService {
  private:
   HttpAnswer answer_other_route(const GuardedRequest& request) override;
   HttpAnswer error_answer(int status, const std::string& message) const override;
+  HttpAnswer answer_without_token(const HttpRequest& request, std::string_view path,
+                                  const node::Refusal& refusal) const override;
   HttpAnswer answer_api(const HttpRequest& request, const api::Target& target);
   HttpAnswer answer_page(const HttpRequest& request, std::string_view path);
 

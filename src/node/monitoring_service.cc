@@ -46,8 +46,9 @@ net::HttpAnswer MonitoringService::answer(const net::HttpRequest& request) {
 
   const std::string token = take_token_parameter(*target);
   if (const std::optional<Refusal> refusal = refusal_of(rules_, request, path, token)) {
-    net::HttpAnswer answer = error_answer(refusal->status, refusal->why);
-    if (refusal->status == 401) answer.headers.emplace_back("WWW-Authenticate", "Bearer");
+    if (refusal->status != 401) return error_answer(refusal->status, refusal->why);
+    net::HttpAnswer answer = answer_without_token(request, path, *refusal);
+    if (answer.status == 401) answer.headers.emplace_back("WWW-Authenticate", "Bearer");
     return answer;
   }
   if (path == "/metrics" && request.method != "POST") {
@@ -62,6 +63,11 @@ std::vector<std::string> MonitoringService::tick(std::span<const std::shared_ptr
 
 net::HttpAnswer MonitoringService::answer_other_route(const GuardedRequest& /*request*/) {
   return error_answer(404, "there is no such route; use GET with /metrics, /ready or /live");
+}
+
+net::HttpAnswer MonitoringService::answer_without_token(const net::HttpRequest& /*request*/, std::string_view /*path*/,
+                                                        const Refusal& refusal) const {
+  return error_answer(refusal.status, refusal.why);
 }
 
 net::HttpAnswer MonitoringService::error_answer(int status, const std::string& message) const {

@@ -10,6 +10,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "net/http/http_server.h"
@@ -44,6 +45,10 @@ class MonitoringService : public net::HttpService {
 
   // Responds to everything but a GET or HEAD of the three routes. By default the response is an error.
   virtual net::HttpAnswer answer_other_route(const GuardedRequest& request);
+
+  // Responds to a request that lacks the right token, so the response must hold no data. By default it is a 401 error.
+  virtual net::HttpAnswer answer_without_token(const net::HttpRequest& request, std::string_view path,
+                                               const Refusal& refusal) const;
 
   // Formats an error response. By default it is plain text.
   virtual net::HttpAnswer error_answer(int status, const std::string& message) const;

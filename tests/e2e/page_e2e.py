@@ -295,7 +295,17 @@ def on_empty_broker(folder, chosen):
         look(ON_HOSTILE, inspector_address(broker), "hostile", chosen)
 
 
+def on_broker_with_token(folder, chosen):
+    if chosen and "token" not in chosen:
+        return
+    settings = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.token": "secret-token"}
+    with harness.Cordwood(folder, ["token-data"], settings, name="token") as broker:
+        broker.start()
+        look(["token"], inspector_address(broker), "token", chosen)
+
+
 def on_directories(folder, chosen):
+    on_broker_with_token(folder, chosen)
     on_coordinators(folder, chosen)
     for make, what, scripts in [(lambda at: golden_copy(at, "golden"), "golden", ON_GOLDEN), (damaged_copy, "damaged", ON_DAMAGED),
                                 (big_copy, "big", ON_BIG), (huge_directory, "huge", ["huge"]), (many_directory, "many", ["many"])]:

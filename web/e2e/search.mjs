@@ -93,6 +93,8 @@ await run('follow', { allowed: [404] }, async (page) => {
   expect('the filter applies', (await matches(page).count()) === 1);
   await post('/topics/events/deletion', { confirm: 'events' });
   await page.getByText("topic 'events' has been deleted").waitFor();
+  await page.getByText('The data below was loaded earlier.', { exact: true }).waitFor();
+  expect('a deleted topic has no actions', (await page.getByRole('group', { name: 'Actions' }).count()) === 0);
 });
 
 await end();

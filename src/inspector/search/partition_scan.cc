@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "inspector/views/records_view.h"
 
@@ -48,6 +50,36 @@ class TransactionMarks {
   AbortedTransactions aborted_;
 };
 
+// Moves `at` back to the start of a UTF-8 character, so that an excerpt of text is still text.
+std::size_t character_start(BytesView bytes, std::size_t at) {
+  const std::string_view text = as_text(bytes);
+  for (int step = 0; step < 3 && at > 0 && at < text.size() && (text[at] & 0xc0) == 0x80; ++step) --at;
+  return at;
+}
+
+// Returns nothing if the text occurs in the part of the record that is shown in every format.
+std::optional<api::Excerpt> excerpt_of(const RecordQuery& query, const record::RecordView& record) {
+  constexpr std::size_t kAlwaysShown = 1024;
+  constexpr std::size_t kBefore = 200;
+  constexpr std::size_t kAfter = 100;
+  std::vector<std::pair<const char*, std::optional<BytesView>>> parts{{"key", record.key}, {"value", record.value}};
+  for (const record::HeaderView& header : record.headers) parts.emplace_back("header", header.value);
+  const auto is_long = [](const auto& part) { return part.second && part.second->size() > kAlwaysShown; };
+  if (std::ranges::none_of(parts, is_long)) return std::nullopt;
+
+  std::optional<api::Excerpt> excerpt;
+  for (const auto& [name, bytes] : parts) {
+    const std::optional<std::size_t> found = bytes ? query.end_of_text_in(*bytes) : std::nullopt;
+    if (!found) continue;
+    if (*found <= kAlwaysShown) return std::nullopt;
+    if (excerpt) continue;
+    const std::size_t start = character_start(*bytes, *found - kBefore);
+    const std::size_t end = character_start(*bytes, std::min(*found + kAfter, bytes->size()));
+    excerpt = api::Excerpt{name, static_cast<std::int64_t>(start), shown_bytes(bytes->subspan(start, end - start))};
+  }
+  return excerpt;
+}
+
 ByteCount response_bytes_of(const api::LogRecord& record) {
   const auto size_of = [](const std::optional<api::Bytes>& bytes) -> std::size_t {
     if (!bytes) return 0;
@@ -89,6 +121,7 @@ Result<Stretch> scan_stretch(Source& source, const PartitionAt& at, const Extent
       api::Match& match = stretch.matches.emplace_back();
       match.partition = at.partition.partition.value;
       match.record = shown_record(at, in_entry, {.segment = entry.open.at.base, .position = entry.info.position});
+      if (!in_entry.withheld) match.excerpt = excerpt_of(query, record);
       stretch.match_bytes += response_bytes_of(match.record);
       if (entry.header) marked = marks.mark(*entry.header, match);
       return marked ? record::Walk::go_on : record::Walk::stop;

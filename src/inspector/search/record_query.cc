@@ -51,6 +51,22 @@ Result<RecordQuery> RecordQuery::parse(const Terms& terms) {
   return query;
 }
 
+std::optional<std::size_t> RecordQuery::end_of_text_in(BytesView bytes) const {
+  if (!text_ || !text_->found_in(bytes)) return std::nullopt;
+  // The expression reports no position, so this bisects for the shortest prefix that matches.
+  std::size_t low = 0;
+  std::size_t high = bytes.size();
+  while (low < high) {
+    const std::size_t middle = low + (high - low) / 2;
+    if (text_->found_in(bytes.first(middle))) {
+      high = middle;
+    } else {
+      low = middle + 1;
+    }
+  }
+  return high;
+}
+
 bool RecordQuery::matches(const record::RecordView& record) const {
   if (!filter_.wants(record)) return false;
   if (!text_) return true;

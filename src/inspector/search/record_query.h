@@ -31,6 +31,9 @@ class RecordQuery {
   bool may_match(const record::BatchHeader& header) const { return filter_.may_hold(header); }
   bool matches(const record::RecordView& record) const;
 
+  // Returns where the first occurrence of the text ends in `bytes`, or nothing if there is no text or no occurrence.
+  std::optional<std::size_t> end_of_text_in(BytesView bytes) const;
+
   bool matches_everything() const { return !text_ && !filter_.key && !filter_.from_time && !filter_.end_time; }
   std::optional<TimestampMs> from_time() const { return filter_.from_time; }
 

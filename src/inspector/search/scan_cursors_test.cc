@@ -102,6 +102,20 @@ TEST_F(LiveScanTest, FindsByKeyTextAndTimeAcrossPartitions) {
   EXPECT_THAT(find({.key = "anna", .partition = 1}), ElementsAre("last"));
 }
 
+TEST_F(LiveScanTest, ShowsTextThatIsFoundBeyondTheBeginningOfAValue) {
+  std::string filler;
+  for (int i = 0; i < 3000; ++i) filler += "€";
+  write(0, 1000, "k", "early" + filler + "Needle" + filler + "end");
+  const auto excerpt = [&](const char* text, bool regex) {
+    return search_all(scans_, {.topic = "t", .text = text, .regex = regex}).rows.at(0).excerpt;
+  };
+  EXPECT_FALSE(excerpt("early", false));
+  const api::Excerpt found = excerpt("needle", false).value();
+  EXPECT_EQ(found.part, "value");
+  EXPECT_EQ(found.position + static_cast<std::int64_t>(found.bytes.text.value().find("Needle")), 9005);
+  EXPECT_THAT(excerpt("e.d$", true).value().bytes.text.value(), testing::EndsWith("€end"));
+}
+
 TEST_F(LiveScanTest, NamesTheParameterThatIsInvalid) {
   const auto error_of = [&](const api::SearchQuery& query) { return scans_.search(query).error().message(); };
   EXPECT_THAT(error_of({.topic = "t", .text = "(", .regex = true}), HasSubstr("text: "));

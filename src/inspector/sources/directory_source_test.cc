@@ -361,6 +361,21 @@ TEST(TokenService, PutsTheTokenIntoACookieAndLeadsOn) {
     request.target = target;
     EXPECT_THAT(service.answer(request).headers, Contains(std::pair<std::string, std::string>("Location", "/"))) << target;
   }
+  request.target = "/topics/a?tab=follow&token=secret-token&text=a%26%0D%0A%C3%BC&token=again";
+  EXPECT_THAT(service.answer(request).headers,
+              Contains(std::pair<std::string, std::string>("Location", "/topics/a?tab=follow&text=a%26%0D%0A%C3%BC")));
+  request.target = "/";
+  const HttpAnswer form = service.answer(request);
+  EXPECT_EQ(form.status, 401);
+  EXPECT_THAT(form.content_type, HasSubstr("text/html"));
+  request.target = "/topics/%3Cb%3E?token=%3Cscript%3E";
+  EXPECT_EQ(service.answer(request).body, form.body);
+  request.target = "/token.js";
+  EXPECT_EQ(service.answer(request).status, 200);
+  for (const char* target : {"/api/v1/about", "/metrics"}) {
+    request.target = target;
+    EXPECT_EQ(service.answer(request).content_type, "application/json") << target;
+  }
   request.target = "/api/v1/about?token=secret-token";
   EXPECT_EQ(service.answer(request).status, 200);
   request.target = "/api/v1/about";

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "datadir/record_walk.h"
+#include "datadir/rendering.h"
 
 namespace cordwood::inspector {
 
@@ -61,7 +62,8 @@ std::vector<std::string> replay_internal_topic(
     }
   }
   warnings.insert(warnings.end(), plan.warnings().begin(), plan.warnings().end());
-  if (unreadable > 0) warnings.push_back(fmt::format("{} records of {} cannot be decoded", unreadable, topic));
+  if (unreadable > 0)
+    warnings.push_back(fmt::format("{} of {} cannot be decoded", offline::counted(unreadable, "record"), topic));
   return warnings;
 }
 

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/crc32c.h"
+#include "inspector/sentences.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/views.h"
 #include "datadir/rendering.h"
@@ -239,7 +240,7 @@ Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& quer
   batch.hex = hex_of(bytes, kShownHex);
   if (!is_whole)
     batch.problem = fmt::format("The batch is larger than {}, so its records are not shown.",
-                                offline::human_size(kLargestShownBatch));
+                                size_words(kLargestShownBatch));
   if (is_whole && static_cast<std::int64_t>(bytes.size()) < info.size.value) {
     return Error{Errc::not_found, fmt::format("{} was truncated while it was being read", open.name)};
   }

@@ -5,6 +5,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "inspector/sentences.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/records_view.h"
 #include "inspector/views/views.h"
@@ -43,7 +44,7 @@ Result<storage::CleanableFacts> facts_of_files(const PartitionAt& at, const Exte
 std::string compaction_sentence(const PartitionAt& at, const storage::CleaningVerdict& verdict) {
   std::string text;
   const std::string ratio = fmt::format("{:.0f}% of {} is dirty", verdict.dirty_ratio * 100,
-                                        offline::human_size(verdict.clean_bytes + verdict.cleanable_bytes));
+                                        size_words(verdict.clean_bytes + verdict.cleanable_bytes));
   switch (verdict.decision) {
     case storage::CleaningDecision::not_compacted:
       return "This log is not compacted, because its cleanup.policy does not include compact.";
@@ -113,10 +114,10 @@ Result<api::Compaction> view_compaction(const PartitionAt& at, const api::Compac
       shown.records_after = pass.records_kept;
       shown.tombstones_removed = pass.tombstones_removed;
       shown.says = fmt::format(
-          "Compacted offsets {} to {} in {} and kept {} of {} records. The size went from {} to {}, and the number of "
+          "Compacted offsets {} to {} in {} and kept {} of {}. The size went from {} to {}, and the number of "
           "segments from {} to {}.",
-          run.from, run.to, duration_words(run.took), pass.records_kept, pass.records_read,
-          offline::human_size(pass.bytes_read), offline::human_size(pass.bytes_written), pass.segments_before,
+          run.from, run.to, duration_words(run.took), pass.records_kept, records_words(pass.records_read),
+          size_words(pass.bytes_read), size_words(pass.bytes_written), pass.segments_before,
           pass.segments_after);
       answer.last_run = std::move(shown);
     }
@@ -272,14 +273,15 @@ Result<api::CompactionPreview> view_compaction_keys(const PartitionAt& at, const
   const double part = all == 0 ? 0 : static_cast<double>(kept) / static_cast<double>(all);
   answer.bytes_after = control_bytes + static_cast<std::int64_t>(static_cast<double>(answer.bytes_before - control_bytes - unread) * part) + unread;
   answer.says =
-      fmt::format("Found {} keys in {}. Compaction would keep the latest record for each key, about {} of {} bytes.",
-                  answer.keys_total, records_words(answer.records_before), answer.bytes_after, answer.bytes_before);
+      fmt::format("Found {} in {}. Compaction would keep the latest record for each key, about {} of {} bytes.",
+                  offline::counted(answer.keys_total, "key"), records_words(answer.records_before),
+                  answer.bytes_after, answer.bytes_before);
   if (keyless > 0) answer.says += fmt::format(" It would remove {} without a key.", records_words(keyless));
   if (aborted_records > 0)
     answer.says += fmt::format(" It would remove {} from aborted transactions.", records_words(aborted_records));
   if (!walk.complete || is_full) answer.says += " Only the beginning of the log was scanned.";
   if (unread > 0)
-    answer.says += fmt::format(" {} of unreadable batches were skipped.", offline::human_size(ByteCount{unread}));
+    answer.says += fmt::format(" {} of unreadable batches were skipped.", size_words(ByteCount{unread}));
   if (!walk.problem.empty()) answer.says += fmt::format(" {}.", walk.problem);
   if (!at.config.cleanup_compact)
     answer.says += " This is only a preview, because the topic's cleanup.policy does not include compact.";

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "datadir/rendering.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/views.h"
 #include "storage/directory_files.h"
@@ -21,7 +22,8 @@ api::IndexEntry offset_row(const OpenSegment& open, const storage::IndexEntry& e
     return row;
   }
   if (entry.position < FilePosition{0} || entry.position >= open.end) {
-    row.says = fmt::format("This entry points beyond the end of {}, which has {} bytes.", open.name, open.end);
+    row.says = fmt::format("This entry points beyond the end of {}, which has {}.", open.name,
+                           offline::counted(open.end.value, "byte"));
     return row;
   }
   storage::BatchScan scan(*open.file, entry.position, open.end);
@@ -94,8 +96,8 @@ Result<api::IndexPage> view_index(const PartitionAt& at, const api::IndexQuery& 
   page.file_bytes = index->file_size().value;
   page.entries_total = index->entries();
   if (page.file_bytes % entry_size != 0) {
-    page.problem = fmt::format("The file size, {} bytes, is not a multiple of the entry size, {} bytes.",
-                               page.file_bytes, entry_size);
+    page.problem = fmt::format("The file size, {}, is not a multiple of the entry size, {} bytes.",
+                               offline::counted(page.file_bytes, "byte"), entry_size);
   }
   // With the one before, to see whether they ascend.
   const std::int64_t first = std::max<std::int64_t>(std::min(from, index->entries()) - 1, 0);

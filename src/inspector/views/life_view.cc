@@ -5,6 +5,8 @@
 
 #include "broker/metadata/topic_name.h"
 #include "client/producer/partitioner.h"
+#include "datadir/internal_records.h"
+#include "inspector/sentences.h"
 #include "inspector/sources/settings_text.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/records_view.h"
@@ -54,6 +56,13 @@ void add_choice(const PartitionAt& at, const FoundLogRecord& found, Steps& steps
     fact(step, "key", "none", "record");
     return;
   }
+  if (offline::is_internal_topic(at.partition.topic)) {
+    steps.add(api::LifeStage::partition_choice, true,
+              fmt::format("A broker wrote this record to partition {} of an internal topic. The producers' partitioner "
+                          "does not apply here.",
+                          partition));
+    return;
+  }
   const std::int32_t hash = client::murmur2(*found.key);
   const auto bits = static_cast<std::uint32_t>(hash);
   const std::int32_t count = std::max(at.topic_partitions, 1);
@@ -89,8 +98,10 @@ void add_choice(const PartitionAt& at, const FoundLogRecord& found, Steps& steps
 
 void add_batch(const FoundLogRecord& found, Steps& steps) {
   const storage::BatchInfo& batch = found.batch;
-  std::string says = fmt::format("The record was sent in a batch of {} with offsets {} to {}",
-                                 offline::human_size(batch.size), batch.base_offset, batch.last_offset);
+  std::string says = fmt::format("The record was sent in a batch of {} with ", size_words(batch.size));
+  says += batch.base_offset == batch.last_offset
+              ? fmt::format("offset {}", batch.base_offset)
+              : fmt::format("offsets {} to {}", batch.base_offset, batch.last_offset);
   if (found.header) {
     const auto codec = record::codec_from_bits(found.header->codec_bits());
     if (codec && *codec != record::Codec::none) says += fmt::format(", compressed with {}", record::to_string(*codec));
@@ -195,9 +206,9 @@ void add_reads(const PartitionAt& at, const FoundLogRecord& found, Steps& steps)
     api::LifeStep& step = steps.add(
         api::LifeStage::read, done,
         done ? fmt::format("Group {} has committed offset {}, so it is past this record.", group.group, group.offset)
-             : fmt::format("Group {} has committed offset {} and has {} offsets to read before this record.",
+             : fmt::format("Group {} has committed offset {} and has {} to read before this record.",
                            group.group, group.offset,
-                           record::subtract_wrapping(found.record.offset, group.offset.value)),
+                           offline::counted(record::subtract_wrapping(found.record.offset, group.offset.value), "offset")),
         done ? known_time(group.committed) : std::nullopt);
     fact(step, "committed offset", fmt::format("{}", group.offset), std::string(broker::metadata::kConsumerOffsets));
   }

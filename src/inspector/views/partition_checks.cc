@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "datadir/rendering.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::inspector {
@@ -28,7 +29,8 @@ Result<std::shared_ptr<const storage::PartitionCheck>> PartitionChecks::check(io
   }
   if (size > kLargest || segments > kMostSegments) {
     return Error{Errc::limit,
-                 fmt::format("the partition is too large for a full check ({} bytes in {} segments)", size, segments)};
+                 fmt::format("the partition is too large for a full check ({} bytes in {})", size,
+                             offline::counted(static_cast<std::int64_t>(segments), "segment"))};
   }
   MutexLock lock(mu_);
   const auto known = std::ranges::find(kept_, directory, &Kept::directory);

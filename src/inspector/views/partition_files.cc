@@ -270,8 +270,8 @@ Result<FilePosition> walk_start_for(const PartitionAt& at, const OpenSegment& op
 
 Result<FoundBatch> batch_holding(const PartitionAt& at, const OpenSegment& open, FilePosition position) {
   if (position < FilePosition{0} || position >= open.end) {
-    return Error{Errc::not_found, fmt::format("{} has only {} bytes, so there is no batch at position {}", open.name,
-                                              open.end, position)};
+    return Error{Errc::not_found, fmt::format("{} has only {}, so there is no batch at position {}", open.name,
+                                              offline::counted(open.end.value, "byte"), position)};
   }
   // One byte earlier, so that the batch before an indexed one is met as well.
   const FilePosition before = position > FilePosition{0} ? position - ByteCount{1} : position;

@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "datadir/internal_records.h"
+#include "inspector/sentences.h"
 #include "inspector/views/partition_checks.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/records_view.h"
@@ -157,7 +159,8 @@ void add_files(const PartitionAt& at, const ExtentAt& extent, const std::vector<
     const std::int64_t entry = row.kind == api::FileKind::offset_index ? 8 : row.kind == api::FileKind::time_index ? 12 : 34;
     if ((is_index || row.kind == api::FileKind::txn_index) && row.size_bytes % entry != 0) {
       row.problem =
-          fmt::format("the size, {} bytes, is not a multiple of the entry size, {} bytes", row.size_bytes, entry);
+          fmt::format("the size, {}, is not a multiple of the entry size, {} bytes",
+                      offline::counted(row.size_bytes, "byte"), entry);
     }
     // Where a broker writes the log may have changed since the names were read.
     if (is_index && !is_written(at) && at.disk == nullptr && extent.find(*file.parsed.offset) == nullptr)
@@ -462,7 +465,7 @@ void add_groups(const PartitionAt& at, const ExtentAt& extent, api::Partition& a
 std::string sentence(const PartitionAt& at, const ExtentAt& extent, const api::Partition& answer) {
   const std::int64_t records = record::subtract_wrapping(extent.log_end.value, extent.log_start.value);
   std::string text = fmt::format("{} offset{}, from {} to {}: {} in {} segment{}", records, records == 1 ? "" : "s", extent.log_start,
-                                 extent.log_end.value - 1, offline::human_size({answer.size_bytes}), answer.segments_total,
+                                 extent.log_end.value - 1, size_words({answer.size_bytes}), answer.segments_total,
                                  answer.segments_total == 1 ? "" : "s");
   if (records == 0) {
     text = fmt::format("The log is empty. The next record will get offset {}", extent.log_end);
@@ -512,6 +515,8 @@ Result<api::Partition> view_partition(const PartitionAt& at, const api::Partitio
 
   api::Partition answer;
   answer.topic = at.partition.topic;
+  answer.internal = offline::is_internal_topic(at.partition.topic);
+  answer.topic_partitions = at.topic_partitions;
   if (at.topic_id) answer.topic_id = at.topic_id->to_string();
   answer.partition = at.partition.partition.value;
   answer.state = at.state;

@@ -5,6 +5,7 @@
 #include "base/text/strings.h"
 #include "inspector/engine_values.h"
 #include "broker/metadata/topic_name.h"
+#include "inspector/sentences.h"
 #include "inspector/sources/settings_text.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/retention_walk.h"
@@ -61,7 +62,7 @@ std::string time_limit_words(const storage::RetentionLimits& limits, const WhatI
 std::string size_limit_words(const storage::RetentionLimits& limits, const WhatIf& what_if) {
   if (limits.retention_bytes < ByteCount{0})
     return limit_words("retention.bytes", "unlimited", limits.retention_bytes_source, what_if.retention_bytes);
-  return limit_words("retention.bytes", offline::human_size(limits.retention_bytes), limits.retention_bytes_source, what_if.retention_bytes);
+  return limit_words("retention.bytes", size_words(limits.retention_bytes), limits.retention_bytes_source, what_if.retention_bytes);
 }
 
 std::string age_words(const storage::RetentionVerdict& verdict, TimestampMs now) {
@@ -84,7 +85,7 @@ std::string when_words(const storage::RetentionVerdict& verdict, TimestampMs now
   if (verdict.goes_after && *verdict.goes_after > ByteCount{0}) {
     if (!text.empty()) text += ", or ";
     text += fmt::format("once {}the log has grown by another {}", verdict.segment.active ? "it has rolled and " : "",
-                        offline::human_size(*verdict.goes_after));
+                        size_words(*verdict.goes_after));
   }
   return text.empty() ? text : fmt::format(" It will be deleted {}.", text);
 }
@@ -117,7 +118,7 @@ std::string JudgedSegments::says(const storage::RetentionVerdict& verdict, Times
                            verdict.log_start);
       case storage::RetentionRule::size:
         return fmt::format("This segment will be deleted: {}, and the log still holds {} without it.",
-                           size_limit_words(limits, what_if), offline::human_size(verdict.log_size_left));
+                           size_limit_words(limits, what_if), size_words(verdict.log_size_left));
       default:
         return fmt::format("This segment will be deleted: {}, and {}.", age_words(verdict, now),
                            time_limit_words(limits, what_if));
@@ -273,8 +274,9 @@ Result<api::Retention> view_retention(const PartitionAt& at, const api::Retentio
       answer.what_if ? "With these values, a retention check would delete" : "The next retention check will delete";
   answer.says = judged.goes_segments == 0
                     ? fmt::format("{} nothing.", check)
-                    : fmt::format("{} {} of {} segment{} ({}, {} offsets).", check, judged.goes_segments, total,
-                                  total == 1 ? "" : "s", offline::human_size(judged.goes_bytes), judged.goes_records);
+                    : fmt::format("{} {} of {} segment{} ({}, {}).", check, judged.goes_segments, total,
+                                  total == 1 ? "" : "s", size_words(judged.goes_bytes),
+                                  offline::counted(judged.goes_records, "offset"));
   answer.says += fmt::format(" The broker checks every {}.", duration_words(at.retention_check_interval));
   if (at.partition.topic == kClusterMetadata) {
     answer.says =

@@ -86,7 +86,9 @@
       {/snippet}
     </Table>
     {#if more > 0}<p class="quiet">
-        Only the first {count(kMost)} groups are listed; <a href="/groups">{count(more)} more</a> also read this topic.
+        Only the first {count(kMost)} groups are listed; <a href="/groups">{count(more)} more</a> also {more === 1
+          ? 'reads'
+          : 'read'} this topic.
       </p>{/if}
   {/if}
 </section>

@@ -1,7 +1,7 @@
 <script lang="ts">
   // Index entries above, the bytes of the .log below, and lines between: a sparse map as one sees it.
   import type * as api from '../lib/api';
-  import { bytes, count, offset } from '../lib/format';
+  import { bytes, count, offset, plural } from '../lib/format';
 
   interface Props {
     rows: readonly api.IndexEntry[];
@@ -30,7 +30,7 @@
       width={pixels}
       height="118"
       role="img"
-      aria-label="{count(shown.length)} index entries and the bytes from {count(from)} to {count(
+      aria-label="{plural(shown.length, 'index entry', 'index entries')} and the bytes from {count(from)} to {count(
         to,
       )} that they point to. The table below lists the entries."
     >

@@ -1,5 +1,6 @@
 <script lang="ts">
   // The records of one key on the axis of offsets: those that go are hollow, the one that stays is full, a tombstone is a cross.
+  import { plural } from '../lib/format';
   import { shareOf, type OffsetAxis } from './offsets';
 
   interface Props {
@@ -18,7 +19,7 @@
     width={pixels}
     height="16"
     role="img"
-    aria-label="{offsets.length} records; {tombstone ? 'the latest is a tombstone' : 'the latest is kept'}"
+    aria-label="{plural(offsets.length, 'record')}; {tombstone ? 'the latest is a tombstone' : 'the latest is kept'}"
   >
     <path d="M6 8H{pixels - 6}" stroke="var(--line)" />
     {#each offsets as one, i (one)}

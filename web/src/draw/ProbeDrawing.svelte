@@ -1,7 +1,7 @@
 <script lang="ts">
   // The binary search in an index: all entries left to right, the range that is still open as a bar, each probe numbered, one line below
   // the other.
-  import { count, offset, time } from '../lib/format';
+  import { count, offset, plural, time } from '../lib/format';
   import type { Probe } from './probes';
 
   interface Props {
@@ -25,7 +25,10 @@
       width={pixels}
       {height}
       role="img"
-      aria-label="Binary search among {count(total)} entries of {file}: {probes.length} probes, listed below"
+      aria-label="Binary search among {plural(total, 'entry', 'entries')} of {file}: {plural(
+        probes.length,
+        'probe',
+      )}, listed below"
     >
       <rect x="10" y="2" width={Math.max(0, pixels - 20)} height="8" fill="var(--closed)" />
       <text x="10" y="22">entry 0</text>

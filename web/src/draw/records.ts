@@ -1,6 +1,7 @@
 // Where the records of a batch lie within its bytes.
 
 import type { Batch, LogRecord } from '../lib/api';
+import { textOrHex } from '../lib/contents';
 import type { Span } from './span';
 
 export interface PlacedRecord {
@@ -53,8 +54,8 @@ export function shortText(record: LogRecord, most: number): string {
   if (record.kind === 'commit') return 'commit';
   if (record.kind === 'abort') return 'abort';
   if (record.kind === 'control') return 'control';
-  const key = record.key === null ? null : (record.key.text ?? `0x${record.key.hex}`);
-  const value = record.value === null ? null : (record.value.text ?? `0x${record.value.hex}`);
+  const key = record.key === null ? null : textOrHex(record.key);
+  const value = record.value === null ? null : textOrHex(record.value);
   if (record.kind === 'tombstone') return cut(`${key ?? ''} ∅`);
   return cut(key === null ? (value ?? '') : `${key} = ${value ?? ''}`);
 }

@@ -375,6 +375,10 @@ export interface Partition {
   topic: string;
   /** the topic id, if it is known */
   topic_id: string | null;
+  /** whether brokers keep their own state in the topic */
+  internal: boolean;
+  /** the number of partitions that the topic has */
+  topic_partitions: number;
   /** the partition number */
   partition: number;
   /** the current state */
@@ -649,6 +653,16 @@ export interface RecordPage {
   says: string | null;
 }
 
+/** The bytes around the first occurrence of the text that was searched for. */
+export interface Excerpt {
+  /** key, value or header */
+  part: string;
+  /** where the excerpt starts in that part, in bytes */
+  position: number;
+  /** the excerpt */
+  bytes: Bytes;
+}
+
 export interface Match {
   /** the partition that holds the record */
   partition: number;
@@ -656,6 +670,8 @@ export interface Match {
   in_open_transaction: boolean;
   /** the record */
   record: LogRecord;
+  /** present if the text occurs only beyond the first 1 KiB of a key, value or header */
+  excerpt: Excerpt | null;
 }
 
 /** The result of one step of a search or a follow. A step reads for about 50 ms, so `rows` may be empty although more matches follow. */

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Match, MatchPage } from './api';
 import { ApiError } from './http';
-import { kFollowIntervalMs, kMatchesPerRound, kMaxMatches, Scan, type Step } from './scan.svelte';
+import { kFollowIntervalMs, kMatchesPerRound, kMaxMatches, kReconnectMs, Scan, type Step } from './scan.svelte';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -73,4 +73,26 @@ it('keeps the error of a failed step', async () => {
   scan.run();
   await vi.advanceTimersByTimeAsync(0);
   expect([scan.state, scan.error?.status]).toEqual(['failed', 404]);
+});
+
+it.each([
+  { failures: [0, 503], interrupted: false },
+  { failures: [0, 503, 409], interrupted: true },
+])('a follow continues after $failures without repeating a record', async ({ failures, interrupted }) => {
+  const working = topic(3);
+  const pending: number[] = [];
+  const scan = new Scan('follow', (position, signal) => {
+    const status = pending.shift();
+    return status === undefined ? working(position, signal) : Promise.reject(new ApiError(status, 'failed'));
+  });
+  scan.run();
+  await vi.advanceTimersByTimeAsync(20);
+  pending.push(...failures);
+  await vi.advanceTimersByTimeAsync(kFollowIntervalMs);
+  expect([scan.state, scan.reconnecting, scan.found]).toEqual(['running', true, 3]);
+  await vi.advanceTimersByTimeAsync(2 * kReconnectMs + 2 * kFollowIntervalMs);
+  scan.stop();
+  expect([scan.reconnecting, scan.interrupted]).toEqual([false, interrupted]);
+  expect(scan.found).toBeGreaterThan(3);
+  expect(scan.matches.map((match) => Number(match.record.offset)).reverse()).toEqual([...Array(scan.found).keys()]);
 });

@@ -137,7 +137,7 @@
     <nav class="crumbs" aria-label="Breadcrumb"><a href="/groups">Groups</a> /</nav>
     <h1>{group}</h1>
     {#if value !== null}<Sentence text={says} />{/if}
-    {#if subject.actions && value !== null}
+    {#if subject.actions && value !== null && loaded.error?.status !== 404}
       <div class="actions"><button type="button" onclick={() => (resetting = true)}>Reset offsets…</button></div>
     {/if}
   </div>

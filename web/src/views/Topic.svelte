@@ -2,6 +2,7 @@
   import { onMount, untrack } from 'svelte';
   import * as api from '../lib/api';
   import { clock, subject } from '../lib/about.svelte';
+  import { keysChoosePartition } from '../lib/contents';
   import { every } from '../lib/every.svelte';
   import {
     bytes,
@@ -44,6 +45,7 @@
 
   const loaded = loader((signal) => api.topic({ topic }, signal));
   const value = $derived(loaded.value);
+  const isGone = $derived(loaded.error?.status === 404);
   const sections = gradually(() => (value === null ? 0 : 2), 1);
   every(2000, () => loaded.refresh());
   onMount(() => live.chart(topic));
@@ -235,7 +237,7 @@
         text="internal"
         from="Brokers keep their own state in this topic. It cannot be changed from here."
       />{/if}
-    {#if subject.actions && value !== null && !value.internal}
+    {#if subject.actions && value !== null && !isGone && !value.internal}
       <div class="actions" class:wide={tab !== ''} role="group" aria-label="Actions">
         <button type="button" onclick={() => (dialog = 'produce')}>Produce a record…</button>
         <button type="button" onclick={() => (dialog = 'partitions')}>Add partitions…</button>
@@ -249,11 +251,11 @@
   {#if loaded.error !== null}
     <Problem
       error={loaded.error}
-      title={loaded.error.status === 404 ? `There is no topic ${topic}` : 'Cannot load the topic'}
+      title={isGone ? `There is no topic ${topic}` : 'Cannot load the topic'}
       stale={value !== null}
       retry={() => loaded.reload()}
     >
-      {#if loaded.error.status === 404}<p>
+      {#if isGone}<p>
           It may have been deleted, or the link may be for another broker. <a href="/topics">All topics</a>
         </p>{/if}
     </Problem>
@@ -262,9 +264,9 @@
   {#if value !== null}<Tabs label="Topic views" {tabs} now={tab} />{/if}
 
   {#if value !== null && tab !== ''}
-    {#key tab}<ScanTab {topic} kind={tab} {query} />{/key}
+    {#key tab}<ScanTab {topic} keyed={keysChoosePartition(value.internal, rows.length)} kind={tab} {query} />{/key}
   {:else if value !== null}
-    {#if isBroker && !value.internal && bad.length === 0 && rows.every((row) => row.log_end === '0')}<FirstRecord
+    {#if isBroker && !isGone && !value.internal && bad.length === 0 && rows.every((row) => row.log_end === '0')}<FirstRecord
         {topic}
       />{/if}
     <dl class="facts">
@@ -323,7 +325,7 @@
           </Note>
         {/each}
         {#if bad.length > 5}<p class="quiet">
-            {count(bad.length - 5)} more partitions have problems. Sort by state to see them.
+            {plural(bad.length - 5, 'more partition has', 'more partitions have')} problems. Sort by state to see them.
           </p>{/if}
         <Table
           label="Partitions of {topic}"

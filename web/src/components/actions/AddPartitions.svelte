@@ -1,6 +1,7 @@
 <!-- Adds partitions, and shows which of the newest keys would go elsewhere from then on. -->
 <script lang="ts">
   import * as api from '../../lib/api';
+  import { textOrHex } from '../../lib/contents';
   import { count, percent, plural } from '../../lib/format';
   import { loader } from '../../lib/loader.svelte';
   import { partitionOfKey } from '../../lib/murmur2';
@@ -23,25 +24,26 @@
 
   // Keys to look at: of the newest records of the first partitions.
   const sample = loader(async (signal) => {
-    const keys = new Set<string>();
+    const keys = new Map<string, string>();
     for (const row of partitions.slice(0, 8)) {
       if (row.log_end === null) continue;
       const from = BigInt(row.log_end) - 40n;
       const first = from > BigInt(row.log_start) ? from : BigInt(row.log_start);
       const page = await api.records({ topic, partition: row.partition, offset: first.toString(), limit: 40 }, signal);
       for (const record of page.rows) {
-        const text = record.key?.text;
-        if (typeof text === 'string' && record.key?.truncated === false && keys.size < 200) keys.add(text);
+        const key = record.key;
+        if (key !== null && key.text !== null && !key.truncated && keys.size < 200) keys.set(key.text, textOrHex(key));
       }
     }
-    return [...keys].sort();
+    return [...keys].sort(([a], [b]) => (a < b ? -1 : 1));
   });
 
   const moves = $derived(
     !valid
       ? []
-      : (sample.value ?? []).map((key) => ({
+      : (sample.value ?? []).map(([key, label]) => ({
           key,
+          label,
           from: partitionOfKey(key, before),
           to: partitionOfKey(key, wanted),
         })),
@@ -90,7 +92,7 @@
         <tbody>
           {#each moves as move (move.key)}
             <tr class:moves-away={move.from !== move.to}>
-              <td><code>{move.key}</code></td><td class="number">{move.from}</td><td class="number"
+              <td><code>{move.label}</code></td><td class="number">{move.from}</td><td class="number"
                 >{move.from === move.to ? 'same' : `→ ${move.to}`}</td
               >
             </tr>

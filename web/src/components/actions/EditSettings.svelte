@@ -2,12 +2,11 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import * as api from '../../lib/api';
-  import { settingMeans } from '../../lib/format';
   import Dialog from '../common/Dialog.svelte';
   import { Doing } from './doing.svelte';
   import Outcome from './Outcome.svelte';
   import RetentionPreview from './RetentionPreview.svelte';
-  import { changesOf, isRetentionSetting, ownValue } from './settings';
+  import { changesOf, isRetentionSetting, ownValue, unitHint } from './settings';
 
   const {
     topic,
@@ -67,7 +66,7 @@
       spellcheck="false"
       oninput={(event) => (typed[setting.name] = event.currentTarget.value)}
     />
-    <span class="quiet small">{settingMeans(setting.name, value.trim() || (inherited ?? '')) ?? ''}</span>
+    <span class="quiet small">{unitHint(setting.name, value.trim() || (inherited ?? ''))}</span>
   </div>
 {/snippet}
 

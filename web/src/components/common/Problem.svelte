@@ -37,11 +37,11 @@
 
 <div class="problem" role="alert">
   <p class="title"><Sign kind="damaged" /> {heading}</p>
-  <p>
-    {says}{#if stale}
-      The data below may be out of date.{/if}
-  </p>
+  <p>{says}</p>
   {#if children !== undefined}{@render children()}{/if}
+  {#if stale}
+    <p>{status === 404 ? 'The data below was loaded earlier.' : 'The data below may be out of date.'}</p>
+  {/if}
   {#if retry !== undefined}<p><button type="button" onclick={retry}>Retry</button></p>{/if}
 </div>
 

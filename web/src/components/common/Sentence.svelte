@@ -1,12 +1,13 @@
 <!-- What a drawing or a table shows, and why, in plain words. -->
 <script lang="ts">
   import type { Snippet } from 'svelte';
+  import { visible } from '../../lib/contents';
 
   const { text, children }: { text?: string; children?: Snippet } = $props();
 </script>
 
 <p>
-  {#if children !== undefined}{@render children()}{:else}{text ?? ''}{/if}
+  {#if children !== undefined}{@render children()}{:else}{visible(text ?? '')}{/if}
 </p>
 
 <style>

@@ -7,6 +7,7 @@
   import Sentence from '../../components/common/Sentence.svelte';
   import { headerBytes } from '../../draw/records';
   import * as api from '../../lib/api';
+  import { keysChoosePartition } from '../../lib/contents';
   import { bytes, count, exactBytes, offset, percent, plural } from '../../lib/format';
   import { gradually } from '../../lib/gradually.svelte';
   import { loader } from '../../lib/loader.svelte';
@@ -218,6 +219,7 @@
     <ul>
       {#each batch.records.slice(0, listed.made) as record (record.offset)}
         <RecordRow
+          keyed={keysChoosePartition(shown.internal, shown.topic_partitions)}
           {record}
           {form}
           batch={null}

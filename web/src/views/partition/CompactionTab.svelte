@@ -11,6 +11,7 @@
   import { axisOf } from '../../draw/offsets';
   import { subject } from '../../lib/about.svelte';
   import * as api from '../../lib/api';
+  import { textOrHex } from '../../lib/contents';
   import { every } from '../../lib/every.svelte';
   import { ago, bytes, count, duration, exactBytes, offset, percent, plural, time } from '../../lib/format';
   import { loader } from '../../lib/loader.svelte';
@@ -60,8 +61,9 @@
   {#if cleaner !== null}
     <Sentence text={cleaner.says} />
     {#if cleaner.last_error !== null}<Note kind="damaged"
-        >Last error: {cleaner.last_error}{#if cleaner.retry_at_ms !== null}
-          The cleaner will try again at {time(cleaner.retry_at_ms)}.{/if}</Note
+        >Last error: {cleaner.last_error}{cleaner.retry_at_ms === null
+          ? ''
+          : ` (next attempt at ${time(cleaner.retry_at_ms)})`}</Note
       >{/if}
     {#if cleaner.decision !== 'not_compacted'}
       <DirtyBar
@@ -240,7 +242,7 @@
 </section>
 
 {#snippet keyCell(one: api.KeyHistory, id: string)}
-  {#if id === 'key'}<span class="mono">{one.key.text ?? `0x${one.key.hex}`}</span>{:else if id === 'records'}{count(
+  {#if id === 'key'}<span class="mono">{textOrHex(one.key)}</span>{:else if id === 'records'}{count(
       one.records,
     )}{:else if id === 'after'}{#if one.tombstone}<Badge kind="tombstone" />{:else}{offset(
         one.survives,

@@ -5,6 +5,7 @@
   import Problem from '../../components/common/Problem.svelte';
   import Sentence from '../../components/common/Sentence.svelte';
   import * as api from '../../lib/api';
+  import { keysChoosePartition } from '../../lib/contents';
   import { ago, count, offset, parseOffset, time } from '../../lib/format';
   import { loader } from '../../lib/loader.svelte';
   import { setQuery } from '../../lib/navigation.svelte';
@@ -101,6 +102,7 @@
   {#if life !== null && life.record.offset === wanted}
     <ul>
       <RecordRow
+        keyed={keysChoosePartition(shown.internal, shown.topic_partitions)}
         record={life.record}
         form="text"
         batch={to({ tab: 'batch', segment: life.record.segment, position: life.record.position })}

@@ -2,6 +2,7 @@
 <script lang="ts">
   import Badge from '../../components/common/Badge.svelte';
   import type * as api from '../../lib/api';
+  import { textOf, visible } from '../../lib/contents';
   import { count, exactBytes, offset, time } from '../../lib/format';
   import { hexLines, prettyJson } from './show';
 
@@ -10,7 +11,17 @@
     form,
     life,
     batch,
-  }: { record: api.LogRecord; form: 'text' | 'json' | 'hex'; life: string; batch: string | null } = $props();
+    keyed,
+    excerpt = null,
+  }: {
+    record: api.LogRecord;
+    form: 'text' | 'json' | 'hex';
+    life: string;
+    batch: string | null;
+    /** See keysChoosePartition(). */
+    keyed: boolean;
+    excerpt?: api.Excerpt | null;
+  } = $props();
 
   const kind = $derived(
     record.kind === 'tombstone' ? ('tombstone' as const) : record.kind === 'data' ? null : ('control' as const),
@@ -31,26 +42,45 @@
   }
 </script>
 
-{#snippet contents(bytes: api.Bytes | null, what: string)}
+{#snippet block(text: string, label: string)}
+  <pre role="group" use:reachable aria-label={label}>{text}</pre>
+{/snippet}
+
+{#snippet contents(bytes: api.Bytes | null, what: string, position: number = 0)}
   {#if bytes === null}
     <span class="quiet">no {what}</span>
-  {:else if bytes.withheld}
-    <span class="quiet">withheld, because it may contain a secret</span>
-  {:else if bytes.size_bytes === 0}
-    <span class="quiet">empty</span>
-  {:else if form === 'hex' || (bytes.text === null && (form === 'text' || bytes.decoded === null))}
-    <pre role="group" use:reachable aria-label="{what} in hex">{hexLines(bytes.hex)}</pre>
-  {:else if form === 'json' && (bytes.json ?? bytes.decoded) !== null}
-    <pre role="group" use:reachable aria-label="{what} as JSON">{prettyJson(bytes.json ?? bytes.decoded ?? '')}</pre>
   {:else}
-    <pre role="group" use:reachable aria-label="{what} as text">{bytes.text}</pre>
+    {@const text = textOf(bytes)}
+    {@const json = form === 'json' ? (bytes.json ?? bytes.decoded) : null}
+    {@const asHex = form === 'hex' || (text === null && json === null)}
+    {@const hexIsCut = asHex && !bytes.withheld && bytes.hex.length < 2 * bytes.size_bytes}
+    {#if bytes.withheld}
+      <span class="quiet">withheld, because it may contain a secret</span>
+    {:else if bytes.size_bytes === 0}
+      <span class="quiet">empty</span>
+    {:else if asHex}
+      {@render block(hexLines(bytes.hex, position), `${what} in hex`)}
+    {:else if json !== null}
+      {@render block(visible(prettyJson(json)), `${what} as JSON`)}
+    {:else}
+      {@render block(text ?? '', `${what} as text`)}
+    {/if}
+    {#if bytes.decoded !== null && (form !== 'json' || bytes.withheld)}<pre
+        class="decoded"
+        role="group"
+        use:reachable
+        aria-label="{what}, decoded">{visible(bytes.decoded)}</pre>{/if}
+    {#if bytes.truncated || hexIsCut}
+      <span class="quiet small">truncated; the full size is {exactBytes(bytes.size_bytes)}</span>
+    {/if}
+    <!-- A long log message with a colour code in it counts as binary, but its text reaches further than its hex. -->
+    {#if hexIsCut && form !== 'hex' && bytes.text !== null}
+      <details>
+        <summary class="quiet small">Show as text</summary>
+        {@render block(visible(bytes.text), `${what} as text`)}
+      </details>
+    {/if}
   {/if}
-  {#if bytes !== null && bytes.decoded !== null && (form !== 'json' || bytes.withheld)}<pre
-      class="decoded"
-      role="group"
-      use:reachable
-      aria-label="{what}, decoded">{bytes.decoded}</pre>{/if}
-  {#if bytes?.truncated}<span class="quiet small">truncated; the full size is {exactBytes(bytes.size_bytes)}</span>{/if}
 {/snippet}
 
 <li class="record" class:aborted={record.aborted}>
@@ -66,10 +96,10 @@
     <span class="quiet" data-from="The record's uncompressed size, including its length field."
       >{exactBytes(record.size_bytes)}</span
     >
-    {#if record.partition_of_key !== null}<span
+    {#if keyed && record.partition_of_key !== null}<span
         class="quiet"
-        data-from="The murmur2 hash of the key, modulo the topic's current number of partitions."
-        >key → partition {count(record.partition_of_key)}</span
+        data-from="The partition that the Java client chooses for this key by default: its murmur2 hash, modulo the topic's current number of partitions. Other clients, such as librdkafka, may choose differently."
+        >Java client’s default: partition {count(record.partition_of_key)}</span
       >{/if}
     <span class="links">
       {#if batch !== null}<a href={batch} aria-label="Batch of record {record.offset}">batch</a>{/if}
@@ -88,10 +118,19 @@
       </div>
       {#each record.headers as one, i (i)}
         <div>
-          <dt class="header" data-from="A record header.">{one.key}</dt>
+          <dt class="header" data-from="A record header.">{visible(one.key)}</dt>
           <dd>{@render contents(one.value, 'value')}</dd>
         </div>
       {/each}
+      {#if excerpt !== null}
+        <div>
+          <dt>match</dt>
+          <dd>
+            <span class="quiet small">excerpt of the {excerpt.part}, from byte {count(excerpt.position)}</span>
+            {@render contents(excerpt.bytes, 'match', excerpt.position)}
+          </dd>
+        </div>
+      {/if}
     </dl>
   {/if}
 </li>

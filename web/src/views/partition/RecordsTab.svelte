@@ -4,6 +4,7 @@
   import Problem from '../../components/common/Problem.svelte';
   import Sentence from '../../components/common/Sentence.svelte';
   import * as api from '../../lib/api';
+  import { keysChoosePartition } from '../../lib/contents';
   import { exactBytes, offset, parseOffset, plural } from '../../lib/format';
   import { gradually } from '../../lib/gradually.svelte';
   import { loader } from '../../lib/loader.svelte';
@@ -84,6 +85,7 @@
     <ul>
       {#each page.rows.slice(0, listed.made) as record (record.offset)}
         <RecordRow
+          keyed={keysChoosePartition(shown.internal, shown.topic_partitions)}
           {record}
           {form}
           batch={to({ tab: 'batch', segment: record.segment, position: record.position })}

@@ -5,13 +5,17 @@
   import { href } from '../../lib/router';
   import RecordRow from '../partition/RecordRow.svelte';
 
-  const { topic, matches, form }: { topic: string; matches: readonly Match[]; form: 'text' | 'json' | 'hex' } =
-    $props();
+  const {
+    topic,
+    keyed,
+    matches,
+    form,
+  }: { topic: string; keyed: boolean; matches: readonly Match[]; form: 'text' | 'json' | 'hex' } = $props();
 </script>
 
 <ul aria-label="Records">
   {#each matches as match (match)}
-    {@const { partition, record, in_open_transaction } = match}
+    {@const { partition, record, in_open_transaction, excerpt } = match}
     {@const place = ['topics', topic, partition]}
     <li class="match">
       <div class="partition">
@@ -24,6 +28,8 @@
         <RecordRow
           {record}
           {form}
+          {keyed}
+          {excerpt}
           life={href(place, { tab: 'life', offset: record.offset })}
           batch={href(place, { tab: 'batch', segment: record.segment, position: record.position })}
         />

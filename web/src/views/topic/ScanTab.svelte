@@ -9,11 +9,13 @@
   import { setQuery } from '../../lib/navigation.svelte';
   import type { Query } from '../../lib/router';
   import { kMaxMatches, Scan } from '../../lib/scan.svelte';
+  import { session } from '../../lib/session.svelte';
   import FilterForm from './FilterForm.svelte';
   import { filtersOf } from './filters';
   import MatchList from './MatchList.svelte';
 
-  const { topic, kind, query }: { topic: string; kind: 'search' | 'follow'; query: Query } = $props();
+  const { topic, keyed, kind, query }: { topic: string; keyed: boolean; kind: 'search' | 'follow'; query: Query } =
+    $props();
 
   const form = $derived(query['as'] === 'json' || query['as'] === 'hex' ? query['as'] : 'text');
   // A string, so that a change of the format does not restart the scan.
@@ -41,12 +43,21 @@
     });
   });
 
+  // A restarted broker may have a new token. Following continues once that has been entered.
+  $effect(() => {
+    void session.round;
+    untrack(() => {
+      if (kind === 'follow' && scan?.error?.status === 401) scan.run();
+    });
+  });
+
   const last = $derived(scan?.last ?? null);
   const share = $derived(
     last === null ? 0 : last.total_offsets === '0' ? 1 : Number(last.scanned_offsets) / Number(last.total_offsets),
   );
   const status = $derived.by(() => {
     if (scan === null) return '';
+    if (scan.state === 'running' && scan.reconnecting) return 'The connection was lost. Reconnecting…';
     if (kind === 'follow')
       return scan.state === 'running' ? 'Following.' : scan.state === 'failed' ? 'Stopped.' : 'Paused.';
     const found = plural(scan.found, 'match', 'matches');
@@ -95,6 +106,12 @@
       />
     {/if}
     {#each scan.warnings as warning (warning)}<Note kind="damaged">{warning}</Note>{/each}
+    {#if scan.interrupted}
+      <Note kind="going">
+        Following was interrupted, for example by a broker restart, and continued with the newest records. Records
+        written in between may be missing here; use Search to find them.
+      </Note>
+    {/if}
     {#if scan.deleted > 0n}
       <Note kind="going">Retention deleted {plural(scan.deleted, 'offset')} that had not been read yet.</Note>
     {/if}
@@ -111,10 +128,10 @@
       <p class="quiet">Only the last {count(scan.matches.length)} matches are listed.</p>
     {/if}
     {#if scan.matches.length > 0}
-      <MatchList {topic} matches={scan.matches} {form} />
+      <MatchList {topic} {keyed} matches={scan.matches} {form} />
     {:else if scan.state === 'complete'}
       <p class="quiet">No records match.</p>
-    {:else if kind === 'follow' && running && last !== null}
+    {:else if kind === 'follow' && running && !scan.reconnecting && last !== null}
       <p class="quiet">Waiting for new records…</p>
     {/if}
     {#if scan.state === 'more'}<p><button type="button" onclick={() => scan?.run()}>Find more</button></p>{/if}
