@@ -8,6 +8,7 @@ import signal
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+from urllib.parse import urlsplit
 
 from cordwood._binary import binary_path
 from cordwood._process import BrokerProcess
@@ -61,33 +62,54 @@ class Broker:
         self._keeps_data = data_dir is not None or "log.dirs" in settings or "log.dir" in settings
         self._advertises_own_port = "advertised.listeners" not in settings
         self._port = port
+        self._chooses_inspector = "cordwood.inspector.listener" not in settings
+        self._has_settings = bool(settings)
         self._timeout = timeout
         self._process: BrokerProcess | None = None  # From start() to stop().
         self._earlier_log = ""
         self._ready: dict[str, Any] | None = None
 
     def start(self) -> Self:
-        """Returns once the topics exist and the broker serves requests. A later start uses the same port again.
+        """Returns once the topics exist and the broker serves requests. A later start uses the same ports again.
 
         Raises BrokerError with the broker's own message if it cannot start.
         """
         if self.running:
             raise BrokerError("the broker is already running")
-        self.kill()
-        process = self._process = BrokerProcess()
+        command = self._command if self._port is None else [*self._command, f"--port={self._port}"]
+        same_inspector = self._same_inspector_arguments()
         try:
-            self._ready = self._launch(process)
-        except BaseException:
-            self.kill()
-            raise
+            self._start(command + same_inspector)
+        except BrokerError as error:
+            # Another program may have taken the inspector's port meanwhile, which must not fail a test.
+            if not same_inspector or "cannot start the inspector" not in str(error):
+                raise
+            self._start(command)
         if self._advertises_own_port:
             self._port = self.port
         return self
 
-    def _launch(self, process: BrokerProcess) -> dict[str, Any]:
-        binary = self._command[0]
+    def _same_inspector_arguments(self) -> list[str]:
+        if not self._chooses_inspector or self._ready is None or self.inspector_url is None:
+            return []
+        arguments = [f"--override=cordwood.inspector.listener={urlsplit(self.inspector_url).netloc}"]
+        if not self._has_settings:  # A broker without settings allows actions, and any override would end that.
+            arguments.append("--override=cordwood.inspector.actions=true")
+        return arguments
+
+    def _start(self, command: list[str]) -> None:
+        self.kill()
+        process = self._process = BrokerProcess()
         try:
-            process.launch(self._command if self._port is None else [*self._command, f"--port={self._port}"])
+            self._ready = self._launch(process, command)
+        except BaseException:
+            self.kill()
+            raise
+
+    def _launch(self, process: BrokerProcess, command: list[str]) -> dict[str, Any]:
+        binary = command[0]
+        try:
+            process.launch(command)
         except OSError as error:
             raise BrokerError(f"cannot run {binary}: {error}") from None
         try:
@@ -169,7 +191,7 @@ class Broker:
 
     @property
     def inspector_url(self) -> str | None:
-        """The address of the web inspector, or None if it is turned off. It changes with each start."""
+        """The address of the web inspector, or None if it is turned off. A later start keeps it if it is free."""
         url = self._reported("inspector_url")
         return None if url is None else str(url)
 

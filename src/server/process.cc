@@ -5,9 +5,12 @@
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
+#include <cstdint>
 #include <fstream>
 
 #include "base/check.h"
@@ -29,9 +32,23 @@ sigset_t stop_signals() {
   return set;
 }
 
-void end_at_once(int) { ::_exit(130); }
+void end_at_once(int) {
+  if (note_stop_signal()) ::_exit(130);
+}
 
 }  // namespace
+
+bool note_stop_signal() {
+  constexpr std::int64_t kSameRequestNs = 500'000'000;
+  constexpr std::int64_t kNever = -1;
+  static constinit std::atomic<std::int64_t> first_signal_ns{kNever};
+  static_assert(std::atomic<std::int64_t>::is_always_lock_free);
+  timespec now{};
+  ::clock_gettime(CLOCK_MONOTONIC, &now);
+  const std::int64_t now_ns = std::int64_t{now.tv_sec} * 1'000'000'000 + now.tv_nsec;
+  std::int64_t first_ns = kNever;
+  return !first_signal_ns.compare_exchange_strong(first_ns, now_ns) && now_ns - first_ns >= kSameRequestNs;
+}
 
 void take_over_signals() {
   sigset_t set = stop_signals();
@@ -57,9 +74,11 @@ std::optional<int> wait_for_stop_signal(const ParentWatch* parent) {
 }
 
 void end_on_next_stop_signal() {
+  note_stop_signal();
   const sigset_t set = stop_signals();
   struct sigaction action{};
   action.sa_handler = end_at_once;
+  action.sa_flags = SA_RESTART;  // a repeat of the first signal must not disturb the shutdown
   sigset_t impatient;
   ::sigemptyset(&impatient);
   for (const int second : {SIGTERM, SIGINT}) {

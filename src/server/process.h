@@ -17,7 +17,10 @@ void take_over_signals();
 // Sleeps until SIGTERM, SIGINT or SIGHUP arrives, and returns its number. If `parent` is not null, it also returns, with
 // nullopt, when the parent process has exited.
 std::optional<int> wait_for_stop_signal(const ParentWatch* parent);
-// From now on SIGTERM and SIGINT end the process at once with exit code 130.
+// Records a stop signal, and returns whether it is a second request: one that comes at least 500 ms after the first.
+// timeout(1) and similar wrappers signal the process and then its group, which is one request. Async-signal-safe.
+bool note_stop_signal();
+// Call this after the first stop signal. A second request by SIGTERM or SIGINT then ends the process with exit code 130.
 void end_on_next_stop_signal();
 const char* signal_name(int number);
 

@@ -2,7 +2,9 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <cstdint>
 #include <cstdio>
 #include <memory>
 #include <optional>
@@ -20,6 +22,7 @@
 #include "server/lifecycle/parent_watch.h"
 #include "server/lifecycle/ready_line.h"
 #include "server/lifecycle/service_notify.h"
+#include "server/lifecycle/setting_warnings.h"
 #include "server/lifecycle/start_errors.h"
 #include "server/lifecycle/startup_topics.h"
 #include "server/lifecycle/temporary_directory.h"
@@ -42,6 +45,18 @@ void show_loading_progress(const storage::LoadProgress& progress) {
   if (progress.logs_done == progress.logs_total) std::fputs("\x1b[K", stderr);
 }
 
+// Whether a listener overlaps the inspector's default address, which is on loopback or, in a container, on all interfaces.
+// A bound socket does not reserve its port until it listens, so the inspector would otherwise take the port from it.
+bool needs_default_inspector_port(const broker::Config& config) {
+  const auto inspector = net::HttpAddress::parse(config.inspector_listener.value_or(node::HttpEndpoint::kDefaultListener));
+  return inspector && std::ranges::any_of(config.listeners, [&](const broker::ListenerAddress& listener) {
+           const std::string host = local_host_of(listener);
+           const bool is_wildcard = host != listener.host;
+           return listener.port == inspector->port &&
+                  (is_wildcard || host == "localhost" || host == inspector->host || inspector->host == "0.0.0.0");
+         });
+}
+
 // One run of a broker, from reading its settings to removing its temporary directory.
 class BrokerRun {
  public:
@@ -55,9 +70,10 @@ class BrokerRun {
   Result<int> run() {
     BrokerSettings settings = TRY(load_settings());
     TRY(bind(std::move(settings)));
+    TRY(reject_backup_directories(disk_, node_->config()));
     TRY(check_data_directories(node_->config()));
     if (auto started = node_->start(start_options()); !started) {
-      if (started.error().code != Errc::closed || !is_stop_requested()) return explain_directory_error(started.error());
+      if (started.error().code != Errc::closed || !is_stop_requested()) return explain_start_error(started.error());
       const std::optional<int> number = wait_for_stop_request();
       logger_.info("{}: {}", stop_reason(number), started.error().message());
       return number ? 128 + *number : 0;
@@ -69,6 +85,7 @@ class BrokerRun {
       halt();
     });
     TRY(create_startup_topics(node_->broker(), command_.topics));
+    warn_about_replication_factors(node_->broker());
 
     // An orphan cannot always be recognized by its parent, but then nobody reads its output.
     const bool is_abandoned = !print_ready_line() && command_.ephemeral;
@@ -101,12 +118,20 @@ class BrokerRun {
     if (!bound) return explain_listener_error(bound.error());
     node_ = *std::move(bound);
 
+    const bool has_default_inspector = settings.inspector_is_optional || !node_->config().inspector_listener;
+    if (has_default_inspector && needs_default_inspector_port(node_->config())) {
+      logger_.warn(
+          "starting without the inspector and /metrics, because a Kafka listener uses their default port; set "
+          "cordwood.inspector.listener to another address");
+      return {};
+    }
     auto http = node::HttpEndpoint::open_configured(node_->config(), clock_, random_, logger_);
     if (!http) {
       const Error error = explain_inspector_error(http.error());
       if (!settings.inspector_is_optional || error.code == Errc::invalid) return error;
       logger_.warn("starting without the inspector: {}", error.message());
     } else if (*http != nullptr) {
+      inspector_port_ = (*http)->rules().port;
       node::MonitoringOptions monitoring;
       monitoring.version = version_text();
       monitoring.started = clock_.now() - DurationMs{(clock_.monotonic() - began_).value / 1'000'000};
@@ -116,6 +141,14 @@ class BrokerRun {
       node_->serve_http(*std::move(http), std::move(monitoring));
     }
     return {};
+  }
+
+  // The listeners begin to listen at the end of the start, so a port can turn out to be taken even then.
+  Error explain_start_error(const Error& error) const {
+    if (error.sys_errno != EADDRINUSE) return explain_directory_error(error);
+    const bool is_conflict = std::ranges::any_of(node_->config().listeners,
+                                                 [&](const auto& listener) { return inspector_port_ == listener.port; });
+    return is_conflict ? explain_port_conflict(error) : explain_listener_error(error);
   }
 
   broker::Broker::StartOptions start_options() const {
@@ -166,6 +199,7 @@ class BrokerRun {
   io::PosixFileSystem disk_;
   UnsyncedFileSystem unsynced_disk_{disk_};
   std::unique_ptr<TemporaryDirectory> temporary_;
+  std::optional<std::uint16_t> inspector_port_;
   std::unique_ptr<node::Node> node_;  // last, because it uses the members above until it is destroyed
 };
 

@@ -15,6 +15,7 @@
 #include "io/file_system.h"
 #include "offline/commands.h"
 #include "server/command_line.h"
+#include "server/process.h"
 #include "server/server_commands.h"
 
 namespace cordwood::server {
@@ -26,7 +27,8 @@ static_assert(std::atomic<bool>::is_always_lock_free);
 
 void note_interruption(int number) {
   interrupted_by = number;
-  if (interrupted.exchange(true)) ::_exit(128 + number);
+  interrupted = true;
+  if (note_stop_signal()) ::_exit(128 + number);
 }
 
 // Without SA_RESTART, so that whatever waits in a system call looks at the flag.

@@ -54,7 +54,8 @@ def rolls_and_retains(broker, url):
     check("__cluster_metadata" not in own("reindex", "--inspector", url), "the metadata log was asked to be changed")
     own("configs", "--bootstrap-server", broker.address(), "--alter", "--topic", "orders", "--add-config", "retention.ms=1")
     code, out, err = ask("retain", "--inspector", url, "--dry-run")
-    check_equal((code, err), (0, "cordwood retain: nothing was changed (--dry-run)\n"), "retain --dry-run")
+    untouched = "cordwood retain: 2 partitions had nothing to delete. Open a partition in the inspector to see why\n"
+    check_equal((code, err), (0, untouched + "cordwood retain: nothing was changed (--dry-run)\n"), "retain --dry-run")
     check(out.startswith(f"{filled}: ") and out.count("\n") == 1, f"retain --dry-run: {out}")
     check_equal(len(segments(broker, filled)), 2, "segments after the dry run")
     line = json.loads(own("retain", "--inspector", url, "--json"))

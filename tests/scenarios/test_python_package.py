@@ -3,6 +3,7 @@
 Tests in this process use the sources with the binary under test. Tests in a child process use an installed wheel.
 """
 
+import json
 import os
 import re
 import shutil
@@ -15,6 +16,7 @@ import tempfile
 import threading
 import urllib.request
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import harness
 import pytest
@@ -139,6 +141,21 @@ def test_port_and_data_survive_a_restart_and_a_kill(cordwood, tmp_path):
         assert cordwood("console-consumer", *topic, "--from-beginning", "--max-messages", 1).stdout == "first\n"
     assert broker.log.count("SIGTERM: stopping") == 2
     assert (tmp_path / "kept/orders-2").is_dir()
+
+
+@pytest.mark.parametrize("settings", [{}, {"num.partitions": 2}])
+def test_the_inspector_keeps_its_address_while_that_is_free(settings):
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with new_broker(settings=settings) as broker:
+        url = broker.inspector_url
+        broker.kill()
+        broker.start()
+        assert broker.inspector_url == url
+        with opener.open(url + "api/v1/about") as response:
+            assert json.load(response)["actions"] == (not settings)
+        broker.kill()
+        with socket.create_server(("127.0.0.1", urlsplit(url).port)):
+            assert broker.start().inspector_url not in (url, None)
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <ranges>
 #include <set>
+#include <utility>
 
 #include "base/text/edit_distance.h"
 #include "base/text/strings.h"
@@ -74,6 +75,17 @@ bool is_quoted_at(std::string_view message, std::size_t at, std::string_view tex
          (end == message.size() || !is_word_character(message[end]));
 }
 
+// Kafka's "Invalid value  for configuration KEY" is easy to misread when the value is empty or blank.
+std::string name_empty_value(std::string message) {
+  constexpr std::string_view kBefore = "Invalid value ";
+  constexpr std::string_view kAfter = "for configuration ";
+  if (!message.starts_with(kBefore)) return message;
+  const std::size_t end = message.find_first_not_of(" \t\r\n", kBefore.size());
+  if (end == std::string::npos || end == kBefore.size() || message.compare(end, kAfter.size(), kAfter) != 0)
+    return message;
+  return "Invalid empty value " + message.substr(end);
+}
+
 }  // namespace
 
 const BrokerKey* nearest_broker_key(std::string_view name) {
@@ -127,6 +139,7 @@ std::string explain_setting_error(std::string_view message, const std::vector<Se
   }
   std::string text = redact_substitutions(message, settings);
   if (origins.empty()) return text;
+  text = name_empty_value(std::move(text));
   if (text.ends_with('.')) text.pop_back();
   return fmt::format("{}; change it in {}", text, fmt::join(origins, " or "));
 }

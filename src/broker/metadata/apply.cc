@@ -79,9 +79,9 @@ TopicState* ImageBuilder::writable_topic(Uuid id) {
 Result<BrokerRegistration*> ImageBuilder::registered(std::int32_t id, std::int64_t epoch, const char* record_name) {
   auto at = image_.brokers.find(NodeId{id});
   if (at == image_.brokers.end())
-    return contradiction("a {} refers to broker {}, which is not registered", record_name, id);
+    return contradiction("the {} refers to broker {}, which is not registered", record_name, id);
   if (at->second.epoch != epoch) {
-    return contradiction("a {} refers to broker {} with epoch {}, but the broker is registered with epoch {}",
+    return contradiction("the {} refers to broker {} with epoch {}, but the broker is registered with epoch {}",
                          record_name, id, epoch, at->second.epoch);
   }
   return &at->second;

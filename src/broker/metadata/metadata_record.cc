@@ -113,10 +113,11 @@ Result<MetadataRecord> decode_record(BytesView value, std::string_view where) {
   }
   auto record_version = static_cast<std::int16_t>(version);
   MetadataRecord record{kind->decode(decoder, record_version), record_version};
-  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("{}: a {} is truncated or malformed", where, kind->name)};
+  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("{}: the {} is truncated or malformed", where, kind->name)};
   if (decoder.remaining() > 0) {
     return Error{Errc::corrupt,
-                 fmt::format("{}: {} unexpected bytes follow a {}", where, decoder.remaining(), kind->name)};
+                 fmt::format("{}: the {} is followed by {} unexpected byte{}", where, kind->name, decoder.remaining(),
+                             decoder.remaining() == 1 ? "" : "s")};
   }
   return record;
 }

@@ -67,8 +67,8 @@ TEST(MetadataRecord, RefusesWhatIsAboveUs) {
        "NoOpRecord version 1 is not supported (the highest supported version is 0)"},
       {bytes({1, 0, 5, 0}), Errc::unsupported,
        "RegisterBrokerRecord version 5 is not supported (the highest supported version is 4)"},
-      {bytes({1, 20, 0, 0, 0}), Errc::corrupt, "1 unexpected bytes follow a NoOpRecord"},
-      {bytes({1, 12, 0, 200}), Errc::corrupt, "a FeatureLevelRecord is truncated or malformed"},
+      {bytes({1, 20, 0, 0, 0}), Errc::corrupt, "the NoOpRecord is followed by 1 unexpected byte"},
+      {bytes({1, 12, 0, 200}), Errc::corrupt, "the FeatureLevelRecord is truncated or malformed"},
   };
   for (const Case& c : cases) {
     Result<MetadataRecord> record = decode_record(c.value, "file at position 7");

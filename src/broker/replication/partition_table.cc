@@ -68,6 +68,13 @@ void PartitionTable::follow(const metadata::Image& before, const std::shared_ptr
       const auto old = known ? known->partitions.find(partition_id) : topic->partitions.end();
       const bool is_known = known && old != known->partitions.end();
       if (!partition) {
+        // add() has already reported a log that was missing under the previous image for the same reason.
+        const TopicPartition name{topic->name, partition_id};
+        if (is_known && holds_replica(old->second, this_node_) && !logs_.is_loading(name) && !logs_.find(name) &&
+            !failed_creations_.contains(name)) {
+          const std::optional<std::string> why = why_no_log(state);
+          if (why && why == why_no_log(old->second)) continue;
+        }
         add(*topic, partition_id, state, *after, is_known ? IsNew::no : what_is_added);
         continue;
       }

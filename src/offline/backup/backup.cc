@@ -18,6 +18,8 @@
 #include "datadir/record_walk.h"
 #include "datadir/rendering.h"
 #include "offline/progress.h"
+#include "storage/index/offset_index.h"
+#include "storage/index/time_index.h"
 #include "storage/segment/batch_scan.h"
 #include "storage/directory_files.h"
 #include "storage/segment/segment_file_name.h"
@@ -78,6 +80,33 @@ Result<void> note_offsets(io::FileSystem& fs, const io::Path& backup, std::vecto
     file->offsets = SegmentOffsets{*name.offset, std::exchange(end->second, *name.offset)};
   }
   return {};
+}
+
+// Returns the size of a preallocated index without the zeros after its entries. Entries increase strictly, so a binary
+// search finds the first unused one.
+Result<ByteCount> used_index_size(io::FileSystem& fs, const io::Path& path, ByteCount size, std::int64_t entry_size) {
+  const std::shared_ptr<io::File> index = TRY(fs.open(path, io::OpenMode::read));
+  ByteVector entry(static_cast<std::size_t>(entry_size));
+  std::int64_t low = 0;
+  std::int64_t high = size.value / entry_size;
+  while (low < high) {
+    const std::int64_t middle = low + (high - low) / 2;
+    const std::size_t count = TRY(index->read_at(FilePosition{middle * entry_size}, entry));
+    if (count == entry.size() && std::ranges::any_of(entry, [](std::byte each) { return each != std::byte{0}; })) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return ByteCount{low * entry_size};
+}
+
+// Without the marker of a clean shutdown, Cordwood and Kafka both recover the last segment, whatever the recovery point,
+// and rebuild its indexes. Their unused part can therefore be left out.
+Result<ByteCount> size_to_copy_of_active(io::FileSystem& fs, const io::Path& path, ByteCount size) {
+  if (path.ends_with(storage::kOffsetIndexSuffix)) return used_index_size(fs, path, size, storage::OffsetIndex::kEntrySize);
+  if (path.ends_with(storage::kTimeIndexSuffix)) return used_index_size(fs, path, size, storage::TimeIndex::kEntrySize);
+  return size;
 }
 
 class Backup {
@@ -197,7 +226,12 @@ class Backup {
       const auto status = session_.files.status(path);
       if (!status) continue;
       const bool closed = parsed.kind == storage::SegmentFileKind::log && parsed.offset && active && *parsed.offset < *active;
-      tasks_.push_back({path, to, status->size, log_dir, closed, false, false, {}});
+      const bool is_unclean = data_.log_dirs[log_dir].in_use || !data_.log_dirs[log_dir].clean;
+      const Result<ByteCount> size = is_unclean && active && parsed.offset == active
+                                         ? size_to_copy_of_active(session_.files, path, status->size)
+                                         : Result<ByteCount>(status->size);
+      // If the index cannot be read, the copy reports that, or notices that the file was deleted.
+      tasks_.push_back({path, to, size ? *size : status->size, log_dir, closed, false, false, {}});
     }
     return {};
   }

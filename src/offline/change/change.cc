@@ -25,6 +25,7 @@
 #include "storage/cleaner/log_cleaner.h"
 #include "storage/cleaner/offset_map.h"
 #include "storage/log/retention.h"
+#include "storage/log/retention_preview.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
@@ -121,7 +122,7 @@ Result<void> retain_log(const Changing& c, storage::PartitionLog& log, const Par
   if (gone.empty()) ++c.untouched;
   TRY(log.remove_retired_files());
   for (const storage::RetentionVerdict& verdict : gone) {
-    c.tell(log.partition(), storage::describe(verdict), [&](JsonLine& line) {
+    c.tell(log.partition(), c.is_dry_run ? storage::describe_preview(verdict) : storage::describe(verdict), [&](JsonLine& line) {
       line.number("base_offset", verdict.segment.base_offset.value).number("removed_bytes", verdict.segment.size.value);
       line.text("rule", storage::to_string(verdict.rule));
     });
@@ -264,10 +265,7 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
     session.err.print("cordwood {}: {}\n", command, line);
   }
   TRY(logs->close());
-  if (untouched > 0) {
-    session.err.print("cordwood {}: {} {}\n", command, counted(untouched, "partition"),
-                      command == "retain" ? "had nothing to delete. Run `cordwood explain retention` to see why" : "skipped, because cleanup.policy does not include compact");
-  }
+  report_untouched(session, command, untouched, "Run `cordwood explain retention`");
   if (dry) session.err.print("cordwood {}: nothing was changed (--dry-run)\n", command);
   return code;
 }

@@ -35,4 +35,13 @@ struct ChangeReport {
   }
 };
 
+// Prints how many partitions `retain` or `compact` had no work for, if any. `how_to_see_why` begins a sentence.
+inline void report_untouched(cli::Session& session, std::string_view command, std::int64_t count,
+                             std::string_view how_to_see_why) {
+  if (count == 0) return;
+  session.err.print("cordwood {}: {} {}\n", command, counted(count, "partition"),
+                    command == "retain" ? fmt::format("had nothing to delete. {} to see why", how_to_see_why)
+                                        : "skipped, because cleanup.policy does not include compact");
+}
+
 }  // namespace cordwood::offline

@@ -92,6 +92,8 @@ class Change {
     return post(partition, path);
   }
 
+  std::int64_t untouched() const { return untouched_; }
+
  private:
   Result<void> post(const TopicPartition& partition, const std::string& path, const FieldsOfLine& fields = {}) {
     boost::json::object body;
@@ -101,11 +103,14 @@ class Change {
     return {};
   }
 
-  // Nothing is said of a log that keeps all it has, as on a directory.
+  // A log that keeps all its segments is only counted, as on a directory.
   Result<void> retain(const TopicPartition& partition, const std::string& path) {
     const boost::json::object retention = TRY(inspector_.get(path + "/retention"));
     const std::int64_t segments = TRY(number_of(retention, "goes_segments"));
-    if (segments == 0) return {};
+    if (segments == 0) {
+      ++untouched_;
+      return {};
+    }
     const std::int64_t bytes = TRY(number_of(retention, "goes_bytes"));
     const auto fields = [&](JsonLine& line) { line.number("removed_segments", segments).number("removed_bytes", bytes); };
     if (!change_.dry_run) return post(partition, path, fields);
@@ -116,7 +121,10 @@ class Change {
   Result<void> compact(const TopicPartition& partition, const std::string& path) {
     const boost::json::object compaction = TRY(inspector_.get(path + "/compaction"));
     const std::string decision = TRY(text_field(compaction, "decision"));
-    if (decision == "not_compacted") return {};
+    if (decision == "not_compacted") {
+      ++untouched_;
+      return {};
+    }
     const bool goes = TRY(flag_of(compaction, "due")) || (change_.force && decision == "not_dirty_enough");
     const auto fields = [&](JsonLine& line) { line.boolean("cleaned", goes && !change_.dry_run); };
     if (goes && !change_.dry_run) return post(partition, path, fields);
@@ -127,6 +135,7 @@ class Change {
   const RunningChange& change_;
   InspectorClient& inspector_;
   ChangeReport report_;
+  std::int64_t untouched_ = 0;
 };
 
 }  // namespace
@@ -152,6 +161,7 @@ Result<int> change_running(const RunningChange& change, cli::Session& session) {
     // Nobody is there any more: all others would fail as well.
     if (changed.error().code == Errc::io || changed.error().code == Errc::closed) break;
   }
+  report_untouched(session, change.command, one.untouched(), "Open a partition in the inspector");
   if (change.dry_run) session.err.print("cordwood {}: nothing was changed (--dry-run)\n", change.command);
   return code;
 }

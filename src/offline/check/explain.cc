@@ -20,6 +20,7 @@
 #include "storage/cleaner/cleanable.h"
 #include "storage/directory_files.h"
 #include "storage/index/lookup_trace.h"
+#include "storage/log/retention_preview.h"
 #include "storage/recovery/recovery_verdict.h"
 #include "storage/log/retention.h"
 
@@ -81,7 +82,7 @@ Result<void> explain_retention_of(const Explaining& e, const storage::PartitionL
   if (!e.json) {
     print_heading(e, log);
     for (const storage::RetentionVerdict& verdict : verdicts) {
-      e.session.out.print("  {}\n", storage::describe(verdict));
+      e.session.out.print("  {}\n", storage::describe_preview(verdict));
     }
     for (const std::string& line : summarize_retention(verdicts, e.now)) e.session.out.print("  {}\n", line);
     return {};
@@ -99,7 +100,7 @@ Result<void> explain_retention_of(const Explaining& e, const storage::PartitionL
     line.text("cleanup_policy_source", storage::to_string(verdict.limits.cleanup_policy_source));
     line.optional("goes_at_ms", verdict.goes_at ? std::optional(verdict.goes_at->value) : std::nullopt);
     line.optional("goes_after_bytes", verdict.goes_after ? std::optional(verdict.goes_after->value) : std::nullopt);
-    line.text("says", storage::describe(verdict));
+    line.text("says", storage::describe_preview(verdict));
     line.end();
     e.session.out.write(out);
   }
@@ -342,6 +343,14 @@ Result<void> make_openable(io::OverlayFileSystem& overlay, DataDirectory& data, 
   return {};
 }
 
+// `command` is the one whose dry run gives a running broker's own decision.
+std::string settings_advice(std::string_view command) {
+  return fmt::format("Pass its server.properties with --config. KAFKA_* variables and --override are not read, so write "
+                     "those settings into the file. For a running broker's own answer, open the partition in its "
+                     "inspector, or run `cordwood {} --inspector http://HOST:PORT --dry-run`",
+                     command);
+}
+
 Result<int> explain_directory(const Options& options, Session& outer) {
   const std::string& what = options.words().front();
   if (what != "retention" && what != "compaction" && what != "lookup" && what != "start") {
@@ -377,7 +386,10 @@ Result<int> explain_directory(const Options& options, Session& outer) {
                       "settings are assumed\n");
   }
   if (what == "retention" && !*config && !options.has("json")) {
-    session.err.print("cordwood explain: settings marked (default) may differ on the broker. Pass its server.properties with --config\n");
+    session.err.print("cordwood explain: settings marked (default) may differ on the broker. {}\n", settings_advice("retain"));
+  }
+  if (what == "compaction" && !*config && !options.has("json")) {
+    session.err.print("cordwood explain: default settings may differ on the broker. {}\n", settings_advice("compact"));
   }
   if (data.in_use()) session.err.print("cordwood explain: a broker is using the directory, so the result may already be out of date\n");
   const Explaining explaining{session, data, clock.now(), options.has("json")};

@@ -8,8 +8,11 @@
 #include <cerrno>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "io/file_system.h"
+#include "offline/backup/backup_manifest.h"
+#include "storage/directory_files.h"
 
 namespace cordwood::server {
 namespace {
@@ -82,6 +85,32 @@ Error explain_listener_error(const Error& error) {
 Error explain_inspector_error(const Error& error) {
   return explain_bind_error(error, "choose another port with cordwood.inspector.listener",
                             "cordwood.inspector.listener");
+}
+
+Error explain_port_conflict(const Error& error) {
+  return with_remedy(error,
+                     "the inspector uses this port, so choose another one with --port, listeners or "
+                     "cordwood.inspector.listener");
+}
+
+Result<void> reject_backup_directories(io::FileSystem& files, const broker::Config& config) {
+  std::vector<io::Path> directories = config.log_dirs;
+  if (!config.metadata_log_dir.empty()) directories.push_back(config.metadata_log_dir);
+  for (const io::Path& directory : directories) {
+    const auto contains = [&](std::string_view name) {
+      const Result<bool> exists = files.exists(io::join(directory, name));
+      return exists && *exists;
+    };
+    if (contains(storage::kMetaProperties) || !contains(offline::kManifest) || !contains("0")) continue;
+    const Result<offline::BackupManifest> manifest = offline::read_manifest(files, directory);
+    const int count = manifest ? manifest->log_dirs : 1;
+    return Error{Errc::invalid,
+                 fmt::format("{0} is a backup, not a data directory; run `cordwood restore {0} {1}`{2} and start the "
+                             "broker on the restored data",
+                             directory, count > 1 ? "DIR,..." : "DIR",
+                             count > 1 ? fmt::format(" with {} empty directories", count) : "")};
+  }
+  return {};
 }
 
 Result<void> check_data_directories(const broker::Config& config) {

@@ -13,6 +13,7 @@
 #include "server/settings/container_defaults.h"
 #include "server/settings/kafka_variables.h"
 #include "server/settings/setting_list.h"
+#include "server/settings/shell_syntax.h"
 #include "storage/directory_files.h"
 
 namespace cordwood::server {
@@ -245,6 +246,7 @@ Result<BrokerSettings> load_broker_settings(const RunBroker& command, const Sett
   const bool chooses_inspector = find_setting(settings, "cordwood.inspector.listener") != nullptr;
 
   TRY(complete_settings(command, sources, settings, logger));
+  warn_about_shell_syntax(settings, logger);
   if (temporary_directory) settings.push_back({"log.dirs", *temporary_directory, "--ephemeral"});
 
   BrokerSettings result{TRY(broker::Config::from_settings(settings, logger)),

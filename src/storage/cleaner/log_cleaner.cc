@@ -342,8 +342,8 @@ void LogCleaner::finish_run(const Candidate& candidate, const CleanerStatus::Run
       partition.to_string(), run.from, run.to, run.took, pass.records_kept, pass.records_read, pass.bytes_written,
       pass.bytes_read, pass.segments_after, pass.segments_before, explain(candidate.verdict));
   if (pass.records_without_key > 0) {
-    env_.logger->warn("{}: dropped {} records without a key because cleanup.policy is compact", partition.to_string(),
-                      pass.records_without_key);
+    env_.logger->warn("{}: dropped {} record{} without a key because cleanup.policy is compact", partition.to_string(),
+                      pass.records_without_key, pass.records_without_key == 1 ? "" : "s");
   }
   MutexLock lock(mu_);
   CleanerStatus& status = statuses_[partition];

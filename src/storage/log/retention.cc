@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "storage/log/retention_preview.h"
+
 namespace cordwood::storage {
 namespace {
 
@@ -202,7 +204,9 @@ void RetentionWalk::explain_stay(RetentionVerdict& verdict) {
   }
 }
 
-std::string describe(const RetentionVerdict& verdict) {
+namespace {
+
+std::string describe_with(const RetentionVerdict& verdict, std::string_view deletion) {
   const RetentionSegment& segment = verdict.segment;
   const RetentionLimits& limits = verdict.limits;
   const std::string offsets = segment.next_offset > segment.base_offset
@@ -215,13 +219,13 @@ std::string describe(const RetentionVerdict& verdict) {
   if (verdict.goes) {
     switch (verdict.rule) {
       case RetentionRule::log_start:
-        return fmt::format("{} is deleted: all its records are before the log start offset {}", what,
+        return fmt::format("{} {}: all its records are before the log start offset {}", what, deletion,
                            verdict.log_start);
       case RetentionRule::size:
-        return fmt::format("{} is deleted: the partition exceeds {} and still has {} bytes without it", what, by_size,
+        return fmt::format("{} {}: the partition exceeds {} and still has {} bytes without it", what, deletion, by_size,
                            verdict.log_size_left);
       default:
-        return fmt::format("{} is deleted: it is older than {}; {}", what, by_time, newest(verdict));
+        return fmt::format("{} {}: it is older than {}; {}", what, deletion, by_time, newest(verdict));
     }
   }
   std::string when;
@@ -259,5 +263,11 @@ std::string describe(const RetentionVerdict& verdict) {
   }
   return what;
 }
+
+}  // namespace
+
+std::string describe(const RetentionVerdict& verdict) { return describe_with(verdict, "is deleted"); }
+
+std::string describe_preview(const RetentionVerdict& verdict) { return describe_with(verdict, "is due for deletion"); }
 
 }  // namespace cordwood::storage

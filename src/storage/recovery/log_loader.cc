@@ -294,8 +294,8 @@ class Loader {
       if (options_.watch != nullptr) options_.watch->checked(size);
       if (cut == ByteCount{0}) continue;
       if (i + 1 < log.segments.size()) {
-        environment_.logger->warn("{}: removing the {} segments after the truncation point at offset {}", directory_,
-                                  log.segments.size() - i - 1, report_.cut_at);
+        environment_.logger->warn("{}: removing the {} segment{} after the truncation point at offset {}", directory_,
+                                  log.segments.size() - i - 1, log.segments.size() - i == 2 ? "" : "s", report_.cut_at);
       }
       return remove_segments(log, i + 1);
     }

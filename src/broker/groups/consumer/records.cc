@@ -127,7 +127,7 @@ Result<Message> read_fields(BytesView bytes) {
   protocol::Decoder decoder(bytes.subspan(sizeof(std::int16_t)), Message::form(kRecordVersion));
   Message message;
   decode(message, decoder, kRecordVersion);
-  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("a {} is malformed", Message::kName)};
+  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("the {} is malformed", Message::kName)};
   return message;
 }
 
@@ -136,9 +136,9 @@ Result<std::optional<Value>> read_value(std::optional<BytesView> bytes) {
   if (!bytes) return std::optional<Value>();
   ByteReader prefix(*bytes);
   const std::int16_t version = prefix.i16();
-  if (!prefix.ok()) return Error{Errc::corrupt, fmt::format("a {} has no version", Value::kName)};
+  if (!prefix.ok()) return Error{Errc::corrupt, fmt::format("the {} has no version", Value::kName)};
   if (version != kRecordVersion) {
-    return Error{Errc::unsupported, fmt::format("a {} has the unknown version {}", Value::kName, version)};
+    return Error{Errc::unsupported, fmt::format("the {} has the unknown version {}", Value::kName, version)};
   }
   return std::optional<Value>(TRY(read_fields<Value>(*bytes)));
 }

@@ -1,6 +1,7 @@
 #include "broker/metadata/controller/directory_identity.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -148,7 +149,7 @@ Result<DirectoryIdentity> identify_directories(const storage::LogEnvironment& en
   std::vector<io::Path> without_meta;
   io::Path with_partitions;  // one of them, for the sentence
   std::vector<MetadataRecord> adopted;
-  bool holds_anything = false;
+  std::vector<std::string> holdings;  // "DIR holds partitions", for each directory with data
   const std::optional<std::size_t> position = find_directory(fs, logs, options.metadata_dir);
   std::optional<SeparateDirectory> separate;
   if (!position) separate = TRY(take_separate_directory(fs, logs, options));
@@ -158,7 +159,11 @@ Result<DirectoryIdentity> identify_directories(const storage::LogEnvironment& en
   for (const storage::LogDirectory& directory : all) {
     if (directory.offline) continue;
     Contents contents = TRY(contents_of(fs, directory.path));
-    holds_anything = holds_anything || contents.any();
+    if (contents.any()) {
+      const bool is_separate = separate && directory.path == metadata_path;
+      holdings.push_back(fmt::format("{}{} holds {}", is_separate ? "metadata.log.dir " : "", directory.path,
+                                     contents.metadata_log ? "a metadata log" : "partitions"));
+    }
     if (contents.partitions && separate && directory.path == metadata_path) {
       environment.logger->warn("{} holds partitions, but it is not in log.dirs, so they are not served. Add it to log.dirs "
                                "to serve them",
@@ -179,12 +184,13 @@ Result<DirectoryIdentity> identify_directories(const storage::LogEnvironment& en
     if (!cluster_id) cluster_id = directory.meta->cluster_id;
   }
 
-  if (!without_meta.empty() && holds_anything) {
+  if (!without_meta.empty() && !holdings.empty()) {
     return refused(
-        fmt::format("No `meta.properties` found in {}, although partitions or a metadata log exist. If a volume "
+        fmt::format("No `meta.properties` found in {}, although {}. If a volume "
                     "belongs there, mount it. If the file was lost, restore it from a backup. If the directory is new, "
-                    "run `cordwood storage format --ignore-formatted -t {} -c <server.properties>`",
-                    without_meta.front(), cluster_id.value_or("<cluster id>")));
+                    "run `cordwood storage format --ignore-formatted -t {} -c <server.properties>`{}",
+                    without_meta.front(), fmt::join(holdings, " and "), cluster_id.value_or("<cluster id>"),
+                    separate && separate->directory.meta ? ". For a new cluster, set metadata.log.dir to an empty directory too" : ""));
   }
   if (!without_meta.empty()) {
     if (!cluster_id) cluster_id = Uuid::random(*environment.random).to_string();

@@ -72,7 +72,7 @@ Result<ControlRecord> decode_control_record(std::optional<BytesView> key, std::o
   }
   protocol::Decoder decoder(*value, protocol::Form::flexible);
   ControlRecord record = kind->decode(decoder, version);
-  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("{}: a {} is truncated or malformed", where, kind->name)};
+  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("{}: the {} is truncated or malformed", where, kind->name)};
   return record;
 }
 

@@ -77,8 +77,9 @@ Result<RegisteredLog> open_pending_log(const LogEnvironment& env, const PendingL
   options.last_stop = log.was_postponed.load() ? StopKind::unclean : log.last_stop;
   const std::shared_ptr<PartitionLog> opened = TRY(PartitionLog::open(env, log.path(), log.partition, options));
   if (const RecoveryReport& report = opened->recovery(); report.bytes_checked > ByteCount{0}) {
-    env.logger->info("{} recovered: {} segments checked, {} bytes truncated, log end offset {}", log.path(),
-                     report.segments_recovered, report.bytes_cut, opened->log_end_offset());
+    env.logger->info("{} recovered: {} segment{} checked, {} byte{} truncated, log end offset {}", log.path(),
+                     report.segments_recovered, report.segments_recovered == 1 ? "" : "s", report.bytes_cut,
+                     report.bytes_cut == ByteCount{1} ? "" : "s", opened->log_end_offset());
   }
   return RegisteredLog{opened, log.directory, inherited_start_of(log, *opened)};
 }

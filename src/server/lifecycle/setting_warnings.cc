@@ -1,0 +1,22 @@
+#include "server/lifecycle/setting_warnings.h"
+
+#include <string>
+#include <string_view>
+
+#include "broker/metadata/topic_name.h"
+
+namespace cordwood::server {
+
+void warn_about_replication_factors(broker::Broker& broker) {
+  const auto check = [&](std::string_view topic, std::string_view key, int factor, std::string_view feature) {
+    if (factor <= 1 || broker.image()->topic(std::string(topic)) != nullptr) return;
+    broker.logger().warn("{} is {}, so this single broker cannot create {}, and {} will not work; set it to 1", key,
+                         factor, topic, feature);
+  };
+  check(broker::metadata::kConsumerOffsets, "offsets.topic.replication.factor",
+        broker.config().offsets_topic_replication_factor, "consumer groups");
+  check(broker::metadata::kTransactionState, "transaction.state.log.replication.factor",
+        broker.config().transaction_state_log_replication_factor, "transactions");
+}
+
+}  // namespace cordwood::server
