@@ -90,9 +90,10 @@ class Broker:
         return self
 
     def _same_inspector_arguments(self) -> list[str]:
-        if not self._chooses_inspector or self._ready is None or self.inspector_url is None:
+        url = self._ready.get("inspector_url") if self._ready else None
+        if not self._chooses_inspector or not url:
             return []
-        arguments = [f"--override=cordwood.inspector.listener={urlsplit(self.inspector_url).netloc}"]
+        arguments = [f"--override=cordwood.inspector.listener={urlsplit(url).netloc}"]
         if not self._has_settings:  # A broker without settings allows actions, and any override would end that.
             arguments.append("--override=cordwood.inspector.actions=true")
         return arguments

@@ -94,7 +94,10 @@ def test_text_from_a_placeholder_gets_no_warning(tmp_path):
 def test_an_impossible_replication_factor_gets_a_warning_until_the_topic_exists(key, topic, tmp_path):
     variables = {"KAFKA_" + key.upper().replace(".", "_"): "3"}
     assert log_of_start(tmp_path, env=variables).count(f"{key} is 3, so this single broker cannot create {topic}") == 1
-    assert "cannot create" not in log_of_start(tmp_path, "--topic", f"{topic}:1")
+    with BrokerProcess(tmp_path, *QUIET) as broker:
+        broker.tool("topics", "--create", "--topic", topic, "--partitions", "1")
+        broker.stop()
+    assert "cannot create" not in broker.log
     assert "cannot create" not in log_of_start(tmp_path, env=variables)
 
 

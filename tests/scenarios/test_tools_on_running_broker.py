@@ -49,7 +49,7 @@ def test_explain_says_which_settings_it_cannot_see(subject, command, running, co
 def test_a_segment_is_only_due_for_deletion_until_it_is_deleted(running, tmp_path, cordwood):
     running.tool("console-producer", "--topic", "t", stdin="old\n")
     running.stop()
-    (tmp_path / "server.properties").write_text("log.retention.ms=0\n")
+    (tmp_path / "server.properties").write_text("log.retention.ms=1\n")
     target = ["data", "t", "--config", "server.properties"]
     assert ") is due for deletion: " in cordwood("explain", "retention", *target).stdout
     assert ") is due for deletion: " in cordwood("retain", *target, "--dry-run").stdout
