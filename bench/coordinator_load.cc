@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <boost/lexical_cast/try_lexical_convert.hpp>
 #include <string>
 #include <thread>
 #include <vector>
@@ -284,9 +285,12 @@ int run(std::uint16_t port, const std::string& load, int amount) {
 }  // namespace cordwood::bench
 
 int main(int argc, char** argv) {
-  if (argc != 4 || std::atoi(argv[3]) <= 0) {
+  std::uint16_t port = 0;
+  int amount = 0;
+  if (argc != 4 || !boost::conversion::try_lexical_convert(argv[1], port) ||
+      !boost::conversion::try_lexical_convert(argv[3], amount) || amount <= 0) {
     fmt::print(stderr, "usage: coordinator_load PORT transactions|commits|latency|populate AMOUNT\n");
     return 2;
   }
-  return cordwood::bench::run(static_cast<std::uint16_t>(std::atoi(argv[1])), argv[2], std::atoi(argv[3]));
+  return cordwood::bench::run(port, argv[2], amount);
 }

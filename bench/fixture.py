@@ -16,8 +16,9 @@ from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(ROOT / "python"), str(ROOT / "tests/e2e")]
-import cordwood  # noqa: E402
 import harness  # noqa: E402
+
+import cordwood  # noqa: E402
 
 CORDWOOD_RUNS_PER_ROUND = 40
 

@@ -60,7 +60,7 @@ def run_on(root: Path, command: list[str], files: list[str]) -> list[str]:
 
 
 def tidy_batches(files: list[str]) -> dict[str, list[str]]:
-    """Groups the files that can share a unit, because most of clang-tidy's time goes into the headers that they share."""
+    """Groups the files that can share a unit, because most of clang-tidy's time goes into their common headers."""
     batches = defaultdict(list)
     for path in files:
         name = path.replace("/", "_")

@@ -54,7 +54,7 @@ def configure(project, cmake_lists, *options):
 
 
 def fetching_project(tmp_path, program, target):
-    """The documented project with its find_package line replaced. Returns its build directory and the fetched commit."""
+    """The documented project with its find_package line replaced. Returns its build tree and the fetched commit."""
     origin, project = copy_sources(tmp_path / "origin"), tmp_path / "project"
     commit = commit_all(origin)
     project.mkdir()

@@ -133,7 +133,9 @@ GatheredRun::GatheredRun(const RollCandidate& active, Offset log_end, const LogC
       now_(now),
       ahead_(DurationMs{INT64_MAX}) {}  // No producer expires within a run.
 
-void GatheredRun::reserve(std::size_t count) { batches_.reserve(std::min(count, kMaxGatheredBatches)); }
+void GatheredRun::reserve(std::size_t count) {
+  batches_.reserve(std::min(count, kMaxGatheredBatches));
+}
 
 bool GatheredRun::add(MutableBytesView batch, LeaderEpoch leader_epoch, AppendOrigin origin) {
   if (batches_.size() == kMaxGatheredBatches) return false;
