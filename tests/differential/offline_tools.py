@@ -85,7 +85,7 @@ def main():
             del producer, admin
             check_equal(kafka.stop(), 143, "Kafka's exit code")
 
-        check(tool("explain", "retention", data, "old").count("  goes  ") >= 2, "retention explains nothing")
+        check(tool("explain", "retention", data, "old").count(" is due for deletion: ") >= 2, "retention explains nothing")
         tool("reindex", data)
         tool("roll", data, "compacted", "plain")
         compacted = json.loads(tool("compact", data, "compacted", "--json", "--force"))
