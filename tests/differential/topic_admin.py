@@ -13,6 +13,14 @@ import harness  # noqa: E402
 from schema_wire import Client, Closed  # noqa: E402
 
 ZERO = uuid.UUID(int=0)
+CHANGES_METADATA = ("19_create_topics", "20_delete_topics", "37_create_partitions", "44_incremental_alter_configs")
+
+
+def wait_for(condition, failure):
+    deadline = time.monotonic() + 60
+    while not condition():
+        harness.check(time.monotonic() < deadline, failure)
+        time.sleep(0.005)
 
 
 class Side:
@@ -23,6 +31,26 @@ class Side:
         self.port = port
         self.names = {}  # topic id -> name
         self.ids = {}
+        self.marker = 1_000_000
+
+    def catch_up(self):
+        """Kafka's controller responds before its broker has applied a change. The broker applies changes in order, so this
+        changes a harmless setting and waits until the broker shows it."""
+        self.marker += 1
+        defaults = {"resource_type": 4, "resource_name": ""}
+        change = {"name": "max.connections", "config_operation": 0, "value": str(self.marker)}
+        self.client.call("44_incremental_alter_configs", 1, {"resources": [{**defaults, "configs": [change]}]})
+
+        def shows_marker():
+            answer = self.client.call("32_describe_configs", 4, {"resources": [{**defaults, "configuration_keys": None}]})
+            return any(config["value"] == change["value"] for config in answer["results"][0]["configs"])
+        wait_for(shows_marker, "the broker does not apply its metadata")
+
+    def wait_for_topics(self, *names):
+        def knows_them():
+            self.learn()
+            return set(names) <= set(self.ids)
+        wait_for(knows_them, f"{names} were not created")
 
     def learn(self):
         answer = self.client.call("03_metadata", 12, {"topics": None})
@@ -64,6 +92,8 @@ class Side:
             answer = self.client.call(schema, version, self.fill(request))
         except Closed:
             return "closed"
+        if schema in CHANGES_METADATA:
+            self.catch_up()
         self.learn()
         # Kafka answers a creation before its own broker has heard of the topic.
         until = time.monotonic() + 5
@@ -230,7 +260,8 @@ def auto_creation(ours, theirs):
                    "allow_auto_topic_creation": True}
         answers = [side.ask("03_metadata", version, request) for side in (ours, theirs)]
         lines += differences(*answers, f"auto-creation v{version}")
-        time.sleep(1)
+        for side in (ours, theirs):
+            side.wait_for_topics(f"auto{version}", "a_b.c")
         again = {"topics": [{"name": f"auto{version}"}], "allow_auto_topic_creation": False}
         answers = [side.ask("03_metadata", version, again) for side in (ours, theirs)]
         lines += differences(*answers, f"auto-created v{version}")
