@@ -50,6 +50,8 @@ class LoadingTest : public ::testing::Test {
     broker_.start_options.loading_grace = DurationMs{0};
     broker_.close_gate_for_start("/" + directory + "/");
     broker_.crash();
+    // The start does not wait for other large logs either.
+    for (int i = 0; i < 10'000 && broker_->partitions().loading() > 1; ++i) pause(1);
     ASSERT_EQ(broker_->partitions().loading(), 1u);
   }
   void let_go_and_wait() {
