@@ -24,7 +24,8 @@ LAYERS = [
         {"broker/preflight", "broker/replication"},
         {"broker/coordinator"},
         {"broker/groups", "broker/transactions"},
-        {"broker/handlers", "broker/pipeline"},
+        {"broker/handlers", "broker/pipeline", "broker/cluster", "broker/controller_node"},
+        {"broker/simulation"},
     ],
 ]
 # Includes that point upwards, as (including file, header). Do not add to this list: move what is shared down instead.

@@ -153,6 +153,7 @@ Result<void> Broker::open_controller() {
     stop_for_good(fmt::format("the metadata log directory {} has failed", metadata_dir(config_)));
   };
   controller_ = TRY(metadata::Controller::open(environment_, *logs_, std::move(options)));
+  metadata_source_ = controller_.get();
   // Before the logs load: they can do without what they would spend it on.
   metadata::keep_start_reserve(*environment_.fs, metadata_dir(config_));
   // Also before the logs load, because loading drops the producers that have expired.
@@ -194,6 +195,11 @@ void Broker::create_coordinators() {
 }
 
 transactions::VerificationChannel& Broker::verification_channel() { return *transactions_; }
+
+metadata::Controller& Broker::controller() {
+  CHECK(controller_ != nullptr, "a cluster member has no controller of its own");
+  return *controller_;
+}
 
 MarkerChannel& Broker::marker_channel() { return *marker_channel_; }
 

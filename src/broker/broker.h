@@ -28,12 +28,19 @@ class IoPool;
 namespace metrics {
 class Registry;
 }
+namespace protocol {
+class ClientLoop;
+class Network;
+}
 }
 
 namespace cordwood::broker {
 
 namespace groups {
 class Coordinator;
+}
+namespace metadata {
+class ControllerChannel;
 }
 namespace transactions {
 class Coordinator;
@@ -44,6 +51,8 @@ class FetchSessionCache;
 class LocalMarkerChannel;
 class MarkerChannel;
 class ProducerIdAllocator;
+class ReplicaFetchers;
+class ReplicationQuotas;
 class Throttle;
 struct HandlerScratch;
 using ParkedFetches = DelayedOperations;  // an older name
@@ -64,6 +73,12 @@ class Broker {
     Executor* io_executor = nullptr;
     std::shared_ptr<const Authorizer> authorizer;  // broker/authorizer.h; null allows everything
     std::shared_ptr<Throttle> throttle;            // broker/pipeline/throttle.h; null never pauses a client
+    // How a cluster member reaches other nodes; it cannot start without. It must outlive the broker.
+    protocol::Network* network = nullptr;
+    // If set, all other work that has threads of its own runs here: background(), the metadata thread of a cluster
+    // member, the request worker, group commits and the cleaner. With the two executors above and a simulated network,
+    // a cluster member then starts no thread and never waits for one.
+    Executor* background_executor = nullptr;
   };
   // Opens the directories (formatting empty ones), replays metadata, loads logs and takes leadership. When it returns,
   // requests succeed; listening is the caller's. A partition whose log still recovers (partitions().loading() says how
@@ -87,6 +102,14 @@ class Broker {
   // leaves it unclean. The loops must still be there; no request may come afterwards.
   Result<void> shut_down();
 
+  // A cluster member's start() returns once its directories are open. It then registers, catches up with the metadata
+  // and recovers its logs. `done` runs once, on any thread: when the controller has unfenced the broker and requests may
+  // come, or with the reason why it cannot join. For a single node it runs at once.
+  void when_ready(std::function<void(Result<void>)> done);
+  // The controlled shutdown of a cluster member, which hands its leaderships over. Keep serving requests until `done`
+  // runs, once and on any thread, and then call shut_down(). It gives up after a timeout. For a single node it runs at once.
+  void hand_over(std::function<void()> done);
+
   // What the handlers work with.
   const Config& config() const { return config_; }
   Clock& clock() const { return *environment_.clock; }
@@ -94,8 +117,20 @@ class Broker {
   Logger& logger() const { return *environment_.logger; }
   const storage::LogEnvironment& environment() const { return environment_; }
   storage::LogManager& logs() { return *logs_; }
-  metadata::Controller& controller() { return *controller_; }
-  std::shared_ptr<const metadata::Image> image() const { return controller_->image(); }
+  bool is_cluster_member() const { return config_.is_cluster_member; }
+  metadata::MetadataSource& metadata_source() const { return *metadata_source_; }
+  std::shared_ptr<const metadata::Image> image() const { return metadata_source_->image(); }
+  // Of the current registration; -1 before the first.
+  std::int64_t broker_epoch() const;
+  // Only for a single node.
+  metadata::Controller& controller();
+  // These five are only for a cluster member. The control loop carries requests to the controller and the coordinators'
+  // requests to other brokers; its functions must not block.
+  metadata::ControllerChannel& controller_channel();
+  protocol::ClientLoop& control_loop();
+  protocol::Network& network();
+  ReplicaFetchers& replica_fetchers();
+  ReplicationQuotas& replication_quotas();
   PartitionTable& partitions() { return *partitions_; }
   groups::Coordinator& groups() { return *groups_; }
   transactions::Coordinator& transactions() { return *transactions_; }
@@ -169,6 +204,7 @@ class Broker {
   std::unique_ptr<IoPool> io_pool_;
   std::unique_ptr<storage::LogManager> logs_;
   std::unique_ptr<metadata::Controller> controller_;
+  metadata::MetadataSource* metadata_source_ = nullptr;
   std::unique_ptr<PartitionTable> partitions_;
   std::unique_ptr<FetchSessionCache> fetch_sessions_;
   std::unique_ptr<ProducerIdAllocator> producer_ids_;

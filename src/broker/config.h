@@ -32,6 +32,17 @@ struct ListenerAddress {
 // An upgrade turns a classic group into a consumer group, and a downgrade does the reverse.
 enum class MigrationPolicy : std::uint8_t { disabled, upgrade, downgrade, bidirectional };
 
+// An entry of controller.quorum.bootstrap.servers or controller.quorum.voters.
+struct ControllerAddress {
+  std::optional<NodeId> id;  // only voters have one
+  std::string host;
+  std::uint16_t port = 0;
+  bool operator==(const ControllerAddress&) const = default;
+};
+
+// replica.selector.class: the replica that a consumer is told to fetch from (KIP-392).
+enum class ReplicaSelector : std::uint8_t { leader, rack_aware };
+
 // One key and its value, with the place where the user wrote it.
 struct Setting {
   // A placeholder of a config provider, and the text that replaced it. That text may be a secret.
@@ -140,6 +151,38 @@ struct Config {
 
   // The id with which empty directories are formatted, and which formatted ones must have. Absent: a random or any id.
   std::optional<std::string> cluster_id;
+
+  // process.roles=broker: this broker joins the cluster of `controllers`, and has no controller of its own.
+  bool is_cluster_member = false;
+  std::vector<ControllerAddress> controllers;
+  std::string inter_broker_listener_name = "PLAINTEXT";
+  DurationMs request_timeout_ms{30'000};
+  DurationMs broker_heartbeat_interval_ms{2'000};
+  DurationMs broker_session_timeout_ms{9'000};
+  DurationMs initial_broker_registration_timeout_ms{60'000};
+  bool controlled_shutdown_enable = true;
+  DurationMs log_dir_failure_timeout_ms{30'000};
+  DurationMs controller_quorum_fetch_timeout_ms{2'000};
+  DurationMs controller_quorum_request_timeout_ms{2'000};
+  DurationMs controller_quorum_retry_backoff_ms{20};
+  ByteCount controller_quorum_fetch_max_bytes{1 * MiB};
+  ByteCount controller_quorum_fetch_snapshot_max_bytes{1 * MiB};
+
+  DurationMs replica_lag_time_max_ms{30'000};
+  ReplicaSelector replica_selector = ReplicaSelector::leader;
+  std::int32_t num_replica_fetchers = 1;
+  DurationMs replica_socket_timeout_ms{30'000};
+  DurationMs replica_fetch_wait_max_ms{500};
+  DurationMs replica_fetch_backoff_ms{1'000};
+  ByteCount replica_fetch_min_bytes{1};
+  ByteCount replica_fetch_max_bytes{1 * MiB};
+  ByteCount replica_fetch_response_max_bytes{10 * MiB};
+  std::int32_t replication_quota_window_num = 11;
+  std::int32_t replication_quota_window_size_seconds = 1;
+
+  // These are read by the controller of `cordwood --brokers N`.
+  bool auto_leader_rebalance_enable = true;
+  std::int64_t leader_imbalance_check_interval_seconds = 300;
 
   // From "key=value" pairs in order, later ones winning. Bad values: Errc::invalid with Kafka's text. A key that only
   // resembles one of Kafka's: Errc::invalid naming both. Keys that nobody knows and keys without effect: one warning

@@ -33,13 +33,13 @@ CoordinatorStatus status_of_shards(const coordinator::ShardTable& shards) {
 
 const Config& View::config() const { return broker_.config(); }
 std::shared_ptr<const metadata::Image> View::image() const { return broker_.image(); }
-const std::string& View::cluster_id() const { return broker_.controller().cluster_id(); }
+const std::string& View::cluster_id() const { return broker_.metadata_source().cluster_id(); }
 std::vector<std::shared_ptr<Partition>> View::partitions() const { return broker_.partitions().all(); }
 std::shared_ptr<Partition> View::find(const TopicPartition& partition) const { return broker_.partitions().find(partition); }
 bool View::is_loading(const TopicPartition& partition) const {
   return broker_.partitions().is_loading(partition.topic, partition.partition);
 }
-std::shared_ptr<const storage::PartitionLog> View::metadata_log() const { return broker_.controller().metadata_log(); }
+std::shared_ptr<const storage::PartitionLog> View::metadata_log() const { return broker_.metadata_source().metadata_log(); }
 std::vector<storage::LogDirectory> View::directories() const { return broker_.logs().directories(); }
 io::FileSystem& View::files() const { return *broker_.environment().fs; }
 

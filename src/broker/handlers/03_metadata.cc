@@ -91,7 +91,7 @@ class MetadataAnswer {
 
   void brokers() {
     NodeId us = broker_.config().node_id;
-    response_.cluster_id = broker_.controller().cluster_id();
+    response_.cluster_id = broker_.metadata_source().cluster_id();
     if (!is_alive(*image_, us)) return;
     auto& broker = response_.brokers.emplace_back();
     auto [host, port] = broker_.advertised_for(exchange_.peer());

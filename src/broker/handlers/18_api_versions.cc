@@ -37,7 +37,7 @@ ErrorCode check(Broker& broker, const ApiVersionsRequest& request, std::int16_t 
   }
   if (version >= kClusterCheckFrom) {
     if (request.cluster_id.has_value() != (request.node_id != kNoNode)) return ErrorCode::INVALID_REQUEST;
-    if (request.cluster_id && (*request.cluster_id != broker.controller().cluster_id() ||
+    if (request.cluster_id && (*request.cluster_id != broker.metadata_source().cluster_id() ||
                                request.node_id != broker.config().node_id.value)) {
       return ErrorCode::REBOOTSTRAP_REQUIRED;
     }

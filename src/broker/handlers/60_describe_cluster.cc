@@ -45,7 +45,7 @@ void handle_describe_cluster(Broker& broker, Exchange exchange) {
   std::shared_ptr<const metadata::Image> image = broker.image();
   NodeId us = broker.config().node_id;
   DescribeClusterResponse response;
-  response.cluster_id = broker.controller().cluster_id();
+  response.cluster_id = broker.metadata_source().cluster_id();
   if (is_alive(*image, us)) response.controller_id = us.value;
   for (const auto& [id, registration] : image->brokers) {
     if (registration.fenced && !request.include_fenced_brokers) continue;

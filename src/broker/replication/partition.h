@@ -112,6 +112,11 @@ class Partition {
   const void* read_lane() const { return log_.get(); }
   const void* write_lane() const { return this; }
 
+  // A follower changes its log only through this. It runs `change` with the append lock held, so the role cannot change
+  // meanwhile, and then wakes the waiters. It may wait for the disk. Returns the result of `change`, or Errc::closed
+  // without running it unless this broker follows a leader in `leader_epoch`.
+  Result<void> change_as_follower(LeaderEpoch leader_epoch, const std::function<Result<void>(storage::PartitionLog&)>& change);
+
   // More of the log is on the disk: the high watermark follows, waiters wake.
   void on_flushed();
 

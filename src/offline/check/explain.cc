@@ -274,7 +274,7 @@ void explain_outcome(const Explaining& e, const broker::preflight::Findings& fin
     text = "no metadata log was found, so the broker would adopt the topics and partitions from their directories";
   } else {
     text = fmt::format("the broker would start as node {} of cluster {}, with its metadata in {}", trial.broker()->config().node_id,
-                       trial.broker()->controller().cluster_id(),
+                       trial.broker()->metadata_source().cluster_id(),
                        e.data.metadata_dir.empty() ? e.data.log_dirs.front().path : e.data.metadata_dir);
   }
   if (e.json) {

@@ -41,7 +41,7 @@ std::string ready_line(DurationNs took, node::Node& node) {
   }
   std::string line = fmt::format("Cordwood {} ready in {} ms: {}, cluster id {}, data in {}", version_text(),
                                  (took.value + 500'000) / 1'000'000, fmt::join(listeners, ","),
-                                 node.broker().controller().cluster_id(), fmt::join(node.config().log_dirs, ","));
+                                 node.broker().metadata_source().cluster_id(), fmt::join(node.config().log_dirs, ","));
   if (const std::size_t count = node.broker().partitions().loading(); count > 0) {
     line += fmt::format("; {} {} still recovering", count, count == 1 ? "partition is" : "partitions are");
   }
@@ -58,7 +58,7 @@ std::string json_ready_line(node::Node& node) {
       "\n",
       as_json_string(net::to_text(local_host_of(listener), listener.port)),
       node.http() == nullptr ? "null" : as_json_string(inspector_url(*node.http())),
-      as_json_string(node.broker().controller().cluster_id()),
+      as_json_string(node.broker().metadata_source().cluster_id()),
       as_json_string(error ? node.config().log_dirs.front() : directory.string()), ::getpid(),
       as_json_string(version_text()));
 }

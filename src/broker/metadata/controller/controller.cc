@@ -590,6 +590,13 @@ void Controller::add_listener(Listener listener) {
 
 void Controller::submit(Decide decide) { impl_->submit(std::move(decide)); }
 
+void Controller::run_between_changes(std::function<void(const Image&)> task) {
+  submit([task = std::move(task)](const Image& image) {
+    task(image);
+    return Decision();
+  });
+}
+
 Result<void> Controller::register_broker() {
   return impl_->run([this] { return impl_->register_broker(); });
 }

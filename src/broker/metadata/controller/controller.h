@@ -24,6 +24,7 @@
 #include "broker/metadata/image.h"
 #include "broker/metadata/log/metadata_log.h"
 #include "broker/metadata/metadata_record.h"
+#include "broker/metadata/metadata_source.h"
 #include "storage/manager/log_manager.h"
 
 namespace cordwood::broker::metadata {
@@ -43,7 +44,7 @@ struct ControllerOptions {
   std::function<void()> on_directory_failure;
 };
 
-class Controller {
+class Controller final : public MetadataSource {
  public:
   // What a decision gives: records to commit (none: nothing changes) and what to tell the caller afterwards.
   struct Decision {
@@ -53,31 +54,30 @@ class Controller {
     std::function<void(const Result<std::shared_ptr<const Image>>&)> done;
   };
   using Decide = std::function<Decision(const Image&)>;
-  // Called on the controller's thread with the image before and after each committed change, before done().
-  using Listener = std::function<void(const Image& before, const std::shared_ptr<const Image>& after)>;
 
   // Formats when the directory is empty, replays snapshot and log, takes the next epoch. Registration comes with
   // start(). Errors: unsupported (a feature level or record above ours, named), invalid (member of a larger cluster, other
   // node id), corrupt (damage that is no torn tail), io.
   static Result<std::unique_ptr<Controller>> open(storage::LogEnvironment environment, storage::LogManager& logs,
                                                   ControllerOptions options);
-  ~Controller();
+  ~Controller() override;
 
-  std::shared_ptr<const Image> image() const;
-  const std::string& cluster_id() const;
+  std::shared_ptr<const Image> image() const override;
+  const std::string& cluster_id() const override;
   NodeId node_id() const;
-  std::int32_t epoch() const;
+  std::int32_t epoch() const override;
   // The directory that holds __cluster_metadata-0. If it is a log directory, it is spelled as in log.dirs.
-  const std::string& metadata_dir() const;
+  const std::string& metadata_dir() const override;
 
   // __cluster_metadata-0, to be looked at by any thread. Its directory is the partition's.
-  std::shared_ptr<const storage::PartitionLog> metadata_log() const;
+  std::shared_ptr<const storage::PartitionLog> metadata_log() const override;
 
   // Directories that can take new partitions, in the order of log.dirs.
   std::vector<Uuid> online_directories() const;
 
-  // Before the first change.
-  void add_listener(Listener listener);
+  // Listeners are called with each committed change, before its done().
+  void add_listener(Listener listener) override;
+  void run_between_changes(std::function<void(const Image&)> task) override;
   // After shut_down() or a failure of the metadata log, `decide` still runs and its done() gets the error.
   void submit(Decide decide);
 
