@@ -1,0 +1,56 @@
+#include "node/controller_server.h"
+
+#include <utility>
+
+#include "base/log.h"
+
+namespace cordwood::node {
+namespace {
+
+constexpr const char* kControllerHost = "127.0.0.1";
+
+net::ServerOptions controller_server_options(const broker::Config& config) {
+  net::ServerOptions options;
+  options.listeners.push_back({config.controller_listener.name, kControllerHost, config.controller_listener.port});
+  options.loops = 1;
+  options.connections.request_max_bytes = config.socket_request_max_bytes;
+  options.connections.max_idle_ms = config.connections_max_idle_ms;
+  return options;
+}
+
+}  // namespace
+
+ControllerServer::ControllerServer(storage::LogEnvironment environment, const broker::Config& config)
+    : environment_(std::move(environment)),
+      server_(controller_server_options(config), sink_, *environment_.clock, *environment_.logger),
+      thread_(*environment_.clock, "controller") {}
+
+Result<std::unique_ptr<ControllerServer>> ControllerServer::start(storage::LogEnvironment environment,
+                                                                  broker::Config config,
+                                                                  broker::BrokerLocation brokers) {
+  std::unique_ptr<ControllerServer> self(new ControllerServer(std::move(environment), config));
+  TRY(self->server_.bind());
+  self->address_ = {.host = kControllerHost, .port = self->server_.bound().front().port};
+  config.controller_listener.host = self->address_.host;
+  config.controller_listener.port = self->address_.port;
+  self->controller_ = TRY(broker::ControllerNode::open(self->environment_, self->thread_, std::move(config), brokers));
+  TRY(self->server_.start());
+  self->is_serving_ = true;
+  return self;
+}
+
+ControllerServer::~ControllerServer() {
+  if (const Result<void> stopped = stop(); !stopped) {
+    environment_.logger->error("The controller did not stop cleanly: {}", stopped.error().message());
+  }
+}
+
+Result<void> ControllerServer::stop() {
+  if (std::exchange(is_serving_, false)) server_.quiesce();
+  thread_.stop();
+  Result<void> stopped = controller_ == nullptr ? Result<void>() : controller_->shut_down();
+  server_.stop();
+  return stopped;
+}
+
+}  // namespace cordwood::node
