@@ -7,6 +7,7 @@
 
 #include "base/text/properties.h"
 #include "broker/configs/broker_configs.h"
+#include "broker/configs/cluster_settings.h"
 #include "broker/configs/config_bindings.h"
 #include "broker/configs/consumer_group_settings.h"
 #include "broker/configs/listeners.h"
@@ -78,21 +79,6 @@ std::optional<ConfigValue> value_of(const Given& given, const std::string& name)
   return std::move(*value);
 }
 
-Result<void> check_that_it_stands_alone(const Given& given) {
-  if (auto roles = value_of(given, "process.roles"); roles && roles->items.size() != 2) {
-    return Error{Errc::unsupported, fmt::format("process.roles={}: Cordwood runs as a single node that is also the "
-                                                "controller, so it needs process.roles=broker,controller",
-                                                roles->text)};
-  }
-  for (const char* name : {"controller.quorum.voters", "controller.quorum.bootstrap.servers"}) {
-    if (auto servers = value_of(given, name); servers && servers->items.size() > 1) {
-      return Error{Errc::unsupported, fmt::format("{}={}: Cordwood runs as a single node and cannot join a quorum of {}", name,
-                                                  servers->text, servers->items.size())};
-    }
-  }
-  return {};
-}
-
 // Rules that look at more than one key, with Kafka's texts.
 Result<void> check_together(const Config& config) {
   metadata::Image nothing_dynamic;
@@ -133,7 +119,7 @@ Result<Config> make_config(const std::vector<Setting>& settings, Logger& logger)
   config.given = last_values(settings);
   TRY(join_node_id_and_broker_id(config.given));
   TRY(check_values(config.given));
-  TRY(check_that_it_stands_alone(config.given));
+  TRY(configs::read_process_roles(config));
   for (const configs::Binding& binding : configs::config_bindings()) {
     if (auto value = value_of(config.given, std::string(binding.key))) binding.assign(config, *value);
   }
@@ -153,6 +139,7 @@ Result<Config> make_config(const std::vector<Setting>& settings, Logger& logger)
                 value->text);
   }
   TRY(configs::read_listeners(config.given, config));
+  TRY(configs::finish_cluster_config(config, logger));
   TRY(check_together(config));
   TRY(configs::finish_consumer_group_config(config));
   return config;

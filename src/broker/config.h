@@ -186,7 +186,7 @@ struct Config {
 
   // From "key=value" pairs in order, later ones winning. Bad values: Errc::invalid with Kafka's text. A key that only
   // resembles one of Kafka's: Errc::invalid naming both. Keys that nobody knows and keys without effect: one warning
-  // each. Errc::unsupported for what would make this more than a single node that serves plain text.
+  // each. Errc::unsupported for a controller of other nodes, and for any security protocol but PLAINTEXT.
   static Result<Config> from_properties(const std::vector<std::pair<std::string, std::string>>& properties,
                                         Logger& logger);
   // The same from the text of a file, whose name and lines are then part of the messages; `overrides` count as given

@@ -132,7 +132,9 @@ TEST(Config, EveryKeyThatIsActedOnIsReadSomewhere) {
   const std::string_view elsewhere[] = {
       "broker.id", "log.dir", "log.dirs", "listeners", "advertised.listeners", "listener.security.protocol.map",
       "controller.listener.names", "log.roll.hours", "log.roll.jitter.hours",
-      "log.retention.minutes", "log.retention.hours", "max.connections.per.ip.overrides", "config.providers"};
+      "log.retention.minutes", "log.retention.hours", "max.connections.per.ip.overrides", "config.providers",
+      "process.roles", "controller.quorum.voters", "controller.quorum.bootstrap.servers", "inter.broker.listener.name",
+      "security.inter.broker.protocol", "replica.selector.class"};
   for (const configs::BrokerKey& key : configs::broker_keys()) {
     bool bound = std::ranges::count(configs::config_bindings(), key.name, &configs::Binding::key) > 0;
     bool inherited = std::ranges::any_of(configs::topic_keys(), [&](const configs::TopicKey& topic) {
@@ -309,11 +311,12 @@ TEST(Config, RefusesBadValuesInKafkasWords) {
 }
 
 TEST(Config, RefusesWhatWouldNotStandAlone) {
-  EXPECT_EQ(fault_of({{"process.roles", "broker"}}, Errc::unsupported),
-            "process.roles=broker: Cordwood runs as a single node that is also the controller, so it needs "
-            "process.roles=broker,controller");
+  EXPECT_EQ(fault_of({{"process.roles", "controller"}}, Errc::unsupported),
+            "process.roles=controller: Cordwood cannot be the controller of other nodes. Run Apache Kafka as the "
+            "controller, and Cordwood with process.roles=broker");
   EXPECT_EQ(fault_of({{"controller.quorum.voters", "1@a:1,2@b:1"}}, Errc::unsupported),
-            "controller.quorum.voters=1@a:1,2@b:1: Cordwood runs as a single node and cannot join a quorum of 2");
+            "controller.quorum.voters=1@a:1,2@b:1: Cordwood cannot be one of 2 controllers. To join their cluster as a "
+            "broker, set process.roles=broker");
   EXPECT_EQ(fault_of({{"listeners", "SSL://a:1"}}, Errc::unsupported),
             "listener SSL uses security protocol SSL, but Cordwood supports only PLAINTEXT");
 }

@@ -76,7 +76,8 @@ bool is_partition_verification_enabled(const Config& config, const metadata::Ima
 bool is_applied_dynamically(std::string_view key) {
   for (const char* own :
        {kMaxConnectionsKey, kMaxConnectionsPerIpKey, kConnectionOverridesKey, kProducerIdExpirationKey,
-        kPartitionVerificationKey, "group.consumer.assignment.interval.ms", "group.consumer.assignor.offload.enable"}) {
+        kPartitionVerificationKey, "group.consumer.assignment.interval.ms", "group.consumer.assignor.offload.enable",
+        "leader.replication.throttled.rate", "follower.replication.throttled.rate"}) {
     if (key == own) return true;
   }
   if (std::ranges::count(configs::cleaner_keys(), key) > 0) return true;

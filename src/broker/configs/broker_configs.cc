@@ -93,8 +93,8 @@ std::optional<std::string> effective_text(const Config& config, const Image& ima
     if (auto text = lookup(*values, name)) return text;
   }
   const BrokerKey* key = find_broker_key(name);
-  if (key == nullptr || default_of(*key) == nullptr) return {};
-  return default_of(*key);
+  if (key == nullptr || default_of(config, *key) == nullptr) return {};
+  return default_of(config, *key);
 }
 
 ConfigEntry describe_one(const Config& config, const Image& image, const std::string& name) {
@@ -175,6 +175,11 @@ const char* default_of(const BrokerKey& key) {
   return key.default_value;
 }
 
+const char* default_of(const Config& config, const BrokerKey& key) {
+  const bool needs_several_brokers = key.name.ends_with(".replication.factor") || key.name.ends_with(".min.isr");
+  return config.is_cluster_member && needs_several_brokers ? key.default_value : default_of(key);
+}
+
 std::vector<std::string> broker_synonym_names(std::string_view name) {
   if (name == "log.roll.ms") return {"log.roll.ms", "log.roll.hours"};
   if (name == "log.roll.jitter.ms") return {"log.roll.jitter.ms", "log.roll.jitter.hours"};
@@ -202,7 +207,7 @@ std::vector<ConfigSynonym> broker_synonyms(const Config& config, const Image& im
   add_all(config.given, ConfigSource::static_broker);
   for (const std::string& synonym : names) {
     const BrokerKey* key = find_broker_key(synonym);
-    if (key != nullptr && default_of(*key) != nullptr) add(synonym, default_of(*key), ConfigSource::default_value);
+    if (key != nullptr && default_of(config, *key) != nullptr) add(synonym, default_of(config, *key), ConfigSource::default_value);
   }
   auto first = std::ranges::find(all, name, &ConfigSynonym::name);
   all.erase(all.begin(), first);
@@ -218,9 +223,9 @@ std::optional<ConfigValue> effective_broker_value(const Config& config, const Im
     if (!text) continue;
     if (auto value = read_config_value(*key, *text)) return std::move(*value);
   }
-  if (default_of(*key) == nullptr) return {};
-  auto value = read_config_value(*key, default_of(*key));
-  if (!value) return ConfigValue{.text = default_of(*key), .integer = 0, .real = 0, .items = {}};
+  if (default_of(config, *key) == nullptr) return {};
+  auto value = read_config_value(*key, default_of(config, *key));
+  if (!value) return ConfigValue{.text = default_of(config, *key), .integer = 0, .real = 0, .items = {}};
   return std::move(*value);
 }
 

@@ -42,6 +42,8 @@ const BrokerKey* find_broker_key_of_any_listener(std::string_view name);
 std::optional<std::string_view> without_listener_prefix(std::string_view name);
 // What an absent key means here: Kafka's default, or ours where the two differ (docs/compat.md). Null: nothing.
 const char* default_of(const BrokerKey& key);
+// The same for this broker: a cluster member replicates the internal topics as Kafka does.
+const char* default_of(const Config& config, const BrokerKey& key);
 
 // The names under which a key's value may be given, the most specific first: "log.retention.ms" is also set by
 // "log.retention.minutes" and "log.retention.hours".

@@ -120,6 +120,17 @@ Result<void> check_protocols(const std::vector<ListenerAddress>& addresses) {
   return {};
 }
 
+// A member connects to the controllers with the protocol of the first of controller.listener.names.
+Result<void> check_controller_protocol(const ProtocolMap& protocols, const std::string& name) {
+  const auto protocol = protocols.find(name);
+  if (protocol == protocols.end()) {
+    return invalid(fmt::format("No security protocol defined for listener {0} in controller.listener.names; add "
+                               "{0}:PLAINTEXT to listener.security.protocol.map",
+                               name));
+  }
+  return check_protocols({{.name = name, .protocol = protocol->second}});
+}
+
 }  // namespace
 
 Result<void> read_listeners(const Given& given, Config& config) {
@@ -130,6 +141,7 @@ Result<void> read_listeners(const Given& given, Config& config) {
   };
   if (!controller_names.empty()) config.controller_listener.name = controller_names.front();
   ProtocolMap protocols = TRY(read_protocol_map(given, controller_names));
+  if (config.is_cluster_member && !controller_names.empty()) TRY(check_controller_protocol(protocols, controller_names.front()));
 
   if (auto at = given.find("listeners"); at != given.end()) {
     auto all = TRY(read_addresses("listeners", at->second, protocols));
@@ -138,6 +150,11 @@ Result<void> read_listeners(const Given& given, Config& config) {
       if (address.name == config.controller_listener.name) config.controller_listener = address;
     }
     if (config.controller_listener.host.empty()) config.controller_listener.host = "localhost";
+    if (const auto own = std::ranges::find_if(all, is_controller); config.is_cluster_member && own != all.end()) {
+      return invalid(fmt::format("listeners contains {}, which is in controller.listener.names; remove it, because a "
+                                 "node with process.roles=broker has no controller listener",
+                                 own->name));
+    }
     std::erase_if(all, is_controller);
     if (all.empty()) return invalid("listeners: every listener is in controller.listener.names; add a listener for clients");
     TRY(check_protocols(all));
