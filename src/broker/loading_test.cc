@@ -173,7 +173,8 @@ TEST_F(LoadingTest, AStopMeanwhileLosesNothing) {
   EXPECT_EQ(broker_.produce("fast", 0, {"two"}), 1);
   // The stop waits for what the disk holds up, and for nothing behind that.
   std::thread stop([&] { EXPECT_TRUE(broker_->shut_down().has_value()); });
-  pause(20);
+  // The recovery must not finish before shut_down() has asked it to stop, and nothing shows when that has happened.
+  pause(3000);
   broker_.gate().open_gate();
   stop.join();
   EXPECT_FALSE(broker_.files().exists("/data/.kafka_cleanshutdown").value());

@@ -366,7 +366,7 @@ TEST(Server, SurvivesRunningOutOfDescriptors) {
   auto frame = framed("waited");
   ASSERT_EQ(::send(waiting.get(), frame.data(), frame.size(), 0), static_cast<ssize_t>(frame.size()));
   // The server cannot accept, says so, and keeps serving those it has.
-  for (int i = 0; i < 200 && !running.logger.contains("cannot accept"); ++i) ::usleep(10'000);
+  for (int i = 0; i < 6000 && !running.logger.contains("cannot accept"); ++i) ::usleep(10'000);
   EXPECT_TRUE(running.logger.contains("WARN listener PLAINTEXT cannot accept a connection: Too many open files (24)"));
   ASSERT_TRUE(early.send_frame("still"));
   EXPECT_EQ(early.receive_frame(), "still");

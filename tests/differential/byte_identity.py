@@ -10,6 +10,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
+import readiness  # noqa: E402
 import wire  # noqa: E402
 from harness import check, check_equal  # noqa: E402
 
@@ -88,6 +89,7 @@ def feed(broker, cases):
     with wire.Connection(broker.port, timeout=60) as connection:
         for name, configs, sent in cases:
             wire.create_topic(connection, name, 1, configs)
+        readiness.wait_until_served(broker.port, [(name, 0) for name, _, _ in cases])
         for name, _, sent in cases:
             answers[name] = []
             while len(answers[name]) < len(sent):

@@ -14,6 +14,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e"))
 import harness  # noqa: E402
+import readiness  # noqa: E402
 import wire  # noqa: E402
 from harness import check, check_equal  # noqa: E402
 from wire import Connection, batch, produce  # noqa: E402
@@ -130,6 +131,14 @@ def answers(connection, dirs, lost, kept):
     return told
 
 
+def remove_directory(path: str) -> None:
+    """The running broker creates and renames checkpoint files meanwhile, so one pass may not be enough."""
+    def is_removed() -> bool:
+        shutil.rmtree(path, ignore_errors=True)
+        return not os.path.exists(path)
+    readiness.wait_for(is_removed, f"the removal of {path}")
+
+
 class Scenario:
     def __init__(self, make, folder, library, how):
         self.folder = folder
@@ -152,7 +161,7 @@ class Scenario:
 
     def break_it(self):
         if self.how == "vanished":
-            shutil.rmtree(self.dirs[1])
+            remove_directory(self.dirs[1])
         else:
             with open(self.switch, "w", encoding="ascii") as f:
                 f.write(str(self.how))
@@ -184,7 +193,7 @@ class Scenario:
 
     def lose_the_other(self, connection, partition):
         if self.how == "vanished":
-            shutil.rmtree(self.dirs[0])
+            remove_directory(self.dirs[0])
             try:
                 wire.create_topic(connection, "unheard-of")
             except (AssertionError, wire.Closed, OSError):

@@ -3,15 +3,18 @@ on the directories, then the other way round. The log is whole in either case.
 
 Kafka takes Cordwood's unfinished copy for a stray, as it must: it may have holes. Cordwood begins Kafka's copy anew.
 """
+import glob
 import hashlib
 import os
 import re
+import signal
 import sys
 import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e"))
 import harness  # noqa: E402
+import readiness  # noqa: E402
 import wire  # noqa: E402
 from harness import check, check_equal  # noqa: E402
 from wire import Connection, batch, produce  # noqa: E402
@@ -19,6 +22,8 @@ from wire import Connection, batch, produce  # noqa: E402
 T = 1_700_000_000_000
 TOPIC = "moving"
 BATCHES = 120
+# The broker is killed when it has copied this much of the 108 MB.
+MIN_COPIED_BYTES, MAX_COPIED_BYTES = 3_000_000, 100_000_000
 
 
 def records(port):
@@ -47,30 +52,48 @@ def names(dirs):
                   for d in dirs for name in os.listdir(d) if name.startswith(TOPIC) and not name.endswith("-delete"))
 
 
+def copied_bytes(directory: str) -> int:
+    try:
+        return sum(map(os.path.getsize, glob.glob(os.path.join(directory, f"{TOPIC}-0.*-future", "*.log"))))
+    except FileNotFoundError:
+        return 0
+
+
+def kill_during_move(broker: harness.Process, here: str, target: str) -> bool:
+    """Starts a move and kills the broker in the middle. If the move outruns this process, lets it finish and returns False."""
+    request = threading.Thread(target=harness.java, args=(
+        os.path.join(harness.ROOT, "tests/e2e/MoveReplica.java"), broker.address(), TOPIC, "0", target, "begin"))
+    request.start()
+
+    def is_moved() -> bool:
+        return os.path.isdir(os.path.join(target, f"{TOPIC}-0")) and not os.path.isdir(os.path.join(here, f"{TOPIC}-0"))
+
+    deadline = time.monotonic() + 120
+    while copied_bytes(target) < MIN_COPIED_BYTES and not is_moved():
+        check(time.monotonic() < deadline, "the move does not begin")
+        time.sleep(0.0005)
+    broker.process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, broker.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+    is_caught = MIN_COPIED_BYTES <= copied_bytes(target) <= MAX_COPIED_BYTES
+    if is_caught:
+        broker.kill()
+    else:
+        broker.process.send_signal(signal.SIGCONT)
+        readiness.wait_for(is_moved, "the move to finish")
+    request.join()
+    return is_caught
+
+
 def interrupt(broker, dirs):
     """Asks for a move and kills the broker once a part of it is copied; the names of where the log lies and where it is to go."""
-    before = names(dirs)
-    here = next(d for d in dirs if os.path.isdir(os.path.join(d, f"{TOPIC}-0")))
-    target = next(d for d in dirs if d != here)
-    asked = threading.Thread(target=harness.java, args=(
-        os.path.join(harness.ROOT, "tests/e2e/MoveReplica.java"), broker.address(), TOPIC, "0", target, "begin"))
-    asked.start()
-
-    def copied():
-        for name in os.listdir(target):
-            if name.startswith(TOPIC) and name.endswith("-future"):
-                try:
-                    return sum(os.path.getsize(os.path.join(target, name, f)) for f in os.listdir(os.path.join(target, name))
-                               if f.endswith(".log"))
-                except FileNotFoundError:
-                    return 0
-        return 0
-    deadline = time.monotonic() + 60
-    while copied() < 3_000_000:
-        check(time.monotonic() < deadline and not os.path.isdir(os.path.join(target, f"{TOPIC}-0")), "the move cannot be caught")
-        time.sleep(0.0005)
-    broker.kill()
-    asked.join()
+    for _ in range(10):
+        before = names(dirs)
+        here = next(d for d in dirs if os.path.isdir(os.path.join(d, f"{TOPIC}-0")))
+        target = next(d for d in dirs if d != here)
+        if kill_during_move(broker, here, target):
+            break
+    else:
+        raise harness.TestFailure("the move cannot be caught")
     left = names(dirs)
     print(f"{type(broker).__name__} leaves {left}", flush=True)
     check_equal(left, sorted([*before, (os.path.basename(target), f"{TOPIC}-0-future")]), "what the kill left")

@@ -13,6 +13,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e"))
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import harness  # noqa: E402
+import readiness  # noqa: E402
 import wire  # noqa: E402
 from failed_directories import metadata  # noqa: E402
 from harness import check, check_equal  # noqa: E402
@@ -72,16 +73,8 @@ def count(connection, topic, partition):
     return number
 
 
-def wait_until_led(connection, topics, only=None):
-    """Until the partitions (of `only`, when given) have a leader: neither broker has them all at once."""
-    deadline = time.monotonic() + 30
-    for topic in topics:
-        while True:
-            state = metadata(connection, topic)
-            if all(s[2] == 1 for p, s in state.items() if only is None or (topic, p) in only) and state:
-                break
-            check(time.monotonic() < deadline, f"{topic} has no leader: {state}")
-            time.sleep(0.1)
+def partitions_of(*topics: str) -> list[tuple[str, int]]:
+    return readiness.partitions_of({topic: 2 if topic == "fresh" else PARTITIONS for topic in topics})
 
 
 class Scenario:
@@ -103,7 +96,7 @@ class Scenario:
             for topic in TOPICS:
                 wire.create_topic(c, topic, PARTITIONS, {"retention.ms": "-1"})
             wire.find_coordinator(c, "makes the topic")
-            wait_until_led(c, [*TOPICS, OFFSETS])
+            readiness.wait_until_served(broker.port, partitions_of(*TOPICS, OFFSETS))
             for topic in TOPICS:
                 for p in range(PARTITIONS):
                     check_equal(produce(c, topic, p, batch([(b"k", b"v")] * 3, base_timestamp=T))[0], 0, "first produce")
@@ -124,7 +117,10 @@ class Scenario:
                 f.write("no directory")
         result = {}
         with self.start(self.dirs if self.how == "broken" else self.dirs[:1]) as broker, Connection(broker.port) as c:
-            wait_until_led(c, [*TOPICS, OFFSETS], here)
+            readiness.wait_until_served(broker.port, here)
+            readiness.wait_until_coordinated(broker.port, [group for p, group in GROUPS.items() if (OFFSETS, p) in here])
+            readiness.wait_for(lambda: all(metadata(c, topic)[p][2] == -1 for topic, p in places.keys() - here),
+                               "the partitions of the lost directory to have no leader")
             time.sleep(2)  # what it would do to the others it has done by now
             result["meanwhile"] = told(c, TOPICS, places)
             result["meanwhile, in one"] = self.by_origin(names(self.dirs[0]), places)
@@ -133,7 +129,7 @@ class Scenario:
             time.sleep(1)
             wire.create_topic(c, "again", PARTITIONS, {"retention.ms": "-1"})
             wire.create_topic(c, "fresh", 2)
-            time.sleep(2)
+            readiness.wait_until_served(broker.port, partitions_of("fresh", "again"))
             result["made meanwhile"] = {topic: sorted((s[0:3], s[5]) for s in metadata(c, topic).values())
                                         for topic in ("again", "fresh")}
             time.sleep(2)
@@ -143,7 +139,8 @@ class Scenario:
             os.remove(self.dirs[1])
             os.rename(away, self.dirs[1])
         with self.start(self.dirs) as broker, Connection(broker.port) as c:
-            wait_until_led(c, ["kept", "again", "fresh", OFFSETS])
+            readiness.wait_until_served(broker.port, partitions_of("kept", "again", "fresh", OFFSETS))
+            readiness.wait_until_coordinated(broker.port, GROUPS.values())
             time.sleep(1)
             result["in the end"] = {f"{topic} of {places.get((topic, p), 'nowhere')}": count(c, topic, p)
                                     for topic, number in (("kept", PARTITIONS), ("again", PARTITIONS), ("fresh", 2))

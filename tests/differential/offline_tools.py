@@ -16,6 +16,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 from confluent_kafka.admin import AdminClient, NewTopic  # noqa: E402
 
 import harness  # noqa: E402
+import readiness  # noqa: E402
 from harness import check, check_equal  # noqa: E402
 
 SMALL = {"segment.bytes": "1048576", "index.interval.bytes": "512"}
@@ -73,6 +74,7 @@ def main():
             admin = AdminClient({"bootstrap.servers": kafka.address()})
             for future in admin.create_topics([NewTopic(name, 1, 1, config=config) for name, config in TOPICS.items()]).values():
                 future.result()
+            readiness.wait_until_served(kafka.port, [(topic, 0) for topic in TOPICS])
             producer = Producer({"bootstrap.servers": kafka.address(), "linger.ms": 5, "batch.size": 4096})
             for i in range(COUNT):
                 for topic in TOPICS:

@@ -24,6 +24,7 @@ from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, 
                                    ResourceType)  # noqa: E402
 
 import harness  # noqa: E402
+import readiness  # noqa: E402
 from harness import check, check_equal  # noqa: E402
 
 TURNS = int(os.environ.get("CORDWOOD_SWAP_TURNS", 10 if harness.LONG else 6))
@@ -79,6 +80,7 @@ class Load:
         self.chance = chance
         self.filler = chance.randbytes(1 << 20)
         self.may_write = threading.Event()
+        self.produce_lock = threading.Lock()  # Keeps a writer from adding a record after settle() has begun.
         self.ended = False
         self.last_words = {codec: LastWords() for codec in CODECS}
         self.producers = {codec: Producer({
@@ -119,8 +121,11 @@ class Load:
             try:
                 timestamp, headers = int(time.time() * 1000), [("n", b"%d" % number)]
                 record = identify(key, value, timestamp, headers)
-                producer.produce(topic, key=key, value=value, partition=partition, timestamp=timestamp, headers=headers,
-                                 on_delivery=functools.partial(self._delivered, record))
+                with self.produce_lock:
+                    if not self.may_write.is_set():
+                        continue
+                    producer.produce(topic, key=key, value=value, partition=partition, timestamp=timestamp, headers=headers,
+                                     on_delivery=functools.partial(self._delivered, record))
                 self.counts[codec] += 1
             except BufferError:
                 producer.poll(0.02)
@@ -138,7 +143,8 @@ class Load:
 
     def settle(self, who):
         """Nothing is on its way any more: all that was sent is acknowledged."""
-        self.may_write.clear()
+        with self.produce_lock:
+            self.may_write.clear()
         deadline = time.monotonic() + 90
         for producer in self.producers.values():
             producer.flush(max(0.1, deadline - time.monotonic()))
@@ -192,6 +198,7 @@ def read(broker, topic, partition):
 
 def check_records(broker, load, who):
     """How many records each topic still has."""
+    readiness.wait_until_served(broker.port, load.known)
     held = dict.fromkeys(TOPICS, 0)
     for (topic, partition), known in load.known.items():
         start, end, found = read(broker, topic, partition)
@@ -257,17 +264,10 @@ class Group:
         self.consumer = None
 
     def check(self, broker, who):
+        readiness.wait_until_coordinated(broker.port, [GROUP])
         admin = AdminClient({"bootstrap.servers": broker.address(), "log_level": 0})
-        for attempt in range(100):
-            try:
-                future = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(GROUP)], require_stable=True)[GROUP]
-                found = future.result().topic_partitions
-                break
-            except KafkaException as failure:
-                # Right after its start the coordinator may still answer 14, 15 or 16.
-                if attempt == 99 or failure.args[0].code() not in (14, 15, 16):
-                    raise
-                time.sleep(0.1)
+        future = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(GROUP)], require_stable=True)[GROUP]
+        found = future.result().topic_partitions
         check_equal({(t.topic, t.partition): t.offset for t in found}, self.committed, f"{who}: committed offsets")
         check_equal({(t.topic, t.partition): t.metadata for t in found}, {at: f"at {o}" for at, o in self.committed.items()},
                     f"{who}: metadata of the committed offsets")

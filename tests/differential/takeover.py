@@ -17,6 +17,7 @@ from confluent_kafka import TopicCollection  # noqa: E402
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic, ResourceType  # noqa: E402
 
 import harness  # noqa: E402
+import readiness  # noqa: E402
 from harness import check, check_equal  # noqa: E402
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
@@ -43,6 +44,8 @@ class World:
         for name, (partitions, configs) in wanted.items():
             self.topics[name] = partitions
             self.configs[name] = configs
+        # A retry after NOT_LEADER_OR_FOLLOWER could reorder the records of the producer that is not idempotent.
+        readiness.wait_until_served(broker.port, readiness.partitions_of(self.topics))
         for codec in CODECS:
             producer = Producer({"bootstrap.servers": broker.address(), "compression.type": codec, "linger.ms": 20,
                                  "enable.idempotence": codec != "none"})
@@ -88,6 +91,8 @@ class World:
             self.ids.setdefault(name, str(topic.topic_id))
 
     def verify(self, broker, who):
+        readiness.wait_until_served(broker.port, readiness.partitions_of(self.topics))
+        readiness.wait_until_coordinated(broker.port, self.offsets)
         admin = AdminClient({"bootstrap.servers": broker.address()})
         listed = set(admin.list_topics(timeout=30).topics)
         check(set(self.topics) <= listed, f"{who} does not list {set(self.topics) - listed}")

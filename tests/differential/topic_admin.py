@@ -35,7 +35,12 @@ class Side:
 
     def catch_up(self):
         """Kafka's controller responds before its broker has applied a change. The broker applies changes in order, so this
-        changes a harmless setting and waits until the broker shows it."""
+        changes a harmless setting and waits until the broker shows it. It does so twice, because the first change may be part
+        of the same batch as earlier ones and become visible before them."""
+        self.change_marker()
+        self.change_marker()
+
+    def change_marker(self):
         self.marker += 1
         defaults = {"resource_type": 4, "resource_name": ""}
         change = {"name": "max.connections", "config_operation": 0, "value": str(self.marker)}
@@ -277,6 +282,8 @@ def main():
             kafka.format().start()
             cordwood.start()
             ours, theirs = Side(cordwood.port), Side(kafka.port)
+            for side in (ours, theirs):
+                side.catch_up()  # Kafka reports its start before it has applied its own unfencing.
             asked = 0
             found = []
             for what, schema, version, request in questions():

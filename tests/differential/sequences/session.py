@@ -78,8 +78,10 @@ class Session:
             self.wait_for_network()
         if step["api"] == "JoinGroup" and self.group_state(request["group_id"]) == "Dead":
             self.write_to_every_shard()
+        if until := step.get("until"):
+            self.wait_for_members(until["group"], until["members"])
         found = []
-        state = poll(lambda: self.quiet_state(step.get("until"), found), f"the broker to be quiet after step {number}")
+        state = poll(lambda: self.quiet_state(found), f"the broker to be quiet after step {number}")
         if self.waiting:
             self.wait_for_network()
         for held, (held_step, held_connection) in list(self.waiting.items()):
@@ -131,8 +133,20 @@ class Session:
         for group in brokers.BARRIER_GROUPS:
             self.control.call("OffsetCommit", 2, group_id=group, topics=topics)
 
+    def wait_for_members(self, group, count):
+        """Returns when a short timeout has expired and left `count` members. Its records may be uncommitted still."""
+        poll(lambda: len(self.describe_groups()[group]["members"]) == count, f"{count} members in {group[:60]!r}")
+
     def wait_for_metadata(self):
-        """Kafka publishes changes one by one, so all its parts have seen a change once the next one is visible."""
+        """Returns when all parts of the broker have seen the earlier metadata changes.
+
+        Kafka publishes one batch of changes at a time, and shows it in responses before its other parts have seen it.
+        The first change here may be in the same batch as the earlier ones. The second cannot.
+        """
+        self.publish_a_change()
+        self.publish_a_change()
+
+    def publish_a_change(self):
         resource = {"resource_type": TOPIC_RESOURCE, "resource_name": brokers.BARRIER_TOPIC}
         value = str(time.monotonic_ns())
         change = {**resource, "configs": [{"name": "retention.ms", "value": value}]}
@@ -146,11 +160,8 @@ class Session:
 
         poll(is_visible, "a metadata change to become visible")
 
-    def quiet_state(self, until, found):
-        """Adds new records to `found`. Returns the state, or None if the broker has work left.
-
-        `until` names a group and the number of members that it has when a short timeout has expired.
-        """
+    def quiet_state(self, found):
+        """Adds new records to `found`. Returns the state, or None if the broker has work left."""
         resolved = self.logs.resolved_regexes
         state = {"groups": self.describe_groups(), "transactions": self.describe_transactions()}
         found += self.logs.read()
@@ -161,8 +172,6 @@ class Session:
             if member.get("subscribed_topic_regex")
         }
         if not regexes <= resolved or any(map(is_ending, state["transactions"].values())):
-            return None
-        if until and len(state["groups"][until["group"]]["members"]) != until["members"]:
             return None
         return state
 
