@@ -115,9 +115,11 @@ api::About LiveSource::about() {
 std::shared_ptr<const TopicTable> LiveSource::topics() {
   MutexLock taking(taking_mu_);
   const MonotonicNs now = clock_.monotonic();
+  const auto image = view_.image();
   {
     MutexLock lock(mu_);
-    if (table_ && now - table_->taken < to_ns(kTableAge)) return table_;
+    // Counts may lag, but a topic must be listed as soon as it has been created.
+    if (table_ && now - table_->taken < to_ns(kTableAge) && table_image_.lock() == image) return table_;
   }
   const auto partitions = view_.partitions();
   auto table = std::make_shared<TopicTable>();
@@ -145,6 +147,7 @@ std::shared_ptr<const TopicTable> LiveSource::topics() {
   meter_.add(now, std::move(sample));
   table->groups = static_cast<std::int64_t>(view_.group_count());
   table_ = table;
+  table_image_ = image;
   return table;
 }
 

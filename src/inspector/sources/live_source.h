@@ -75,6 +75,7 @@ class LiveSource : public Source {
   Mutex mu_;
   RateMeter meter_ GUARDED_BY(mu_);
   std::shared_ptr<const TopicTable> table_ GUARDED_BY(mu_);
+  std::weak_ptr<const broker::metadata::Image> table_image_ GUARDED_BY(mu_);  // the metadata that table_ reflects
   Mutex taking_mu_;  // before mu_: one takes a table, the others wait for it
 };
 

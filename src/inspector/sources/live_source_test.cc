@@ -44,6 +44,13 @@ class LiveSourceTest : public testing::Test {
   }
 };
 
+TEST_F(LiveSourceTest, ListsANewTopicAtOnce) {
+  const auto before = source_.topics();
+  EXPECT_EQ(source_.topics(), before);
+  broker_.create_topic("orders", 3, {{"retention.ms", "1000"}});
+  EXPECT_NE(source_.topics()->find("orders"), nullptr);
+}
+
 TEST_F(LiveSourceTest, ShowsTopicsAndWhatTheyHold) {
   broker_.create_topic("orders", 3, {{"retention.ms", "1000"}});
   broker_.produce("orders", 1, {"a", "b", "c"});
