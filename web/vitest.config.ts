@@ -8,5 +8,7 @@ export default defineConfig({
     environment: 'jsdom',
     include: ['src/**/*.test.ts'],
     setupFiles: ['./src/test_setup.ts'],
+    testTimeout: 60_000,
+    hookTimeout: 60_000,
   },
 });

@@ -9,7 +9,6 @@ import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -27,12 +26,6 @@ def check(condition, what):
         raise AssertionError(what)
 
 
-def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
-
-
 class Place:
     """A directory with the ports that go with it."""
 
@@ -40,7 +33,7 @@ class Place:
         self.driver = driver
         self.root = tempfile.mkdtemp(prefix="metadata-takeover-")
         self.data = os.path.join(self.root, "data")
-        self.port, self.controller_port = free_port(), free_port()
+        self.port, self.controller_port = harness.free_port(), harness.free_port()
         self.kafka = None
 
     def ours(self, *commands):

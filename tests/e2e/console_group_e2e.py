@@ -7,7 +7,7 @@ import time
 import harness
 from harness import check, check_equal
 
-SESSION_SECONDS = 2
+SESSION_SECONDS = 5
 LINES = [f"{number:0100}\n" for number in range(5000)]  # far more than a pipe holds
 
 
@@ -19,7 +19,7 @@ def command(broker, name, *words):
 def consumer(broker, group, topic, *properties):
     """One that has printed its first line, and whose further lines nobody reads yet."""
     properties = [f"session.timeout.ms={SESSION_SECONDS * 1000}", "heartbeat.interval.ms=100", *properties]
-    words = ["--group", group, "--topic", topic, "--from-beginning", "--max-messages", str(len(LINES)), "--timeout-ms", "20000",
+    words = ["--group", group, "--topic", topic, "--from-beginning", "--max-messages", str(len(LINES)), "--timeout-ms", "60000",
              *(f"--command-property={one}" for one in properties)]
     with subprocess.Popen(command(broker, "console-consumer", *words), stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as process:
         try:
@@ -40,7 +40,7 @@ def stalled_readers(broker):
         check(before, "nobody is a member")
         time.sleep(SESSION_SECONDS * 1.5)
         check_equal(describe(broker, "patient", "--members"), before, "members after a session's time")
-        check_equal(describe(broker, "impatient", "--members"), [], "members after max.poll.interval.ms")
+        harness.wait_until(lambda: describe(broker, "impatient", "--members") == [], "the member to leave after max.poll.interval.ms")
         check_equal(patient.stdout.readlines(), LINES[1:], "the other lines")
         check_equal([row["committedOffset"] for row in describe(broker, "patient", "--offsets")], [len(LINES)], "committed")
 

@@ -18,6 +18,7 @@ from wire import Connection, batch, produce
 
 T = 1_700_000_000_000
 STORAGE_ERROR = 56
+NEARLY_FULL = "the disk is nearly full"
 
 
 def commit(connection, group, offset):
@@ -100,11 +101,14 @@ def run(folder, disk, what):
         broker.kill()
         take_the_rest(disk)
         for round_ in range(6):
+            reports = broker.output().count(NEARLY_FULL)
             broker.start()
             with Connection(broker.port) as c:
+                harness.wait_until(lambda: wire.is_served(c, "fill", 0), "the log to recover")
                 check_equal(wire.list_offset(c, "fill", 0, -1)[2], end, f"log end after start {round_} on the full disk")
                 check_equal(read_all(c, end), end, "records after a start on the full disk")
-                time.sleep(1.2)  # the first look at the disk
+                harness.wait_until(lambda: broker.output().count(NEARLY_FULL) > reports, "the broker to measure the disk")
+                time.sleep(1.2)  # A log that was loaded late learns the result at the next measurement.
                 check_equal(produce(c, "fill", 0, batch([(b"k", b"v" * 5000)], base_timestamp=T))[0], STORAGE_ERROR, "produce")
             if round_ % 2 == 0:
                 check_equal(broker.stop(), 0, f"exit code of a stop on the full disk:\n{broker.output()[-2000:]}")
@@ -113,6 +117,7 @@ def run(folder, disk, what):
             take_the_rest(disk)
         broker.start()
         with Connection(broker.port) as c:
+            harness.wait_until(lambda: wire.is_served(c, "fill", 0), "the log to recover")
             # Deleting makes room: whole segments go.
             check_equal(delete_records(c, end // 2), 0, "DeleteRecords on the full disk")
             deadline = time.monotonic() + 30

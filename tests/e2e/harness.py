@@ -41,16 +41,21 @@ def node_modules():
 
 
 def free_port():
-    """None that the kernel gives to connections of clients: while a broker is down, one that calls again and again would be given
-    the very port that it calls, and be connected with itself."""
+    """Returns a port that no other call returns, in any process, until this process exits.
+
+    The port is below the ephemeral range. Otherwise any outgoing connection could take it while its broker is down.
+    """
     while True:
         port = random.randrange(12000, 32000)
-        with socket.socket() as s:
+        # The name of an abstract socket serves as a lock. Like a port, it belongs to the network namespace.
+        with socket.socket(socket.AF_UNIX) as reservation, socket.socket() as probe:
             try:
-                s.bind(("127.0.0.1", port))
-                return port
+                reservation.bind(f"\0cordwood-test-port-{port}")
+                probe.bind(("127.0.0.1", port))
             except OSError:
                 continue
+            reservation.detach()  # The descriptor stays open.
+            return port
 
 
 @contextlib.contextmanager
@@ -77,6 +82,15 @@ def check(condition, message):
 def check_equal(got, expected, message):
     if got != expected:
         raise TestFailure(f"{message}: got {str(got)[:600]}, expected {str(expected)[:600]}")
+
+
+def wait_until(condition, description, seconds=60):
+    """Polls until condition() is truthy, and returns its value."""
+    deadline = time.monotonic() + seconds
+    while not (value := condition()):
+        check(time.monotonic() < deadline, f"timed out after {seconds} s waiting for {description}")
+        time.sleep(0.02)
+    return value
 
 
 class Process:

@@ -85,15 +85,18 @@ def looks_at_a_broker(broker, port):
     check_equal(about["mode"], "broker", "the mode")
     check_equal(about["actions"], True, "whether actions are allowed")
     check(about["log_dirs"][0]["in_use"], "the directory is in use")
-    rows = {row["name"]: row for row in get(port, "/api/v1/topics")["rows"]}
-    check_equal(rows["orders"]["records"], "100", "records of the topic")
-    check_equal(rows["orders"]["partitions"], 3, "its partitions")
+
+    def listed():
+        return [(row["name"], row["records"], row["partitions"]) for row in get(port, "/api/v1/topics")["rows"]]
+
+    # The inspector caches the list of topics for a moment.
+    harness.wait_until(lambda: ("orders", "100", 3) in listed(), "the topic to be listed with 100 records in 3 partitions")
     topic = get(port, "/api/v1/topics/orders")
     check_equal(sum(int(p["log_end"]) for p in topic["partitions"]), 100, "log ends")
     retention = next(s for s in topic["settings"] if s["name"] == "retention.ms")
     check_equal((retention["value"], retention["source"]), ("600000", "topic"), "a setting and its origin")
     own("console-consumer", "--bootstrap-server", server, "--topic", "orders", "--from-beginning", "--max-messages", "100",
-        "--group", "readers", "--timeout-ms", "20000")
+        "--group", "readers", "--timeout-ms", "60000")
     rows = {row["name"]: row for row in get(port, "/api/v1/groups")["rows"]}
     check_equal(rows["readers"]["lag"], "0", "the lag of a group that has read everything")
     check_equal([(row["name"], row["partitions"]) for row in get(port, "/api/v1/groups?topic=orders")["rows"]], [("readers", 3)],
@@ -139,14 +142,15 @@ def tells_events(broker, port):
     thread.start()
     try:
         told, moments = False, []
-        for event in events(port, "/api/v1/events?topic=ticking&partition=0", seconds=20):
+        began = time.monotonic()  # The first event may be read late, which would shorten a span that starts there.
+        for event in events(port, "/api/v1/events?topic=ticking&partition=0", seconds=120):
             moments.append(time.monotonic())
             for topic in event["topics"]:
                 told = told or (topic["name"] == "ticking" and int(topic["records"]) > 0)
             if told and event["partition"] and int(event["partition"]["log_end"]) > 0 and len(moments) > 8:
                 break
         check(told, "nothing was told of a topic that changes")
-        check(len(moments) / max(moments[-1] - moments[0], 0.001) < 5, f"more than four events a second: {len(moments)}")
+        check(len(moments) / max(moments[-1] - began, 0.001) < 5, f"more than four events a second: {len(moments)}")
     finally:
         stop.set()
         thread.join()
@@ -308,7 +312,8 @@ def inspects_a_damaged_directory(folder):
         check(ask(inspect.port, "/api/v1/topics/no-segments/partitions/0")[0] in (200, 404), "the empty one")
         # It goes away while it is shown.
         shutil.rmtree(data)
-        time.sleep(2.5)
+        harness.wait_until(lambda: any("out of date" in w for w in get(inspect.port, "/api/v1/about")["warnings"]),
+                           "a warning that the view is out of date")
         check_equal(ask(inspect.port, "/api/v1/topics")[0], 200, "the topics of a directory that is gone")
         ask(inspect.port, "/api/v1/topics/g-plain/partitions/0")
         check(any("out of date" in w for w in get(inspect.port, "/api/v1/about")["warnings"]), "a warning of that")

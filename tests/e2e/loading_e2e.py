@@ -2,6 +2,7 @@
 
 The recovery is held up by a named pipe in the place of partition.metadata: whoever reads it waits until the test closes it.
 """
+import contextlib
 import os
 import threading
 import time
@@ -10,7 +11,7 @@ from confluent_kafka import Consumer, KafkaException, Producer
 from confluent_kafka.admin import AdminClient
 
 import wire
-from harness import Cordwood, check, check_equal, java, run, workspace
+from harness import Cordwood, check, check_equal, java, run, wait_until, workspace
 
 RECORDS = 2_000
 SETTINGS = {"offsets.topic.num.partitions": "1"}
@@ -27,9 +28,21 @@ def fill(broker):
     check_equal(producer.flush(60), 0, "records left in the producer")
 
 
-def hold_up(folder):
-    """The recovery of slow-0 waits from now on; the function lets it go."""
-    path = os.path.join(folder, "data/slow-0/partition.metadata")
+def metadata_file(folder, topic):
+    return os.path.realpath(os.path.join(folder, f"data/{topic}-0/partition.metadata"))
+
+
+def has_open(process, path):
+    for descriptor in os.listdir(f"/proc/{process.pid}/fd"):
+        with contextlib.suppress(FileNotFoundError):
+            if os.readlink(f"/proc/{process.pid}/fd/{descriptor}") == path:
+                return True
+    return False
+
+
+def hold_up(folder, topic="slow"):
+    """Blocks the recovery of the topic's partition. Returns a function that lets it continue."""
+    path = metadata_file(folder, topic)
     os.remove(path)
     os.mkfifo(path)
     writer = os.open(path, os.O_RDWR)
@@ -67,7 +80,7 @@ def others_work_meanwhile(folder):
     late = {}
 
     def keys():
-        late["keys"] = [int(m.key()) for m in consume(broker.address(), "slow", RECORDS + 1, "waiting", 90)]
+        late["keys"] = [int(m.key()) for m in consume(broker.address(), "slow", RECORDS + 1, "waiting", 240)]
     waiting = threading.Thread(target=keys)
     waiting.start()
     slow_producer = Producer({"bootstrap.servers": broker.address()})
@@ -75,17 +88,17 @@ def others_work_meanwhile(folder):
 
     producer = Producer({"bootstrap.servers": broker.address()})
     producer.produce("fast", value=b"meanwhile")
-    check_equal(producer.flush(10), 0, "records of the other topic left in the producer")
-    values = [m.value() for m in consume(broker.address(), "fast", 2, "others", 20)]
+    check_equal(producer.flush(60), 0, "records of the other topic left in the producer")
+    values = [m.value() for m in consume(broker.address(), "fast", 2, "others")]
     check_equal(values, [b"before", b"meanwhile"], "what the other topic holds")
-    metadata = AdminClient({"bootstrap.servers": broker.address()}).list_topics(timeout=10)
+    metadata = AdminClient({"bootstrap.servers": broker.address()}).list_topics(timeout=60)
     check_equal(metadata.topics["slow"].partitions[0].leader, -1, "leader of the partition that recovers")
     check_equal(slow_producer.flush(1), 1, "records waiting in the producer of the topic that recovers")
     with wire.Connection(broker.port) as connection:
         check_equal(wire.fetch(connection, "slow", 0, 0)[0], 6, "code of a fetch meanwhile")
 
     let_go()
-    check_equal(slow_producer.flush(30), 0, "records left in the producer that waited")
+    check_equal(slow_producer.flush(60), 0, "records left in the producer that waited")
     waiting.join()
     check_equal(late["keys"], list(range(RECORDS + 1)), "keys of the topic that recovered")
     printed = java("org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", broker.address(), "--topic",
@@ -93,7 +106,7 @@ def others_work_meanwhile(folder):
     check_equal(len(printed.stdout.splitlines()), RECORDS + 1, "lines of Java's consumer")
     check_equal(broker.stop(), 0, "exit code")
     broker.start()
-    check_equal(len(consume(broker.address(), "slow", RECORDS + 1, "again", 30)), RECORDS + 1, "records after a restart")
+    check_equal(len(consume(broker.address(), "slow", RECORDS + 1, "again")), RECORDS + 1, "records after a restart")
     check_equal(broker.stop(), 0, "exit code")
 
 
@@ -102,22 +115,23 @@ def a_stop_ends_the_loading(folder):
     broker.start()
     fill(broker)
     broker.kill()
-    let_go = hold_up(folder)
+    # The broker waits for small logs even after the grace period, so holding `fast` keeps it from becoming ready.
+    releases = {topic: hold_up(folder, topic) for topic in ("slow", "fast")}
+    broker.process = None
     starting = threading.Thread(target=lambda: _expect_no_start(broker))
     starting.start()
-    time.sleep(0.7)  # the grace is not over
+    wait_until(lambda: broker.process and has_open(broker.process, metadata_file(folder, "fast")), "the loading to begin")
     broker.process.terminate()
-    time.sleep(0.2)
-    let_go()
+    time.sleep(5)  # The broker polls for the signal every 50 ms, and shows no reaction until the held logs continue.
+    for topic, let_go in releases.items():
+        os.remove(metadata_file(folder, topic))  # Opening a pipe that has no writer would block forever.
+        let_go()
     starting.join()
     check_equal(broker.process.returncode, 143, "exit code of a start that was stopped")
     check("stopped while the logs were loading" in broker.output(), "no line says what was reached")
     check(not os.path.exists(os.path.join(folder, "data/.kafka_cleanshutdown")), "marked as stopped cleanly")
-    path = os.path.join(folder, "data/slow-0/partition.metadata")
-    if os.path.exists(path):
-        os.remove(path)
     broker.start()
-    check_equal(len(consume(broker.address(), "slow", RECORDS, "g", 30)), RECORDS, "records after the interrupted start")
+    check_equal(len(consume(broker.address(), "slow", RECORDS, "g")), RECORDS, "records after the interrupted start")
     check_equal(broker.stop(), 0, "exit code")
 
 

@@ -8,7 +8,8 @@ import harness
 from harness import check, check_equal
 from inspector_e2e import Inspect, inspector_port
 
-ALLOWED = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.actions": "true"}
+ALLOWED = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.actions": "true",
+           "log.initial.task.delay.ms": "3600000"}  # Only the test's own commands may apply retention.
 
 
 def ask(*words):
@@ -32,9 +33,10 @@ def produce(broker, topic, lines):
         stdin="".join(f"{key}\t{value}\n" for key, value in lines))
 
 
-def consume(broker, topic):
-    return own("console-consumer", "--bootstrap-server", broker.address(), "--topic", topic, "--from-beginning", "--timeout-ms", "5000",
-               "--formatter-property", "print.key=true").splitlines()
+def consume(broker, topic, count):
+    """Returns the first `count` records."""
+    return own("console-consumer", "--bootstrap-server", broker.address(), "--topic", topic, "--from-beginning", "--timeout-ms", "60000",
+               "--partition", "0", "--max-messages", str(count), "--formatter-property", "print.key=true").splitlines()
 
 
 def rolls_and_retains(broker, url):
@@ -71,10 +73,11 @@ def compacts_and_reindexes(broker, url):
     own("roll", "--inspector", url, "states:0")
     code, out, err = ask("compact", "--inspector", url, "--force", "--dry-run", "states")
     check_equal((code, err), (0, "cordwood compact: nothing was changed (--dry-run)\n"), f"compact --dry-run: {out}")
-    check_equal(len(consume(broker, "states")), 30, "records after the dry run")
+    check_equal(len(consume(broker, "states", 30)), 30, "records after the dry run")
     out = own("compact", "--inspector", url, "--force", "states")
     check(out.startswith("states-0: Compacted offsets 0 to 3") and "kept 3 of 30 records" in out, f"compact: {out}")
-    check_equal(sorted(consume(broker, "states")), ["k0\tv27", "k1\tv28", "k2\tv29"], "records after the compaction")
+    # These are the last three records that were written, so no other record can follow them.
+    check_equal(consume(broker, "states", 3), ["k0\tv27", "k1\tv28", "k2\tv29"], "records after the compaction")
     check_equal(json.loads(own("compact", "--inspector", url, "--json", "states"))["cleaned"], False, "a second compaction")
     out = own("reindex", "--inspector", url, "states*")
     check(out.startswith("states-0: Rebuilt the offset and time indexes of ") and out.count("\n") == 1, f"reindex: {out}")

@@ -16,6 +16,7 @@ from wire import Closed, Connection, batch, produce
 
 T = 1_700_000_000_000
 TOPIC = "moving"
+NOT_LEADER_OR_FOLLOWER = 6
 
 
 class Load(threading.Thread):
@@ -28,6 +29,7 @@ class Load(threading.Thread):
         self.ended = threading.Event()
         self.number = 0
         self.failure = None
+        self.may_be_recovering = False
 
     def run(self):
         try:
@@ -37,7 +39,11 @@ class Load(threading.Thread):
                         while not self.ended.is_set():
                             value = b"%d " % self.number + os.urandom(3000)
                             self.number += 1
+                            may_be_recovering = self.may_be_recovering
                             code, offset = produce(c, TOPIC, 0, batch([(b"k", value)], base_timestamp=T))
+                            if may_be_recovering and code == NOT_LEADER_OR_FOLLOWER:
+                                time.sleep(0.05)
+                                continue
                             check_equal(code, 0, "produce while the log moves")
                             check(offset not in self.acknowledged, f"offset {offset} twice")
                             self.acknowledged[offset] = hashlib.sha256(value).hexdigest()
@@ -119,9 +125,13 @@ def main():
                 asked.start()
                 wait_for(lambda: any("-future" in name for d in dirs for name in os.listdir(d)) or here() == target, 60,
                          "no copy is begun")
+                load.may_be_recovering = True
                 broker.kill()
                 broker.wanted_port = broker.port
                 broker.start()
+                with Connection(broker.port) as c:
+                    wait_for(lambda: wire.is_served(c, TOPIC, 0), 120, "the log does not recover")
+                load.may_be_recovering = False
                 asked.join()
                 wait_for(lambda: here() == target, 60,
                          "the move does not go on after a restart")
@@ -131,6 +141,7 @@ def main():
             with Connection(broker.port) as c:
                 count = check_records(c, load)
                 before = values(c)
+            wait_for(lambda: not any(name.endswith("-delete") for d in dirs for name in os.listdir(d)), 60, "an old log stays")
             check_equal(broker.stop(), 0, "exit code")
         names = sorted(name for d in dirs for name in os.listdir(d) if name.startswith(TOPIC))
         check_equal(names, [f"{TOPIC}-0", f"{TOPIC}-1"], "directories that are left")

@@ -165,6 +165,11 @@ def list_offset(connection, topic, partition, timestamp):
     return struct.unpack(">hqq", answer[at:at + 18])
 
 
+def is_served(connection, topic, partition):
+    """False while a log still recovers. A broker that was killed can be ready before its large logs are."""
+    return list_offset(connection, topic, partition, -1)[0] == 0
+
+
 def fetch(connection, topic, partition, offset, max_wait=0, min_bytes=1, max_bytes=1 << 20):
     """Error code, high watermark, record bytes (v4)."""
     body = struct.pack(">iiiibi", -1, max_wait, min_bytes, max_bytes, 0, 1) + string(topic)

@@ -23,6 +23,9 @@ PAGES += sorted(ROOT.glob("examples/*/*.md"))
 NAMESPACE = ["unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--fork", "--kill-child"]
 LOOPBACK_UP = 'import fcntl, socket, struct; fcntl.ioctl(socket.socket(), 0x8914, struct.pack("16sH22x", b"lo", 1))'
 WAIT_FOR_BROKER = "broker=$!\nuntil [ -s ready ]; do kill -0 $broker; sleep 0.02; done\n"
+# A background job truncates its output file at some later time, so the previous broker's line could still be there.
+FORGET_BROKER = "rm -f ready\n"
+START_BROKER = f"{FORGET_BROKER}cordwood --topic orders >ready &\n{WAIT_FOR_BROKER}"
 STOP_BROKER = "kill $broker; wait $broker; broker=\n"
 
 
@@ -73,9 +76,9 @@ def script_of(page):
     script = "broker=\n"
     for directive, block in re.findall(r"(?:<!-- test: (.*?) -->\n)?```sh\n((?s:.*?))```", page.read_text()):
         if directive == "start":
-            script += f"{block.strip()} >ready &\n{WAIT_FOR_BROKER}"
+            script += f"{FORGET_BROKER}{block.strip()} >ready &\n{WAIT_FOR_BROKER}"
             continue
-        before = {"": "", "stop": STOP_BROKER, "needs a broker": f"cordwood --topic orders >ready &\n{WAIT_FOR_BROKER}"}
+        before = {"": "", "stop": STOP_BROKER, "needs a broker": START_BROKER}
         script += before[directive] + block
     return script + f'if [ -n "$broker" ]; then {STOP_BROKER}fi\n'
 

@@ -30,7 +30,8 @@ def create_topic(broker, partitions=1):
 
 
 def open_transaction(broker, transactional_id, value):
-    producer = confluent_kafka.Producer({"bootstrap.servers": broker.address(), "transactional.id": transactional_id})
+    settings = {"transactional.id": transactional_id, "transaction.timeout.ms": 900_000}
+    producer = confluent_kafka.Producer({"bootstrap.servers": broker.address(), **settings})
     producer.init_transactions(60)
     producer.begin_transaction()
     producer.list_topics("t", 60)

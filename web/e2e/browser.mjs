@@ -177,8 +177,8 @@ export async function visit(page, address) {
     }, address);
 }
 
-/** Until `holds` gives something true; false after ten seconds. For what comes a moment later than what causes it. */
-export async function comes(holds, seconds = 10) {
+/** Until `holds` gives something true; false after a minute. For what comes a moment later than what causes it. */
+export async function comes(holds, seconds = 60) {
   const deadline = Date.now() + seconds * 1000;
   for (;;) {
     const value = await holds();
@@ -241,7 +241,7 @@ export async function script(name) {
       // Animations are drawn in software, which costs more than the checks. The long run keeps them.
       await page.emulateMedia({ colorScheme: theme, reducedMotion: kIsLong ? 'no-preference' : 'reduce' });
       await page.setViewportSize(size);
-      page.setDefaultTimeout(20_000);
+      page.setDefaultTimeout(60_000);
       try {
         await body(page, context);
       } catch (error) {

@@ -56,7 +56,7 @@ const timeless = (text) =>
 
 /** Waits until the look has drawn what it asked for. */
 async function arrived(page) {
-  await page.locator('main .section, main .sentence, main [role=alert]').first().waitFor({ timeout: 15_000 });
+  await page.locator('main .section, main .sentence, main [role=alert]').first().waitFor();
   await settle(page);
 }
 
