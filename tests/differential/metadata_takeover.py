@@ -16,6 +16,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
+import readiness  # noqa: E402
 
 LIBS = os.environ.get("CORDWOOD_KAFKA_LIBS", "")
 JAVA = [*harness.JAVA, "-cp", f"{LIBS}/*"]
@@ -108,6 +109,7 @@ class Place:
 
 
 def expect_same(place, before):
+    readiness.wait_until_served(place.port, before)
     ids, leaders, text = place.described()
     for (name, partition), state in before.items():
         check(ids.get(name) == state["id"], f"{name}: {ids.get(name)} instead of {state['id']}\n{text}")
