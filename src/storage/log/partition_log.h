@@ -50,6 +50,7 @@ struct CleaningView {
 
 struct CleanableFacts;
 struct LogCopy;
+struct ReplicatedBatches;
 
 // What a log needs from the world; all must outlive it.
 struct LogEnvironment {
@@ -205,6 +206,10 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
                             std::span<const TransactionRules> rules, std::vector<AppendResult>& results);
   // Several batches that already have offsets and epochs: a follower's, or the metadata log's.
   AppendResult append_as_follower(BytesView batches);
+  // Appends batches that split_replicated_batches() (write/append_batches.h) has checked. It takes whatever a leader
+  // took: no producer rule applies, and the batches may be larger than a segment. After a storage_error, the log may
+  // hold some of them. The only other fault is offsets_out_of_order.
+  AppendResult append_replicated(const ReplicatedBatches& batches);
   // Whether an append of `size` bytes may wait for the disk: it would roll, create or open files, or another thread holds
   // the append lock across disk I/O. This is a hint that can be out of date when it is returned. It assumes data with
   // current timestamps. A transaction marker may always wait, and so may the flush of DueFlush::by_append.
@@ -267,6 +272,9 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   Result<std::optional<FoundRecord>> find_max_timestamp_within(ByteCount max_batch_bytes) const;
   EpochEndOffset end_offset_for_epoch(std::int32_t epoch) const;
   std::optional<EpochEntry> latest_epoch() const;
+  // The epoch of the last record. It is below latest_epoch() if the last leader wrote nothing, and absent if the log is
+  // empty or its messages have no epochs.
+  std::optional<LeaderEpoch> last_record_epoch() const;
   std::optional<EpochEntry> earliest_epoch() const;
   std::vector<EpochEntry> epochs() const;
 
@@ -282,6 +290,10 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   std::size_t expire_producers();
   void set_producer_expiration(DurationMs expiration);  // producer.id.expiration.ms, for the next expire_producers()
   Result<void> truncate_to(Offset offset);
+  // Removes the batches that reach `offset`, durably. Unlike truncate_to(), the log then ends with its last remaining
+  // batch, which may be below `offset`, and the next append starts a new segment. A FileRange that was read earlier
+  // therefore ends early, but never holds other records. Call it through LogManager::truncate_to().
+  Result<void> truncate_as_follower(Offset offset);
   Result<void> truncate_fully_and_start_at(Offset offset);
   // Closing entry, trim, flush, producer snapshot: the broker's clean stop. The log takes no appends afterwards.
   // Errors: io; no_space: all records are synced, but the log must not be marked as stopped cleanly.
