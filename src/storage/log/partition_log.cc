@@ -104,6 +104,9 @@ void PartitionLog::append_all_as_leader(std::span<const MutableBytesView> batche
 AppendResult PartitionLog::append_as_follower(BytesView batches) {
   return impl_->appender.append_as_follower(batches);
 }
+AppendResult PartitionLog::append_replicated(const ReplicatedBatches& batches) {
+  return impl_->appender.append_replicated(batches.batches);
+}
 bool PartitionLog::append_may_wait(ByteCount size) const {
   return impl_->appender.append_may_wait(size);
 }
@@ -193,6 +196,13 @@ EpochEndOffset PartitionLog::end_offset_for_epoch(std::int32_t epoch) const {
 std::optional<EpochEntry> PartitionLog::latest_epoch() const {
   return impl_->ledger.epochs().latest();
 }
+std::optional<LeaderEpoch> PartitionLog::last_record_epoch() const {
+  const Offset end = log_end_offset();
+  if (end <= log_start_offset()) return std::nullopt;
+  const std::optional<EpochEntry> latest = latest_epoch();
+  if (latest && latest->start_offset < end) return latest->epoch;
+  return impl_->ledger.epochs().epoch_of(end - OffsetDelta{1});
+}
 std::optional<EpochEntry> PartitionLog::earliest_epoch() const {
   return impl_->ledger.epochs().earliest();
 }
@@ -266,6 +276,9 @@ Result<void> PartitionLog::advance_log_start(Offset to) {
 Result<void> PartitionLog::truncate_to(Offset offset) {
   return impl_->truncator.truncate_to(offset);
 }
+Result<void> PartitionLog::truncate_as_follower(Offset offset) {
+  return impl_->truncator.truncate_as_follower(offset);
+}
 Result<void> PartitionLog::truncate_fully_and_start_at(Offset offset) {
   return impl_->truncator.truncate_fully_and_start_at(offset);
 }
@@ -338,7 +351,12 @@ Result<ByteCount> PartitionLog::copy_into(LogCopy& copy, ByteCount at_most) cons
 
 Result<void> PartitionLog::move_into(LogCopy& copy, const io::Path& directory, const io::Path& old_becomes,
                                      ByteCount at_most) {
-  return impl_->mover.move_into(copy, directory, old_becomes, at_most);
+  Result<void> moved = impl_->mover.move_into(copy, directory, old_becomes, at_most);
+  // The move could not be undone, so the log has failed in the directory that it was to leave.
+  if (!moved && copy.must_stay) {
+    impl_->context.listeners().notify_failure(Error{Errc::io, impl_->context.lifecycle().rejection().what});
+  }
+  return moved;
 }
 
 Result<void> PartitionLog::rename_directory(const io::Path& to) {

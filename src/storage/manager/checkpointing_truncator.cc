@@ -3,44 +3,37 @@
 #include <fmt/format.h>
 
 #include <optional>
-#include <utility>
-#include <vector>
+
+#include "storage/segment/segment.h"
 
 namespace cordwood::storage {
 
 Result<void> CheckpointingTruncator::truncate_to(const TopicPartition& partition, Offset offset) {
-  const RegisteredLog entry = TRY(find(partition));
-  const auto truncate = [&] { return entry.log->truncate_to(offset); };
-  // The cleaner never touches the active segment.
-  const std::vector<SegmentInfo> segments = entry.log->segments();
-  const bool cuts_closed_segment = !segments.empty() && offset < segments.back().base_offset;
-  TRY(cuts_closed_segment ? with_cleaner_paused(entry, truncate) : truncate());
-  return checkpoints_.write(entry.directory, CheckpointFiles::log_starts_and_recovery_points);
+  return run(partition, [offset](PartitionLog& log) { return log.truncate_as_follower(offset); });
 }
 
 Result<void> CheckpointingTruncator::truncate_fully_and_start_at(const TopicPartition& partition, Offset offset) {
-  const RegisteredLog entry = TRY(find(partition));
-  TRY(with_cleaner_paused(entry, [&] { return entry.log->truncate_fully_and_start_at(offset); }));
-  return checkpoints_.write(entry.directory, CheckpointFiles::log_starts_and_recovery_points);
+  return run(partition, [offset](PartitionLog& log) { return log.truncate_fully_and_start_at(offset); });
 }
 
-Result<RegisteredLog> CheckpointingTruncator::find(const TopicPartition& partition) const {
-  std::optional<RegisteredLog> entry = registry_.find_entry(partition);
-  if (!entry) return Error{Errc::not_found, fmt::format("this broker has no log for {}", partition.to_string())};
-  return std::move(*entry);
-}
-
-Result<void> CheckpointingTruncator::with_cleaner_paused(const RegisteredLog& entry,
-                                                         const std::function<Result<void>()>& truncate) {
-  const TopicPartition& partition = entry.log->partition();
+Result<void> CheckpointingTruncator::run(const TopicPartition& partition,
+                                         const std::function<Result<void>(PartitionLog&)>& truncate) {
+  const std::shared_ptr<PartitionLog> log = registry_.find(partition);
+  if (!log) return Error{Errc::not_found, fmt::format("this broker has no log for {}", partition.to_string())};
+  const Offset high_watermark = log->high_watermark();
   cleaner_.abort_and_pause(partition);
-  Result<void> truncated = truncate();
-  if (truncated && entry.log->config().cleanup_compact) {
-    const std::vector<SegmentInfo> segments = entry.log->segments();
-    if (!segments.empty()) cleaner_.truncated(partition, entry.directory, segments.back().base_offset);
+  Result<void> truncated = truncate(*log);
+  // The log may have moved to another directory meanwhile.
+  const std::optional<std::size_t> directory = registry_.directory_of(partition);
+  if (const auto segments = log->segment_list(); truncated && directory && !segments->empty()) {
+    cleaner_.truncated(partition, *directory, segments->back()->base_offset());
   }
   cleaner_.resume(partition);
-  return truncated;
+  if (!truncated || !directory) return truncated;
+  // After an unclean election, the old high watermark would cover records that are not committed yet.
+  return checkpoints_.write(*directory, log->high_watermark() < high_watermark
+                                            ? CheckpointFiles::all
+                                            : CheckpointFiles::log_starts_and_recovery_points);
 }
 
 }  // namespace cordwood::storage

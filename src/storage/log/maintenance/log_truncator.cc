@@ -13,6 +13,12 @@ Result<void> LogTruncator::truncate_to(Offset offset) {
   return truncate(offset, Extent::from_offset);
 }
 
+Result<void> LogTruncator::truncate_as_follower(Offset offset) {
+  TRY(context_.lifecycle().check_not_failed());
+  if (offset < Offset{0}) return Error{Errc::invalid, fmt::format("cannot truncate to offset {}", offset)};
+  return truncate(offset, Extent::as_follower);
+}
+
 Result<void> LogTruncator::truncate_fully_and_start_at(Offset offset) {
   TRY(context_.lifecycle().check_not_failed());
   if (offset < Offset{0}) return Error{Errc::invalid, fmt::format("a log cannot start at offset {}", offset)};
@@ -20,16 +26,30 @@ Result<void> LogTruncator::truncate_fully_and_start_at(Offset offset) {
 }
 
 Result<void> LogTruncator::truncate(Offset offset, Extent extent) {
+  Result<void> changed = change_files(offset, extent);
+  if (!changed && changed.error().code != Errc::closed) context_.listeners().notify_failure(changed.error());
+  return changed;
+}
+
+Result<void> LogTruncator::change_files(Offset offset, Extent extent) {
   const auto fail_on_error = [&](Result<void> result) {
     if (!result && result.error().code != Errc::closed) context_.lifecycle().fail(result.error());
     return result;
   };
   FilesLock files_lock(segments_.locks());
+  std::shared_ptr<Segment> shortened;
   {
     // A failure is recorded under this lock, so that no append reaches a log that is half truncated.
     AppendLock lock(segments_.locks(), LockHold::across_io);
     TRY(context_.lifecycle().check_open());
-    TRY(fail_on_error(extent == Extent::whole_log ? remove_all(offset) : remove_from(offset)));
+    const std::uint64_t truncations = segments_.truncations();
+    TRY(fail_on_error(extent == Extent::whole_log ? remove_all(offset) : remove_from(offset, extent)));
+    if (extent == Extent::as_follower && segments_.truncations() != truncations) shortened = segments_.list().back();
+  }
+  // If a power cut brought records back whose epoch is gone from the file, they would pass for those of an earlier one.
+  if (shortened) {
+    TRY(fail_on_error(shortened->sync_records()));
+    TRY(fail_on_error(context_.fs().sync_directory(context_.directory())));
   }
   return fail_on_error(ledger_.epochs().save(context_.fs(), context_.directory()));
 }
@@ -44,6 +64,7 @@ Result<void> LogTruncator::remove_all(Offset new_start) {
                           context_.clock().now(), Segment::IndexFiles::at_once));
   segments_.publish({fresh});
   segments_.set_end({new_start, new_start, FilePosition{0}});
+  segments_.set_active_sealed(false);
   TRY(ledger_.epochs().clear());
   TRY(ledger_.snapshots().truncate_fully(ledger_.producers(), new_start));
   segments_.set_log_start(new_start);
@@ -52,31 +73,57 @@ Result<void> LogTruncator::remove_all(Offset new_start) {
   return context_.fs().sync_directory(context_.directory());
 }
 
-Result<void> LogTruncator::remove_from(Offset offset) {
+Result<std::size_t> LogTruncator::count_kept(Offset offset, Extent extent) const {
+  const SegmentList& list = segments_.list();
+  std::size_t count = list.size();
+  while (count > 0 && list[count - 1]->base_offset() > offset) --count;
+  if (extent != Extent::as_follower) return count;
+  // A follower deletes a file instead of emptying it, because it must not write to that file again.
+  for (; count > 0; --count) {
+    const Segment& last = *list[count - 1];
+    if (last.empty() || last.is_missing()) continue;
+    const std::optional<BatchInfo> first_removed = TRY(last.find_readable_batch(offset, last.valid_end()));
+    if (!first_removed || first_removed->position > FilePosition{0}) break;
+  }
+  return count;
+}
+
+Result<void> LogTruncator::remove_from(Offset offset, Extent extent) {
   const Offset log_end = segments_.end().offset;
   // No record is removed, but a leader that appended nothing has left an epoch entry at the end.
   if (offset >= log_end) return ledger_.epochs().truncate_from_end(log_end);
-  if (segments_.list().front()->base_offset() > offset) return remove_all(offset);
+  const std::size_t kept_count = TRY(count_kept(offset, extent));
+  if (kept_count == 0) return remove_all(std::min(offset, segments_.list().front()->base_offset()));
 
   segments_.count_truncation();
   // Readers must stop before the bytes are removed.
   if (segments_.high_watermark() > offset) segments_.set_high_watermark(offset);
   SegmentList kept = segments_.list();
-  SegmentList deleted;
-  while (kept.back()->base_offset() > offset) {
-    deleted.push_back(kept.back());
-    kept.pop_back();
-  }
+  const SegmentList deleted(kept.rbegin(), kept.rend() - static_cast<std::ptrdiff_t>(kept_count));
+  kept.resize(kept_count);
   const std::shared_ptr<Segment> active = kept.back();
-  const FilePosition file_end{active->size().value};
+  const FilePosition file_end = active->valid_end();
   if (!deleted.empty()) {
     segments_.publish(std::move(kept));
     segments_.set_end({offset, active->base_offset(), file_end});
-    TRY(deleter_.retire(deleted, ledger_.forget_snapshots(deleted)));
+  }
+  for (const auto& segment : deleted) {
+    TRY(deleter_.retire({segment}, ledger_.forget_snapshots({segment})));
+    // Newest first, so that a power cut leaves a shorter log and no gap.
+    if (extent == Extent::as_follower) TRY(context_.fs().sync_directory(context_.directory()));
   }
   const std::optional<BatchInfo> first_removed = TRY(active->find_readable_batch(offset, file_end));
-  segments_.set_end({offset, active->base_offset(), first_removed ? first_removed->position : file_end});
+  const FilePosition new_file_end = first_removed ? first_removed->position : file_end;
+  segments_.set_end({offset, active->base_offset(), new_file_end});
   TRY(active->truncate_to(offset, context_.clock().now()));
+  if (extent == Extent::as_follower) {
+    segments_.set_active_sealed(true);
+    // `offset` may lie inside a batch or after a gap. Fetching from there would leave out records of the leader.
+    const Segment::End end = TRY(active->find_end());
+    if (end.valid_end == new_file_end) offset = std::min(offset, end.next_offset);
+    if (segments_.high_watermark() > offset) segments_.set_high_watermark(offset);
+    segments_.set_end({offset, active->base_offset(), new_file_end});
+  }
   TRY(ledger_.epochs().truncate_from_end(offset));
   durability_.note_truncation(offset);
   segments_.set_log_start(std::min(segments_.log_start(), offset));

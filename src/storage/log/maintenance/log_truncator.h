@@ -1,5 +1,5 @@
-// Removes records from either end of a log. The first three methods implement those of PartitionLog with the same
-// names. A disk error fails the log.
+// Removes records from either end of a log. The first four methods implement those of PartitionLog with the same
+// names. A disk error fails the log, and is reported to the failure listener if it happens in a truncation.
 //
 // Thread safety: any thread. A truncation at the end holds both locks while it changes the files.
 #pragma once
@@ -19,6 +19,7 @@ class LogTruncator {
       : context_(context), segments_(segments), ledger_(ledger), durability_(durability), deleter_(deleter) {}
 
   Result<void> truncate_to(Offset offset) EXCLUDES(kFilesLock, kAppendLock);
+  Result<void> truncate_as_follower(Offset offset) EXCLUDES(kFilesLock, kAppendLock);
   Result<void> truncate_fully_and_start_at(Offset offset) EXCLUDES(kFilesLock, kAppendLock);
   Result<void> advance_log_start(Offset to) EXCLUDES(kAppendLock);
 
@@ -26,10 +27,13 @@ class LogTruncator {
   Result<void> move_log_start(Offset to) REQUIRES(kAppendLock);
 
  private:
-  enum class Extent { from_offset, whole_log };
+  enum class Extent { from_offset, as_follower, whole_log };
 
   Result<void> truncate(Offset offset, Extent extent) EXCLUDES(kFilesLock, kAppendLock);
-  Result<void> remove_from(Offset offset) REQUIRES(kFilesLock, kAppendLock);
+  Result<void> change_files(Offset offset, Extent extent) EXCLUDES(kFilesLock, kAppendLock);
+  Result<void> remove_from(Offset offset, Extent extent) REQUIRES(kFilesLock, kAppendLock);
+  // How many of the leading segments stay.
+  Result<std::size_t> count_kept(Offset offset, Extent extent) const REQUIRES(kAppendLock);
   Result<void> remove_all(Offset new_start) REQUIRES(kFilesLock, kAppendLock);
 
   LogContext& context_;

@@ -22,7 +22,12 @@ Result<ByteCount> MoverAccess::copy_into(LogCopy& copy, ByteCount at_most) const
     AppendLock lock(segments_.locks());
     log = TRY(source());
   }
-  return extend_log_copy(context_.fs(), log, at_most, copy);
+  Result<ByteCount> missing = extend_log_copy(context_.fs(), log, at_most, copy);
+  if (missing) return missing;
+  // A truncation has removed bytes that were being copied. The next step starts over.
+  AppendLock lock(segments_.locks());
+  if (segments_.truncations() == log.truncations) return missing;
+  return total_log_size(segments_.list()) + ByteCount{1};
 }
 
 Result<void> MoverAccess::move_into(LogCopy& copy, const io::Path& directory, const io::Path& old_becomes,

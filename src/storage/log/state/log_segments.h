@@ -64,6 +64,12 @@ class LogSegments {
   Segment& active() const REQUIRES(kAppendLock) { return *list_->back(); }
   // Whether the active segment has bytes after its last whole batch. Loading after a clean stop leaves them in place.
   bool has_torn_tail() const REQUIRES(kAppendLock) { return end().position < FilePosition{active().size().value}; }
+  // Whether a follower's truncation has shortened the active segment. Responses may still point at the removed bytes,
+  // also from a socket's buffer, so nothing may be written in their place: the next append rolls.
+  bool is_active_sealed() const REQUIRES(kAppendLock) { return is_active_sealed_; }
+  void set_active_sealed(bool is_sealed) REQUIRES(kAppendLock) { is_active_sealed_ = is_sealed; }
+  // Whether the next append needs a new segment, whatever its size and age.
+  bool must_roll() const REQUIRES(kAppendLock) { return is_active_sealed_ || has_torn_tail(); }
 
   // Replaces the list. Readers keep the list that they have loaded.
   void publish(SegmentList list) REQUIRES(kAppendLock);
@@ -93,6 +99,7 @@ class LogSegments {
   mutable LogLocks locks_;
   std::shared_ptr<const SegmentList> list_ GUARDED_BY(kAppendLock);
   std::uint64_t truncations_ GUARDED_BY(kAppendLock) = 0;
+  bool is_active_sealed_ GUARDED_BY(kAppendLock) = false;
 };
 
 }  // namespace cordwood::storage

@@ -52,17 +52,27 @@ BatchToAppend stamp_batch(MutableBytesView batch, Offset base_offset, LeaderEpoc
           .bytes = batch};
 }
 
+void ReplicatedBatches::keep_first(std::size_t count) {
+  for (; batches.size() > count; batches.pop_back()) bytes = bytes.first(bytes.size() - batches.back().bytes.size());
+}
+
 ReplicatedBatches split_replicated_batches(BytesView bytes) {
   ReplicatedBatches split;
+  bool is_ordered = true;
   BytesView rest = bytes;
   while (rest.size() >= record::kMagicPrefix) {
     const Result<record::EntryPrefix> prefix = record::read_prefix(rest);
     if (prefix && prefix->total_size() > ByteCount{std::ssize(rest)}) break;
     const Result<record::EntryInfo> info =
         prefix ? record::check_entry(rest) : Result<record::EntryInfo>(prefix.error());
-    if (!info) return {.is_valid = false, .error = info.error()};
-    if (!split.batches.empty() && info->last_offset <= split.batches.back().info.last_offset)
-      return {.is_valid = false};
+    if (!info) {
+      split.error = info.error();
+      break;
+    }
+    const Offset previous = split.batches.empty() ? Offset{-1} : split.batches.back().info.last_offset;
+    is_ordered = previous < info->base_offset && info->base_offset <= info->last_offset &&
+                 info->last_offset < Offset{INT64_MAX};
+    if (!is_ordered) break;
     BatchToAppend batch;
     batch.bytes = rest.first(static_cast<std::size_t>(info->size.value));
     batch.info = {FilePosition{0},   info->size,          info->magic, info->base_offset,
@@ -75,7 +85,27 @@ ReplicatedBatches split_replicated_batches(BytesView bytes) {
     rest = rest.subspan(batch.bytes.size());
   }
   split.bytes = bytes.first(bytes.size() - rest.size());
+  split.is_valid = is_ordered && !split.error;
+  // No CRC covers a base offset, so either of two batches that are out of order may be the wrong one.
+  if (!is_ordered && !split.batches.empty()) split.keep_first(split.batches.size() - 1);
   return split;
+}
+
+std::size_t count_replicated_run(RollCandidate active, std::span<const BatchToAppend> batches, const LogConfig& config,
+                                 TimestampMs now) {
+  if (active.size == ByteCount{0}) active.rolling_timestamp = batches.front().info.max_timestamp;
+  std::size_t count = 0;
+  for (; count < batches.size(); ++count) {
+    const BatchInfo& info = batches[count].info;
+    if (info.leader_epoch != batches.front().info.leader_epoch || info.magic != batches.front().info.magic) break;
+    const RollAppend append{info.size, std::max(kNoTimestamp, info.max_timestamp), info.last_offset};
+    if (should_roll(active, append, config, now) != RollReason::none) break;
+    active.size += info.size;
+    // A batch adds at most one entry to each index.
+    ++active.offset_index_entries;
+    ++active.time_index_entries;
+  }
+  return std::max<std::size_t>(count, 1);
 }
 
 std::optional<ProducerRejection> check_producers(const ProducerState& producers, std::span<const BatchToAppend> batches,

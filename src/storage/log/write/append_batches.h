@@ -33,9 +33,18 @@ struct ReplicatedBatches {
   BytesView bytes;             // of `batches`
   bool is_valid = true;        // false if a batch is corrupt or the offsets do not ascend
   std::optional<Error> error;  // of the corrupt batch
+
+  // Drops the batches after the first `count`.
+  void keep_first(std::size_t count);
 };
-// Splits and checks batches that already have offsets. An incomplete last batch is left out without an error.
+// Splits and checks batches that already have offsets. An incomplete last batch is left out without an error. If the
+// result is not valid, it has the leading batches that are beyond doubt.
 ReplicatedBatches split_replicated_batches(BytesView bytes);
+
+// How many of the leading `batches` can be written together: they have one leader epoch and need no roll between them.
+// It is at least one. `active` is the segment that the first batch goes to, unless that batch rolls.
+std::size_t count_replicated_run(RollCandidate active, std::span<const BatchToAppend> batches, const LogConfig& config,
+                                 TimestampMs now);
 
 // Why the rules for idempotent and transactional producers do not let an append be written.
 struct ProducerRejection {

@@ -104,12 +104,15 @@ AppendResult LogAppender::append_as_leader(MutableBytesView batch, LeaderEpoch l
 AppendResult LogAppender::append_as_follower(BytesView batches) {
   if (context_.lifecycle().has_failed()) return storage_error(context_.lifecycle().rejection());
   const ReplicatedBatches split = split_replicated_batches(batches);
-  if (split.batches.empty()) {
+  if (split.batches.empty() || !split.is_valid) {
     return {.fault = split.is_valid ? AppendFault::none : AppendFault::offsets_out_of_order,
             .error = split.error,
             .log_start_offset = segments_.log_start()};
   }
+  bool is_repeat = false;
   const auto attempt = [&](AppendResult& result) REQUIRES(kAppendLock) -> Result<Progress> {
+    // Noting an epoch after a later one would forget where it began.
+    if (std::exchange(is_repeat, true)) TRY(ledger_.epochs().truncate_from_end(segments_.end().offset));
     if (split.batches.front().info.base_offset >= segments_.end().offset) {
       return append(split.bytes, split.batches, AppendOrigin::replication, {}, result);
     }
@@ -242,13 +245,86 @@ void LogAppender::finish(AppendResult& result, Offset active_base, DueFlush due_
   }
 }
 
+// --- the batches of a leader ---
+
+AppendResult LogAppender::append_replicated(std::span<const BatchToAppend> batches) {
+  AppendResult whole{.log_start_offset = segments_.log_start()};
+  if (batches.empty()) return whole;
+  const Offset base_offset = batches.front().info.base_offset;
+  if (base_offset < segments_.end().offset) {
+    whole.fault = AppendFault::offsets_out_of_order;
+    return whole;
+  }
+  if (const Result<void> dropped = drop_unused_epoch(batches.front().info); !dropped) {
+    return storage_error(dropped.error());
+  }
+  const auto attempt = [&](AppendResult& result)
+                           REQUIRES(kAppendLock) { return append_replicated_run(batches, result); };
+  bool rolled = false;
+  while (!batches.empty() && whole.fault == AppendFault::none) {
+    whole = run(attempt, DueFlush::by_append);
+    rolled |= whole.rolled;
+  }
+  whole.rolled = rolled;
+  if (whole.fault == AppendFault::none) whole.base_offset = base_offset;
+  return whole;
+}
+
+Result<void> LogAppender::drop_unused_epoch(const BatchInfo& next) {
+  // An epoch that starts with `next` and is not later is simply replaced, by this append and by a recovery.
+  const std::optional<EpochEntry> latest = ledger_.epochs().latest();
+  if (!latest || latest->start_offset < segments_.end().offset) return {};
+  if (latest->start_offset == next.base_offset && latest->epoch.value <= next.leader_epoch) return {};
+  FilesLock files_lock(segments_.locks());
+  {
+    AppendLock lock(segments_.locks());
+    TRY(context_.lifecycle().check_open());
+    TRY(ledger_.epochs().truncate_from_end(segments_.end().offset));
+  }
+  return ledger_.epochs().save(context_.fs(), context_.directory());
+}
+
+Result<LogAppender::Progress> LogAppender::append_replicated_run(std::span<const BatchToAppend>& batches,
+                                                                 AppendResult& result) {
+  result.log_start_offset = segments_.log_start();
+  if (batches.front().info.base_offset < segments_.end().offset) {
+    result.fault = AppendFault::offsets_out_of_order;
+    return Progress::finished;
+  }
+  // A new segment starts before a gap if it can. Otherwise a failed write would leave it above the log end.
+  BatchToAppend first = batches.front();
+  if (first.info.last_offset - segments_.end().offset <= OffsetDelta{INT32_MAX}) {
+    first.info.base_offset = segments_.end().offset;
+  }
+  result.rolled = TRY(steps_.roller.prepare_for(std::span(&first, 1), first.info.size));
+  std::size_t count = 1;
+  if (batches.size() > 1) {
+    const RollCandidate active = TRY(segments_.active().roll_candidate());
+    count = count_replicated_run(active, batches, context_.locked_config(), context_.clock().now());
+  }
+  const std::span<const BatchToAppend> leading = batches.first(count);
+  // A new segment is trusted, so an attempt that has rolled is never repeated.
+  if (std::ranges::any_of(leading, &BatchToAppend::is_control) && !steps_.verifier.is_verified(segments_.active())) {
+    return Progress::needs_verification;
+  }
+  TRY(note_epochs(leading.first(1)));
+  const BytesView last = leading.back().bytes;
+  const BytesView bytes(leading.front().bytes.data(), last.data() + last.size());
+  TRY(write(std::span(&bytes, 1), leading, result));
+  for (const BatchToAppend& batch : leading) {
+    if (batch.has_producer_id()) ledger_.verifications().note_appended(batch.header, {});
+  }
+  batches = batches.subspan(count);
+  return Progress::finished;
+}
+
 // --- several batches in one write ---
 
 std::vector<BatchToAppend> LogAppender::gather(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch,
                                                AppendOrigin origin, std::span<const TransactionRules> rules) {
   Segment& active = segments_.active();
   // The first append to a segment creates its index files and fixes the timestamp from which it ages.
-  if (context_.lifecycle().is_closed() || segments_.has_torn_tail() || active.empty() ||
+  if (context_.lifecycle().is_closed() || segments_.must_roll() || active.empty() ||
       !active.is_prepared_for_append()) {
     return {};
   }

@@ -45,6 +45,7 @@ class LogAppender {
   void append_all_as_leader(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch, AppendOrigin origin,
                             std::span<const TransactionRules> rules, std::vector<AppendResult>& results);
   AppendResult append_as_follower(BytesView batches);
+  AppendResult append_replicated(std::span<const BatchToAppend> batches);
   bool append_may_wait(ByteCount size) const;
   bool marker_may_wait(BytesView marker) const;
   Result<void> begin_leader_epoch(LeaderEpoch epoch);
@@ -77,6 +78,12 @@ class LogAppender {
   AppendResult handle_error(const Error& why, const std::shared_ptr<const SegmentList>& tried_on) REQUIRES(kAppendLock);
   AppendResult storage_error(const Error& why) const;
   void finish(AppendResult& result, Offset active_base, DueFlush due_flush) EXCLUDES(kAppendLock);
+
+  // Writes as many of the leading batches as can share one write, and removes them from `batches`.
+  Result<Progress> append_replicated_run(std::span<const BatchToAppend>& batches, AppendResult& result)
+      REQUIRES(kAppendLock);
+  // Durably removes an epoch without records that `next`, the batch to be appended, contradicts.
+  Result<void> drop_unused_epoch(const BatchInfo& next) EXCLUDES(kFilesLock, kAppendLock);
 
   // The leading batches that can share one write.
   std::vector<BatchToAppend> gather(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch,

@@ -31,6 +31,7 @@ Result<void> SegmentRoller::roll(Offset new_base) {
   list.push_back(std::move(fresh));
   segments_.publish(std::move(list));
   segments_.set_end({segments_.end().offset, new_base, FilePosition{0}});
+  segments_.set_active_sealed(false);
 
   ledger_.producers().set_map_end_offset(new_base);
   if (TRY(ledger_.snapshots().take_if_there_is_room(ledger_.producers(), io::Fsync::no))) {
@@ -59,7 +60,8 @@ Result<bool> SegmentRoller::prepare_for(std::span<const BatchToAppend> batches, 
   const Result<RollCandidate> candidate = active.roll_candidate();
   if (!candidate) return candidate.error();
   const TimestampMs now = candidate->ages_by_records() ? kNoTimestamp : context_.clock().now();
-  if (should_roll(*candidate, append, context_.locked_config(), now) == RollReason::none && !is_torn) return false;
+  const bool is_due = should_roll(*candidate, append, context_.locked_config(), now) != RollReason::none;
+  if (!is_due && !is_torn && !segments_.is_active_sealed()) return false;
 
   // The first offset of a compressed legacy batch is unknown, so take the lowest that it can be.
   const BatchInfo& first = batches.front().info;
@@ -71,7 +73,7 @@ Result<bool> SegmentRoller::prepare_for(std::span<const BatchToAppend> batches, 
 
 bool SegmentRoller::may_need_io(ByteCount size) const {
   Segment& active = segments_.active();
-  if (segments_.has_torn_tail() || active.append_may_wait()) return true;
+  if (segments_.must_roll() || active.append_may_wait()) return true;
   const Result<RollCandidate> candidate = active.roll_candidate();
   if (!candidate) return true;
   // The timestamp of the batch is unknown, so assume the current time. The exception is a segment that was already too
