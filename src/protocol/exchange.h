@@ -44,6 +44,9 @@ class ResponseChannel {
   virtual void close(std::uint64_t sequence, std::string why) = 0;   // as Kafka: no answer, connection closed
   // Stops reading requests from the connection for `duration`. Responses are still sent.
   virtual void mute(DurationMs /*duration*/) {}
+  // The request has had its effect and only waits for its response. Once that holds for all waiting requests, the
+  // connection may hand over further ones with this API key. Responses still leave in request order.
+  virtual void allow_pipelining(std::uint64_t /*sequence*/, std::int16_t /*api_key*/) {}
 };
 
 // Answers one request exactly once, from any thread. Destroyed unanswered, it closes the connection: a client must never
@@ -77,6 +80,10 @@ class Responder {
   // See ResponseChannel::mute(). Has no effect once the request has been answered.
   void mute(DurationMs duration) {
     if (channel_) channel_->mute(duration);
+  }
+  // See ResponseChannel::allow_pipelining(). The next request may be handled before this returns.
+  void allow_pipelining(std::int16_t api_key) {
+    if (const auto channel = channel_) channel->allow_pipelining(sequence_, api_key);
   }
 
  private:

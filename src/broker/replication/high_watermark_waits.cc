@@ -12,36 +12,42 @@ namespace cordwood::broker {
 
 using protocol::ErrorCode;
 
-namespace {
-
-// Returns nullopt while the wait has to go on. Leadership comes first: after it is lost, the log may be truncated and
-// the high watermark may pass the offset with other records.
-std::optional<ErrorCode> outcome_of_wait(const Partition& partition, Offset end_offset) {
-  const bool has_passed = partition.log()->high_watermark() >= end_offset;
-  const ErrorCode error = partition.check_leader(-1);
-  return has_passed || error != ErrorCode::NONE ? std::optional(error) : std::nullopt;
-}
-
-}  // namespace
-
 class HighWatermarkWaits::Table : public std::enable_shared_from_this<Table> {
  public:
   explicit Table(Executor& timers) : timers_(timers) {}
 
-  void add(const std::shared_ptr<Partition>& partition, Offset end_offset, MonotonicNs deadline, Done done) {
+  struct Wait {
+    std::shared_ptr<Partition> partition;
+    LeaderEpoch appended_in;
+    Offset end_offset;
+    Done done;
+    bool runs_inline = false;
+    TimerId timer = 0;
+    Partition::WaiterId waiter = 0;
+  };
+
+  void add(Wait wait, MonotonicNs deadline) {
+    const std::optional<ErrorCode> known = wait.partition->replication_outcome(wait.appended_in, wait.end_offset);
+    if (known && wait.runs_inline) return wait.done(*known);
+    const bool runs_inline = wait.runs_inline;
     std::uint64_t id = 0;
+    Done rejected;
     {
       MutexLock lock(mu_);
-      if (!is_stopped_) {
+      if (is_stopped_) {
+        rejected = std::move(wait.done);
+      } else {
         id = ++last_id_;
-        const TimerId timer = timers_.schedule(deadline, [weak = weak_from_this(), id] {
+        wait.timer = timers_.schedule(deadline, [weak = weak_from_this(), id] {
           if (const auto self = weak.lock()) self->end(id, ErrorCode::REQUEST_TIMED_OUT);
         });
-        waits_.emplace(id, Wait{partition, end_offset, std::exchange(done, {}), timer});
+        waits_.emplace(id, std::move(wait));
       }
     }
-    if (id == 0) return done(ErrorCode::NOT_LEADER_OR_FOLLOWER);
-    check(id);
+    if (id != 0) return check(id);
+    const ErrorCode outcome = known.value_or(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    if (runs_inline) return rejected(outcome);
+    timers_.post([rejected = std::move(rejected), outcome] { rejected(outcome); });
   }
 
   // Removes all waits, and returns their callbacks.
@@ -54,14 +60,6 @@ class HighWatermarkWaits::Table : public std::enable_shared_from_this<Table> {
   }
 
  private:
-  struct Wait {
-    std::shared_ptr<Partition> partition;
-    Offset end_offset;
-    Done done;
-    TimerId timer = 0;
-    Partition::WaiterId waiter = 0;
-  };
-
   // A waiter runs once, so it is added again, and before the test, so that no change is missed.
   void check(std::uint64_t id) {
     std::optional<ErrorCode> outcome;
@@ -70,10 +68,17 @@ class HighWatermarkWaits::Table : public std::enable_shared_from_this<Table> {
       const auto found = waits_.find(id);
       if (found == waits_.end()) return;
       Wait& wait = found->second;
-      wait.waiter = wait.partition->add_waiter([weak = weak_from_this(), id] {
+      wait.waiter = wait.partition->add_replication_waiter(wait.end_offset, [weak = weak_from_this(), id] {
         if (const auto self = weak.lock()) self->check(id);
       });
-      outcome = outcome_of_wait(*wait.partition, wait.end_offset);
+      outcome = wait.partition->replication_outcome(wait.appended_in, wait.end_offset);
+      if (outcome && !wait.runs_inline) {
+        // The wait stays in the table, so that stop() ends it if the executor runs nothing more.
+        wait.partition->remove_waiter(wait.waiter);
+        return timers_.post([weak = weak_from_this(), id, code = *outcome] {
+          if (const auto self = weak.lock()) self->end(id, code);
+        });
+      }
     }
     if (outcome) end(id, *outcome);
   }
@@ -110,8 +115,13 @@ HighWatermarkWaits::~HighWatermarkWaits() {
 
 void HighWatermarkWaits::wait(const std::shared_ptr<Partition>& partition, Offset end_offset, MonotonicNs deadline,
                               Done done) {
-  if (const std::optional<ErrorCode> outcome = outcome_of_wait(*partition, end_offset)) return done(*outcome);
-  table_->add(partition, end_offset, deadline, std::move(done));
+  const LeaderEpoch epoch{partition->leadership().leader_epoch};
+  table_->add({partition, epoch, end_offset, std::move(done), true}, deadline);
+}
+
+void HighWatermarkWaits::wait(const std::shared_ptr<Partition>& partition, LeaderEpoch appended_in, Offset end_offset,
+                              MonotonicNs deadline, Done done) {
+  table_->add({partition, appended_in, end_offset, std::move(done)}, deadline);
 }
 
 void HighWatermarkWaits::stop() {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "broker/replication/leader/replica_tracker.h"
 #include "broker/storage_errors.h"
 
 namespace cordwood::broker {
@@ -24,6 +25,8 @@ Partition::Verification verification_of(const storage::VerificationStart& start)
 Partition::Partition(TopicPartition name, Uuid topic_id, NodeId this_node, std::shared_ptr<storage::PartitionLog> log)
     : name_(std::move(name)), topic_id_(topic_id), this_node_(this_node), log_(std::move(log)) {}
 
+Partition::~Partition() = default;
+
 bool Partition::leads() const { return applied_ && !retired_ && !lost_ && role_.leader == this_node_; }
 
 ErrorCode Partition::why_not_leader() const {
@@ -31,27 +34,53 @@ ErrorCode Partition::why_not_leader() const {
   return lost_ && !retired_ ? ErrorCode::KAFKA_STORAGE_ERROR : ErrorCode::NOT_LEADER_OR_FOLLOWER;
 }
 
+LeaderLog Partition::leader_log() const {
+  return {log_->log_end_offset(), log_->settled_end(), log_->high_watermark(), log_->config().min_insync_replicas};
+}
+
 void Partition::advance_high_watermark() {
-  if (role_.isr_is_this_node) log_->set_high_watermark(log_->settled_end());
+  if (!role_.has_followers) {
+    log_->set_high_watermark(log_->settled_end());
+    return;
+  }
+  Offset decided;
+  {
+    MutexLock lock(replicas_mu_);
+    decided = replicas_->advance_high_watermark(leader_log());
+  }
+  if (decided > log_->high_watermark()) log_->set_high_watermark(decided);
 }
 
 Result<void> Partition::apply(const metadata::PartitionState& state) {
   Result<void> noted;
   {
     std::unique_lock append_lock(append_mu_);
-    Role role = {.leader = state.leader,
-                 .leader_epoch = state.leader_epoch,
-                 .isr_size = static_cast<std::uint32_t>(state.isr.size()),
-                 .isr_is_this_node = state.isr == std::vector{this_node_},
-                 .replicas = state.replicas};
+    Role role = {.leader = state.leader, .leader_epoch = state.leader_epoch, .replicas = state.replicas};
+    const bool will_lead = role.leader == this_node_ && !retired_ && !lost_;
+    const bool continues_epoch = leads() && role_.leader_epoch == role.leader_epoch;
     // The log is prepared first, because readers see the new role as soon as it is stored.
-    if (role.leader == this_node_ && !retired_ && !lost_) {
+    if (will_lead) {
       // An epoch without records is on the disk as well: OffsetForLeaderEpoch must know where it began.
-      if (!leads() || role_.leader_epoch != role.leader_epoch) {
-        noted = log_->begin_leader_epoch(LeaderEpoch{role.leader_epoch});
-      }
-      if (role.isr_is_this_node) log_->set_high_watermark(log_->settled_end());
+      if (!continues_epoch) noted = log_->begin_leader_epoch(LeaderEpoch{role.leader_epoch});
+      role.leader_since_epoch = leads() ? role_.leader_since_epoch : role.leader_epoch;
+      role.epoch_start_offset = continues_epoch ? role_.epoch_start_offset : log_->log_end_offset();
+      role.has_followers = std::ranges::any_of(state.replicas, [this](NodeId id) { return id != this_node_; });
+      if (!role.has_followers) log_->set_high_watermark(log_->settled_end());
     }
+    std::optional<Offset> decided;
+    {
+      MutexLock replicas_lock(replicas_mu_);
+      if (!role.has_followers) {
+        replicas_.reset();
+      } else if (replicas_ && continues_epoch) {
+        replicas_->apply(state);
+      } else {
+        replicas_ = std::make_unique<ReplicaTracker>(state, role.epoch_start_offset);
+      }
+      isr_size_ = replicas_ ? replicas_->isr().size() : state.isr.size();
+      if (replicas_) decided = replicas_->advance_high_watermark(leader_log());
+    }
+    if (decided) log_->set_high_watermark(*decided);
     std::unique_lock role_lock(role_mu_);
     role_ = std::move(role);
     applied_ = true;
@@ -63,17 +92,105 @@ Result<void> Partition::apply(const metadata::PartitionState& state) {
 Partition::Leadership Partition::leadership() const {
   std::shared_lock lock(role_mu_);
   if (!applied_) return {};
-  return {leads(), role_.leader_epoch, role_.leader, role_.isr_size, role_.replicas.size()};
+  return {leads(), role_.leader_epoch, role_.leader, isr_size_, role_.replicas.size(), role_.epoch_start_offset};
+}
+
+ErrorCode Partition::check_epoch(std::int32_t current_epoch) const {
+  if (!applied_ || retired_ || lost_) return why_not_leader();
+  if (current_epoch < 0 || current_epoch == role_.leader_epoch) return ErrorCode::NONE;
+  return current_epoch < role_.leader_epoch ? ErrorCode::FENCED_LEADER_EPOCH : ErrorCode::UNKNOWN_LEADER_EPOCH;
 }
 
 ErrorCode Partition::check_leader(std::int32_t current_epoch) const {
   std::shared_lock lock(role_mu_);
   // The epoch first: a client with an old epoch learns that rather than that we do not lead.
-  if (current_epoch >= 0 && applied_ && !retired_ && !lost_) {
-    if (current_epoch < role_.leader_epoch) return ErrorCode::FENCED_LEADER_EPOCH;
-    if (current_epoch > role_.leader_epoch) return ErrorCode::UNKNOWN_LEADER_EPOCH;
+  const ErrorCode error = check_epoch(current_epoch);
+  return error != ErrorCode::NONE ? error : why_not_leader();
+}
+
+ErrorCode Partition::check_replica(std::int32_t current_epoch) const {
+  std::shared_lock lock(role_mu_);
+  return check_epoch(current_epoch);
+}
+
+std::optional<ErrorCode> Partition::replication_outcome(LeaderEpoch appended_in, Offset end_offset) const {
+  // Read before the role: if the leadership is unbroken afterwards, this is a high watermark of that leadership.
+  const bool has_passed = log_->high_watermark() >= end_offset;
+  std::shared_lock lock(role_mu_);
+  if (!leads()) return why_not_leader();
+  if (appended_in.value < role_.leader_since_epoch) return ErrorCode::NOT_LEADER_OR_FOLLOWER;
+  return has_passed ? std::optional(ErrorCode::NONE) : std::nullopt;
+}
+
+std::vector<ReplicaStatus> Partition::replica_status() const {
+  std::shared_lock lock(role_mu_);
+  if (!leads()) return {};
+  const Offset log_end = log_->log_end_offset();
+  std::vector<ReplicaStatus> all;
+  read_replicas([&](const ReplicaTracker& replicas) { all = replicas.followers(log_end); });
+  const auto place = std::ranges::find(role_.replicas, this_node_) - role_.replicas.begin();
+  all.insert(all.begin() + std::min(place, std::ssize(all)), {.id = this_node_,
+                                                              .is_leader = true,
+                                                              .is_in_sync = true,
+                                                              .log_start_offset = log_->log_start_offset(),
+                                                              .log_end_offset = log_end,
+                                                              .lag = OffsetDelta{0}});
+  return all;
+}
+
+bool Partition::update_replicas(const std::function<void(ReplicaTracker&, const LeaderLog&)>& update) {
+  MutexLock lock(replicas_mu_);
+  if (!replicas_ || retired_ || lost_) return false;
+  const LeaderLog log = leader_log();
+  update(*replicas_, log);
+  isr_size_ = replicas_->isr().size();
+  return replicas_->advance_high_watermark(log) > log.high_watermark;
+}
+
+void Partition::read_replicas(const std::function<void(const ReplicaTracker&)>& read) const {
+  MutexLock lock(replicas_mu_);
+  if (replicas_ && !retired_ && !lost_) read(*replicas_);
+}
+
+void Partition::publish_high_watermark() {
+  const Offset old_high_watermark = log_->high_watermark();
+  {
+    std::shared_lock lock(append_mu_);
+    if (leads()) advance_high_watermark();
   }
-  return why_not_leader();
+  wake_after_write(false, old_high_watermark);
+}
+
+bool Partition::try_publish_high_watermark() {
+  const Offset old_high_watermark = log_->high_watermark();
+  {
+    std::shared_lock lock(append_mu_, std::try_to_lock);
+    // The high watermark moves under the log's append lock.
+    if (!lock || log_->append_may_wait(ByteCount{0})) return false;
+    if (leads()) advance_high_watermark();
+  }
+  wake_after_write(false, old_high_watermark);
+  return true;
+}
+
+Result<void> Partition::change_as_follower(LeaderEpoch leader_epoch,
+                                           const std::function<Result<void>(storage::PartitionLog&)>& change) {
+  std::shared_lock lock(append_mu_);
+  const bool follows = applied_ && !retired_ && !lost_ && role_.leader && role_.leader != this_node_;
+  if (!follows || role_.leader_epoch != leader_epoch.value) {
+    return Error{Errc::closed, fmt::format("{} follows no leader in epoch {}", name_.to_string(), leader_epoch)};
+  }
+  const Offset old_start = log_->log_start_offset();
+  const Offset old_end = log_->log_end_offset();
+  const Offset old_high_watermark = log_->high_watermark();
+  Result<void> changed = change(*log_);
+  lock.unlock();
+  if (log_->log_start_offset() != old_start || log_->log_end_offset() < old_end) {
+    wake_all();
+  } else {
+    wake_after_write(log_->log_end_offset() > old_end, old_high_watermark);
+  }
+  return changed;
 }
 
 bool Partition::is_remote_replica(NodeId node) const {
@@ -81,12 +198,13 @@ bool Partition::is_remote_replica(NodeId node) const {
   return applied_ && node != this_node_ && std::ranges::find(role_.replicas, node) != role_.replicas.end();
 }
 
-std::optional<Partition::Appended> Partition::refusal(storage::AppendOrigin origin) const {
+std::optional<Partition::Appended> Partition::refusal(storage::AppendOrigin origin,
+                                                      std::optional<LeaderEpoch> required_epoch) const {
   Appended appended;
   appended.fault = storage::AppendFault::storage_error;
-  if (!leads()) {
+  if (!leads() || (required_epoch && required_epoch->value != role_.leader_epoch)) {
     appended.error = Error{Errc::closed, name_.to_string() + " is not led by this broker"};
-    appended.code = why_not_leader();
+    appended.code = leads() ? ErrorCode::NOT_LEADER_OR_FOLLOWER : why_not_leader();
     return appended;
   }
   if (origin == storage::AppendOrigin::client && log_->is_short_of_space()) {
@@ -103,6 +221,7 @@ Partition::Appended Partition::append_locked(MutableBytesView batch, storage::Ap
   if (std::optional<Appended> refused = refusal(origin)) return std::move(*refused);
   Appended appended{log_->append_as_leader(batch, LeaderEpoch{role_.leader_epoch}, origin, rules, due_flush)};
   appended.code = error_code_of(appended);
+  appended.leader_epoch = LeaderEpoch{role_.leader_epoch};
   if (added_records(appended)) {
     count_appended(appended, batch.size());
     advance_high_watermark();
@@ -125,6 +244,7 @@ std::vector<Partition::Appended> Partition::append_all_locked(std::span<const Mu
   for (std::size_t i = 0; i < results.size(); ++i) {
     Appended& appended = all.emplace_back(Appended{std::move(results[i])});
     appended.code = error_code_of(appended);
+    appended.leader_epoch = LeaderEpoch{role_.leader_epoch};
     if (added_records(appended)) count_appended(appended, batches[i].size());
   }
   if (std::ranges::any_of(all, added_records)) advance_high_watermark();
@@ -136,12 +256,17 @@ Partition::Appended Partition::append(MutableBytesView batch, storage::AppendOri
 }
 
 Partition::Appended Partition::append(MutableBytesView batch, storage::AppendOrigin origin,
-                                      const storage::TransactionRules& rules, storage::DueFlush due_flush) {
+                                      const storage::TransactionRules& rules, storage::DueFlush due_flush,
+                                      std::optional<LeaderEpoch> required_epoch) {
   write_queued();
   std::shared_lock lock(append_mu_);
+  if (required_epoch) {
+    if (std::optional<Appended> rejected = refusal(origin, required_epoch)) return std::move(*rejected);
+  }
+  const Offset old_high_watermark = log_->high_watermark();
   Appended appended = append_locked(batch, origin, rules, due_flush);
   lock.unlock();
-  if (added_records(appended)) wake_all();
+  if (added_records(appended)) wake_after_write(true, old_high_watermark);
   return appended;
 }
 
@@ -154,9 +279,10 @@ std::vector<Partition::Appended> Partition::append_all(std::span<const MutableBy
                                                        std::span<const storage::TransactionRules> rules) {
   write_queued();
   std::shared_lock lock(append_mu_);
+  const Offset old_high_watermark = log_->high_watermark();
   std::vector<Appended> all = append_all_locked(batches, origin, rules);
   lock.unlock();
-  if (std::ranges::any_of(all, added_records)) wake_all();
+  if (std::ranges::any_of(all, added_records)) wake_after_write(true, old_high_watermark);
   return all;
 }
 
@@ -169,9 +295,12 @@ std::optional<std::vector<Partition::Appended>> Partition::try_append_all(std::s
 
 std::optional<std::vector<Partition::Appended>> Partition::try_append_all(
     std::span<const MutableBytesView> batches, storage::AppendOrigin origin,
-    std::span<const storage::TransactionRules> rules) {
+    std::span<const storage::TransactionRules> rules, std::optional<LeaderEpoch> required_epoch) {
   std::shared_lock lock(append_mu_, std::try_to_lock);
   if (!lock) return std::nullopt;
+  if (required_epoch) {
+    if (const auto rejected = refusal(origin, required_epoch)) return std::vector<Appended>(batches.size(), *rejected);
+  }
   const auto is_marker_that_may_wait = [this](BytesView batch) {
     return record::BatchView(batch).header().is_control() && log_->marker_may_wait(batch);
   };
@@ -180,11 +309,12 @@ std::optional<std::vector<Partition::Appended>> Partition::try_append_all(
   }
   std::int64_t size = 0;
   for (const MutableBytesView batch : batches) size += std::ssize(batch);
+  const Offset old_high_watermark = log_->high_watermark();
   std::optional<std::vector<Appended>> all;
   if (!append_may_wait(ByteCount{bytes_in_flight_ += size})) all = append_all_locked(batches, origin, rules);
   bytes_in_flight_ -= size;
   lock.unlock();
-  if (all && std::ranges::any_of(*all, added_records)) wake_all();
+  if (all && std::ranges::any_of(*all, added_records)) wake_after_write(true, old_high_watermark);
   return all;
 }
 
@@ -218,11 +348,12 @@ std::optional<Partition::Verification> Partition::try_begin_verification(const s
 bool Partition::has_enough_replicas(std::int32_t min_insync_replicas) const {
   std::shared_lock lock(role_mu_);
   const auto wanted = static_cast<std::size_t>(std::max(min_insync_replicas, 0));
-  return role_.isr_size >= std::min(wanted, role_.replicas.size());
+  return isr_size_ >= std::min(wanted, role_.replicas.size());
 }
 
 void Partition::write_queued() {
   if (unwritten_ == 0) return;
+  const Offset old_high_watermark = log_->high_watermark();
   std::vector<QueuedAppends> queued;
   {
     std::unique_lock append_lock(append_mu_);
@@ -233,7 +364,7 @@ void Partition::write_queued() {
     for (QueuedAppends& entry : queued) entry.results = append_all_locked(entry.batches, entry.origin, entry.rules);
     unwritten_ -= queued.size();
   }
-  wake_all();
+  wake_after_write(!queued.empty(), old_high_watermark);
   for (QueuedAppends& entry : queued) entry.done(std::move(entry.results));
 }
 
@@ -242,37 +373,30 @@ void Partition::count_appended(const storage::AppendResult& result, std::size_t 
   bytes_in_.fetch_add(bytes, std::memory_order_relaxed);
 }
 
-void Partition::on_flushed() {
-  {
-    std::shared_lock lock(append_mu_);
-    if (leads()) advance_high_watermark();
-  }
-  wake_all();
-}
+void Partition::on_flushed() { publish_high_watermark(); }
 
 Partition::WaiterId Partition::add_waiter(std::function<void()> wake) {
-  MutexLock lock(waiters_mu_);
-  waiters_.emplace_back(++last_waiter_, std::move(wake));
-  return last_waiter_;
+  return add_waiter(PartitionChanges::all(), std::move(wake));
 }
 
-void Partition::remove_waiter(WaiterId id) {
-  // Destroyed after the lock is let go: it may own what waits, and that may come back here.
-  std::function<void()> dropped;
-  MutexLock lock(waiters_mu_);
-  auto at = std::ranges::find(waiters_, id, &std::pair<WaiterId, std::function<void()>>::first);
-  if (at == waiters_.end()) return;
-  dropped = std::move(at->second);
-  waiters_.erase(at);
+Partition::WaiterId Partition::add_waiter(PartitionChanges interest, std::function<void()> wake) {
+  return waiters_.add(interest, Offset{0}, std::move(wake));
 }
 
-void Partition::wake_all() {
-  std::vector<std::pair<WaiterId, std::function<void()>>> woken;
-  {
-    MutexLock lock(waiters_mu_);
-    woken.swap(waiters_);
-  }
-  for (auto& [id, wake] : woken) wake();
+Partition::WaiterId Partition::add_replication_waiter(Offset end_offset, std::function<void()> wake) {
+  return waiters_.add({.high_watermark = true}, end_offset, std::move(wake));
+}
+
+void Partition::remove_waiter(WaiterId id) { waiters_.remove(id); }
+
+void Partition::wake(PartitionChanges changes) { waiters_.wake(changes, log_->high_watermark()); }
+
+void Partition::wake_all() { waiters_.wake_all(); }
+
+void Partition::wake_after_write(bool has_appended, Offset old_high_watermark) {
+  const Offset high_watermark = log_->high_watermark();
+  const bool has_moved = high_watermark != old_high_watermark;
+  if (has_appended || has_moved) waiters_.wake({.log_end = has_appended, .high_watermark = has_moved}, high_watermark);
 }
 
 void Partition::retire() {

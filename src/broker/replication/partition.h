@@ -1,9 +1,11 @@
 // broker/replication/partition.h — a partition's role on this broker: leader or not, ISR, high watermark, who waits for it.
 //
-// Has a replica set and an ISR from the first day, of one. Threads: safe for all. Lock order: this, then its log.
+// A leader with followers keeps their positions and the ISR in a ReplicaTracker (leader/replica_tracker.h).
+// Threads: safe for all. Lock order: this, then its log.
 // Appends share a lock that a change of role takes alone, so no append runs while leadership is lost. Lookups of the
 // role use another lock, which is never held across I/O. apply(), append(), append_all(), begin_verification(),
-// write_queued(), on_flushed() and retire() may wait for the disk; an event loop may call everything else.
+// write_queued(), change_as_follower(), publish_high_watermark(), on_flushed() and retire() may wait for the disk; an
+// event loop may call everything else.
 #pragma once
 
 #include <atomic>
@@ -20,14 +22,20 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "broker/metadata/image.h"
+#include "broker/replication/leader/replica_status.h"
+#include "broker/replication/partition_waiters.h"
 #include "protocol/error_code.h"
 #include "storage/log/partition_log.h"
 
 namespace cordwood::broker {
 
+class ReplicaTracker;
+struct LeaderLog;
+
 class Partition {
  public:
   Partition(TopicPartition name, Uuid topic_id, NodeId this_node, std::shared_ptr<storage::PartitionLog> log);
+  ~Partition();
 
   const TopicPartition& name() const { return name_; }
   Uuid topic_id() const { return topic_id_; }
@@ -43,11 +51,14 @@ class Partition {
     std::optional<NodeId> leader;
     std::size_t isr_size = 0;
     std::size_t replica_count = 0;
+    Offset epoch_start_offset;  // of a leader: its log end when the leader epoch began
   };
   Leadership leadership() const;
   // NONE, NOT_LEADER_OR_FOLLOWER (6), KAFKA_STORAGE_ERROR (56) once its directory failed, FENCED_LEADER_EPOCH (74),
   // UNKNOWN_LEADER_EPOCH (75). `current_epoch` -1: no check.
   protocol::ErrorCode check_leader(std::int32_t current_epoch) const;
+  // The same for a request that any replica may serve.
+  protocol::ErrorCode check_replica(std::int32_t current_epoch) const;
 
   // Whether `node` follows this partition from elsewhere.
   bool is_remote_replica(NodeId node) const;
@@ -56,6 +67,7 @@ class Partition {
   // `fault` is storage_error.
   struct Appended : storage::AppendResult {
     protocol::ErrorCode code = protocol::ErrorCode::NONE;
+    LeaderEpoch leader_epoch;  // at the time of the append, also for a duplicate
   };
   // Appends one validated batch and moves the high watermark (ISR of one: to the log end), then wakes waiters. Where the
   // result has a `flush_to` (DueFlush::by_caller), the records are acknowledged and seen after the flush, by on_flushed().
@@ -80,13 +92,15 @@ class Partition {
 
   // The same four ways to append, for transactional batches and markers. A list of rules has one entry for each batch;
   // an empty list stands for the defaults. try_append_all() also returns nullopt for a marker that may wait for the disk.
+  // With a `required_epoch`, the append fails with NOT_LEADER_OR_FOLLOWER in any other leader epoch.
   Appended append(MutableBytesView batch, storage::AppendOrigin origin, const storage::TransactionRules& rules,
-                  storage::DueFlush due_flush);
+                  storage::DueFlush due_flush, std::optional<LeaderEpoch> required_epoch = {});
   std::vector<Appended> append_all(std::span<const MutableBytesView> batches, storage::AppendOrigin origin,
                                    std::span<const storage::TransactionRules> rules);
   std::optional<std::vector<Appended>> try_append_all(std::span<const MutableBytesView> batches,
                                                       storage::AppendOrigin origin,
-                                                      std::span<const storage::TransactionRules> rules);
+                                                      std::span<const storage::TransactionRules> rules,
+                                                      std::optional<LeaderEpoch> required_epoch = {});
   void queue_appends(std::vector<MutableBytesView> batches, storage::AppendOrigin origin,
                      std::vector<storage::TransactionRules> rules, AppendsDone done);
 
@@ -104,6 +118,23 @@ class Partition {
 
   // Whether the ISR is large enough for a write with acks=all under this min.insync.replicas.
   bool has_enough_replicas(std::int32_t min_insync_replicas) const;
+
+  // The outcome of a write with acks=all that ends before `end_offset`; nullopt while it has to wait. It is NONE once the
+  // high watermark has passed the write, and an error of check_leader() once this broker has stopped leading since
+  // `appended_in`, even if it leads again: as a follower it may have replaced the records.
+  std::optional<protocol::ErrorCode> replication_outcome(LeaderEpoch appended_in, Offset end_offset) const;
+
+  // All replicas in the order of the assignment. Empty unless this broker leads.
+  std::vector<ReplicaStatus> replica_status() const;
+
+  // These run a function with the tracker locked, if this broker leads and has followers. It must not block or call the
+  // partition. update_replicas() returns true if the high watermark can advance; the caller must then publish it.
+  bool update_replicas(const std::function<void(ReplicaTracker&, const LeaderLog&)>& update);
+  void read_replicas(const std::function<void(const ReplicaTracker&)>& read) const;
+  // Moves the log's high watermark to where the replicas allow, and wakes its waiters.
+  void publish_high_watermark();
+  // For an event loop. Returns false, and does nothing, if it might wait. Call publish_high_watermark() on write_lane().
+  bool try_publish_high_watermark();
 
   // Returns when everything that was queued before the call has been written, by this thread or by another.
   void write_queued();
@@ -125,10 +156,14 @@ class Partition {
     std::uint64_t records_in = 0;
     std::uint64_t bytes_in = 0;
     std::uint64_t bytes_out = 0;
+    std::uint64_t replication_bytes_out = 0;  // sent to followers; not part of bytes_out
   };
   Traffic traffic() const {
     return {records_in_.load(std::memory_order_relaxed), bytes_in_.load(std::memory_order_relaxed),
-            bytes_out_.load(std::memory_order_relaxed)};
+            bytes_out_.load(std::memory_order_relaxed), replication_bytes_out_.load(std::memory_order_relaxed)};
+  }
+  void count_replicated(ByteCount bytes) {
+    replication_bytes_out_.fetch_add(static_cast<std::uint64_t>(bytes.value), std::memory_order_relaxed);
   }
   void count_fetched(ByteCount bytes) {
     bytes_out_.fetch_add(static_cast<std::uint64_t>(bytes.value), std::memory_order_relaxed);
@@ -138,7 +173,12 @@ class Partition {
   // offset, the leadership changes or the partition goes away. It must be cheap: post to a loop.
   using WaiterId = std::uint64_t;
   WaiterId add_waiter(std::function<void()> wake);
+  // The same for some changes only. A change of role always counts.
+  WaiterId add_waiter(PartitionChanges interest, std::function<void()> wake);
+  // The same for a high watermark that reaches `end_offset`. Check replication_outcome() after this call.
+  WaiterId add_replication_waiter(Offset end_offset, std::function<void()> wake);
   void remove_waiter(WaiterId id);
+  void wake(PartitionChanges changes);
   // Something else changed that waiters care about (DeleteRecords, deletion).
   void wake_all();
   // The partition is being deleted: answers NOT_LEADER / UNKNOWN from now on, wakes all, and waits for running appends.
@@ -155,9 +195,12 @@ class Partition {
   bool leads() const;  // with either lock held
   protocol::ErrorCode why_not_leader() const;  // with either lock held; NONE when it leads
   // With append_mu_ held: what an append is answered that does not get as far as the log.
-  std::optional<Appended> refusal(storage::AppendOrigin origin) const;
-  // An ISR of ourselves alone: what we wrote is replicated.
-  void advance_high_watermark();  // with append_mu_ held
+  std::optional<Appended> refusal(storage::AppendOrigin origin, std::optional<LeaderEpoch> required_epoch = {}) const;
+  protocol::ErrorCode check_epoch(std::int32_t current_epoch) const;  // with either lock held
+  LeaderLog leader_log() const;
+  void advance_high_watermark();  // of a leader, with append_mu_ held
+  // Wakes the waiters for the log end if `has_appended`, and for the high watermark if it is no longer the old one.
+  void wake_after_write(bool has_appended, Offset old_high_watermark);
   // These need append_mu_ and wake nobody.
   Appended append_locked(MutableBytesView batch, storage::AppendOrigin origin, const storage::TransactionRules& rules,
                          storage::DueFlush due_flush);
@@ -173,14 +216,21 @@ class Partition {
   struct Role {
     std::optional<NodeId> leader;
     std::int32_t leader_epoch = 0;
-    std::uint32_t isr_size = 0;
-    bool isr_is_this_node = false;  // and nobody else
     std::vector<NodeId> replicas;
+    // The rest is set for a leader only.
+    std::int32_t leader_since_epoch = 0;  // the first epoch of its uninterrupted leadership
+    Offset epoch_start_offset;
+    bool has_followers = false;
   };
   Role role_;
   bool applied_ = false;  // role_ was set once
   std::atomic<bool> retired_ = false;
   std::atomic<bool> lost_ = false;  // the log directory failed
+
+  // Never held across I/O, and taken after append_mu_ and role_mu_.
+  mutable Mutex replicas_mu_;
+  std::unique_ptr<ReplicaTracker> replicas_ GUARDED_BY(replicas_mu_);  // null unless role_.has_followers
+  std::atomic<std::size_t> isr_size_ = 0;  // committed; the tracker may know it before the metadata does
 
   struct QueuedAppends {
     std::vector<MutableBytesView> batches;
@@ -199,10 +249,9 @@ class Partition {
   std::atomic<std::uint64_t> records_in_{0};
   std::atomic<std::uint64_t> bytes_in_{0};
   std::atomic<std::uint64_t> bytes_out_{0};
+  std::atomic<std::uint64_t> replication_bytes_out_{0};
 
-  mutable Mutex waiters_mu_;
-  WaiterId last_waiter_ GUARDED_BY(waiters_mu_) = 0;
-  std::vector<std::pair<WaiterId, std::function<void()>>> waiters_ GUARDED_BY(waiters_mu_);
+  PartitionWaiters waiters_;
 };
 
 }  // namespace cordwood::broker

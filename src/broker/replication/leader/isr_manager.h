@@ -1,0 +1,54 @@
+// Keeps the ISRs of the partitions that this broker leads up to date, through the controller (KIP-497).
+//
+//   1. A follower's fetch, a new image or the lag check makes the partition's ReplicaTracker propose a new ISR.
+//   2. The proposals of all partitions go to the controller in one AlterPartition request at a time.
+//   3. The response commits a proposal, withdraws it, leaves it to the metadata log or has it sent again.
+//
+// Thread safety: safe for all threads. No method waits for a disk.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "broker/metadata/image.h"
+
+namespace cordwood::broker {
+
+class Broker;
+class Partition;
+struct FollowerFetch;
+
+class IsrManager {
+ public:
+  // Does not use the broker before start(), on_image() or record_fetch(). They need its control loop and its
+  // controller channel. Stop the control loop before this object is destroyed.
+  explicit IsrManager(Broker& broker);
+  ~IsrManager();
+  IsrManager(const IsrManager&) = delete;
+  IsrManager& operator=(const IsrManager&) = delete;
+
+  // Starts the lag check, which runs every half of replica.lag.time.max.ms.
+  void start();
+  // Call this on the metadata thread, after the partitions have applied the image.
+  void on_image(const std::shared_ptr<const metadata::Image>& image);
+  // Sends no further request. Idempotent.
+  void stop();
+
+  // Records the position of a follower. That may advance the high watermark and expand the ISR.
+  void record_fetch(const std::shared_ptr<Partition>& partition, const FollowerFetch& fetch);
+
+  // Since the start of the broker.
+  struct Counters {
+    std::uint64_t shrinks = 0;
+    std::uint64_t expands = 0;
+    std::uint64_t failed_updates = 0;
+  };
+  Counters counters() const;
+
+ private:
+  class State;
+  // Timers and calls to the controller refer to it weakly.
+  std::shared_ptr<State> state_;
+};
+
+}  // namespace cordwood::broker
