@@ -58,7 +58,7 @@ class TestClient {
 
   bool send(BytesView bytes) {
     while (!bytes.empty()) {
-      ssize_t count = ::send(socket_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+      ssize_t count = TEMP_FAILURE_RETRY(::send(socket_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL));
       if (count <= 0) return false;
       bytes = bytes.subspan(static_cast<std::size_t>(count));
     }
@@ -71,7 +71,7 @@ class TestClient {
     ByteVector bytes(count);
     std::size_t at = 0;
     while (at < count) {
-      ssize_t got = ::recv(socket_.get(), bytes.data() + at, count - at, 0);
+      ssize_t got = TEMP_FAILURE_RETRY(::recv(socket_.get(), bytes.data() + at, count - at, 0));
       if (got <= 0) return std::nullopt;
       at += static_cast<std::size_t>(got);
     }
@@ -87,7 +87,7 @@ class TestClient {
   // True when the server has closed the connection and nothing came before that.
   bool closed_by_server() {
     std::byte byte;
-    ssize_t got = ::recv(socket_.get(), &byte, 1, 0);
+    ssize_t got = TEMP_FAILURE_RETRY(::recv(socket_.get(), &byte, 1, 0));
     return got == 0 || (got < 0 && errno == ECONNRESET);
   }
   bool something_to_read(int within_ms) {

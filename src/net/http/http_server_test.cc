@@ -62,7 +62,7 @@ class Client {
   bool connected() const { return connected_; }
   void send(std::string_view text) {
     while (!text.empty()) {
-      const ssize_t sent = ::send(fd_, text.data(), text.size(), MSG_NOSIGNAL);
+      const ssize_t sent = TEMP_FAILURE_RETRY(::send(fd_, text.data(), text.size(), MSG_NOSIGNAL));
       if (sent <= 0) return;
       text.remove_prefix(static_cast<std::size_t>(sent));
     }
@@ -71,7 +71,7 @@ class Client {
   std::string read_to(std::string_view end) {
     std::string got;
     char c = 0;
-    while (!got.ends_with(end) && ::recv(fd_, &c, 1, 0) == 1) got += c;
+    while (!got.ends_with(end) && TEMP_FAILURE_RETRY(::recv(fd_, &c, 1, 0)) == 1) got += c;
     return got;
   }
   std::string read_all() { return read_to(std::string_view("\0never\0", 7)); }
