@@ -65,7 +65,8 @@ std::vector<std::shared_ptr<Shard>> ShardTable::update(const metadata::Image& im
     entries_ = led;
     if (!topic) {
       partition_count_ = 0;
-    } else if (partition_count_ == 0) {
+    } else if (partition_count_ == 0 || topic_id_ != topic->id) {
+      topic_id_ = topic->id;
       partition_count_ = static_cast<std::int32_t>(topic->partitions.size());
     }
   }
@@ -107,6 +108,16 @@ bool ShardTable::is_stopped() const {
 std::int32_t ShardTable::partition_count() const {
   std::shared_lock lock(mu_);
   return partition_count_;
+}
+
+std::optional<NodeId> ShardTable::leader_of(std::string_view key, const metadata::Image& image) const {
+  const auto topic = image.topic(options_.topic);
+  if (!topic || topic->partitions.empty()) return std::nullopt;
+  // The count is 0 while the image is ahead of this table.
+  const std::int32_t known = partition_count();
+  const std::int32_t partitions = known > 0 ? known : static_cast<std::int32_t>(topic->partitions.size());
+  const auto found = topic->partitions.find(partition_of_key(key, partitions));
+  return found == topic->partitions.end() ? std::nullopt : found->second.leader;
 }
 
 ShardTable::Route ShardTable::find(std::string_view key) const {

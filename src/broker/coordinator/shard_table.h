@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <shared_mutex>
 #include <string>
 #include <string_view>
@@ -69,6 +70,8 @@ class ShardTable {
   bool is_loading(const metadata::Image& image) const;
   // The number of partitions that keys are spread over, or 0 if the topic does not exist.
   std::int32_t partition_count() const;
+  // The broker that coordinates `key`. Absent if the topic does not exist or the key's partition has no leader.
+  std::optional<NodeId> leader_of(std::string_view key, const metadata::Image& image) const;
 
  private:
   struct Entry {
@@ -94,6 +97,7 @@ class ShardTable {
   // The size of the topic when it was first seen, or 0 if it does not exist. As in Kafka, partitions that are added
   // later count only after a restart, so that keys do not move.
   std::int32_t partition_count_ = 0;
+  Uuid topic_id_;  // of the topic that partition_count_ belongs to
   bool is_stopped_ = false;
 };
 

@@ -93,17 +93,31 @@ GroupCleanup expiry_cleanup(const Broker& broker, std::shared_ptr<std::atomic<st
   };
 }
 
+void delete_offsets_of_topics(GroupShard& groups, const std::vector<StoreRecord>& tombstones, ShardOperation& operation,
+                              Logger& logger, const std::string& shard) {
+  operation.allow_several_batches();
+  groups.write_tombstones(tombstones, operation);
+  operation.when_done([&logger, shard](ErrorCode error, ShardOperation&) {
+    if (error == ErrorCode::NONE) return;
+    logger.warn("removing the offsets of deleted topics from {} failed with {}", shard, protocol::name_of(error));
+  });
+}
+
 GroupCleanup topic_deletion_cleanup(Logger& logger, std::set<std::string> topics,
                                     std::shared_ptr<const metadata::Image> image) {
   return [&logger, topics = std::move(topics), image = std::move(image)](GroupShard& groups, ShardOperation& operation,
                                                                          const std::string& shard) {
-    operation.allow_several_batches();
-    groups.write_tombstones(decide_topic_deletion(groups.store, topics, *image), operation);
-    operation.when_done([&logger, shard](ErrorCode error, ShardOperation&) {
-      if (error == ErrorCode::NONE) return;
-      logger.warn("removing the offsets of deleted topics from {} failed with {}", shard, protocol::name_of(error));
-    });
+    delete_offsets_of_topics(groups, decide_topic_deletion(groups.store, topics, *image), operation, logger, shard);
   };
+}
+
+// The image is read under the shard's lock, so it is at least as new as that of any commit in the shard.
+GroupCleanup missed_deletion_cleanup(Broker& broker, std::shared_ptr<const DeletedTopics> deleted) {
+  return
+      [&broker, deleted = std::move(deleted)](GroupShard& groups, ShardOperation& operation, const std::string& shard) {
+        delete_offsets_of_topics(groups, decide_missed_topic_deletions(groups.store, *deleted, *broker.image()),
+                                 operation, broker.logger(), shard);
+      };
 }
 
 // Starts the cleanup, now or when the shard has loaded, and does not wait for its write.
@@ -114,14 +128,18 @@ void start_cleanup(coordinator::Shard& shard, const GroupCleanup& cleanup) {
 }
 
 // The timer only starts the writes, so a slow disk does not delay other timers.
-void schedule_offset_expiry(Broker& broker, const std::shared_ptr<GroupRuntime>& runtime) {
+void schedule_offset_expiry(Broker& broker, const std::shared_ptr<GroupRuntime>& runtime,
+                            const std::shared_ptr<const DeletedTopics>& deleted) {
   const MonotonicNs deadline = broker.clock().monotonic() + to_ns(broker.config().offsets_retention_check_interval_ms);
-  broker.timers().schedule(deadline, [&broker, weak = std::weak_ptr(runtime)] {
+  broker.timers().schedule(deadline, [&broker, weak = std::weak_ptr(runtime), deleted] {
     const std::shared_ptr<GroupRuntime> shards = weak.lock();
     if (!shards || shards->is_stopped()) return;
     const GroupCleanup expiry = expiry_cleanup(broker, std::make_shared<std::atomic<std::size_t>>());
-    for (const auto& shard : shards->active_shards()) start_cleanup(*shard, expiry);
-    schedule_offset_expiry(broker, shards);
+    for (const auto& shard : shards->active_shards()) {
+      if (broker.is_cluster_member()) start_cleanup(*shard, missed_deletion_cleanup(broker, deleted));
+      start_cleanup(*shard, expiry);
+    }
+    schedule_offset_expiry(broker, shards, deleted);
   });
 }
 
@@ -158,7 +176,10 @@ void visit_all_groups(const GroupRuntime& shards,
 }  // namespace
 
 Coordinator::Coordinator(Broker& broker)
-    : broker_(broker), environment_(make_group_environment(broker)), shards_(make_group_runtime(broker, environment_)) {
+    : broker_(broker),
+      environment_(make_group_environment(broker)),
+      deleted_topics_(std::make_shared<DeletedTopics>()),
+      shards_(make_group_runtime(broker, environment_)) {
   metrics::Registry& registry = broker.metrics_registry();
   environment_->classic.rebalances = &registry.add_counter(
       {"cordwood_classic_group_rebalances_total", "Completed join phases of classic groups.", {}});
@@ -171,12 +192,17 @@ Coordinator::~Coordinator() {
 }
 
 Result<void> Coordinator::start() {
+  if (broker_.is_cluster_member()) {
+    follow_leadership(*broker_.image());
+    schedule_offset_expiry(broker_, shards_, deleted_topics_);
+    return {};
+  }
   shards_->start(*broker_.image());
   environment_->has_started = true;
   UnservedGroups unserved;
   shards_->read_all([&](const GroupShard& groups) { unserved.merge(groups.store.preserved().all()); });
   if (!unserved.empty()) broker_.logger().warn("{}", unserved_groups_warning(unserved));
-  schedule_offset_expiry(broker_, shards_);
+  schedule_offset_expiry(broker_, shards_, deleted_topics_);
   return {};
 }
 
@@ -185,18 +211,47 @@ void Coordinator::stop() {
 }
 
 void Coordinator::partition_loaded(const metadata::Image& image) {
+  if (broker_.is_cluster_member()) {
+    follow_leadership(image);
+  } else {
+    shards_->follow(image);
+  }
+}
+
+std::vector<std::shared_ptr<coordinator::Shard>> Coordinator::follow_leadership(const metadata::Image& image) {
+  const std::vector<std::shared_ptr<coordinator::Shard>> before = shards_->all_shards();
   shards_->follow(image);
+  std::vector<std::shared_ptr<coordinator::Shard>> kept;
+  for (const std::shared_ptr<coordinator::Shard>& shard : shards_->all_shards()) {
+    if (std::ranges::find(before, shard) != before.end()) {
+      kept.push_back(shard);
+    } else {
+      start_cleanup(*shard, missed_deletion_cleanup(broker_, deleted_topics_));
+    }
+  }
+  return kept;
 }
 
 void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
-  shards_->follow(*after);
   std::set<std::string> deleted_topics;
   for (const auto& [name, topic] : before.topics) {
     const auto now = after->topics.find(name);
-    if (now == after->topics.end() || now->second->id != topic->id) deleted_topics.insert(name);
+    if (now != after->topics.end() && now->second->id == topic->id) continue;
+    deleted_topics.insert(name);
+    if (broker_.is_cluster_member()) deleted_topics_->add(name, topic->id);
   }
-  if (deleted_topics.empty()) return;
+  const bool has_deletions = !deleted_topics.empty();
   const GroupCleanup cleanup = topic_deletion_cleanup(broker_.logger(), std::move(deleted_topics), after);
+  if (broker_.is_cluster_member()) {
+    // The writes wait for followers, which may need this broker's next image, so the metadata thread must not wait.
+    // A new shard is left out: its previous coordinator may have accepted commits for a new topic of the same name.
+    for (const std::shared_ptr<coordinator::Shard>& shard : follow_leadership(*after)) {
+      if (has_deletions) start_cleanup(*shard, cleanup);
+    }
+    return;
+  }
+  shards_->follow(*after);
+  if (!has_deletions) return;
   std::vector<std::shared_ptr<coordinator::Shard>> active;
   for (const std::shared_ptr<coordinator::Shard>& shard : shards_->all_shards()) {
     if (shard->status() == coordinator::Shard::Status::active) {

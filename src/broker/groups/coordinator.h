@@ -40,11 +40,13 @@ struct TxnMarker;
 namespace coordinator {
 template <class Machine>
 class CoordinatorRuntime;
+class Shard;
 }
 }
 
 namespace cordwood::broker::groups {
 
+class DeletedTopics;
 class GroupShard;
 struct GroupEnvironment;
 using GroupRuntime = coordinator::CoordinatorRuntime<GroupShard>;
@@ -54,7 +56,7 @@ class Coordinator {
   explicit Coordinator(Broker& broker);
   ~Coordinator();
 
-  // These four methods may wait for the disk.
+  // These four methods may wait for the disk. In a cluster they never wait for a replay or for another broker.
   // Loads every group from the partitions of __consumer_offsets that are here. Errors: io.
   Result<void> start();
   // Disables the timers and appends the records that are still queued.
@@ -114,8 +116,12 @@ class Coordinator {
   const GroupRuntime& runtime() const { return *shards_; }
 
  private:
+  // For a cluster member. Returns the shards that were there before and still are.
+  std::vector<std::shared_ptr<coordinator::Shard>> follow_leadership(const metadata::Image& image);
+
   Broker& broker_;
   std::shared_ptr<GroupEnvironment> environment_;
+  std::shared_ptr<DeletedTopics> deleted_topics_;  // used only by a cluster member
   std::shared_ptr<GroupRuntime> shards_;  // the expiry timer holds it weakly
 };
 

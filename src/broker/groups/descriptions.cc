@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "base/text/strings.h"
+#include "broker/groups/committed_group.h"
 
 namespace cordwood::broker::groups {
 namespace {
@@ -57,26 +58,39 @@ void list_groups(const GroupStore& store, const protocol::ListGroupsRequest& req
   states.reserve(request.states_filter.size());
   for (const std::string& state : request.states_filter) states.emplace_back(java_trimmed(state));
   const auto add = [&](const std::string& id, const std::string& protocol_type, const char* state, const char* type) {
-    if (!matches_list_filter(states, state)) return;
+    if (!matches_list_filter(request.types_filter, type) || !matches_list_filter(states, state)) return;
     response.groups.push_back(
         {.group_id = id, .protocol_type = protocol_type, .group_state = state, .group_type = type});
   };
-  if (matches_list_filter(request.types_filter, "classic")) {
-    for (const auto& [id, group] : store.groups()) add(id, group.protocol_type(), to_string(group.state()), "classic");
+  const auto add_classic = [&](const std::string& id, const Group& group) {
+    add(id, group.protocol_type(), to_string(group.state()), "classic");
+  };
+  const auto add_consumer = [&](const std::string& id, const consumer::Group& group) {
+    add(id, "consumer", group.state_name(), "consumer");
+  };
+  const auto& changing = store.uncommitted_changes().all();
+  for (const auto& [id, group] : store.groups()) {
+    if (!changing.contains(id)) add_classic(id, group);
   }
-  if (matches_list_filter(request.types_filter, "consumer")) {
-    for (const auto& [id, group] : store.consumer_groups().groups())
-      add(id, "consumer", group.state_name(), "consumer");
+  for (const auto& [id, group] : store.consumer_groups().groups()) {
+    if (!changing.contains(id)) add_consumer(id, group);
   }
+  for (const auto& [id, inverses] : changing) {
+    const CommittedGroup committed(store, id);
+    if (committed.classic() != nullptr) add_classic(id, *committed.classic());
+    if (committed.consumer() != nullptr) add_consumer(id, *committed.consumer());
+  }
+  for (const auto& [id, type] : store.set_aside()) add(id, to_string(type), "Unknown", to_string(type));
 }
 
 void describe_group(const GroupStore& store, std::int16_t version, protocol::DescribeGroupsResponse::Group& entry) {
-  const Group* group = store.find(entry.group_id);
+  const CommittedGroup committed(store, entry.group_id);
+  const Group* group = committed.classic();
   if (group == nullptr) {
     entry.group_state = to_string(GroupState::dead);
     if (version >= 6) {
       entry.error_code = protocol::ErrorCode::GROUP_ID_NOT_FOUND;
-      entry.error_message = store.has_group(entry.group_id)
+      entry.error_message = committed.consumer() != nullptr || store.set_aside().contains(entry.group_id)
                                 ? fmt::format("Group {} is not a classic group.", entry.group_id)
                                 : fmt::format("Group {} not found.", entry.group_id);
     }

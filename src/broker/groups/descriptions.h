@@ -12,6 +12,7 @@
 
 namespace cordwood::broker::groups {
 
+// This function and the next one show committed state (committed_group.h).
 // Appends the groups that match the filters of `request` to `response`.
 void list_groups(const GroupStore& store, const protocol::ListGroupsRequest& request,
                  protocol::ListGroupsResponse& response);

@@ -14,8 +14,10 @@ using protocol::ErrorCode;
 std::shared_ptr<GroupEnvironment> make_group_environment(Broker& broker) {
   const ClassicSettings classic{broker.config().group_initial_rebalance_delay_ms,
                                 static_cast<std::size_t>(broker.config().group_max_size)};
-  return std::shared_ptr<GroupEnvironment>(new GroupEnvironment{broker.clock(), broker.random(), broker.logger(),
-                                                                classic, consumer::Environment::of(broker)});
+  std::shared_ptr<GroupEnvironment> environment(new GroupEnvironment{broker.clock(), broker.random(), broker.logger(),
+                                                                     classic, consumer::Environment::of(broker)});
+  environment->is_cluster_member = broker.is_cluster_member();
+  return environment;
 }
 
 GroupShard::GroupShard(std::shared_ptr<const GroupEnvironment> environment)
@@ -33,11 +35,24 @@ void GroupShard::end_transaction(std::int64_t producer_id, TxnResult result, coo
 
 void GroupShard::on_loaded(Operation& operation) {
   store.finish_replay(environment_->clock.now());
+  if (environment_->is_cluster_member) store.set_aside_unserved_groups();
   classic.start_sessions(operation);
   consumer.start_sessions(operation);
-  if (const UnservedGroups unserved = store.preserved().all(); !unserved.empty() && environment_->has_started) {
+  if (environment_->is_cluster_member) {
+    if (!store.set_aside().empty()) environment_->logger.warn("{}", set_aside_groups_warning(store.set_aside()));
+  } else if (const UnservedGroups unserved = store.preserved().all(); !unserved.empty() && environment_->has_started) {
     environment_->logger.warn("{}", unserved_groups_warning(unserved));
   }
+}
+
+bool GroupShard::rejects_unserved_group(const std::string& id) {
+  const auto group = store.set_aside().find(id);
+  if (group == store.set_aside().end()) return false;
+  if (logged_rejections_.insert(id).second) {
+    environment_->logger.warn("Requests for group {} are rejected, because only Kafka can serve groups of the type {}",
+                              id, to_string(group->second));
+  }
+  return true;
 }
 
 void GroupShard::on_unloaded(Operation& operation) {
@@ -54,6 +69,9 @@ void GroupShard::on_rolled_back(const std::string& group_id, ErrorCode error, Op
 
 void GroupShard::join(const protocol::JoinGroupRequest& request, const Caller& caller, JoinDone done,
                       Operation& operation) {
+  if (rejects_unserved_group(request.group_id)) {
+    return respond_to_join(std::move(done), join_error(ErrorCode::INCONSISTENT_GROUP_PROTOCOL), operation);
+  }
   // An empty consumer group becomes a classic group instead.
   if (!store.consumer_groups().find_or_blank(request.group_id).is_empty()) {
     return respond_to_join(std::move(done), consumer.classic_join(request, caller, operation), operation);
@@ -88,6 +106,7 @@ ErrorCode GroupShard::heartbeat(const protocol::HeartbeatRequest& request, Opera
 }
 
 ErrorCode GroupShard::commit_offsets(const OffsetCommit& commit, Operation& operation) {
+  if (rejects_unserved_group(commit.group_id)) return ErrorCode::GROUP_ID_NOT_FOUND;
   if (const ErrorCode error = check_committer(store, commit); error != ErrorCode::NONE) return error;
   if (!commit.is_transactional) classic.keep_alive(commit.group_id, commit.member_id, operation);
   store.set_metadata_version(commit.metadata_version);

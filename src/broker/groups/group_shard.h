@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -40,6 +41,7 @@ struct GroupEnvironment {
   consumer::Environment consumer;
   // Until the broker has started, its coordinator reports the unserved groups of all shards in one warning.
   std::atomic<bool> has_started = false;
+  bool is_cluster_member = false;
   metrics::Counter* offset_commits = nullptr;  // counts one per partition, if set
 };
 std::shared_ptr<GroupEnvironment> make_group_environment(Broker& broker);
@@ -78,6 +80,10 @@ class GroupShard final : public coordinator::StateMachine {
 
  private:
   bool is_consumer_group(const std::string& id) const { return store.consumer_groups().find(id) != nullptr; }
+  // Whether the group is left to Kafka (GroupStore::set_aside()). Logs the first rejected request of each group.
+  bool rejects_unserved_group(const std::string& id);
+
+  std::set<std::string> logged_rejections_;
 };
 
 }  // namespace cordwood::broker::groups

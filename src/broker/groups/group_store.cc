@@ -45,7 +45,8 @@ void GroupStore::apply(const GroupRecordOf& record, Journal& journal) {
 
 void GroupStore::apply(const consumer::Record& record, Journal& journal) {
   if (!record.is_tombstone()) remove_classic_group(record.group, journal);
-  journal.on_undo([this, inverse = consumer_groups_.apply(record)] { consumer_groups_.apply(inverse); });
+  uncommitted_.add(record.group, consumer_groups_.apply(record), journal,
+                   [this](const Inverse& inverse) { consumer_groups_.apply(std::get<consumer::Record>(inverse)); });
 }
 
 void GroupStore::apply(const StoreRecord& record, Journal& journal) {
@@ -57,15 +58,18 @@ void GroupStore::end_transaction(std::int64_t producer_id, TxnResult result, Jou
 }
 
 void GroupStore::add_classic_group(Group group, Journal& journal) {
-  std::string id = group.id();
+  const std::string id = group.id();
   groups_.emplace(id, std::move(group));
-  journal.on_undo([this, id = std::move(id)] { undone_groups_.push_back(std::move(groups_.extract(id).mapped())); });
+  uncommitted_.add(id, std::shared_ptr<Group>(), journal, [this, id](const Inverse& /*inverse*/) {
+    undone_groups_.push_back(std::move(groups_.extract(id).mapped()));
+  });
 }
 
 void GroupStore::remove_classic_group(const std::string& id, Journal& journal) {
   auto node = groups_.extract(id);
   if (node.empty() || journal.is_replay()) return;
-  journal.on_undo([this, removed = std::make_shared<Group>(std::move(node.mapped()))] {
+  const auto removed = std::make_shared<Group>(std::move(node.mapped()));
+  uncommitted_.add(node.key(), removed, journal, [this, removed](const Inverse& /*inverse*/) {
     // The timers that forget these ids went with the group.
     removed->pending_members().clear();
     const std::string restored = removed->id();
@@ -130,6 +134,20 @@ void GroupStore::finish_replay(TimestampMs now) {
   for (const auto& [id, offsets] : offsets_.all_pending()) give_group(id);
   for (auto& [id, group] : groups_) {
     if (group.state_since().value < 0) group.set_state(group.state(), now);
+  }
+}
+
+void GroupStore::set_aside_unserved_groups() {
+  for (const auto& [id, type] : preserved_.all()) {
+    const Group* classic = find(id);
+    const consumer::Group* consumer_group = consumer_groups_.find(id);
+    // A single node lets a classic group take over a streams group, and Kafka's replay agrees with that.
+    if (type == UnservedType::streams && classic != nullptr && classic->has_record) continue;
+    groups_.erase(id);
+    if (consumer_group != nullptr) {
+      for (const consumer::Record& record : consumer::tombstones(id, *consumer_group)) consumer_groups_.apply(record);
+    }
+    set_aside_.emplace(id, type);
   }
 }
 

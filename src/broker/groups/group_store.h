@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,6 +20,7 @@
 #include "base/types.h"
 #include "broker/coordinator/journal.h"
 #include "broker/coordinator/state_machine.h"
+#include "broker/coordinator/uncommitted_changes.h"
 #include "broker/groups/classic/group.h"
 #include "broker/groups/consumer/group_table.h"
 #include "broker/groups/offsets/offset_store.h"
@@ -63,6 +65,10 @@ class GroupStore final : public coordinator::Replayable {
   Result<void> replay(BytesView key, std::optional<BytesView> value, coordinator::Journal& journal) override;
   // Call this after the last record. Groups whose records have no time of their last change of state get `now`.
   void finish_replay(TimestampMs now);
+  // For a cluster, where a Kafka broker may take over at any moment. Call it after finish_replay(). It forgets what was
+  // replayed of the preserved() groups, except their offsets, so that no timer or request changes them.
+  void set_aside_unserved_groups();
+  const UnservedGroups& set_aside() const { return set_aside_; }
 
   // Classic groups. These return null for an unknown id.
   Group* find(const std::string& id);
@@ -77,6 +83,11 @@ class GroupStore final : public coordinator::Replayable {
   const OffsetStore& offsets() const { return offsets_; }
   const PreservedGroups& preserved() const { return preserved_; }
 
+  // Takes back one change of a group: a classic group as it was before (null if there was none), or a record.
+  using Inverse = std::variant<std::shared_ptr<Group>, consumer::Record>;
+  // For CommittedGroup. All other methods include the writes that the high watermark has not passed.
+  const coordinator::UncommittedChanges<Inverse>& uncommitted_changes() const { return uncommitted_; }
+
   bool has_group(const std::string& id) const { return groups_.contains(id) || consumer_groups_.find(id) != nullptr; }
   // The partitions for which the group has a committed or a pending offset.
   std::set<TopicPartition> partitions_with_offsets(const std::string& id) const;
@@ -90,6 +101,8 @@ class GroupStore final : public coordinator::Replayable {
   consumer::GroupTable consumer_groups_;
   OffsetStore offsets_;
   PreservedGroups preserved_;
+  UnservedGroups set_aside_;
+  coordinator::UncommittedChanges<Inverse> uncommitted_;
   std::vector<Group> undone_groups_;
   std::int16_t offset_value_version_ = 3;
 };

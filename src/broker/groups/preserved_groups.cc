@@ -34,6 +34,18 @@ std::optional<std::string> group_id_of_key(BytesView key) {
   return std::string(as_text(id));
 }
 
+std::string list_unserved_groups(const UnservedGroups& groups) {
+  constexpr std::size_t kMaxNamed = 10;
+  std::string list;
+  std::size_t named = 0;
+  for (const auto& [id, type] : groups) {
+    if (named == kMaxNamed) break;
+    list += fmt::format("{}{} ({})", named++ > 0 ? ", " : "", id, to_string(type));
+  }
+  if (named < groups.size()) list += fmt::format(" and {} more", groups.size() - named);
+  return list;
+}
+
 }  // namespace
 
 const char* to_string(UnservedType type) {
@@ -49,19 +61,20 @@ const char* to_string(UnservedType type) {
 }
 
 std::string unserved_groups_warning(const UnservedGroups& groups) {
-  constexpr std::size_t kMaxNamed = 10;
-  std::string list;
-  std::size_t named = 0;
-  for (const auto& [id, type] : groups) {
-    if (named == kMaxNamed) break;
-    list += fmt::format("{}{} ({})", named++ > 0 ? ", " : "", id, to_string(type));
-  }
-  if (named < groups.size()) list += fmt::format(" and {} more", groups.size() - named);
   return fmt::format(
       "__consumer_offsets holds groups of a type that Cordwood does not support: {}. Their records and offsets are "
       "preserved for Kafka and do not expire. Streams applications can resume from these offsets with "
       "group.protocol=classic; share consumers need Kafka",
-      list);
+      list_unserved_groups(groups));
+}
+
+std::string set_aside_groups_warning(const UnservedGroups& groups) {
+  return fmt::format(
+      "This broker has become the coordinator of groups of a type that Cordwood does not support: {}. Their records "
+      "and "
+      "offsets are preserved, but their members cannot work until a Kafka broker leads their partition of "
+      "__consumer_offsets. Keep that topic on Kafka brokers while such groups are in use",
+      list_unserved_groups(groups));
 }
 
 void PreservedGroups::add_foreign_record(std::int16_t key_type, BytesView key, std::optional<BytesView> value) {

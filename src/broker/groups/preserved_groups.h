@@ -22,6 +22,8 @@ using UnservedGroups = std::map<std::string, UnservedType>;  // by group id
 
 // Names the first few groups and says what to do. `groups` must not be empty.
 std::string unserved_groups_warning(const UnservedGroups& groups);
+// The same for a cluster member.
+std::string set_aside_groups_warning(const UnservedGroups& groups);
 
 class PreservedGroups {
  public:

@@ -3,16 +3,21 @@
 // The coordinator of a group or a transactional id is the leader of its partition of __consumer_offsets or
 // __transaction_state. As in Kafka, the request creates that topic if it is missing. Kafka then responds with
 // COORDINATOR_NOT_AVAILABLE and the client retries after its backoff; Cordwood responds once the topic exists.
-// Share coordinators are never available. Only brokers look for them.
+// Only brokers look for share coordinators. A single node has none; in a cluster, a Kafka broker may be one.
 #include <algorithm>
+#include <atomic>
 #include <memory>
+#include <optional>
 
 #include "broker/authorizer.h"
 #include "broker/broker.h"
-#include "broker/groups/offsets_topic.h"
+#include "broker/coordinator/runtime.h"
+#include "broker/groups/coordinator.h"
+#include "broker/groups/group_shard.h"
 #include "broker/handlers/api_table.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/topic_creation.h"
+#include "broker/transactions/coordinator.h"
 #include "protocol/messages/find_coordinator.h"
 
 namespace cordwood::broker {
@@ -25,6 +30,8 @@ enum KeyType : std::int8_t { kGroup = 0, kTransaction = 1, kShare = 2 };
 
 constexpr std::int16_t kSeveralKeysFrom = 4;
 constexpr std::int16_t kShareKeysFrom = 6;
+// A member responds with COORDINATOR_NOT_AVAILABLE if the controller takes longer than this to create the topic.
+constexpr DurationMs kMaxInternalTopicWait{1'000};
 
 // "group:topicId:partition"
 bool is_share_key(const std::string& key) {
@@ -40,11 +47,13 @@ bool is_share_key(const std::string& key) {
 const std::string& coordinator_topic(std::int8_t type) {
   static const std::string kGroups(metadata::kConsumerOffsets);
   static const std::string kTransactions(metadata::kTransactionState);
+  static const std::string kShareGroups(metadata::kShareGroupState);
+  if (type == kShare) return kShareGroups;
   return type == kGroup ? kGroups : kTransactions;
 }
 
 // Returns NONE if the client may look up this group or transactional id.
-ErrorCode check_coordinator_key(const Exchange& exchange, std::int8_t type, const std::string& key) {
+ErrorCode check_coordinator_key(const Broker& broker, const Exchange& exchange, std::int8_t type, const std::string& key) {
   const auto require = [&](Operation operation, Resource resource, std::string_view name, ErrorCode if_denied) {
     return authorise(exchange, operation, resource, name) == Verdict::denied ? if_denied : ErrorCode::NONE;
   };
@@ -57,16 +66,41 @@ ErrorCode check_coordinator_key(const Exchange& exchange, std::int8_t type, cons
       if (authorise(exchange, Operation::cluster_action, Resource::cluster, kClusterResource) == Verdict::denied) {
         return ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
       }
-      return is_share_key(key) ? ErrorCode::COORDINATOR_NOT_AVAILABLE : ErrorCode::INVALID_REQUEST;
+      if (!is_share_key(key)) return ErrorCode::INVALID_REQUEST;
+      return broker.is_cluster_member() ? ErrorCode::NONE : ErrorCode::COORDINATOR_NOT_AVAILABLE;
     default: return ErrorCode::INVALID_REQUEST;
   }
 }
 
-// A partition has no leader while its log directory has failed. Both topics use the same hash of the key.
-bool has_coordinator(const metadata::TopicState* topic, const std::string& key) {
-  if (topic == nullptr || topic->partitions.empty()) return false;
+std::optional<NodeId> leader_for_key(Broker& broker, const metadata::Image& image, std::int8_t type, const std::string& key) {
+  if (type == kGroup) return broker.groups().runtime().leader_of(key, image);
+  if (type == kTransaction) return broker.transactions().shards().leader_of(key, image);
+  const auto topic = image.topic(coordinator_topic(type));
+  if (!topic || topic->partitions.empty()) return std::nullopt;
   const auto at = topic->partitions.find(groups::partition_of(key, static_cast<std::int32_t>(topic->partitions.size())));
-  return at != topic->partitions.end() && at->second.leader;
+  return at == topic->partitions.end() ? std::nullopt : at->second.leader;
+}
+
+struct CoordinatorAddress {
+  NodeId node{-1};
+  std::string host;
+  std::int32_t port = -1;
+};
+
+// Absent if the partition has no leader, or the leader is fenced or lacks the listener that the client came in on.
+std::optional<CoordinatorAddress> address_of_coordinator(const Broker& broker, const metadata::Image& image,
+                                                         const protocol::Peer& peer, std::optional<NodeId> leader) {
+  if (!leader) return std::nullopt;
+  if (*leader == broker.config().node_id) {
+    auto [host, port] = broker.advertised_for(peer);
+    return CoordinatorAddress{*leader, std::move(host), port};
+  }
+  const auto registration = image.brokers.find(*leader);
+  if (registration == image.brokers.end() || registration->second.fenced) return std::nullopt;
+  for (const metadata::Endpoint& endpoint : registration->second.endpoints) {
+    if (endpoint.name == peer.listener_name) return CoordinatorAddress{*leader, endpoint.host, endpoint.port};
+  }
+  return std::nullopt;
 }
 
 // Kafka sends the standard text of the code before v4. From v4 on, it does so only for an unknown key type.
@@ -84,17 +118,21 @@ const char* find_coordinator_message(ErrorCode code, std::int8_t type, std::int1
 }
 
 void respond_with_coordinators(Broker& broker, Exchange& exchange, const protocol::FindCoordinatorRequest& request) {
-  auto [host, port] = broker.advertised_for(exchange.peer());
-  const auto topic = broker.image()->topic(coordinator_topic(request.key_type));
+  const auto image = broker.image();
   protocol::FindCoordinatorResponse response;
   auto fill = [&](auto& entry, const std::string& key) {
-    ErrorCode error = check_coordinator_key(exchange, request.key_type, key);
-    if (error == ErrorCode::NONE && !has_coordinator(topic.get(), key)) error = ErrorCode::COORDINATOR_NOT_AVAILABLE;
+    ErrorCode error = check_coordinator_key(broker, exchange, request.key_type, key);
+    std::optional<CoordinatorAddress> found;
+    if (error == ErrorCode::NONE) {
+      found = address_of_coordinator(broker, *image, exchange.peer(), leader_for_key(broker, *image, request.key_type, key));
+      if (!found) error = ErrorCode::COORDINATOR_NOT_AVAILABLE;
+    }
     entry.error_code = error;
     entry.error_message = find_coordinator_message(error, request.key_type, exchange.version());
-    entry.node_id = error == ErrorCode::NONE ? broker.config().node_id.value : -1;
-    entry.host = error == ErrorCode::NONE ? host : "";
-    entry.port = error == ErrorCode::NONE ? port : -1;
+    CoordinatorAddress address = std::move(found).value_or(CoordinatorAddress());
+    entry.node_id = address.node.value;
+    entry.host = std::move(address.host);
+    entry.port = address.port;
   };
   if (exchange.version() < kSeveralKeysFrom) {
     fill(response, request.key);
@@ -108,12 +146,25 @@ void respond_with_coordinators(Broker& broker, Exchange& exchange, const protoco
   exchange.answer(response);
 }
 
-bool has_valid_coordinator_key(const Exchange& exchange, const protocol::FindCoordinatorRequest& request) {
+bool has_valid_coordinator_key(const Broker& broker, const Exchange& exchange, const protocol::FindCoordinatorRequest& request) {
   const auto is_valid = [&](const std::string& key) {
-    return check_coordinator_key(exchange, request.key_type, key) == ErrorCode::NONE;
+    return check_coordinator_key(broker, exchange, request.key_type, key) == ErrorCode::NONE;
   };
   return exchange.version() < kSeveralKeysFrom ? is_valid(request.key) : std::ranges::any_of(request.coordinator_keys, is_valid);
 }
+
+// A request that waits for its internal topic. The creation and the deadline race to respond.
+struct CoordinatorLookup {
+  CoordinatorLookup(Exchange from, protocol::FindCoordinatorRequest body)
+      : exchange(std::move(from)), request(std::move(body)) {}
+  void respond(Broker& broker) {
+    if (!has_responded.exchange(true)) respond_with_coordinators(broker, exchange, request);
+  }
+
+  Exchange exchange;
+  protocol::FindCoordinatorRequest request;
+  std::atomic<bool> has_responded = false;
+};
 
 }  // namespace
 
@@ -121,12 +172,14 @@ void handle_find_coordinator(Broker& broker, Exchange exchange) {
   protocol::FindCoordinatorRequest request;
   if (!exchange.decode(request)) return;
   const std::string& topic = coordinator_topic(request.key_type);
-  if (broker.image()->topic(topic) || !has_valid_coordinator_key(exchange, request)) {
+  if (broker.image()->topic(topic) || !has_valid_coordinator_key(broker, exchange, request)) {
     return respond_with_coordinators(broker, exchange, request);
   }
-  auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  create_internal_topic(broker, topic, [&broker, waiting, request = std::move(request)](ErrorCode) {
-    respond_with_coordinators(broker, *waiting, request);
+  const auto lookup = std::make_shared<CoordinatorLookup>(std::move(exchange), std::move(request));
+  create_internal_topic(broker, topic, [&broker, lookup](ErrorCode) { lookup->respond(broker); });
+  if (!broker.is_cluster_member()) return;
+  broker.timers().schedule(broker.clock().monotonic() + to_ns(kMaxInternalTopicWait), [&broker, weak = std::weak_ptr(lookup)] {
+    if (const auto late = weak.lock()) late->respond(broker);
   });
 }
 

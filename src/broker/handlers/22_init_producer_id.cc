@@ -10,7 +10,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/transactions/coordinator.h"
-#include "broker/transactions/producer_ids.h"
+#include "broker/transactions/timely_producer_id.h"
 #include "protocol/messages/init_producer_id.h"
 
 namespace cordwood::broker {
@@ -66,10 +66,10 @@ void handle_init_producer_id(Broker& broker, Exchange exchange) {
   if (request.transactional_id) return init_transactional_producer(broker, std::move(exchange), std::move(request));
   // std::function wants to be copied, an exchange must not be.
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  broker.producer_ids().allocate([waiting](Result<std::int64_t> id) {
+  transactions::allocate_timely_producer_id(broker, [waiting](std::optional<ProducerId> id) {
     InitProducerIdResponse answer;
     if (id) {
-      answer.producer_id = *id;
+      answer.producer_id = id->value;
     } else {
       answer.error_code = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
       answer.producer_epoch = kNoProducerEpoch;

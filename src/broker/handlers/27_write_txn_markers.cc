@@ -25,6 +25,25 @@ using protocol::ErrorCode;
 using protocol::WriteTxnMarkersRequest;
 using protocol::WriteTxnMarkersResponse;
 
+// Kafka's coordinator retries after these codes or gives up the transaction. It throws an exception on most others, and
+// the transaction then hangs.
+bool is_expected_by_coordinator(ErrorCode error) {
+  switch (error) {
+    case ErrorCode::NONE:
+    case ErrorCode::UNKNOWN_TOPIC_OR_PARTITION:
+    case ErrorCode::NOT_LEADER_OR_FOLLOWER:
+    case ErrorCode::REQUEST_TIMED_OUT:
+    case ErrorCode::NOT_ENOUGH_REPLICAS:
+    case ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+    case ErrorCode::KAFKA_STORAGE_ERROR:
+    case ErrorCode::INVALID_PRODUCER_EPOCH:
+    case ErrorCode::TRANSACTION_COORDINATOR_FENCED:
+      return true;
+    default:
+      return false;
+  }
+}
+
 // Collects the results of all markers of a request, and responds after the last one.
 class WriteTxnMarkersCall : public std::enable_shared_from_this<WriteTxnMarkersCall> {
  public:
@@ -74,9 +93,21 @@ class WriteTxnMarkersCall : public std::enable_shared_from_this<WriteTxnMarkersC
     broker_.marker_channel().write(
         to_write, partitions,
         [self = shared_from_this(), id = marker.producer_id, partitions](std::span<const ErrorCode> errors) {
-          for (std::size_t i = 0; i < errors.size(); ++i) self->set_result(id, partitions[i], errors[i]);
+          for (std::size_t i = 0; i < errors.size(); ++i) {
+            self->set_result(id, partitions[i], self->error_for_coordinator(partitions[i], errors[i]));
+          }
           self->count_down();
         });
+  }
+
+  ErrorCode error_for_coordinator(const TopicPartition& partition, ErrorCode error) const {
+    if (!broker_.is_cluster_member() || is_expected_by_coordinator(error)) return error;
+    if (error == ErrorCode::FENCED_LEADER_EPOCH || error == ErrorCode::UNKNOWN_LEADER_EPOCH) {
+      return ErrorCode::NOT_LEADER_OR_FOLLOWER;
+    }
+    broker_.logger().warn("A transaction marker for {} failed with {}. Its coordinator is told to retry.",
+                          partition.to_string(), protocol::name_of(error));
+    return ErrorCode::KAFKA_STORAGE_ERROR;
   }
 
   // The response has one result per producer and partition. If a request has several markers for them, an error wins.

@@ -6,6 +6,7 @@
 #include "broker/broker.h"
 #include "broker/configs/consumer_group_settings.h"
 #include "broker/coordinator/runtime.h"
+#include "broker/groups/committed_group.h"
 #include "broker/groups/consumer/descriptions.h"
 #include "broker/groups/consumer/membership.h"
 #include "broker/groups/coordinator.h"
@@ -56,7 +57,8 @@ DescribedGroup describe_consumer_group(Broker& broker, const Exchange& exchange,
 
   DescribedGroup described;
   const ErrorCode error = broker.groups().runtime().read(group_id, [&](const groups::GroupShard& shard) {
-    const auto group = groups::consumer::find_consumer_group(shard.store, group_id);
+    const groups::CommittedGroup committed(shard.store, group_id);
+    const auto group = groups::consumer::find_consumer_group(shard.store, committed, group_id);
     described = group ? describe(group_id, **group, image, broker.config().group_consumer_assignors.front())
                       : undescribed_group(group_id, group.error().code, group.error().message);
   });

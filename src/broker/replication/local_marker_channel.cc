@@ -1,6 +1,5 @@
 #include "broker/replication/local_marker_channel.h"
 
-#include <atomic>
 #include <cstddef>
 #include <utility>
 #include <vector>
@@ -8,6 +7,7 @@
 #include "base/io_pool.h"
 #include "broker/broker.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/replication/marker_results.h"
 
 namespace cordwood::broker {
 
@@ -17,27 +17,6 @@ namespace {
 
 // The default of request.timeout.ms, which limits this wait in Kafka.
 constexpr DurationMs kMarkerReplicationTimeout{30'000};
-
-// Collects the results of one call to write(). Each partition has its own element, so threads share only the counter.
-class MarkerResults {
- public:
-  MarkerResults(std::size_t partitions, MarkerChannel::Done done)
-      : codes_(partitions), pending_(partitions + 1), done_(std::move(done)) {}
-
-  void set(std::size_t index, ErrorCode code) {
-    codes_[index] = code;
-    count_down();
-  }
-  // The caller of write() counts too, so that `done` is not called while its arguments are still being read.
-  void count_down() {
-    if (--pending_ == 0) done_(codes_);
-  }
-
- private:
-  std::vector<ErrorCode> codes_;
-  std::atomic<std::size_t> pending_;
-  const MarkerChannel::Done done_;
-};
 
 }  // namespace
 

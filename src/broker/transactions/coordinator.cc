@@ -10,6 +10,7 @@
 #include "broker/coordinator/runtime.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/transactions/remote/remote_channels.h"
 #include "broker/transactions/transaction_shard.h"
 
 namespace cordwood::broker::transactions {
@@ -36,25 +37,23 @@ Command command_for(VerificationRequest& request) {
   return AddPartitions{producer, std::move(request.partitions), TransactionVersion::v2};
 }
 
-ErrorCode error_for_partition_leader(ErrorCode error, VerificationMode mode) {
-  if (error == ErrorCode::TRANSACTION_ABORTABLE && mode == VerificationMode::verify)
-    return ErrorCode::INVALID_TXN_STATE;
-  return without_producer_fenced(error);
-}
-
 }  // namespace
 
 Coordinator::Coordinator(Broker& broker)
     : context_(broker),
+      remote_(broker.is_cluster_member() ? std::make_unique<RemoteChannels>(broker) : nullptr),
       runtime_(std::make_unique<coordinator::CoordinatorRuntime<TransactionShard>>(
           broker, transaction_runtime_options(), [this](PartitionId /*partition*/, LeaderEpoch epoch) {
             return std::make_unique<TransactionShard>(context_, epoch);
-          })) {}
+          })) {
+  if (remote_) context_.cluster_markers = &remote_->markers();
+}
 
 Coordinator::~Coordinator() = default;
 
 void Coordinator::start() {
   const std::shared_ptr<const metadata::Image> image = context_.broker.image();
+  if (remote_) return follow(*image);
   context_.feature_level = feature_level_of(*image);
   runtime_->start(*image);
 }
@@ -62,10 +61,12 @@ void Coordinator::start() {
 void Coordinator::follow(const metadata::Image& image) {
   context_.feature_level = feature_level_of(image);
   runtime_->follow(image);
+  if (remote_) remote_->on_image();
 }
 
 void Coordinator::stop() {
   runtime_->stop();
+  if (remote_) remote_->stop();
   runtime_->run_on_all(
       [](TransactionShard& shard, coordinator::Operation& operation) { shard.stop_waiting(operation); });
 }
@@ -95,6 +96,14 @@ void Coordinator::submit(std::string transactional_id, Command command, ReplyCal
 }
 
 void Coordinator::verify(VerificationRequest request, Done done) {
+  if (!remote_) return verify_here(std::move(request), std::move(done));
+  const std::optional<NodeId> leader = runtime_->leader_of(request.transactional_id, *context_.broker.image());
+  if (!leader) return done(std::vector(request.partitions.size(), ErrorCode::COORDINATOR_NOT_AVAILABLE));
+  if (*leader == context_.broker.config().node_id) return verify_here(std::move(request), std::move(done));
+  remote_->verifier().verify(*leader, std::move(request), std::move(done));
+}
+
+void Coordinator::verify_here(VerificationRequest request, Done done) {
   const std::size_t count = request.partitions.size();
   if (runtime_->partition_count() == 0) return done(std::vector(count, ErrorCode::COORDINATOR_NOT_AVAILABLE));
   Command command = command_for(request);
@@ -111,7 +120,7 @@ std::expected<TransactionView, ErrorCode> Coordinator::view(std::string_view tra
   if (transactional_id.empty()) return std::unexpected(ErrorCode::INVALID_REQUEST);
   std::optional<TransactionView> found;
   const ErrorCode error = runtime_->read(transactional_id, [&](const TransactionShard& shard) {
-    const Transaction* transaction = shard.store().find(transactional_id);
+    const Transaction* transaction = shard.store().find_committed(transactional_id);
     if (transaction != nullptr) found = shard.view_of(std::string(transactional_id), *transaction);
   });
   if (error != ErrorCode::NONE) return std::unexpected(error);
@@ -122,9 +131,9 @@ std::expected<TransactionView, ErrorCode> Coordinator::view(std::string_view tra
 std::vector<TransactionView> Coordinator::view_if(const std::function<bool(const Transaction&)>& is_wanted) const {
   std::vector<TransactionView> views;
   runtime_->read_all([&](const TransactionShard& shard) {
-    for (const auto& [id, transaction] : shard.store().all()) {
+    shard.store().for_each_committed([&](const std::string& id, const Transaction& transaction) {
       if (is_wanted(transaction)) views.push_back(shard.view_of(id, transaction));
-    }
+    });
   });
   std::ranges::sort(views, {}, &TransactionView::transactional_id);
   return views;

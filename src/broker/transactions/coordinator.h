@@ -30,6 +30,7 @@ class ShardTable;
 
 namespace cordwood::broker::transactions {
 
+class RemoteChannels;
 class TransactionShard;
 
 class Coordinator final : public VerificationChannel {
@@ -37,11 +38,13 @@ class Coordinator final : public VerificationChannel {
   explicit Coordinator(Broker& broker);
   ~Coordinator() override;
 
-  // Loads the partitions that this broker leads, and resumes the transactions that were completing.
+  // Loads the partitions that this broker leads, and resumes the transactions that were completing. A cluster member
+  // does not wait for that.
   void start();
   // Call it after the partition table has followed `image`, and when a log of the topic has finished recovering.
   void follow(const metadata::Image& image);
-  // Disables the timers and appends the queued records. A transaction that lacks a marker stays prepared.
+  // Disables the timers and appends the queued records. A transaction that lacks a marker stays prepared. A cluster
+  // member must have stopped its control loop.
   void stop();
 
   // Calls `done` exactly once, after the command's record is committed. Apart from the errors of the rules, it gets
@@ -50,9 +53,10 @@ class Coordinator final : public VerificationChannel {
   //  - the errors of a failed write (coordinator/operation.h).
   void submit(std::string transactional_id, Command command, ReplyCallback done);
 
+  // A cluster member sends the request on if another broker coordinates the id.
   void verify(VerificationRequest request, Done done) override;
 
-  // The views include changes whose records are not committed yet.
+  // The views leave out the changes whose records are not committed yet.
   //
   // Fails with INVALID_REQUEST, TRANSACTIONAL_ID_NOT_FOUND, NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS.
   std::expected<TransactionView, protocol::ErrorCode> view(std::string_view transactional_id) const;
@@ -69,8 +73,10 @@ class Coordinator final : public VerificationChannel {
 
  private:
   protocol::ErrorCode validate(std::string_view transactional_id, const Command& command) const;
+  void verify_here(VerificationRequest request, Done done);
 
   CoordinatorContext context_;
+  std::unique_ptr<RemoteChannels> remote_;  // null for a single node
   std::unique_ptr<coordinator::CoordinatorRuntime<TransactionShard>> runtime_;
 };
 

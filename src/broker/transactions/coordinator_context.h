@@ -9,7 +9,8 @@
 
 namespace cordwood::broker {
 class Broker;
-}
+class MarkerChannel;
+}  // namespace cordwood::broker
 
 namespace cordwood::broker::transactions {
 
@@ -17,6 +18,7 @@ struct CoordinatorContext {
   explicit CoordinatorContext(Broker& owner) : broker(owner) {}
 
   Broker& broker;
+  MarkerChannel* cluster_markers = nullptr;  // null for a single node, which uses the broker's own channel
   std::atomic<TransactionVersion> feature_level = TransactionVersion::v0;  // of the current metadata image
   LoadedEpochs loaded_epochs;
 

@@ -50,7 +50,8 @@ const std::vector<TopicPartition>* MarkerWriter::failed_partitions(std::string_v
 
 // The shard may be gone once its lock is released, so `this` is used only inside ShardHandle::run().
 void MarkerWriter::send(std::shared_ptr<Delivery> delivery, coordinator::Operation& operation) {
-  operation.after_unlock([this, &channel = context_.broker.marker_channel(), delivery = std::move(delivery)] {
+  MarkerChannel& channel = context_.cluster_markers ? *context_.cluster_markers : context_.broker.marker_channel();
+  operation.after_unlock([this, &channel, delivery = std::move(delivery)] {
     auto done = [this, delivery](std::span<const ErrorCode> errors) {
       delivery->shard.run(delivery->transactional_id,
                           [&](coordinator::Operation& later) { receive(delivery, errors, later); });

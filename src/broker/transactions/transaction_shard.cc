@@ -7,8 +7,8 @@
 
 #include "broker/broker.h"
 #include "broker/metadata/controller/adoption_survey.h"
-#include "broker/transactions/producer_ids.h"
 #include "broker/transactions/producer_ids_in_use.h"
+#include "broker/transactions/timely_producer_id.h"
 
 namespace cordwood::broker::transactions {
 namespace {
@@ -27,6 +27,9 @@ TransactionShard::TransactionShard(CoordinatorContext& context, LeaderEpoch coor
       allows_waiting_(context.broker.config().add_partitions_to_txn_retry_backoff_max_ms > DurationMs{0}) {}
 
 void TransactionShard::handle(std::shared_ptr<PendingCommand> pending, Operation& operation) {
+  if (unreadable_ids_.contains(pending->transactional_id)) {
+    return operation.after_unlock([pending] { pending->done(Reply::failure(ErrorCode::UNSUPPORTED_VERSION)); });
+  }
   const Transaction* current = store_.find(pending->transactional_id);
   Decision decision = decide(current, pending->command, circumstances_of(*pending, current));
   if (decision.obstacle == Decision::Obstacle::needs_producer_id) {
@@ -81,12 +84,15 @@ bool TransactionShard::needs_flush(const Transaction& transaction) const {
   const std::string* checked_topic = nullptr;
   for (const TopicPartition& name : transaction.partitions) {
     if (checked_topic != nullptr && *checked_topic == name.topic) continue;
-    const std::shared_ptr<Partition> partition = context_.broker.partitions().find(name);
-    if (!partition) continue;
-    if (partition->log()->config().flush_messages == 1) return true;
+    if (flushes_every_record(name)) return true;
     checked_topic = &name.topic;
   }
   return false;
+}
+
+bool TransactionShard::flushes_every_record(const TopicPartition& name) const {
+  const std::shared_ptr<Partition> partition = context_.broker.partitions().find(name);
+  return (partition ? partition->log()->config() : context_.broker.log_config(name.topic)).flush_messages == 1;
 }
 
 // This record needs no flush of its own. If it is lost, the markers are written again.
@@ -110,11 +116,10 @@ void TransactionShard::on_rolled_back(const std::string& transactional_id, Error
 }
 
 void TransactionShard::allocate_producer_id(std::shared_ptr<PendingCommand> pending, Operation& operation) {
-  ProducerIdAllocator& allocator = context_.broker.producer_ids();
-  operation.after_unlock([this, &allocator, shard = operation.shard(), pending = std::move(pending)] {
-    allocator.allocate([this, shard, pending](Result<std::int64_t> id) {
+  operation.after_unlock([this, &broker = context_.broker, shard = operation.shard(), pending = std::move(pending)] {
+    allocate_timely_producer_id(broker, [this, shard, pending](std::optional<ProducerId> id) {
       if (!id) return pending->done(Reply::failure(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS));
-      pending->unused_producer_id = ProducerId{*id};
+      pending->unused_producer_id = id;
       handle_again(this, shard, pending);
     });
   });
@@ -166,7 +171,18 @@ EncodedTransaction TransactionShard::encode(const TransactionRecord& record) con
 }
 
 Result<void> TransactionShard::replay(BytesView key, std::optional<BytesView> value, coordinator::Journal& journal) {
-  return store_.replay(key, value, journal);
+  Result<void> replayed = store_.replay(key, value, journal);
+  const bool is_unreadable = !replayed && replayed.error().code == Errc::unsupported;
+  if (!context_.broker.is_cluster_member() || (!is_unreadable && unreadable_ids_.empty())) return replayed;
+  const Result<TransactionRecord> tombstone = decode_transaction(key, std::nullopt);
+  if (tombstone && is_unreadable) {
+    // An earlier value of the id must not be aborted, expired or completed in its place.
+    store_.apply(*tombstone, journal);
+    unreadable_ids_.insert(tombstone->transactional_id);
+  } else if (tombstone && replayed) {
+    unreadable_ids_.erase(tombstone->transactional_id);
+  }
+  return replayed;
 }
 
 void TransactionShard::on_loaded(Operation& operation) {
@@ -179,7 +195,15 @@ void TransactionShard::on_loaded(Operation& operation) {
     if (transaction.is_completing()) markers_.start(id, transaction, operation);
   }
   // A restored or imported log may name producers that the metadata log does not know and that have written nothing.
-  if (first_unused > 0) skip_producer_ids_below(context_.broker, first_unused);
+  // In a cluster, the ids come from the blocks of all brokers.
+  if (first_unused > 0 && !context_.broker.is_cluster_member()) skip_producer_ids_below(context_.broker, first_unused);
+  if (!unreadable_ids_.empty()) {
+    context_.broker.logger().warn(
+        "{} transactional ids, such as {}, were last written by a newer broker in a format that Cordwood cannot read. "
+        "Their requests fail with UNSUPPORTED_VERSION until such a broker leads their partition of "
+        "__transaction_state.",
+        unreadable_ids_.size(), quote_transactional_id(*unreadable_ids_.begin()));
+  }
   schedule_checks(operation);
 }
 

@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -65,6 +66,7 @@ class TransactionShard final : public coordinator::StateMachine {
   Circumstances circumstances_of(const PendingCommand& pending, const Transaction* current) const;
   void write_decision(const PendingCommand& pending, Transaction next, coordinator::Operation& operation);
   bool needs_flush(const Transaction& transaction) const;
+  bool flushes_every_record(const TopicPartition& name) const;
   void complete(const std::string& transactional_id, coordinator::Operation& operation);
 
   void allocate_producer_id(std::shared_ptr<PendingCommand> pending, coordinator::Operation& operation);
@@ -84,6 +86,8 @@ class TransactionShard final : public coordinator::StateMachine {
   TransactionStore store_;
   MarkerWriter markers_;
   std::map<std::string, std::vector<std::shared_ptr<PendingCommand>>> waiting_;  // by id, in order of arrival
+  // In a cluster, the ids whose last record has a version that only a newer broker can read. They are left to it.
+  std::set<std::string> unreadable_ids_;
   bool allows_waiting_;
   bool is_timeout_check_scheduled_ = false;
   bool is_expiry_check_scheduled_ = false;

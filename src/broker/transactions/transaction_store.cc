@@ -11,9 +11,26 @@ const Transaction* TransactionStore::find(std::string_view transactional_id) con
   return found == transactions_.end() ? nullptr : &found->second;
 }
 
+const Transaction* TransactionStore::find_committed(std::string_view transactional_id) const {
+  const auto* previous = previous_values_.find(transactional_id);
+  if (previous == nullptr) return find(transactional_id);
+  return previous->front() ? &*previous->front() : nullptr;
+}
+
+void TransactionStore::for_each_committed(
+    const std::function<void(const std::string&, const Transaction&)>& visit) const {
+  for (const auto& [id, transaction] : transactions_) {
+    if (previous_values_.find(id) == nullptr) visit(id, transaction);
+  }
+  for (const auto& [id, previous] : previous_values_.all()) {
+    if (previous.front()) visit(id, *previous.front());
+  }
+}
+
 void TransactionStore::apply(const TransactionRecord& record, coordinator::Journal& journal) {
-  std::optional<Transaction> previous = replace(record.transactional_id, record.value);
-  journal.on_undo([this, id = record.transactional_id, previous = std::move(previous)] { replace(id, previous); });
+  const std::string& id = record.transactional_id;
+  previous_values_.add(id, replace(id, record.value), journal,
+                       [this, id](std::optional<Transaction>& previous) { replace(id, std::move(previous)); });
 }
 
 Result<void> TransactionStore::replay(BytesView key, std::optional<BytesView> value, coordinator::Journal& journal) {

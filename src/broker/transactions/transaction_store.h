@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "broker/coordinator/journal.h"
 #include "broker/coordinator/state_machine.h"
+#include "broker/coordinator/uncommitted_changes.h"
 #include "broker/transactions/transaction.h"
 
 namespace cordwood::broker::transactions {
@@ -35,7 +36,11 @@ class TransactionStore final : public coordinator::Replayable {
   // The number of transactional ids in `state`.
   std::size_t count(TransactionState state) const { return counts_[static_cast<std::size_t>(state)]; }
 
-  // The store must not move while the journal can still undo the change.
+  // Like find() and all(), without the changes that the high watermark has not passed.
+  const Transaction* find_committed(std::string_view transactional_id) const;
+  void for_each_committed(const std::function<void(const std::string&, const Transaction&)>& visit) const;
+
+  // The store must not move while the journal can still undo or commit the change.
   void apply(const TransactionRecord& record, coordinator::Journal& journal);
   // Fails as decode_transaction() does, and then changes nothing.
   Result<void> replay(BytesView key, std::optional<BytesView> value, coordinator::Journal& journal) override;
@@ -46,6 +51,7 @@ class TransactionStore final : public coordinator::Replayable {
 
   Transactions transactions_;
   std::array<std::size_t, kTransactionStateCount> counts_{};
+  coordinator::UncommittedChanges<std::optional<Transaction>> previous_values_;
 };
 
 }  // namespace cordwood::broker::transactions

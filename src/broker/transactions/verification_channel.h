@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/types.h"
+#include "broker/transactions/commands.h"
 #include "protocol/error_code.h"
 
 namespace cordwood::broker::transactions {
@@ -30,6 +31,14 @@ constexpr VerificationMode verification_mode_of_produce(std::int16_t version) {
 constexpr VerificationMode verification_mode_of_txn_offset_commit(std::int16_t version) {
   if (version >= 5) return VerificationMode::add;
   return version == 4 ? VerificationMode::verify_abortable : VerificationMode::verify;
+}
+
+// Translates a coordinator's result as VerificationChannel::verify() promises.
+constexpr protocol::ErrorCode error_for_partition_leader(protocol::ErrorCode error, VerificationMode mode) {
+  using protocol::ErrorCode;
+  if (error == ErrorCode::TRANSACTION_ABORTABLE && mode == VerificationMode::verify)
+    return ErrorCode::INVALID_TXN_STATE;
+  return without_producer_fenced(error);
 }
 
 struct VerificationRequest {
@@ -54,8 +63,8 @@ class VerificationChannel {
   //
   // The codes are those of a broker's AddPartitionsToTxn, after two changes that every caller needs: PRODUCER_FENCED
   // becomes INVALID_PRODUCER_EPOCH, and in the mode `verify` TRANSACTION_ABORTABLE becomes INVALID_TXN_STATE. The
-  // caller translates CONCURRENT_TRANSACTIONS, COORDINATOR_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS and
-  // NOT_COORDINATOR for its API.
+  // caller translates CONCURRENT_TRANSACTIONS, COORDINATOR_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS,
+  // NOT_COORDINATOR and NETWORK_EXCEPTION for its API.
   //
   // The caller does not retry. If the previous transaction is still being completed, the request waits for it, for at
   // most add.partitions.to.txn.retry.backoff.max.ms, and only then fails with CONCURRENT_TRANSACTIONS.

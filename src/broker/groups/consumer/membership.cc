@@ -11,6 +11,7 @@
 #include "broker/coordinator/operation.h"
 #include "broker/groups/classic/membership.h"
 #include "broker/groups/classic/responses.h"
+#include "broker/groups/committed_group.h"
 #include "broker/groups/consumer/classic_members.h"
 #include "broker/groups/consumer/group_table.h"
 #include "broker/groups/consumer/migration.h"
@@ -26,6 +27,10 @@ constexpr std::int16_t kLeaveWithMemberList = 3;
 
 Rejection not_a_consumer_group(const std::string& group_id) {
   return {ErrorCode::GROUP_ID_NOT_FOUND, fmt::format("Group {} is not a consumer group.", group_id)};
+}
+
+Rejection group_not_found(const std::string& group_id) {
+  return {ErrorCode::GROUP_ID_NOT_FOUND, fmt::format("Group {} not found.", group_id)};
 }
 
 bool is_other_type_of_group(const GroupStore& store, const std::string& group_id) {
@@ -63,7 +68,15 @@ EpochBump bump_if(bool condition) {
 OrRejection<const Group*> find_consumer_group(const GroupStore& store, const std::string& group_id) {
   if (const Group* group = store.consumer_groups().find(group_id)) return group;
   if (is_other_type_of_group(store, group_id)) return not_a_consumer_group(group_id);
-  return Rejection{ErrorCode::GROUP_ID_NOT_FOUND, fmt::format("Group {} not found.", group_id)};
+  return group_not_found(group_id);
+}
+
+OrRejection<const Group*> find_consumer_group(const GroupStore& store, const CommittedGroup& committed,
+                                              const std::string& group_id) {
+  if (committed.consumer() != nullptr) return committed.consumer();
+  if (committed.classic() != nullptr || store.preserved().unserved_type(group_id))
+    return not_a_consumer_group(group_id);
+  return group_not_found(group_id);
 }
 
 Membership::Membership(GroupStore& store, ClassicMembership& classic, const Environment& environment)

@@ -20,12 +20,19 @@
 #include "protocol/messages/leave_group.h"
 #include "protocol/messages/sync_group.h"
 
+namespace cordwood::broker::groups {
+class CommittedGroup;
+}
+
 namespace cordwood::broker::groups::consumer {
 
 struct Upgrade;
 
 // Returns the consumer group, or GROUP_ID_NOT_FOUND if the id is unknown or belongs to another type of group.
 OrRejection<const Group*> find_consumer_group(const GroupStore& store, const std::string& group_id);
+// The same for a reader, which must see only committed state. The group lives as long as `committed`.
+OrRejection<const Group*> find_consumer_group(const GroupStore& store, const CommittedGroup& committed,
+                                              const std::string& group_id);
 
 class Membership {
  public:

@@ -12,7 +12,7 @@ namespace {
 
 ErrorCode check_offset_deletion(const GroupStore& store, const std::string& id) {
   if (id.empty()) return ErrorCode::INVALID_GROUP_ID;
-  if (!store.has_group(id)) return ErrorCode::GROUP_ID_NOT_FOUND;
+  if (!store.has_group(id) && !store.set_aside().contains(id)) return ErrorCode::GROUP_ID_NOT_FOUND;
   // The members of an unserved group and their subscriptions are unknown, so any of its offsets may be in use.
   if (store.preserved().unserved_type(id)) return ErrorCode::NON_EMPTY_GROUP;
   const Group* classic = store.find(id);
@@ -49,6 +49,24 @@ bool expire_group_offsets(const GroupStore& store, const std::string& id, IsExpi
     }
   }
   return !keeps_offsets;
+}
+
+// Returns the tombstones for the committed and pending offsets for which `is_deleted(topic, offset)` holds.
+template <class IsDeleted>
+std::vector<StoreRecord> tombstones_of_offsets_if(const GroupStore& store, IsDeleted is_deleted) {
+  std::set<std::pair<std::string, TopicPartition>> deleted;
+  const auto consider = [&](const std::string& id, const TopicPartition& partition, const CommittedOffset& offset) {
+    if (is_deleted(partition.topic, offset)) deleted.emplace(id, partition);
+  };
+  for (const auto& [id, offsets] : store.offsets().all()) {
+    for (const auto& [partition, offset] : offsets) consider(id, partition, offset);
+  }
+  for (const auto& [id, offsets] : store.offsets().all_pending()) {
+    for (const auto& [key, pending] : offsets) consider(id, key.first, pending.offset);
+  }
+  std::vector<StoreRecord> records;
+  for (const auto& [id, partition] : deleted) records.emplace_back(OffsetRecord{id, partition, std::nullopt});
+  return records;
 }
 
 }  // namespace
@@ -100,21 +118,21 @@ GroupDeletion decide_group_deletion(const GroupStore& store, const std::string& 
 
 std::vector<StoreRecord> decide_topic_deletion(const GroupStore& store, const std::set<std::string>& topics,
                                                const metadata::Image& image) {
-  std::set<std::pair<std::string, TopicPartition>> deleted;
-  const auto consider = [&](const std::string& id, const TopicPartition& partition, const CommittedOffset& offset) {
-    if (!topics.contains(partition.topic)) return;
-    const auto successor = image.topic(partition.topic);
-    if (!successor || successor->id != offset.topic_id) deleted.emplace(id, partition);
-  };
-  for (const auto& [id, offsets] : store.offsets().all()) {
-    for (const auto& [partition, offset] : offsets) consider(id, partition, offset);
-  }
-  for (const auto& [id, offsets] : store.offsets().all_pending()) {
-    for (const auto& [key, pending] : offsets) consider(id, key.first, pending.offset);
-  }
-  std::vector<StoreRecord> records;
-  for (const auto& [id, partition] : deleted) records.emplace_back(OffsetRecord{id, partition, std::nullopt});
-  return records;
+  return tombstones_of_offsets_if(store, [&](const std::string& topic, const CommittedOffset& offset) {
+    if (!topics.contains(topic)) return false;
+    const auto successor = image.topic(topic);
+    return !successor || successor->id != offset.topic_id;
+  });
+}
+
+std::vector<StoreRecord> decide_missed_topic_deletions(const GroupStore& store, const DeletedTopics& deleted,
+                                                       const metadata::Image& image) {
+  return tombstones_of_offsets_if(store, [&](const std::string& topic, const CommittedOffset& offset) {
+    const bool has_id = offset.topic_id != Uuid();
+    if (const auto current = image.topic(topic)) return has_id && current->id != offset.topic_id;
+    const std::optional<Uuid> deleted_id = deleted.find(topic);
+    return deleted_id && (!has_id || *deleted_id == offset.topic_id);
+  });
 }
 
 std::vector<StoreRecord> decide_expiry(const GroupStore& store, TimestampMs now, DurationMs retention) {

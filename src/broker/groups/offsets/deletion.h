@@ -11,6 +11,7 @@
 #include "base/types.h"
 #include "broker/groups/caller.h"
 #include "broker/groups/group_store.h"
+#include "broker/groups/offsets/deleted_topics.h"
 #include "broker/metadata/image.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/offset_delete.h"
@@ -34,6 +35,11 @@ GroupDeletion decide_group_deletion(const GroupStore& store, const std::string& 
 // offsets that were committed for that one stay.
 std::vector<StoreRecord> decide_topic_deletion(const GroupStore& store, const std::set<std::string>& topics,
                                                const metadata::Image& image);
+
+// Returns the tombstones for the offsets of topics that were deleted without them, because the coordinator changed or
+// could not write. Offsets in the format of Kafka 4.0 have no topic id, and stay if a topic of their name exists.
+std::vector<StoreRecord> decide_missed_topic_deletions(const GroupStore& store, const DeletedTopics& deleted,
+                                                       const metadata::Image& image);
 
 // Returns the tombstones for expired offsets, and for the groups that are left without members and offsets.
 // The offsets of subscribed topics never expire. Nor do those of a classic group that is rebalancing, or whose members

@@ -113,8 +113,15 @@ class GroupOffsetReader {
   const metadata::Image& image_;
 };
 
+// An unreadable record may be a commit. An older offset, or none, would make the consumer repeat or skip records.
+bool has_unreadable_records(const GroupStore& store, const std::string& group_id) {
+  const auto group = store.set_aside().find(group_id);
+  return group != store.set_aside().end() && group->second == UnservedType::unknown;
+}
+
 ErrorCode check_fetcher(const GroupStore& store, const std::string& group_id,
                         const std::optional<std::string>& member_id, std::int32_t member_epoch) {
+  if (has_unreadable_records(store, group_id)) return ErrorCode::UNSUPPORTED_VERSION;
   const consumer::Group* group = store.consumer_groups().find(group_id);
   return group == nullptr ? ErrorCode::NONE : consumer::check_offset_fetch(*group, member_id, member_epoch);
 }
@@ -123,6 +130,9 @@ ErrorCode check_fetcher(const GroupStore& store, const std::string& group_id,
 
 OffsetFetchResponse fetch_single_group(const GroupStore& store, const OffsetFetchRequest& request, const Caller& caller,
                                        const metadata::Image& image) {
+  if (has_unreadable_records(store, request.group_id)) {
+    return single_group_error(request, caller.version, ErrorCode::UNSUPPORTED_VERSION);
+  }
   OffsetFetchResponse response;
   GroupOffsetReader(store.offsets(), request.group_id, request, caller, image).read(request.topics, response.topics);
   return response;

@@ -1,0 +1,55 @@
+// Verifies transactional writes with a coordinator on another broker, through AddPartitionsToTxn (KIP-890).
+//
+// Thread safety: safe for all threads. Call stop() and the destructor after the control loop has stopped.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/types.h"
+#include "broker/transactions/remote/broker_client.h"
+#include "broker/transactions/remote/request_batcher.h"
+#include "broker/transactions/verification_channel.h"
+#include "protocol/messages/add_partitions_to_txn.h"
+
+namespace cordwood::broker {
+class Broker;
+}
+
+namespace cordwood::broker::transactions {
+
+class RemoteVerifier {
+ public:
+  RemoteVerifier(Broker& broker, BrokerClient& client);
+
+  // Behaves like VerificationChannel::verify(). A request that fails on its way gets NETWORK_EXCEPTION.
+  void verify(NodeId coordinator, VerificationRequest request, VerificationChannel::Done done);
+  void stop() { requests_.stop(); }
+
+ private:
+  // An item of RequestBatcher.
+  struct Verification {
+    using Request = protocol::AddPartitionsToTxnRequest;
+    using Response = protocol::AddPartitionsToTxnResponse;
+    static constexpr metadata::VersionRange kVersions{4, 5};
+
+    const std::string& key() const { return request.transactional_id; }
+    void add_to(Request& batch) const;
+    static void complete(std::vector<Verification>& verifications, const Response* response);
+
+    RemoteVerifier* verifier = nullptr;
+    NodeId coordinator;
+    VerificationRequest request;
+    VerificationChannel::Done done;
+    MonotonicNs retry_until;
+    DurationMs backoff;
+  };
+
+  void finish_or_retry(Verification verification, std::vector<protocol::ErrorCode> errors);
+
+  Broker& broker_;
+  RequestBatcher<Verification> requests_;
+};
+
+}  // namespace cordwood::broker::transactions
