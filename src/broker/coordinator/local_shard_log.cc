@@ -105,14 +105,14 @@ ErrorCode LocalShardLog::check_append(ByteCount size) const {
 AppendOutcome LocalShardLog::append(MutableBytesView batch, const AppendKind& kind) {
   if (const ErrorCode error = check_append({std::ssize(batch)}); error != ErrorCode::NONE) return {error};
   return to_append_outcome(partition_->append(batch, storage::AppendOrigin::coordinator, rules_of_append(kind),
-                                              storage::DueFlush::by_caller));
+                                              storage::DueFlush::by_caller, epoch_));
 }
 
 std::optional<AppendOutcome> LocalShardLog::try_append(MutableBytesView batch, const AppendKind& kind) {
   if (const ErrorCode error = check_append({std::ssize(batch)}); error != ErrorCode::NONE) return AppendOutcome{error};
   const storage::TransactionRules rules = rules_of_append(kind);
   const auto appended =
-      partition_->try_append_all(std::span(&batch, 1), storage::AppendOrigin::coordinator, std::span(&rules, 1));
+      partition_->try_append_all(std::span(&batch, 1), storage::AppendOrigin::coordinator, std::span(&rules, 1), epoch_);
   if (!appended) return std::nullopt;
   return to_append_outcome(appended->front());
 }
@@ -130,7 +130,7 @@ std::optional<Offset> LocalShardLog::high_watermark() const {
 }
 
 void LocalShardLog::watch(std::function<void()> wake) {
-  partition_->add_waiter(std::move(wake));
+  partition_->add_waiter({.high_watermark = true}, std::move(wake));
 }
 
 }  // namespace cordwood::broker::coordinator

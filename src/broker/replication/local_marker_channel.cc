@@ -82,13 +82,20 @@ void LocalMarkerChannel::acknowledge(const std::shared_ptr<Partition>& partition
     return done(appended.code);
   }
   const Offset end = next(appended.last_offset);
-  const MonotonicNs deadline = broker_.clock().monotonic() + to_ns(kMarkerReplicationTimeout);
-  if (!appended.flush_to) return waits_.wait(partition, end, deadline, std::move(done));
+  const LeaderEpoch epoch = appended.leader_epoch;
+  if (!appended.flush_to) return wait_for_replicas(partition, epoch, end, std::move(done));
   broker_.when_flushed(partition,
-                       [this, partition, end, deadline, done = std::move(done)](const Result<void>& flushed) mutable {
+                       [this, partition, epoch, end, done = std::move(done)](const Result<void>& flushed) mutable {
                          if (!flushed) return done(ErrorCode::KAFKA_STORAGE_ERROR);
-                         waits_.wait(partition, end, deadline, std::move(done));
+                         wait_for_replicas(partition, epoch, end, std::move(done));
                        });
+}
+
+void LocalMarkerChannel::wait_for_replicas(const std::shared_ptr<Partition>& partition, LeaderEpoch appended_in,
+                                           Offset end, PartitionDone done) {
+  if (const std::optional<ErrorCode> outcome = partition->replication_outcome(appended_in, end)) return done(*outcome);
+  const MonotonicNs deadline = broker_.clock().monotonic() + to_ns(kMarkerReplicationTimeout);
+  waits_.wait(partition, appended_in, end, deadline, std::move(done));
 }
 
 }  // namespace cordwood::broker

@@ -43,6 +43,8 @@ class LocalMarkerChannel final : public MarkerChannel {
   void append(const TxnMarker& marker, const std::shared_ptr<Partition>& partition, PartitionDone done);
   void acknowledge(const std::shared_ptr<Partition>& partition, const Partition::Appended& appended,
                    PartitionDone done);
+  void wait_for_replicas(const std::shared_ptr<Partition>& partition, LeaderEpoch appended_in, Offset end,
+                         PartitionDone done);
 
   Broker& broker_;
   const OffsetsMarkerWriter write_offsets_marker_;
