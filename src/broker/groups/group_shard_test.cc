@@ -7,7 +7,11 @@
 #include "base/metrics/registry.h"
 #include "broker/coordinator/scripted_log_testing.h"
 #include "broker/coordinator/shard.h"
+#include "broker/groups/committed_group.h"
+#include "broker/groups/descriptions.h"
 #include "broker/groups/offsets/deletion.h"
+#include "broker/groups/offsets/offset_commit.h"
+#include "broker/groups/offsets/offset_fetch.h"
 
 namespace cordwood::broker::groups::group_shard_test {
 namespace {
@@ -463,6 +467,98 @@ TEST_F(ShardTest, AGroupWhoseConversionIsUndoneGetsItsSessionsBack) {
   EXPECT_TRUE(read([](const GroupStore& store) { return store.consumer_groups().groups().empty(); }));
   advance(kSessionTimeout);
   EXPECT_EQ(state_of("g"), "Empty");
+}
+
+// What ListGroups shows, as "id type".
+std::vector<std::string> listed_groups(const GroupStore& store) {
+  protocol::ListGroupsResponse response;
+  list_groups(store, {}, response);
+  std::vector<std::string> listed;
+  for (const auto& group : response.groups) listed.push_back(group.group_id + " " + group.group_type);
+  return listed;
+}
+
+TEST_F(ShardTest, AGroupIsListedFromItsCommittedCreationToItsCommittedDeletion) {
+  replicate(log->end());
+  commit("g", 1);
+  EXPECT_THAT(read(listed_groups), IsEmpty());
+  replicate(log->end());
+  delete_group("g");
+  EXPECT_THAT(read(listed_groups), ElementsAre("g classic"));
+  replicate(log->end());
+  EXPECT_THAT(read(listed_groups), IsEmpty());
+}
+
+TEST_F(ShardTest, ReadersSeeTheCommittedEpochOfAConsumerGroup) {
+  const auto write_epoch = [&](std::int32_t epoch) {
+    run("g", [&](GroupShard& groups, Operation& operation) {
+      operation.write(groups.store, consumer::Record{"g", consumer::GroupEpochChange{consumer::GroupEpoch{epoch}}});
+    });
+  };
+  const auto epoch_of = [](const GroupStore& store) {
+    const CommittedGroup committed(store, "g");
+    return committed.consumer() != nullptr ? committed.consumer()->epoch() : -1;
+  };
+  commit("g", 1);
+  const Offset start = log->end();
+  replicate(start);
+  write_epoch(2);
+  write_epoch(3);
+  EXPECT_EQ(read(epoch_of), -1);
+  EXPECT_THAT(read(listed_groups), ElementsAre("g classic"));
+  replicate(next(start));
+  EXPECT_EQ(read(epoch_of), 2);
+  EXPECT_THAT(read(listed_groups), ElementsAre("g consumer"));
+  replicate(log->end());
+  EXPECT_EQ(read(epoch_of), 3);
+}
+
+// A cluster member that has taken over from Kafka. "g" has an offset and one record that Cordwood does not serve.
+class UnservedGroupTest : public ShardTest {
+ public:
+  void take_over(const ByteVector& key, const ByteVector& value) {
+    commit("g", 1);
+    commit("other", 2);
+    record::BatchBuilder builder(record::BatchOptions{});
+    builder.add(clock.now(), BytesView(key), BytesView(value));
+    log->batches.push_back(builder.build());
+    environment->is_cluster_member = true;
+    responses.clear();
+    reload();
+  }
+  ErrorCode commit_as_admin(const std::string& group) {
+    ErrorCode error = ErrorCode::NONE;
+    run(group, [&](GroupShard& groups, Operation& operation) {
+      const OffsetCommit request{.group_id = group, .generation = -1, .records = {{group, partition, {{.offset = 9}}}}};
+      error = groups.commit_offsets(request, operation);
+    });
+    return error;
+  }
+};
+
+TEST_F(UnservedGroupTest, NoRequestChangesAStreamsGroup) {
+  take_over(to_vector(as_bytes(std::string_view("\0\x11\0\1g", 5))), ByteVector(7));
+  const std::size_t batches = log->batches.size();
+  join("a");
+  EXPECT_THAT(responses, ElementsAre("join INCONSISTENT_GROUP_PROTOCOL"));
+  EXPECT_EQ(commit_as_admin("g"), ErrorCode::GROUP_ID_NOT_FOUND);
+  EXPECT_EQ(log->batches.size(), batches);
+  EXPECT_EQ(fetched("g"), "1");
+  EXPECT_THAT(read(listed_groups), ElementsAre("other classic", "g streams"));
+  EXPECT_EQ(commit_as_admin("other"), ErrorCode::NONE);
+}
+
+TEST(UnreadableOffset, IsNotServedAsAnOlderOffsetInACluster) {
+  GroupStore store;
+  coordinator::Journal journal(coordinator::Journal::Mode::replay);
+  EncodedRecord record = encode_offset({"g", {"t", PartitionId{0}}, OffsetCommitValue{.offset = 1}}, 3);
+  ASSERT_TRUE(store.replay(record.key, *record.value, journal));
+  record.value->front() = ByteVector::value_type{9};
+  ASSERT_FALSE(store.replay(record.key, *record.value, journal));
+  store.finish_replay(TimestampMs{1});
+  store.set_aside_unserved_groups();
+  EXPECT_EQ(fetch_single_group(store, {.group_id = "g"}, {.version = 7}, {}).error_code,
+            ErrorCode::UNSUPPORTED_VERSION);
 }
 
 }  // namespace
