@@ -24,10 +24,20 @@ std::optional<Uuid> assigned_directory(const metadata::PartitionState& state, No
   return {};
 }
 
+// Whether this broker has told the controller, in this or an earlier run, that it has lost the replica.
+bool is_reported_lost(const metadata::PartitionState& state, NodeId node) {
+  const auto index = static_cast<std::size_t>(std::ranges::find(state.replicas, node) - state.replicas.begin());
+  return index < state.directories.size() && state.directories[index] == kLostDirectory;
+}
+
 }  // namespace
 
 PartitionTable::PartitionTable(NodeId this_node, storage::LogManager& logs, ConfigOf config_of, Logger& logger)
-    : this_node_(this_node), logs_(logs), config_of_(std::move(config_of)), logger_(logger) {}
+    : PartitionTable(this_node, logs, std::move(config_of), logger, Deployment::single_node) {}
+
+PartitionTable::PartitionTable(NodeId this_node, storage::LogManager& logs, ConfigOf config_of, Logger& logger,
+                               Deployment deployment)
+    : this_node_(this_node), logs_(logs), config_of_(std::move(config_of)), logger_(logger), deployment_(deployment) {}
 
 void PartitionTable::begin_with(const std::shared_ptr<const metadata::Image>& image) {
   follow(metadata::Image{}, image, IsNew::no);
@@ -55,6 +65,7 @@ void PartitionTable::follow(const metadata::Image& before, const std::shared_ptr
         const TopicPartition name{old->name, partition_id};
         set_loading(name, false);
         failed_creations_.erase(name);
+        withheld_.erase({id, partition_id});
         remove_log(name);
       }
     }
@@ -70,12 +81,12 @@ void PartitionTable::follow(const metadata::Image& before, const std::shared_ptr
       if (!partition) {
         // add() has already reported a log that was missing under the previous image for the same reason.
         const TopicPartition name{topic->name, partition_id};
-        if (is_known && holds_replica(old->second, this_node_) && !logs_.is_loading(name) && !logs_.find(name) &&
-            !failed_creations_.contains(name)) {
+        const bool was_ours = is_known && holds_replica(old->second, this_node_);
+        if (was_ours && !logs_.is_loading(name) && !logs_.find(name) && !failed_creations_.contains(name)) {
           const std::optional<std::string> why = why_no_log(state);
           if (why && why == why_no_log(old->second)) continue;
         }
-        add(*topic, partition_id, state, *after, is_known ? IsNew::no : what_is_added);
+        add(*topic, partition_id, state, *after, was_ours ? IsNew::no : what_is_added);
         continue;
       }
       if (is_known && old->second == state) continue;
@@ -100,7 +111,31 @@ std::optional<std::string> PartitionTable::why_no_log(const metadata::PartitionS
   const std::optional<Uuid> named = assigned_directory(state, this_node_);
   if (!metadata::may_lie_elsewhere(named, ours, !offline.empty())) return std::nullopt;
   if (!offline.empty()) return fmt::format("it may be in {}, which is offline", offline);
+  if (deployment_ == Deployment::cluster_member && state.replicas.size() > 1) return std::nullopt;  // see withhold()
   return fmt::format("it is in the log directory with the id {}, which is not in log.dirs", named->to_string());
+}
+
+bool PartitionTable::can_be_refilled(const metadata::PartitionState& state) const {
+  return deployment_ == Deployment::cluster_member && state.leader && *state.leader != this_node_;
+}
+
+bool PartitionTable::withhold(const metadata::TopicState& topic, PartitionId id, const metadata::PartitionState& state) {
+  if (deployment_ != Deployment::cluster_member || state.replicas.size() == 1 || can_be_refilled(state)) {
+    withheld_.erase({topic.id, id});
+    return false;
+  }
+  if (withheld_.contains({topic.id, id})) return true;
+  // Without this evidence the broker never had the log: it was down when the partition was created, or crashed then.
+  const TopicPartition name{topic.name, id};
+  const std::optional<Uuid> named = assigned_directory(state, this_node_);
+  const std::vector<storage::LogDirectory>& directories = logs_.directories();
+  const bool has_lost_disk =
+      (named && std::ranges::find(directories, *named, &storage::LogDirectory::id) == directories.end()) ||
+      is_reported_lost(state, this_node_);
+  if (!has_lost_disk && !logs_.take_lost_log(name)) return false;
+  withheld_.emplace(topic.id, id);
+  warnings_.report_withheld_log(name);
+  return true;
 }
 
 void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, const metadata::PartitionState& state,
@@ -113,6 +148,7 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
       logger_.error("{} is not served because its log was not found: {}", name.to_string(), *why);
       return;
     }
+    if (withhold(topic, id, state)) return;
   }
   auto log = logs_.get_or_create(name, topic.id, config_of_(image, topic.name), assigned_directory(state, this_node_));
   if (!log) {
@@ -124,8 +160,8 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
   }
   if (failed_creations_.erase(name) > 0) logger_.info("created the log of {}", name.to_string());
   const std::optional<storage::LogManager::LostLog> lost = logs_.take_lost_log(name);
-  if (lost && is_new == IsNew::no) warnings_.report_lost_log(name, *lost);
-  warnings_.check_open_transactions(**log);
+  if (lost && is_new == IsNew::no && !can_be_refilled(state)) warnings_.report_lost_log(name, *lost);
+  if (!can_be_refilled(state)) warnings_.check_open_transactions(**log);
   auto partition = std::make_shared<Partition>(name, topic.id, this_node_, *log);
   if (Result<void> applied = partition->apply(state); !applied) {
     logger_.error("{}: {}", name.to_string(), applied.error().message());

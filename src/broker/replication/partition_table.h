@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/log.h"
@@ -28,6 +29,9 @@ class PartitionTable {
   // `config_of` gives a topic's log settings under an image (overrides over broker defaults).
   using ConfigOf = std::function<storage::LogConfig(const metadata::Image&, const std::string& topic)>;
   PartitionTable(NodeId this_node, storage::LogManager& logs, ConfigOf config_of, Logger& logger);
+  // A cluster member replaces a lost log by an empty one as soon as another broker leads the partition.
+  enum class Deployment : std::uint8_t { single_node, cluster_member };
+  PartitionTable(NodeId this_node, storage::LogManager& logs, ConfigOf config_of, Logger& logger, Deployment deployment);
 
   // The image of the start. What it knows has a log already: where none is found, and a log directory is missing, none is made
   // in its place, and the partition is not served.
@@ -46,6 +50,12 @@ class PartitionTable {
   // Whether it is ours and its log is still loading: it answers soon.
   bool is_loading(std::string_view topic, PartitionId partition) const;
   std::size_t loading() const { return loading_count_.load(std::memory_order_acquire); }
+
+  // The partitions, by topic id, whose log this cluster member has lost while other replicas may have the records and
+  // none of them leads. They get no empty log: as a leader it would make the others truncate theirs.
+  // Call it on the thread of apply_image().
+  using Withheld = std::set<std::pair<Uuid, PartitionId>>;
+  const Withheld& withheld() const { return withheld_; }
 
  private:
   // Looked up without making a string first.
@@ -74,6 +84,9 @@ class PartitionTable {
   void follow(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after, IsNew what_is_added);
   // Why a partition that is not new must not get an empty log; nothing when it may have one.
   std::optional<std::string> why_no_log(const metadata::PartitionState& state) const;
+  bool can_be_refilled(const metadata::PartitionState& state) const;
+  // Returns whether a partition that is not new and has no log must stay without one, and keeps withheld_ up to date.
+  bool withhold(const metadata::TopicState& topic, PartitionId id, const metadata::PartitionState& state);
   void remove(const std::shared_ptr<Partition>& partition);
   void remove_log(const TopicPartition& partition);
   void set_loading(const TopicPartition& partition, bool loading);
@@ -84,9 +97,11 @@ class PartitionTable {
   storage::LogManager& logs_;
   ConfigOf config_of_;
   Logger& logger_;
+  Deployment deployment_;
   // Used by the controller's thread only.
   PartitionWarnings warnings_{logger_};
   std::map<TopicPartition, IsNew> failed_creations_;
+  Withheld withheld_;
   mutable std::shared_mutex mu_;
   // Each key's text points into its Partition's name.
   std::unordered_map<ByName, std::shared_ptr<Partition>, Hash> by_name_;

@@ -38,7 +38,20 @@ void PartitionWarnings::report_lost_log(const TopicPartition& partition, const s
       partition.to_string(), lost.end_offset, lost.log_directory);
 }
 
+void PartitionWarnings::report_withheld_log(const TopicPartition& partition) {
+  if (!withheld_logs_.may_name_next()) return;
+  logger_.error(
+      "{0} is offline on this broker: its log is lost and no other replica leads it. An empty leader would make the "
+      "other replicas delete their records. The log is copied as soon as another replica leads; if none is in the ISR, "
+      "run kafka-leader-election --election-type unclean. To give up all records instead, stop this broker and create "
+      "an empty directory {0} in a log directory",
+      partition.to_string());
+}
+
 void PartitionWarnings::summarize() {
+  if (const std::size_t count = std::exchange(withheld_logs_.unnamed, 0); count > 0) {
+    logger_.error("{} more partitions have lost their log and stay offline until another replica leads them", count);
+  }
   if (const std::size_t count = std::exchange(open_transactions_.unnamed, 0); count > 0) {
     logger_.info("{} more partitions have an open transaction", count);
   }

@@ -22,6 +22,8 @@ class PartitionWarnings {
   void check_open_transactions(const storage::PartitionLog& log);
   // Warns that an empty log has taken the place of one that had records.
   void report_lost_log(const TopicPartition& partition, const storage::LogManager::LostLog& lost);
+  // Reports that a lost log of a replicated partition is not replaced by an empty one yet.
+  void report_withheld_log(const TopicPartition& partition);
   // Logs how many partitions were not named since the last call.
   void summarize();
 
@@ -35,6 +37,7 @@ class PartitionWarnings {
   Logger& logger_;
   Tally open_transactions_;
   Tally lost_logs_;
+  Tally withheld_logs_;
 };
 
 }  // namespace cordwood::broker

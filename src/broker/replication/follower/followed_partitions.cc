@@ -1,0 +1,271 @@
+#include "broker/replication/follower/followed_partitions.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace cordwood::broker {
+namespace {
+
+constexpr DurationMs kFollowerThrottlePause{100};
+constexpr DurationMs kFollowerLogCheckInterval{1'000};
+
+}  // namespace
+
+FollowedPartitions::FollowedPartitions(const FetcherContext& context, FetcherCounters& counters,
+                                       FetchSessionClient& session, NodeId leader)
+    : context_(context), counters_(counters), session_(session), leader_(leader) {}
+
+// --- the set of partitions ---
+
+void FollowedPartitions::assign(const FollowerAssignment& assignment) {
+  // The response under way will be dropped for this partition, and the leader would not repeat its high watermark.
+  if (followers_.contains(assignment.key)) session_.reset();
+  remove(assignment.key);
+  Follower& follower = followers_[assignment.key];
+  follower.key = assignment.key;
+  follower.status = {.partition = assignment.partition, .leader = leader_, .leader_epoch = assignment.leader_epoch};
+  publish(follower);
+  activate(follower);
+}
+
+void FollowedPartitions::remove(const FollowerKey& key) {
+  const auto found = followers_.find(key);
+  if (found == followers_.end()) return;
+  deactivate(found->second);
+  followers_.erase(found);
+  MutexLock lock(status_mu_);
+  statuses_.erase(key);
+}
+
+void FollowedPartitions::activate(Follower& follower) {
+  if (!follower.log) {
+    // PartitionTable has logged why a log is missing.
+    std::shared_ptr<Partition> partition = context_.partitions.find(follower.key.topic_id, follower.key.partition);
+    if (!partition) return retry(follower, Retry::quickly, FollowerState::failed, "this broker has no log for it");
+    follower.log.emplace(context_, counters_, std::move(partition), leader_, follower.status.leader_epoch);
+    if (const Result<void> prepared = follower.log->prepare(); !prepared) {
+      follower.log.reset();
+      return on_log_error(follower, prepared.error());
+    }
+  }
+  // An idle partition must leave the session too, or the leader would keep it in the ISR.
+  if (follower.log->is_offline()) {
+    return retry(follower, Retry::after_backoff, FollowerState::failed, "its log directory is offline");
+  }
+  session_.set(follower.key, follower.log->position(), follower.last_served);
+  if (follower.status.lag > OffsetDelta{0}) {
+    lagging_.insert(follower.key);
+  } else {
+    lagging_.erase(follower.key);
+  }
+}
+
+void FollowedPartitions::deactivate(Follower& follower) {
+  session_.remove(follower.key);
+  lagging_.erase(follower.key);
+  out_of_range_.erase(follower.key);
+  if (const auto until = std::exchange(follower.paused_until, std::nullopt)) paused_.erase({*until, follower.key});
+}
+
+void FollowedPartitions::pause(Follower& follower, DurationMs delay) {
+  deactivate(follower);
+  // Without a delay, prepare_request() would resume and pause it for ever.
+  follower.paused_until = context_.clock.monotonic() + to_ns(std::max(delay, DurationMs{1}));
+  paused_.emplace(*follower.paused_until, follower.key);
+}
+
+// --- requests ---
+
+void FollowedPartitions::prepare_request(MonotonicNs now) {
+  while (!paused_.empty() && paused_.begin()->first <= now) {
+    Follower& follower = followers_.at(paused_.begin()->second);
+    deactivate(follower);
+    activate(follower);
+  }
+  check_logs(now);
+  if (!lagging_.empty() && context_.quota.is_exceeded()) throttle_lagging();
+}
+
+std::optional<MonotonicNs> FollowedPartitions::next_resume() const {
+  if (paused_.empty()) return std::nullopt;
+  return paused_.begin()->first;
+}
+
+// Finds logs that have gone offline, and log starts that local retention has moved.
+void FollowedPartitions::check_logs(MonotonicNs now) {
+  const std::ptrdiff_t offline = std::ranges::count_if(
+      context_.logs.directories(), [](const storage::LogDirectory& one) { return one.offline.has_value(); });
+  if (std::exchange(offline_directories_, offline) == offline && now < next_check_) return;
+  next_check_ = now + to_ns(kFollowerLogCheckInterval);
+  for (auto& [key, follower] : followers_) {
+    if (!follower.paused_until && !out_of_range_.contains(key)) activate(follower);
+  }
+}
+
+// A replica in the ISR is never behind the high watermark, so it is never held back.
+void FollowedPartitions::throttle_lagging() {
+  for (auto key = lagging_.begin(); key != lagging_.end();) {
+    Follower& follower = followers_.at(*key++);
+    if (!context_.quota.is_throttled(follower.status.partition)) continue;
+    pause(follower, kFollowerThrottlePause);
+    if (follower.status.state != FollowerState::fetching) continue;
+    follower.status.state = FollowerState::throttled;
+    publish(follower);
+  }
+}
+
+// --- responses ---
+
+void FollowedPartitions::on_response(const protocol::FetchResponse& response) {
+  bool has_appended = false;
+  for (const protocol::FetchResponse::Topic& topic : response.responses) {
+    for (const protocol::FetchResponse::Partition& partition : topic.partitions) {
+      const FollowerKey key{topic.topic_id, PartitionId{partition.partition_index}};
+      if (!session_.is_current(key)) continue;
+      Follower& follower = followers_.at(key);
+      const protocol::FetchResponse::DivergingEpoch& diverging = partition.diverging_epoch;
+      if (partition.error_code == protocol::ErrorCode::OFFSET_OUT_OF_RANGE) {
+        deactivate(follower);
+        out_of_range_.insert(key);
+      } else if (partition.error_code != protocol::ErrorCode::NONE) {
+        on_leader_error(follower, partition.error_code);
+      } else if (diverging.epoch < 0) {
+        has_appended |= on_records(follower, partition, !has_appended);
+      } else if (diverging.end_offset < 0) {
+        retry(follower, Retry::after_backoff, FollowerState::retrying, "the leader sent an invalid diverging epoch");
+        log_problem_once(follower);
+      } else {
+        on_truncated(follower, follower.log->truncate_diverged({diverging.epoch, Offset{diverging.end_offset}}),
+                     "the leader reports a divergence beyond the end of the local log");
+      }
+    }
+  }
+}
+
+bool FollowedPartitions::on_records(Follower& follower, const protocol::FetchResponse::Partition& response,
+                                    bool is_first) {
+  const BytesView records = response.records ? response.records->bytes : BytesView();
+  FollowerStatus& status = follower.status;
+  if (!records.empty() && context_.quota.is_throttled(status.partition)) context_.quota.record({std::ssize(records)});
+  const Offset high_watermark{std::max<std::int64_t>(response.high_watermark, 0)};
+  const Result<ByteCount> appended = follower.log->append(records, high_watermark, Offset{response.log_start_offset});
+  const OffsetDelta lag = std::max(high_watermark - follower.log->partition()->log()->log_end_offset(), OffsetDelta{0});
+  const bool has_new_lag = std::exchange(status.lag, lag) != lag;
+  if (!appended) {
+    on_log_error(follower, appended.error());
+    return false;
+  }
+  const bool has_appended = *appended > ByteCount{0};
+  // A leader sends the first batch of a response whole. Fetching again at once would get the same useless bytes.
+  if (!has_appended && !records.empty() && is_first) {
+    retry(follower, Retry::quickly, FollowerState::retrying, "the leader sent no complete batch of its epoch");
+    return false;
+  }
+  if (has_appended) follower.last_served = ++last_served_;
+  follower.failures = 0;
+  if (std::exchange(follower.has_logged_problem, false)) {
+    context_.logger.info("{}: replication from broker {} has resumed", status.partition.to_string(), leader_);
+  }
+  if (std::exchange(status.state, FollowerState::fetching) != FollowerState::fetching || has_new_lag) {
+    status.problem.clear();
+    publish(follower);
+  }
+  activate(follower);
+  return has_appended;
+}
+
+void FollowedPartitions::on_truncated(Follower& follower, const Result<bool>& has_moved, std::string problem_if_not) {
+  if (!has_moved) return on_log_error(follower, has_moved.error());
+  if (!*has_moved) return retry(follower, Retry::quickly, FollowerState::retrying, std::move(problem_if_not));
+  // The leader counts its high watermark as delivered, although it could not be applied before the truncation.
+  session_.reset();
+  follower.status.last_truncation = follower.log->last_truncation();
+  publish(follower);
+  deactivate(follower);
+  activate(follower);
+}
+
+std::vector<FollowerAssignment> FollowedPartitions::out_of_range() const {
+  std::vector<FollowerAssignment> assignments;
+  for (const FollowerKey& key : out_of_range_) {
+    const FollowerStatus& status = followers_.at(key).status;
+    assignments.push_back({key, status.partition, status.leader_epoch});
+  }
+  return assignments;
+}
+
+FollowedPartitions::Follower* FollowedPartitions::find_out_of_range(const FollowerAssignment& assignment) {
+  if (!out_of_range_.contains(assignment.key)) return nullptr;
+  Follower& follower = followers_.at(assignment.key);
+  return follower.status.leader_epoch == assignment.leader_epoch ? &follower : nullptr;
+}
+
+void FollowedPartitions::on_leader_bounds(const FollowerAssignment& assignment, const LogBounds& bounds) {
+  if (Follower* follower = find_out_of_range(assignment)) {
+    on_truncated(*follower, follower->log->move_into_range(bounds),
+                 "the leader responds with OFFSET_OUT_OF_RANGE although its log contains the offset");
+  }
+}
+
+void FollowedPartitions::on_leader_bounds_error(const FollowerAssignment& assignment, protocol::ErrorCode error) {
+  if (Follower* follower = find_out_of_range(assignment)) on_leader_error(*follower, error);
+}
+
+// --- errors ---
+
+void FollowedPartitions::on_leader_error(Follower& follower, protocol::ErrorCode error) {
+  if (error == protocol::ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE) {
+    retry(follower, Retry::after_backoff, FollowerState::failed,
+          "the next records are in tiered storage, which Cordwood does not support. Move this replica to a Kafka broker");
+    return log_problem_once(follower);
+  }
+  retry(follower, is_metadata_race(error) ? Retry::quickly : Retry::after_backoff, FollowerState::retrying,
+        fmt::format("the leader responds with {}", protocol::error_name(error)));
+}
+
+void FollowedPartitions::on_log_error(Follower& follower, const Error& error) {
+  // The role has changed and a new assignment is on its way, or the directory has failed and that was logged.
+  if (error.code == Errc::closed) return retry(follower, Retry::quickly, FollowerState::retrying, error.message());
+  retry(follower, Retry::after_backoff, FollowerState::failed, error.message());
+  log_problem_once(follower);
+}
+
+void FollowedPartitions::retry(Follower& follower, Retry when, FollowerState state, std::string problem) {
+  const DurationMs backoff = context_.config.replica_fetch_backoff_ms;
+  follower.failures = std::min(follower.failures, INT32_MAX - 1) + 1;
+  const DurationMs delay = when == Retry::quickly ? quick_retry_delay(follower.failures, backoff) : backoff;
+  pause(follower, delay);
+  if (follower.status.state != state) follower.has_logged_problem = false;
+  follower.status.state = state;
+  follower.status.problem = std::move(problem);
+  publish(follower);
+  // Most of these errors belong to a change of leader, and are gone before they are worth a line.
+  if (state == FollowerState::retrying && follower.failures > 2 && delay >= backoff) log_problem_once(follower);
+}
+
+void FollowedPartitions::log_problem_once(Follower& follower) {
+  if (std::exchange(follower.has_logged_problem, true)) return;
+  const FollowerStatus& status = follower.status;
+  const std::string line = fmt::format("{}: cannot replicate from broker {} in epoch {}, and will keep trying: {}",
+                                       status.partition.to_string(), leader_, status.leader_epoch, status.problem);
+  if (status.state == FollowerState::failed) {
+    context_.logger.error("{}", line);
+  } else {
+    context_.logger.warn("{}", line);
+  }
+}
+
+// --- status ---
+
+void FollowedPartitions::publish(const Follower& follower) {
+  MutexLock lock(status_mu_);
+  statuses_[follower.key] = follower.status;
+}
+
+void FollowedPartitions::for_each_status(const std::function<void(const FollowerStatus&)>& visit) const {
+  MutexLock lock(status_mu_);
+  for (const auto& [key, status] : statuses_) visit(status);
+}
+
+}  // namespace cordwood::broker

@@ -1,0 +1,105 @@
+// The partitions of one fetcher: which of them the next request names, and what each response does to them.
+//
+// A partition is in one of three places: in the fetch session, paused until a deadline, or waiting for the leader's
+// offsets after OFFSET_OUT_OF_RANGE. An error pauses only the partition that has it. Apart from a check once a second,
+// the work for a request is proportional to the partitions that changed.
+//
+// Thread safety: the fetcher's loop, except for for_each_status().
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "broker/replication/follower/fetch_session_client.h"
+#include "broker/replication/follower/fetcher_context.h"
+#include "broker/replication/follower/follower_log.h"
+#include "broker/replication/follower/follower_status.h"
+
+namespace cordwood::broker {
+
+struct FollowerAssignment {
+  FollowerKey key;
+  TopicPartition partition;
+  LeaderEpoch leader_epoch;
+};
+
+class FollowedPartitions {
+ public:
+  // The references must outlive this object.
+  FollowedPartitions(const FetcherContext& context, FetcherCounters& counters, FetchSessionClient& session,
+                     NodeId leader);
+
+  // Adds a partition, or starts it again in a new leader epoch.
+  void assign(const FollowerAssignment& assignment);
+  void remove(const FollowerKey& key);
+  bool empty() const { return followers_.empty(); }
+
+  // Brings the session up to date for the next request: resumes, throttles and checks partitions.
+  void prepare_request(MonotonicNs now);
+  // When the next paused partition is due.
+  std::optional<MonotonicNs> next_resume() const;
+  void on_response(const protocol::FetchResponse& response);
+
+  // The partitions that wait for the bounds of the leader's log.
+  std::vector<FollowerAssignment> out_of_range() const;
+  // Each is ignored if the partition has been removed or assigned again meanwhile.
+  void on_leader_bounds(const FollowerAssignment& assignment, const LogBounds& bounds);
+  void on_leader_bounds_error(const FollowerAssignment& assignment, protocol::ErrorCode error);
+
+  // `visit` runs under a lock.
+  void for_each_status(const std::function<void(const FollowerStatus&)>& visit) const;
+
+ private:
+  struct Follower {
+    FollowerKey key;
+    FollowerStatus status;
+    std::optional<FollowerLog> log;
+    std::optional<MonotonicNs> paused_until;
+    std::uint64_t last_served = 0;  // orders the partitions by when they last got records
+    int failures = 0;               // in a row
+    bool has_logged_problem = false;
+  };
+  enum class Retry : std::uint8_t { quickly, after_backoff };
+
+  // Puts the partition into the session at its current position, if its log is ready.
+  void activate(Follower& follower);
+  void deactivate(Follower& follower);
+  void pause(Follower& follower, DurationMs delay);
+  void throttle_lagging();
+  void check_logs(MonotonicNs now);
+  Follower* find_out_of_range(const FollowerAssignment& assignment);
+
+  // Returns whether it appended records. `is_first` says that no earlier partition of the response did.
+  bool on_records(Follower& follower, const protocol::FetchResponse::Partition& response, bool is_first);
+  void on_truncated(Follower& follower, const Result<bool>& has_moved, std::string problem_if_not);
+  void on_leader_error(Follower& follower, protocol::ErrorCode error);
+  void on_log_error(Follower& follower, const Error& error);
+  void retry(Follower& follower, Retry when, FollowerState state, std::string problem);
+  void log_problem_once(Follower& follower);
+  void publish(const Follower& follower);
+
+  const FetcherContext& context_;
+  FetcherCounters& counters_;
+  FetchSessionClient& session_;
+  const NodeId leader_;
+
+  std::map<FollowerKey, Follower> followers_;
+  std::set<std::pair<MonotonicNs, FollowerKey>> paused_;
+  std::set<FollowerKey> out_of_range_;
+  std::set<FollowerKey> lagging_;  // those in the session that are behind the leader's high watermark
+  std::uint64_t last_served_ = 0;
+  MonotonicNs next_check_{0};
+  std::ptrdiff_t offline_directories_ = 0;  // at the last check
+
+  mutable Mutex status_mu_;
+  std::map<FollowerKey, FollowerStatus> statuses_ GUARDED_BY(status_mu_);
+};
+
+}  // namespace cordwood::broker

@@ -1,0 +1,150 @@
+#include "broker/replication/follower/follower_log.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/metadata/topic_name.h"
+
+namespace cordwood::broker {
+
+FollowerLog::FollowerLog(const FetcherContext& context, FetcherCounters& counters, std::shared_ptr<Partition> partition,
+                         NodeId leader, LeaderEpoch leader_epoch)
+    : context_(context),
+      counters_(counters),
+      partition_(std::move(partition)),
+      leader_(leader),
+      leader_epoch_(leader_epoch) {}
+
+FollowerPosition FollowerLog::position() const {
+  const storage::PartitionLog& log = *partition_->log();
+  return {.leader_epoch = leader_epoch_,
+          .fetch_offset = log.log_end_offset(),
+          .last_fetched_epoch = log.last_record_epoch(),
+          .log_start_offset = log.log_start_offset()};
+}
+
+Result<void> FollowerLog::prepare() {
+  const storage::PartitionLog& current = *partition_->log();
+  if (current.last_record_epoch() || current.high_watermark() >= current.log_end_offset()) return {};
+  TRY(change_position([&](storage::PartitionLog& log) {
+    return truncate(log, log.high_watermark(), "the records above the high watermark have no leader epoch");
+  }));
+  return {};
+}
+
+// --- appending ---
+
+Result<ByteCount> FollowerLog::append(BytesView records, Offset leader_high_watermark, Offset leader_log_start) {
+  const storage::PartitionLog& current = *partition_->log();
+  // The CRCs are computed outside the partition's lock. Only this thread moves the log end in this epoch.
+  const CheckedRecords checked =
+      check_fetched_records(records, {current.log_start_offset(), current.log_end_offset()}, leader_epoch_);
+  const Result<void> changed =
+      partition_->change_as_follower(leader_epoch_, [&](storage::PartitionLog& log) -> Result<void> {
+        if (!checked.accepted.batches.empty()) TRY(write(log, checked));
+        const Offset start = std::min(leader_log_start, log.set_high_watermark(leader_high_watermark));
+        return start > log.log_start_offset() ? log.advance_log_start(start) : Result<void>();
+      });
+  if (!changed) {
+    context_.log_failed(current, changed.error());
+    return changed.error();
+  }
+  const ByteCount appended{std::ssize(checked.accepted.bytes)};
+  counters_.bytes_in.fetch_add(static_cast<std::uint64_t>(appended.value), std::memory_order_relaxed);
+  if (!checked.corruption) return appended;
+  counters_.corrupt_fetches.fetch_add(1, std::memory_order_relaxed);
+  return Error{Errc::corrupt,
+               fmt::format("the leader sent corrupt records, which were not appended ({}). If this persists, run "
+                           "`cordwood verify` on the leader's log directory",
+                           *checked.corruption)};
+}
+
+Result<void> FollowerLog::write(storage::PartitionLog& log, const CheckedRecords& checked) {
+  // The last free space is kept for the metadata log and the coordinators, as on a leader.
+  if (log.is_short_of_space() && !metadata::is_internal_topic(log.partition().topic)) {
+    return Error{Errc::no_space, fmt::format("the disk of {} is nearly full", io::parent_of(log.directory()))};
+  }
+  if (checked.restart_at) TRY(restart(log, *checked.restart_at, "the log start lies inside the leader's first batch"));
+  const storage::AppendResult result = log.append_replicated(checked.accepted);
+  if (result.fault == storage::AppendFault::none) return {};
+  return result.error.value_or(Error{Errc::invalid, "the log end has moved during the fetch"});
+}
+
+// --- truncating ---
+
+Result<bool> FollowerLog::truncate_diverged(const storage::EpochEndOffset& diverging) {
+  return change_position([&](storage::PartitionLog& log) {
+    const Offset offset = truncation_offset(diverging, log.end_offset_for_epoch(diverging.epoch), log.log_end_offset());
+    return truncate(log, offset,
+                    fmt::format("the logs have diverged; epoch {} ends at offset {} on the leader", diverging.epoch,
+                                diverging.end_offset));
+  });
+}
+
+Result<bool> FollowerLog::move_into_range(const LogBounds& leader) {
+  return change_position([&](storage::PartitionLog& log) -> Result<void> {
+    switch (resolve_out_of_range(log.log_end_offset(), leader)) {
+      case OutOfRangeAction::truncate_to_leader_end:
+        return truncate(log, leader.end, fmt::format("the leader's log ends at offset {}", leader.end));
+      case OutOfRangeAction::restart_at_leader_start:
+        return restart(log, leader.start, "the leader has deleted the records before that offset");
+      case OutOfRangeAction::retry:
+        break;
+    }
+    return {};
+  });
+}
+
+Result<bool> FollowerLog::change_position(const std::function<Result<void>(storage::PartitionLog&)>& change) {
+  const FollowerPosition before = position();
+  const Result<void> changed = partition_->change_as_follower(leader_epoch_, change);
+  if (changed) return position() != before;
+  context_.log_failed(*partition_->log(), changed.error());
+  return changed.error();
+}
+
+Result<void> FollowerLog::truncate(storage::PartitionLog& log, Offset offset, std::string_view reason) {
+  const Offset old_end = log.log_end_offset();
+  const Offset high_watermark = log.high_watermark();
+  const bool has_committed = high_watermark > log.log_start_offset();
+  if (offset >= old_end) return {};
+  TRY(fail_directory_on_error(log, context_.logs.truncate_to(log.partition(), offset)));
+  const Offset new_end = log.log_end_offset();
+  note_truncation(old_end, new_end);
+  const std::string line = fmt::format("{}: truncated the log from offset {} to {} to follow broker {} in epoch {}: {}",
+                                       log.partition().to_string(), old_end, new_end, leader_, leader_epoch_, reason);
+  if (has_committed && offset < high_watermark) {
+    context_.logger.warn("{}. Committed records up to offset {} were removed, as happens after an unclean election",
+                         line, high_watermark);
+  } else {
+    context_.logger.info("{}", line);
+  }
+  return {};
+}
+
+Result<void> FollowerLog::restart(storage::PartitionLog& log, Offset offset, std::string_view reason) {
+  const LogBounds old{log.log_start_offset(), log.log_end_offset()};
+  TRY(fail_directory_on_error(log, context_.logs.truncate_fully_and_start_at(log.partition(), offset)));
+  if (old.start == old.end) return {};
+  note_truncation(old.end, offset);
+  context_.logger.info("{}: deleted offsets {} to {} and restarted the log at {} to follow broker {} in epoch {}: {}",
+                       log.partition().to_string(), old.start, old.end, offset, leader_, leader_epoch_, reason);
+  return {};
+}
+
+// Even a full disk is a failure here: the files or the checkpoints may be half changed, and only a recovery repairs that.
+Result<void> FollowerLog::fail_directory_on_error(const storage::PartitionLog& log, Result<void> truncated) {
+  if (truncated || truncated.error().code == Errc::closed || truncated.error().code == Errc::not_found)
+    return truncated;
+  context_.logs.mark_offline(io::Path(io::parent_of(log.directory())), truncated.error());
+  return Error{Errc::io, fmt::format("cannot truncate the log: {}", truncated.error().message())};
+}
+
+void FollowerLog::note_truncation(Offset old_end, Offset new_end) {
+  last_truncation_ = {context_.clock.now(), old_end, new_end};
+  counters_.truncations.fetch_add(1, std::memory_order_relaxed);
+}
+
+}  // namespace cordwood::broker

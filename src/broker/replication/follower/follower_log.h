@@ -1,0 +1,60 @@
+// Applies the responses of one leader, in one leader epoch, to the log of one partition.
+//
+// Every change fails with Errc::closed, and does nothing, once the partition has another epoch or its log is offline.
+// A disk error has been reported to the broker when it is returned.
+// Thread safety: one thread. The methods that change the log may wait for the disk.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "broker/replication/follower/fetch_session_client.h"
+#include "broker/replication/follower/fetcher_context.h"
+#include "broker/replication/follower/follower_rules.h"
+#include "broker/replication/follower/follower_status.h"
+#include "broker/replication/partition.h"
+
+namespace cordwood::broker {
+
+class FollowerLog {
+ public:
+  // `context` and `counters` must outlive this object.
+  FollowerLog(const FetcherContext& context, FetcherCounters& counters, std::shared_ptr<Partition> partition,
+              NodeId leader, LeaderEpoch leader_epoch);
+
+  const std::shared_ptr<Partition>& partition() const { return partition_; }
+  bool is_offline() const { return !partition_->log()->first_segment_base(); }
+  FollowerPosition position() const;
+  const std::optional<FollowerTruncation>& last_truncation() const { return last_truncation_; }
+
+  // Call this before the first fetch. Records without a leader epoch cannot be compared with the leader's, so those
+  // above the high watermark are removed.
+  Result<void> prepare();
+
+  // Appends the valid batches of `records`, then follows the leader's high watermark and log start. Returns the number
+  // of bytes appended. Errors: corrupt, after the batches before the corrupt one were appended; no_space.
+  Result<ByteCount> append(BytesView records, Offset leader_high_watermark, Offset leader_log_start);
+
+  // The responses to a diverging epoch and to OFFSET_OUT_OF_RANGE. They return whether the position has changed.
+  Result<bool> truncate_diverged(const storage::EpochEndOffset& diverging);
+  Result<bool> move_into_range(const LogBounds& leader);
+
+ private:
+  Result<bool> change_position(const std::function<Result<void>(storage::PartitionLog&)>& change);
+  // These run inside Partition::change_as_follower().
+  Result<void> write(storage::PartitionLog& log, const CheckedRecords& checked);
+  Result<void> truncate(storage::PartitionLog& log, Offset offset, std::string_view reason);
+  Result<void> restart(storage::PartitionLog& log, Offset offset, std::string_view reason);
+  Result<void> fail_directory_on_error(const storage::PartitionLog& log, Result<void> truncated);
+  void note_truncation(Offset old_end, Offset new_end);
+
+  const FetcherContext& context_;
+  FetcherCounters& counters_;
+  const std::shared_ptr<Partition> partition_;
+  const NodeId leader_;
+  const LeaderEpoch leader_epoch_;
+  std::optional<FollowerTruncation> last_truncation_;
+};
+
+}  // namespace cordwood::broker
