@@ -109,6 +109,10 @@ std::optional<std::string> PartitionTable::why_no_log(const metadata::PartitionS
     }
   }
   const std::optional<Uuid> named = assigned_directory(state, this_node_);
+  if (offline.empty() && state.replicas.size() == 1 && deployment_ == Deployment::cluster_member &&
+      is_reported_lost(state, this_node_)) {
+    return "its log directory was lost, and it has no other replica";
+  }
   if (!metadata::may_lie_elsewhere(named, ours, !offline.empty())) return std::nullopt;
   if (!offline.empty()) return fmt::format("it may be in {}, which is offline", offline);
   if (deployment_ == Deployment::cluster_member && state.replicas.size() > 1) return std::nullopt;  // see withhold()

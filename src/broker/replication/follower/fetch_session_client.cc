@@ -21,6 +21,7 @@ void FetchSessionClient::remove(const FollowerKey& key) {
   if (found == entries_.end() || !found->second.wanted) return;
   --wanted_count_;
   found->second.wanted.reset();
+  found->second.was_removed = true;
   changed_.insert(key);
 }
 
@@ -43,7 +44,8 @@ void FetchSessionClient::fill(protocol::FetchRequest& request) {
     const auto found = entries_.find(key);
     Entry& entry = found->second;
     if (entry.wanted) {
-      if (std::exchange(entry.sent, entry.wanted) != entry.wanted) named.emplace_back(key, &entry);
+      if (std::exchange(entry.was_removed, false) || entry.sent != entry.wanted) named.emplace_back(key, &entry);
+      entry.sent = entry.wanted;
       continue;
     }
     if (entry.sent) {

@@ -37,7 +37,8 @@ class FetchSessionClient {
 
   // The next three methods may be called while a request is under way. They take effect with the next one.
 
-  // A request lists partitions by ascending `rank`, and the leader serves them in that order until the response is full.
+  // A request lists partitions by ascending `rank`, and the leader serves them in that order until the response is
+  // full.
   void set(const FollowerKey& key, const FollowerPosition& position, std::uint64_t rank);
   void remove(const FollowerKey& key);
   // Replaces the session. The response to a full request has the offsets of every partition, changed or not.
@@ -59,6 +60,7 @@ class FetchSessionClient {
     std::optional<FollowerPosition> wanted;
     std::optional<FollowerPosition> sent;  // what the leader's session holds
     std::uint64_t rank = 0;
+    bool was_removed = false;  // since the last request; the leader must then look at it again
   };
 
   const std::int32_t partition_max_bytes_;

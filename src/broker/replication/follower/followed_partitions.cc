@@ -216,12 +216,13 @@ void FollowedPartitions::on_leader_bounds_error(const FollowerAssignment& assign
 
 void FollowedPartitions::on_leader_error(Follower& follower, protocol::ErrorCode error) {
   if (error == protocol::ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE) {
-    retry(follower, Retry::after_backoff, FollowerState::failed,
-          "the next records are in tiered storage, which Cordwood does not support. Move this replica to a Kafka broker");
+    retry(
+        follower, Retry::after_backoff, FollowerState::failed,
+        "the next records are in tiered storage, which Cordwood does not support. Move this replica to a Kafka broker");
     return log_problem_once(follower);
   }
   retry(follower, is_metadata_race(error) ? Retry::quickly : Retry::after_backoff, FollowerState::retrying,
-        fmt::format("the leader responds with {}", protocol::error_name(error)));
+        fmt::format("the leader responds with {}", protocol::name_of(error)));
 }
 
 void FollowedPartitions::on_log_error(Follower& follower, const Error& error) {

@@ -134,7 +134,8 @@ Result<void> FollowerLog::restart(storage::PartitionLog& log, Offset offset, std
   return {};
 }
 
-// Even a full disk is a failure here: the files or the checkpoints may be half changed, and only a recovery repairs that.
+// Even a full disk is a failure here: the files or the checkpoints may be half changed, and only a recovery repairs
+// that.
 Result<void> FollowerLog::fail_directory_on_error(const storage::PartitionLog& log, Result<void> truncated) {
   if (truncated || truncated.error().code == Errc::closed || truncated.error().code == Errc::not_found)
     return truncated;

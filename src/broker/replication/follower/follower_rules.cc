@@ -24,7 +24,8 @@ std::int16_t replica_list_offsets_version(std::int16_t metadata_version) {
 }
 
 Offset truncation_offset(const storage::EpochEndOffset& leader, const storage::EpochEndOffset& local, Offset log_end) {
-  // Beyond either end, one log has a later epoch than `leader.epoch` and the other has not, or they have different ones.
+  // Beyond either end, one log has a later epoch than `leader.epoch` and the other has not, or they have different
+  // ones.
   const Offset local_end = local.end_offset < Offset{0} ? log_end : local.end_offset;
   return std::min({leader.end_offset, local_end, log_end});
 }

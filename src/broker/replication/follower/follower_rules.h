@@ -50,7 +50,8 @@ OutOfRangeAction resolve_out_of_range(Offset log_end, const LogBounds& leader);
 // Whether the error usually means that the leader has yet to see the metadata that the follower has seen.
 bool is_metadata_race(protocol::ErrorCode error);
 
-// The delay after `failures` (at least 1) consecutive failures that are likely to pass at once. It doubles up to `limit`.
+// The delay after `failures` (at least 1) consecutive failures that are likely to pass at once. It doubles up to
+// `limit`.
 DurationMs quick_retry_delay(int failures, DurationMs limit);
 
 }  // namespace cordwood::broker

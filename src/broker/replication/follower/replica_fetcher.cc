@@ -140,7 +140,7 @@ void ReplicaFetcher::on_fetched(const Result<protocol::Reply<protocol::FetchResp
     session_errors_ = std::min(session_errors_, INT32_MAX - 1) + 1;
     if (session_errors_ == 1) return advance();
     failures_ = std::max(failures_, session_errors_ - 2);
-    return on_failure(fmt::format("it responds with {}", protocol::error_name(response.error_code)));
+    return on_failure(fmt::format("it responds with {}", protocol::name_of(response.error_code)));
   }
   is_session_declined_ = response.session_id == 0;
   if (!was_full || is_session_declined_) session_errors_ = 0;
