@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/metadata/features.h"
 #include "storage/full_disk.h"
@@ -145,7 +146,17 @@ Result<void> MetadataLog::find_snapshots(SnapshotId newest) {
   return {};
 }
 
-Result<void> MetadataLog::write_snapshot(const Image& image) {
+Result<void> MetadataLog::restart_at(SnapshotId snapshot) {
+  TRY(log_->truncate_fully_and_start_at(snapshot.end_offset));
+  for (const SnapshotFacts& old : std::exchange(snapshots_, {})) {
+    if (old.id >= snapshot) continue;
+    const Result<void> removed = environment_.fs->remove_file(io::join(log_->directory(), snapshot_file_name(old.id)));
+    if (!removed && removed.error().code != Errc::not_found) return removed;
+  }
+  return find_snapshots(snapshot);
+}
+
+Result<void> MetadataLog::write_snapshot(const Image& image, TimestampMs last_timestamp) {
   io::FileSystem& fs = *environment_.fs;
   SnapshotId id{image.next_offset, image.epoch};
   io::Path path = io::join(log_->directory(), snapshot_file_name(id));
@@ -153,11 +164,11 @@ Result<void> MetadataLog::write_snapshot(const Image& image) {
   content.kraft_version = image.kraft_version;
   content.voters = image.voters;
   content.records = image_to_records(image);
-  TRY(write_snapshot_file(fs, path, content, id, last_timestamp_, environment_.clock->now()));
+  TRY(write_snapshot_file(fs, path, content, id, last_timestamp, environment_.clock->now()));
   bytes_since_snapshot_ = {};
   last_snapshot_at_ = environment_.clock->monotonic();
   std::shared_ptr<io::File> file = TRY(fs.open(path, io::OpenMode::read));
-  snapshots_.push_back({id, TRY(file->size()), last_timestamp_});
+  snapshots_.push_back({id, TRY(file->size()), last_timestamp});
   return {};
 }
 

@@ -84,12 +84,24 @@ class MetadataLog {
   Result<std::vector<MetadataRecord>> append(std::vector<MetadataRecord> records, std::int32_t epoch,
                                              std::int16_t metadata_version, Atomic atomic);
   Result<void> flush();
+
+  // These five are for an observer, whose log holds the batches of a remote leader and may end with uncommitted ones.
+  Result<void> append_replicated(BytesView batches) { return write(batches); }
+  Result<void> truncate_to(Offset end) { return log_->truncate_to(end); }
+  void set_high_watermark(Offset offset) { log_->set_high_watermark(offset); }
+  // flush() without moving the high watermark.
+  Result<void> sync() { return log_->flush(); }
+  // Deletes the whole log and every snapshot before `snapshot`, which must be on the disk. The log continues at its end.
+  Result<void> restart_at(SnapshotId snapshot);
+
   Offset end() const { return log_->log_end_offset(); }
   // To be looked at, by any thread; the log's readers ask nothing of its writer.
   std::shared_ptr<const storage::PartitionLog> log() const { return log_; }
 
   // Writes the image, which must be everything up to the durable end of the log.
-  Result<void> write_snapshot(const Image& image);
+  Result<void> write_snapshot(const Image& image) { return write_snapshot(image, last_timestamp_); }
+  // The same for an image that may end before the log does. `last_timestamp` is that of its last record.
+  Result<void> write_snapshot(const Image& image, TimestampMs last_timestamp);
   ByteCount bytes_since_snapshot() const { return bytes_since_snapshot_; }
   // Of the last snapshot, or of the opening.
   MonotonicNs last_snapshot_at() const { return last_snapshot_at_; }

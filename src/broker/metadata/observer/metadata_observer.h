@@ -1,15 +1,15 @@
 // Follows the metadata log of a KRaft controller quorum as an observer (KIP-595), and delivers its images.
 //
 // Life cycle:
-//   1. open() reads the local copy of the log and starts to look for the active controller. It writes nothing.
-//   2. start() is called once the broker has registered. From then on the observer fetches the log, keeps its copy in
-//      Kafka's format, and applies the records below the high watermark.
+//   1. open() starts to look for the active controller. It does not touch the disk.
+//   2. start() is called once the broker has registered. The observer then opens its copy of the log, which is in
+//      Kafka's format, fetches the rest, and applies the records below the high watermark.
 //   3. The first image is published when the observer has reached the controller's high watermark. Until then image()
 //      is empty, and that empty image is the `before` of the first listener call.
 //   4. The owner stops the control loop, and then calls close() or just destroys the observer.
 //
 // NoOpRecords and leader changes advance applied_offset() but publish no image, so image()->next_offset may lag.
-// Thread safety: safe for all threads. No method waits for another thread if ObserverOptions::executor is set.
+// Thread safety: safe for all threads. close() and the destructor wait for a running listener, so it must not call them.
 #pragma once
 
 #include <cstdint>
@@ -45,7 +45,7 @@ struct ObserverOptions {
 
 class MetadataObserver final : public MetadataSource {
  public:
-  // `control_loop` must outlive the observer. Errors: io; unsupported if the local copy needs a newer broker.
+  // `control_loop` must outlive the observer. Errors: invalid if `config` names no controller.
   static Result<std::unique_ptr<MetadataObserver>> open(storage::LogEnvironment environment, const Config& config,
                                                         protocol::ClientLoop& control_loop, ObserverOptions options);
   // The control loop must have been stopped. Without close(), the log is left as after a crash.

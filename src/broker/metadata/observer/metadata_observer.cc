@@ -1,0 +1,226 @@
+#include "broker/metadata/observer/metadata_observer.h"
+
+#include <fmt/format.h>
+
+#include <atomic>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "broker/metadata/observer/active_controller.h"
+#include "broker/metadata/observer/metadata_replica.h"
+#include "broker/metadata/observer/quorum_fetcher.h"
+
+namespace cordwood::broker::metadata {
+namespace {
+
+constexpr DurationMs kObserverMaintenanceInterval{60'000};
+
+MetadataReplicaOptions replica_options(const Config& config, const std::string& metadata_dir) {
+  MetadataReplicaOptions options{.metadata_dir = metadata_dir,
+                                 .log = {config.metadata_log_segment_bytes,
+                                         config.metadata_log_segment_ms,
+                                         {config.metadata_max_retention_bytes, config.metadata_max_retention_ms}},
+                                 .snapshot_after_bytes = config.metadata_log_max_record_bytes_between_snapshots,
+                                 .snapshot_after_ms = config.metadata_log_max_snapshot_interval_ms};
+  for (const ControllerAddress& controller : config.controllers) {
+    if (controller.id) options.static_voters.push_back(*controller.id);
+  }
+  return options;
+}
+
+}  // namespace
+
+// Connects the QuorumFetcher on the control loop with the MetadataReplica on the metadata thread.
+class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
+ public:
+  Impl(storage::LogEnvironment environment, const Config& config, protocol::ClientLoop& loop, ObserverOptions options)
+      : environment_(std::move(environment)), options_(std::move(options)),
+        replica_options_(replica_options(config, options_.metadata_dir)), loop_(loop),
+        fetcher_(*environment_.clock, *environment_.logger, loop, controller_,
+                 {.node_id = config.node_id,
+                  .cluster_id = options_.cluster_id,
+                  .directory_id = options_.metadata_directory_id,
+                  .controllers = config.controllers,
+                  .request_timeout = config.controller_quorum_request_timeout_ms,
+                  .retry_backoff = config.controller_quorum_retry_backoff_ms,
+                  .fetch_max_bytes = config.controller_quorum_fetch_max_bytes,
+                  .snapshot_max_bytes = config.controller_quorum_fetch_snapshot_max_bytes,
+                  .sink = [this](FetchedMetadata fetched) { post([this, fetched = std::move(fetched)] { return store(fetched); }); },
+                  .on_fatal = [this](const Error& error) { report_fatal(error); }}),
+        own_thread_(options_.executor != nullptr ? nullptr : std::make_unique<ThreadExecutor>(*environment_.clock, "metadata")),
+        executor_(own_thread_ ? *own_thread_ : *options_.executor) {}
+
+  void find_controller() {
+    loop_.post([this] { fetcher_.start(); });
+  }
+
+  void start() {
+    if (!started_.exchange(true)) post([this] { return open_replica(); });
+  }
+
+  // Returns the replica, which the metadata thread does not use any more. It is null if it is not open.
+  std::unique_ptr<MetadataReplica> stop() {
+    stopped_ = true;
+    if (own_thread_) own_thread_->stop();
+    const MutexLock lock(task_mu_);
+    return std::move(replica_);
+  }
+
+  // Runs `task` on the metadata thread. An error stops the observer.
+  void post(std::function<Result<void>()> task) { executor_.post(guarded(std::move(task))); }
+
+  std::shared_ptr<const Image> image() const {
+    const MutexLock lock(mu_);
+    return published_;
+  }
+  std::shared_ptr<const storage::PartitionLog> log() const {
+    const MutexLock lock(mu_);
+    return log_;
+  }
+  void add_listener(Listener listener) {
+    const MutexLock lock(mu_);
+    listeners_.push_back(std::move(listener));
+  }
+  std::int64_t applied_offset() const { return applied_offset_; }
+  const ObserverOptions& options() const { return options_; }
+  ActiveController& controller() { return controller_; }
+
+ private:
+  // An executor that was passed in may outlive the observer.
+  std::function<void()> guarded(std::function<Result<void>()> task) {
+    return [weak = weak_from_this(), task = std::move(task)] {
+      const std::shared_ptr<Impl> self = weak.lock();
+      if (!self) return;
+      const MutexLock lock(self->task_mu_);
+      if (self->stopped_) return;
+      if (const Result<void> done = task(); !done) self->fail(done.error());
+    };
+  }
+
+  Result<void> open_replica() {
+    replica_ = TRY(MetadataReplica::open(environment_, replica_options_));
+    {
+      const MutexLock lock(mu_);
+      log_ = replica_->log().log();
+    }
+    loop_.post([this, position = replica_->position(), image = replica_->image()] {
+      fetcher_.set_voters(image->voters);
+      fetcher_.resume(position);
+    });
+    schedule_maintenance();
+    return {};
+  }
+
+  Result<void> store(const FetchedMetadata& fetched) {
+    const MetadataReplica::Outcome outcome = TRY(replica_->handle(fetched));
+    // The next fetch overlaps with the listeners.
+    loop_.post([this, outcome, position = replica_->position()] {
+      outcome == MetadataReplica::Outcome::accepted ? fetcher_.resume(position) : fetcher_.resume_later(position);
+    });
+    if (replica_->has_caught_up()) TRY(publish());
+    return replica_->write_snapshot_if_due();
+  }
+
+  Result<void> publish() {
+    const std::shared_ptr<const Image> after = replica_->image();
+    const std::shared_ptr<const Image> before = image();
+    if (after != before) {
+      TRY(check_cluster_features(*after));
+      if (after->voters != before->voters) loop_.post([this, after] { fetcher_.set_voters(after->voters); });
+      std::vector<Listener> listeners;
+      {
+        const MutexLock lock(mu_);
+        published_ = after;
+        listeners = listeners_;
+      }
+      for (const Listener& listener : listeners) listener(*before, after);
+    }
+    applied_offset_ = replica_->applied_end().value - 1;
+    if (after != before && options_.on_published) options_.on_published();
+    return {};
+  }
+
+  void schedule_maintenance() {
+    executor_.schedule(environment_.clock->monotonic() + to_ns(kObserverMaintenanceInterval), guarded([this] {
+                         schedule_maintenance();
+                         return replica_->maintain();
+                       }));
+  }
+
+  void fail(const Error& error) {
+    stopped_ = true;
+    if (replica_) std::exchange(replica_, nullptr)->log().close_abruptly();
+    const char* advice = error.code == Errc::unsupported ? ". Upgrade Cordwood to a release that supports it" : "";
+    report_fatal({error.code, fmt::format("cannot follow the cluster's metadata: {}{}", error.message(), advice)});
+  }
+
+  void report_fatal(const Error& error) {
+    if (!reported_fatal_.exchange(true) && options_.on_fatal) options_.on_fatal(error);
+  }
+
+  const storage::LogEnvironment environment_;
+  const ObserverOptions options_;
+  const MetadataReplicaOptions replica_options_;
+  protocol::ClientLoop& loop_;
+  ActiveController controller_;
+  QuorumFetcher fetcher_;
+
+  std::atomic<bool> started_ = false;
+  std::atomic<bool> stopped_ = false;
+  std::atomic<bool> reported_fatal_ = false;
+  std::atomic<std::int64_t> applied_offset_ = -1;
+
+  // The metadata thread holds it while it runs a task, so that stop() can wait for that task. It protects `replica_`.
+  Mutex task_mu_;
+  std::unique_ptr<MetadataReplica> replica_;
+
+  mutable Mutex mu_;
+  std::shared_ptr<const Image> published_ GUARDED_BY(mu_) = std::make_shared<const Image>();
+  std::shared_ptr<const storage::PartitionLog> log_ GUARDED_BY(mu_);
+  std::vector<Listener> listeners_ GUARDED_BY(mu_);
+
+  std::unique_ptr<ThreadExecutor> own_thread_;
+  Executor& executor_;
+};
+
+Result<std::unique_ptr<MetadataObserver>> MetadataObserver::open(storage::LogEnvironment environment, const Config& config,
+                                                                 protocol::ClientLoop& control_loop, ObserverOptions options) {
+  if (config.controllers.empty()) {
+    return Error{Errc::invalid, "a cluster member needs controller.quorum.bootstrap.servers or controller.quorum.voters"};
+  }
+  auto impl = std::make_shared<Impl>(std::move(environment), config, control_loop, std::move(options));
+  impl->find_controller();
+  return std::unique_ptr<MetadataObserver>(new MetadataObserver(std::move(impl)));
+}
+
+MetadataObserver::MetadataObserver(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+MetadataObserver::~MetadataObserver() {
+  if (const std::unique_ptr<MetadataReplica> replica = impl_->stop()) replica->log().close_abruptly();
+}
+
+void MetadataObserver::start() { impl_->start(); }
+
+Result<void> MetadataObserver::close() {
+  const std::unique_ptr<MetadataReplica> replica = impl_->stop();
+  return replica ? replica->log().close_cleanly() : Result<void>();
+}
+
+std::int64_t MetadataObserver::applied_offset() const { return impl_->applied_offset(); }
+ActiveController& MetadataObserver::active_controller() { return impl_->controller(); }
+std::shared_ptr<const Image> MetadataObserver::image() const { return impl_->image(); }
+const std::string& MetadataObserver::cluster_id() const { return impl_->options().cluster_id; }
+std::int32_t MetadataObserver::epoch() const { return impl_->controller().epoch(); }
+const std::string& MetadataObserver::metadata_dir() const { return impl_->options().metadata_dir; }
+std::shared_ptr<const storage::PartitionLog> MetadataObserver::metadata_log() const { return impl_->log(); }
+void MetadataObserver::add_listener(Listener listener) { impl_->add_listener(std::move(listener)); }
+
+void MetadataObserver::run_between_changes(std::function<void(const Image&)> task) {
+  impl_->post([impl = impl_.get(), task = std::move(task)] {
+    task(*impl->image());
+    return Result<void>();
+  });
+}
+
+}  // namespace cordwood::broker::metadata

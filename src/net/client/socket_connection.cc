@@ -1,0 +1,225 @@
+#include "net/client/socket_connection.h"
+
+#include <fmt/format.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "protocol/header.h"
+#include "protocol/messages/fetch.h"
+
+namespace cordwood::net {
+namespace {
+
+// In the middle of a large response, the loop sleeps until this much has arrived instead of waking for every segment.
+constexpr int kLargeResponseWakeBytes = 256 * KiB;
+// An unreachable address must not use up the whole timeout of a request if the host has other addresses.
+constexpr DurationMs kMaxConnectTimePerAddress{3'000};
+
+bool set_int_option(int fd, int level, int name, int value) {
+  return ::setsockopt(fd, level, name, &value, sizeof value) == 0;
+}
+
+// TCP lets a socket connect to itself if nobody listens on a local port that is also its own ephemeral port.
+bool is_connected_to_itself(int fd) {
+  SocketAddress peer;
+  peer.length = sizeof peer.storage;
+  if (::getpeername(fd, peer.raw(), &peer.length) != 0) return false;
+  const SocketAddress local = local_address(fd);
+  return local.port() == peer.port() && local.host() == peer.host();
+}
+
+void skip_header_tags(protocol::Decoder& decoder, BytesView& bytes) {
+  std::uint32_t count = decoder.uvarint();
+  bytes = bytes.subspan(decoder.position());
+  for (; count > 0 && decoder.ok(); --count) {
+    protocol::Decoder field(bytes, protocol::Form::flexible);
+    field.uvarint();
+    const std::uint32_t size = field.uvarint();
+    if (!field.ok() || size > field.remaining()) return decoder.fail();
+    bytes = bytes.subspan(field.position() + size);
+  }
+}
+
+}  // namespace
+
+SocketConnection::SocketConnection(Context context, protocol::NodeAddress address, std::string client_id)
+    : context_(context), address_(std::move(address)), client_id_(std::move(client_id)) {}
+
+SocketConnection::~SocketConnection() {
+  close_socket();
+  for (const Outstanding& request : outstanding_) context_.loop.cancel(request.timer);
+}
+
+void SocketConnection::send(std::int16_t api_key, std::int16_t version, protocol::Payload body, DurationMs timeout,
+                            Done done) {
+  const std::int32_t id = last_correlation_id_ = last_correlation_id_ % INT32_MAX + 1;
+  protocol::Encoder header(protocol::request_form(api_key, version));
+  protocol::encode_request_header({api_key, version, id, client_id_}, header);
+  body.pieces.insert(body.pieces.begin(), header.take_bytes());
+  unsent_.push_back(std::move(body));
+  const MonotonicNs deadline = context_.clock.monotonic() + to_ns(timeout);
+  const TimerId timer = context_.loop.schedule(deadline, [this, id, timeout] { on_timeout(id, timeout); });
+  outstanding_.push_back({api_key, version, id, deadline, timer, std::move(done)});
+  if (state_ == State::closed) {
+    resolve();
+  } else if (state_ == State::connected && !writer_.busy()) {
+    write_requests();
+  }
+}
+
+void SocketConnection::resolve() {
+  state_ = State::resolving;
+  context_.resolver.resolve(address_, [this, alive = std::weak_ptr(alive_)](const Result<std::vector<SocketAddress>>& found) {
+    if (alive.expired() || state_ != State::resolving) return;
+    if (!found) return fail(found.error());
+    untried_addresses_.assign(found->begin(), found->end());
+    connect_next({Errc::io, "the host has no address"});
+  });
+}
+
+void SocketConnection::connect_next(Error last_error) {
+  while (!untried_addresses_.empty()) {
+    close_socket();
+    const SocketAddress address = untried_addresses_.front();
+    untried_addresses_.pop_front();
+    const Result<void> started = start_connect(address);
+    if (started) return;
+    last_error = started.error();
+  }
+  fail(last_error);
+}
+
+Result<void> SocketConnection::start_connect(const SocketAddress& address) {
+  UniqueFd socket(::socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (!socket.valid()) return system_error("cannot create a socket", errno);
+  set_int_option(socket.get(), IPPROTO_TCP, TCP_NODELAY, 1);
+  set_int_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
+  // Otherwise this socket's ephemeral port would keep a restarted local node from listening on it.
+  set_int_option(socket.get(), SOL_SOCKET, SO_REUSEADDR, 1);
+  if (::connect(socket.get(), address.raw(), address.length) != 0 && errno != EINPROGRESS && errno != EINTR) {
+    return system_error("cannot connect", errno);
+  }
+  watched_events_ = EPOLLOUT;
+  watch_ = TRY(context_.loop.watch(socket.get(), watched_events_, *this));
+  transport_ = make_plain_transport(std::move(socket));
+  state_ = State::connecting;
+  if (untried_addresses_.empty()) return {};
+  const MonotonicNs now = context_.clock.monotonic();
+  const DurationNs share{(outstanding_.front().deadline - now).value / (std::ssize(untried_addresses_) + 1)};
+  connect_timer_ = context_.loop.schedule(now + std::min(share, to_ns(kMaxConnectTimePerAddress)),
+                                          [this] { connect_next(system_error("cannot connect", ETIMEDOUT)); });
+  return {};
+}
+
+void SocketConnection::finish_connect() {
+  int error = 0;
+  socklen_t length = sizeof error;
+  if (::getsockopt(transport_->fd(), SOL_SOCKET, SO_ERROR, &error, &length) != 0) error = errno;
+  if (error == 0 && is_connected_to_itself(transport_->fd())) error = ECONNREFUSED;
+  if (error != 0) return connect_next(system_error("cannot connect", error));
+  context_.loop.cancel(std::exchange(connect_timer_, 0));
+  state_ = State::connected;
+  write_requests();
+}
+
+void SocketConnection::on_events(std::uint32_t epoll_events) {
+  if (state_ == State::connecting) return finish_connect();
+  if ((epoll_events & EPOLLOUT) != 0) write_requests();
+  if (state_ != State::connected || (epoll_events & (EPOLLIN | EPOLLERR | EPOLLHUP)) == 0) return;
+  // An idle connection becomes readable when the node closes it.
+  if (outstanding_.empty()) return close_socket();
+  read_responses();
+}
+
+void SocketConnection::write_requests() {
+  while (writer_.busy() || !unsent_.empty()) {
+    if (!writer_.busy()) {
+      writer_.start(std::move(unsent_.front()));
+      unsent_.pop_front();
+    }
+    const PayloadWriter::Progress progress = writer_.write(*transport_, ByteCount{INT32_MAX});
+    if (progress == PayloadWriter::Progress::failed) return fail({Errc::io, writer_.error()});
+    if (progress != PayloadWriter::Progress::done) break;
+  }
+  const std::uint32_t wanted = writer_.busy() ? EPOLLIN | EPOLLOUT : EPOLLIN;
+  if (std::exchange(watched_events_, wanted) == wanted) return;
+  if (const Result<void> changed = context_.loop.change(watch_, wanted); !changed) fail(changed.error());
+}
+
+void SocketConnection::read_responses() {
+  const std::weak_ptr alive(alive_);
+  do {
+    if (outstanding_.empty()) return fail({Errc::io, "the node sent more responses than it got requests"});
+    const bool is_fetch = outstanding_.front().api_key == protocol::FetchRequest::kApiKey;
+    Result<std::shared_ptr<protocol::Frame>> frame =
+        reader_.read(*transport_, outstanding_.front().correlation_id, is_fetch ? ByteCount{INT32_MAX} : kMaxResponseBytes);
+    if (!frame) return fail(frame.error());
+    set_low_watermark(reader_.missing_bytes());
+    if (*frame == nullptr) return;
+    Result<protocol::ResponseBody> body = body_of(std::move(*frame));
+    if (!body) return fail(body.error());
+    const Outstanding request = std::move(outstanding_.front());
+    outstanding_.pop_front();
+    context_.loop.cancel(request.timer);
+    request.done(std::move(body));
+  } while (!alive.expired() && reader_.has_unread_bytes());
+}
+
+Result<protocol::ResponseBody> SocketConnection::body_of(std::shared_ptr<protocol::Frame> frame) const {
+  const Outstanding& request = outstanding_.front();
+  BytesView bytes = frame->bytes().subspan(sizeof request.correlation_id);
+  if (protocol::response_header_form(request.api_key, request.version) == protocol::Form::flexible) {
+    protocol::Decoder decoder(bytes, protocol::Form::flexible);
+    skip_header_tags(decoder, bytes);
+    if (!decoder.ok()) return Error{Errc::io, "the header of the response is malformed"};
+  }
+  return protocol::ResponseBody{std::move(frame), bytes};
+}
+
+void SocketConnection::set_low_watermark(std::size_t missing_bytes) {
+  const int wanted = std::cmp_greater_equal(missing_bytes, kLargeResponseWakeBytes) ? kLargeResponseWakeBytes : 1;
+  if (std::exchange(low_watermark_, wanted) != wanted) set_int_option(transport_->fd(), SOL_SOCKET, SO_RCVLOWAT, wanted);
+}
+
+void SocketConnection::on_timeout(std::int32_t correlation_id, DurationMs timeout) {
+  if (state_ != State::connected) {
+    const char* step = state_ == State::resolving ? "resolve the host" : "connect";
+    return fail({Errc::io, fmt::format("cannot {} within {} ms", step, timeout)});
+  }
+  // The response may have arrived while this process was paused.
+  const std::weak_ptr alive(alive_);
+  read_responses();
+  if (alive.expired() || std::ranges::count(outstanding_, correlation_id, &Outstanding::correlation_id) == 0) return;
+  fail({Errc::io, fmt::format("no response within {} ms", timeout)});
+}
+
+void SocketConnection::close_socket() {
+  context_.loop.cancel(std::exchange(connect_timer_, 0));
+  context_.loop.unwatch(std::exchange(watch_, 0));
+  transport_.reset();
+  state_ = State::closed;
+  low_watermark_ = 1;
+  writer_ = PayloadWriter();
+  reader_.reset();
+}
+
+void SocketConnection::fail(const Error& cause) {
+  const Error error{Errc::io, fmt::format("{}: {}", address_.to_string(), cause.what), cause.sys_errno};
+  context_.logger.debug("Closed the connection of {} to {}", client_id_, error.message());
+  close_socket();
+  unsent_.clear();
+  for (const Outstanding& request : outstanding_) context_.loop.cancel(request.timer);
+  context_.loop.post([alive = std::weak_ptr(alive_), failed = std::exchange(outstanding_, {}), error] {
+    for (const Outstanding& request : failed) {
+      if (!alive.expired()) request.done(error);
+    }
+  });
+}
+
+}  // namespace cordwood::net

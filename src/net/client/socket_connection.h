@@ -1,0 +1,89 @@
+// A protocol::ClientConnection over TCP. That interface describes its behaviour and its threading.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "net/address.h"
+#include "net/client/resolver.h"
+#include "net/client/response_reader.h"
+#include "net/event_loop.h"
+#include "net/payload_writer.h"
+#include "net/transport.h"
+#include "protocol/client_connection.h"
+
+namespace cordwood::net {
+
+class SocketConnection final : public protocol::ClientConnection, private EventLoop::Handler {
+ public:
+  // All four must outlive the connection.
+  struct Context {
+    EventLoop& loop;
+    Resolver& resolver;
+    const Clock& clock;
+    Logger& logger;
+  };
+  // The limit for responses other than Fetch, which is limited only by its 32-bit size field: it carries at least one
+  // batch, however large that is.
+  static constexpr ByteCount kMaxResponseBytes{128 * MiB};
+
+  SocketConnection(Context context, protocol::NodeAddress address, std::string client_id);
+  ~SocketConnection() override;
+  SocketConnection(const SocketConnection&) = delete;
+  SocketConnection& operator=(const SocketConnection&) = delete;
+
+  void send(std::int16_t api_key, std::int16_t version, protocol::Payload body, DurationMs timeout, Done done) override;
+
+ private:
+  enum class State : std::uint8_t { closed, resolving, connecting, connected };
+  struct Outstanding {
+    std::int16_t api_key = 0;
+    std::int16_t version = 0;
+    std::int32_t correlation_id = 0;
+    MonotonicNs deadline;
+    TimerId timer = 0;
+    Done done;
+  };
+
+  void resolve();
+  void connect_next(Error last_error);
+  Result<void> start_connect(const SocketAddress& address);
+  void finish_connect();
+  void on_events(std::uint32_t epoll_events) override;
+  void write_requests();
+  // Runs callbacks, so the connection may be destroyed when it returns.
+  void read_responses();
+  Result<protocol::ResponseBody> body_of(std::shared_ptr<protocol::Frame> frame) const;
+  void set_low_watermark(std::size_t missing_bytes);
+  void on_timeout(std::int32_t correlation_id, DurationMs timeout);
+  void close_socket();
+  // Closes the socket. The callbacks of the outstanding requests run in a later iteration of the loop.
+  void fail(const Error& cause);
+
+  Context context_;
+  const protocol::NodeAddress address_;
+  const std::string client_id_;
+  // Callbacks hold a weak pointer to it, to find out whether the connection still exists.
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>();
+
+  State state_ = State::closed;
+  std::deque<SocketAddress> untried_addresses_;
+  TimerId connect_timer_ = 0;
+  std::unique_ptr<Transport> transport_;
+  EventLoop::WatchId watch_ = 0;
+  std::uint32_t watched_events_ = 0;
+  int low_watermark_ = 1;
+
+  std::int32_t last_correlation_id_ = 0;
+  std::deque<Outstanding> outstanding_;
+  std::deque<protocol::Payload> unsent_;
+  PayloadWriter writer_;
+  ResponseReader reader_;
+};
+
+}  // namespace cordwood::net
