@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/broker.h"
+#include "broker/handlers/scratch.h"
 #include "broker/metadata/topic_name.h"
 
 namespace cordwood::broker {
@@ -42,6 +43,14 @@ protocol::CreateTopicsRequest::Topic automatic_topic(const Config& config, const
   topic.name = name;
   topic.num_partitions = -1;
   topic.replication_factor = -1;
+  // The controller has defaults of its own, which count unless this broker's are set (KIP-1211).
+  if (config.is_cluster_member && (config.num_partitions != 1 || config.given.contains("num.partitions"))) {
+    topic.num_partitions = config.num_partitions;
+  }
+  if (config.is_cluster_member &&
+      (config.default_replication_factor != 1 || config.given.contains("default.replication.factor"))) {
+    topic.replication_factor = config.default_replication_factor;
+  }
   auto set = [&](const char* key, std::string value) {
     auto& entry = topic.configs.emplace_back();
     entry.name = key;
@@ -63,10 +72,12 @@ protocol::CreateTopicsRequest::Topic automatic_topic(const Config& config, const
     set("unclean.leader.election.enable", "false");
   } else if (name == metadata::kShareGroupState) {
     topic.num_partitions = given_number(config, "share.coordinator.state.topic.num.partitions", 50);
-    topic.replication_factor = given_number<std::int16_t>(config, "share.coordinator.state.topic.replication.factor", 1);
+    topic.replication_factor = given_number<std::int16_t>(config, "share.coordinator.state.topic.replication.factor",
+                                                          config.is_cluster_member ? 3 : 1);
     set("compression.type", "producer");
     set("cleanup.policy", "delete");
-    set("min.insync.replicas", std::to_string(given_number(config, "share.coordinator.state.topic.min.isr", 1)));
+    set("min.insync.replicas",
+        std::to_string(given_number(config, "share.coordinator.state.topic.min.isr", config.is_cluster_member ? 2 : 1)));
     set("segment.bytes", std::to_string(given_number(config, "share.coordinator.state.topic.segment.bytes", 104'857'600)));
     set("retention.ms", "-1");
   }
@@ -74,6 +85,7 @@ protocol::CreateTopicsRequest::Topic automatic_topic(const Config& config, const
 }
 
 void create_topic(Broker& broker, const std::string& name, std::function<void(ErrorCode)> done) {
+  if (broker.is_cluster_member()) return broker.scratch().topic_creator.create(broker, {name}, nullptr, done);
   broker.controller().submit([&broker, name, done = std::move(done)](const metadata::Image& image) {
     metadata::Controller::Decision decision;
     ErrorCode refused = ErrorCode::NONE;
@@ -96,6 +108,11 @@ void create_topic(Broker& broker, const std::string& name, std::function<void(Er
 }
 
 void create_missing_topics(Broker& broker, std::vector<std::string> names, std::size_t max_topics) {
+  create_missing_topics(broker, std::move(names), max_topics, nullptr);
+}
+
+void create_missing_topics(Broker& broker, std::vector<std::string> names, std::size_t max_topics,
+                           const protocol::Peer* client) {
   // Internal topics have partition counts of their own.
   std::erase_if(names, [&](const std::string& name) {
     if (!metadata::is_internal_topic(name)) return false;
@@ -106,6 +123,7 @@ void create_missing_topics(Broker& broker, std::vector<std::string> names, std::
   const std::int64_t fitting = metadata::kMostPartitionsPerRequest / std::max(broker.config().num_partitions, 1);
   names.resize(std::min({names.size(), max_topics, static_cast<std::size_t>(std::max<std::int64_t>(fitting, 1))}));
   names.shrink_to_fit();
+  if (broker.is_cluster_member()) return broker.scratch().topic_creator.create(broker, names, client, {});
   // One decision for all of them, because each decision copies the metadata image.
   broker.controller().submit([&broker, names = std::move(names)](const metadata::Image& image) {
     std::vector<protocol::CreateTopicsRequest::Topic> topics;

@@ -10,24 +10,29 @@
 
 #include "broker/metadata/controller/topic_decisions.h"
 #include "protocol/error_code.h"
+#include "protocol/exchange.h"
 
 namespace cordwood::broker {
 
 class Broker;
 
-// What topic decisions need of this broker. Valid while the broker is.
+// What topic decisions need of this broker. Valid while the broker is. Only for a single node.
 metadata::TopicRules topic_rules(Broker& broker);
 
 // The CreateTopics entry of an automatic creation of `name`: defaults of the broker, or an internal topic's own settings.
 protocol::CreateTopicsRequest::Topic automatic_topic(const Config& config, const std::string& name);
 
 // Creates the topic unless it is there. `done` runs on the controller's thread, or never when the broker goes first, with
-// NONE when the topic exists now and its partitions are led; else with what kept it from being made.
+// NONE when the topic exists now and its partitions are led; else with what kept it from being made. On a cluster
+// member it runs on the control loop, and NONE means that the broker's image has the topic.
 void create_topic(Broker& broker, const std::string& name, std::function<void(protocol::ErrorCode)> done);
 
 // Creates the first `max_topics` of `names`, which must be distinct, unless they exist by then. Creates fewer if they
 // would have more partitions than one CreateTopics request may create. Does not wait; failures are logged.
 void create_missing_topics(Broker& broker, std::vector<std::string> names, std::size_t max_topics);
+// The same for a client. A cluster member asks the controller under that client's principal.
+void create_missing_topics(Broker& broker, std::vector<std::string> names, std::size_t max_topics,
+                           const protocol::Peer* client);
 
 // __consumer_offsets, __transaction_state or __share_group_state, for who looks for a coordinator.
 inline void create_internal_topic(Broker& broker, const std::string& name,

@@ -25,6 +25,7 @@ using protocol::MetadataResponse;
 using TopicPtr = std::shared_ptr<const metadata::TopicState>;
 
 constexpr std::int16_t kFirstWithFlag = 4;  // below, auto-creation is always allowed
+constexpr std::int16_t kFirstWithListenerError = 6;
 constexpr std::int16_t kFirstById = 12;
 constexpr std::int16_t kFirstWithIdField = 10;
 
@@ -37,7 +38,7 @@ class MetadataAnswer {
     if (auto failure = failure_of_all()) return failed(*failure);
     brokers();
     topics();
-    create_missing_topics(broker_, std::move(missing_), kMaxAutoCreatedTopics);
+    create_missing_topics(broker_, std::move(missing_), kMaxAutoCreatedTopics, &exchange_.peer());
     if (request_.include_cluster_authorized_operations) {
       response_.cluster_authorized_operations = cluster_operations(exchange_);
     }
@@ -92,6 +93,8 @@ class MetadataAnswer {
   void brokers() {
     NodeId us = broker_.config().node_id;
     response_.cluster_id = broker_.metadata_source().cluster_id();
+    response_.controller_id = controller_id_for_clients(broker_, *image_);
+    if (broker_.is_cluster_member()) return cluster_brokers();
     if (!is_alive(*image_, us)) return;
     auto& broker = response_.brokers.emplace_back();
     auto [host, port] = broker_.advertised_for(exchange_.peer());
@@ -99,7 +102,19 @@ class MetadataAnswer {
     broker.host = host;
     broker.port = port;
     broker.rack = broker_.config().rack;
-    response_.controller_id = us.value;
+  }
+
+  void cluster_brokers() {
+    for (const auto& [id, registration] : image_->brokers) {
+      if (registration.fenced) continue;
+      auto address = address_for_client(broker_, exchange_.peer(), registration);
+      if (!address) continue;
+      auto& broker = response_.brokers.emplace_back();
+      broker.node_id = id.value;
+      broker.host = std::move(address->first);
+      broker.port = address->second;
+      broker.rack = registration.rack;
+    }
   }
 
   void topics() {
@@ -173,7 +188,10 @@ class MetadataAnswer {
     topic.is_internal = metadata::is_internal_topic(state.name);
     topic.partitions.reserve(state.partitions.size());
     for (const auto& [index, partition] : state.partitions) {
-      PartitionView view = view_of(broker_, *image_, state.name, index, partition);
+      PartitionView view = view_of(broker_, *image_, state.name, index, partition, exchange_.peer().listener_name);
+      if (view.error == ErrorCode::LISTENER_NOT_FOUND && version_ < kFirstWithListenerError) {
+        view.error = ErrorCode::LEADER_NOT_AVAILABLE;
+      }
       auto& entry = topic.partitions.emplace_back();
       entry.error_code = view.error;
       entry.partition_index = index.value;

@@ -8,6 +8,8 @@
 
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/forwarding/forwarded_apis.h"
+#include "broker/metadata/controller_channel.h"
 #include "protocol/messages/api_versions.h"
 
 namespace cordwood::broker {
@@ -53,6 +55,24 @@ ApiVersionsResponse::ApiKey entry(const ApiEntry& api) {
   return key;
 }
 
+// An Envelope carries a request in the client's version, so a forwarded API has only the controller's versions.
+std::vector<ApiVersionsResponse::ApiKey> member_api_keys(const metadata::ControllerChannel& controller) {
+  const bool knows_controller = controller.versions_of(ApiVersionsRequest::kApiKey).has_value();
+  std::vector<ApiVersionsResponse::ApiKey> keys;
+  for (const ApiEntry& api : member_api_table()) {
+    ApiVersionsResponse::ApiKey key = entry(api);
+    if (knows_controller && forwarding_handler(api.key) != nullptr) {
+      const std::optional<metadata::VersionRange> theirs = controller.versions_of(api.key);
+      if (!theirs) continue;
+      key.min_version = std::max(key.min_version, theirs->min);
+      key.max_version = std::min(key.max_version, theirs->max);
+    }
+    if (key.min_version <= key.max_version) keys.push_back(key);
+  }
+  std::ranges::sort(keys, {}, &ApiVersionsResponse::ApiKey::api_key);
+  return keys;
+}
+
 void add_features(Broker& broker, std::int16_t version, ApiVersionsResponse& response) {
   auto image = broker.image();
   // What this broker registered with is what it supports.
@@ -93,7 +113,11 @@ void handle_api_versions(Broker& broker, Exchange exchange) {
   if (!exchange.decode(request)) return;
   response.error_code = check(broker, request, exchange.version());
   if (response.error_code == ErrorCode::NONE) {
-    for (const ApiEntry& api : api_table()) response.api_keys.push_back(entry(api));
+    if (broker.is_cluster_member()) {
+      response.api_keys = member_api_keys(broker.controller_channel());
+    } else {
+      for (const ApiEntry& api : api_table()) response.api_keys.push_back(entry(api));
+    }
     add_features(broker, exchange.version(), response);
   }
   exchange.answer(response);

@@ -54,7 +54,8 @@ void add_partitions(Broker& broker, Uuid directory, const Wanted& only, Describe
       auto& entry = topic.partitions.emplace_back();
       entry.partition_index = index;
       entry.partition_size = log.size().value;
-      entry.offset_lag = std::max<std::int64_t>(0, (log.log_end_offset() - log.high_watermark()).value);
+      // Kafka reports how far the log ends below the high watermark, and a replica's own one is never beyond its end.
+      entry.offset_lag = 0;
     }
   }
 }

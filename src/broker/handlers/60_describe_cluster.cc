@@ -43,24 +43,17 @@ void handle_describe_cluster(Broker& broker, Exchange exchange) {
     return;
   }
   std::shared_ptr<const metadata::Image> image = broker.image();
-  NodeId us = broker.config().node_id;
   DescribeClusterResponse response;
   response.cluster_id = broker.metadata_source().cluster_id();
-  if (is_alive(*image, us)) response.controller_id = us.value;
+  response.controller_id = controller_id_for_clients(broker, *image);
   for (const auto& [id, registration] : image->brokers) {
     if (registration.fenced && !request.include_fenced_brokers) continue;
-    std::pair<std::string, std::int32_t> address;
-    if (id == us) {
-      address = broker.advertised_for(exchange.peer());
-    } else {
-      auto at = std::ranges::find(registration.endpoints, exchange.peer().listener_name, &metadata::Endpoint::name);
-      if (at == registration.endpoints.end()) continue;
-      address = {at->host, at->port};
-    }
+    const auto address = address_for_client(broker, exchange.peer(), registration);
+    if (!address) continue;
     auto& entry = response.brokers.emplace_back();
     entry.broker_id = id.value;
-    entry.host = address.first;
-    entry.port = address.second;
+    entry.host = address->first;
+    entry.port = address->second;
     entry.rack = registration.rack;
     entry.is_fenced = registration.fenced;
   }

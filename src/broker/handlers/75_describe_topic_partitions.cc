@@ -80,7 +80,7 @@ class Page {
 
   DescribeTopicPartitionsResponse::Partition describe(const std::string& topic, PartitionId index,
                                                       const metadata::PartitionState& state) const {
-    PartitionView view = view_of(broker_, image_, topic, index, state);
+    PartitionView view = view_of(broker_, image_, topic, index, state, exchange_.peer().listener_name);
     DescribeTopicPartitionsResponse::Partition partition;
     partition.error_code = view.error;
     partition.partition_index = index.value;

@@ -68,13 +68,37 @@ constexpr std::array kApis = {
     ApiEntry{75, "DescribeTopicPartitions", 0, 0, 0, handle_describe_topic_partitions, {kLongList, kNeverOnLoop}},
 };
 static_assert(std::ranges::is_sorted(kApis, {}, &ApiEntry::key));
+
+constexpr std::array kMemberOnlyApis = {
+    ApiEntry{64, "UnregisterBroker", 0, 0, 0, nullptr, {kShortList, kShortList}},
+    ApiEntry{80, "AddRaftVoter", 0, 0, 1, nullptr, {kShortList, kShortList}},
+    ApiEntry{81, "RemoveRaftVoter", 0, 0, 0, nullptr, {kShortList, kShortList}},
+    ApiEntry{94, "UnregisterController", 0, 0, 0, nullptr, {kShortList, kShortList}},
+};
+
+// One array, so that an API has the same index in both tables.
+constexpr auto kMemberApis = [] {
+  std::array<ApiEntry, kApis.size() + kMemberOnlyApis.size()> all{};
+  std::ranges::copy(kMemberOnlyApis, std::ranges::copy(kApis, all.begin()).out);
+  return all;
+}();
 }  // namespace
 
-std::span<const ApiEntry> api_table() { return kApis; }
+std::span<const ApiEntry> api_table() { return member_api_table().first(kApis.size()); }
 
 const ApiEntry* find_api(std::int16_t key) {
-  auto at = std::ranges::lower_bound(kApis, key, {}, &ApiEntry::key);
-  return at != kApis.end() && at->key == key ? &*at : nullptr;
+  const std::span<const ApiEntry> apis = api_table();
+  auto at = std::ranges::lower_bound(apis, key, {}, &ApiEntry::key);
+  return at != apis.end() && at->key == key ? &*at : nullptr;
+}
+
+std::span<const ApiEntry> member_api_table() { return kMemberApis; }
+
+const ApiEntry* find_member_api(std::int16_t key) {
+  if (const ApiEntry* api = find_api(key)) return api;
+  const std::span<const ApiEntry> apis = member_api_table().subspan(kApis.size());
+  const auto found = std::ranges::find(apis, key, &ApiEntry::key);
+  return found == apis.end() ? nullptr : &*found;
 }
 
 }  // namespace cordwood::broker

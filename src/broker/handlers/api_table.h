@@ -26,6 +26,11 @@ struct ApiEntry {
 std::span<const ApiEntry> api_table();         // ascending by key
 const ApiEntry* find_api(std::int16_t key);    // null when not served
 
+// A cluster member also serves the APIs that only make sense with a separate controller. They have no ApiEntry::handler,
+// because it forwards them. This table is api_table() followed by those.
+std::span<const ApiEntry> member_api_table();
+const ApiEntry* find_member_api(std::int16_t key);  // null when not served
+
 // One file each: handlers/NN_name.cc.
 void handle_produce(Broker&, Exchange);
 void handle_fetch(Broker&, Exchange);

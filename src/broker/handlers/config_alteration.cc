@@ -36,6 +36,8 @@ bool is_logger(const ResourceChange& resource) {
 
 }  // namespace
 
+Refusal may_alter_configs(const Exchange& exchange, const ResourceChange& resource) { return may_alter(exchange, resource); }
+
 void alter_configs(Broker& broker, const Exchange& exchange, std::vector<ResourceChange> resources, Alteration alteration,
                    Commit commit, std::function<void(const std::vector<Refusal>&)> done) {
   std::vector<Refusal> denials;

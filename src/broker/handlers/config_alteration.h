@@ -12,6 +12,9 @@ namespace cordwood::broker {
 
 enum class Commit { yes, no };  // no: validate_only
 
+// Returns the error for a resource whose settings the client is not authorized to change.
+metadata::Refusal may_alter_configs(const Exchange& exchange, const configs::ResourceChange& resource);
+
 // Decides on the controller's thread, makes the records durable and calls `done` with one refusal (or none) for each
 // resource, in their order. Changes of loggers take effect at once and leave no record.
 void alter_configs(Broker& broker, const Exchange& exchange, std::vector<configs::ResourceChange> resources,

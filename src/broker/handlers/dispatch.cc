@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/broker.h"
+#include "broker/handlers/forwarding/forwarded_apis.h"
 #include "broker/handlers/rejection.h"
 #include "broker/handlers/scratch.h"
 #include "protocol/request_scan.h"
@@ -26,12 +27,18 @@ bool needs_scan(const ApiEntry& api, Exchange& exchange) {
          std::min({kMaxUnscannedBytes, api.limits.max_entries, api.limits.max_loop_entries});
 }
 
+Handler handler_for(const ApiEntry& api, const Broker& broker) {
+  const Handler forward = broker.is_cluster_member() ? forwarding_handler(api.key) : nullptr;
+  return forward != nullptr ? forward : api.handler;
+}
+
 }  // namespace
 
 void dispatch(const ApiEntry& api, Broker& broker, Exchange exchange) {
   // Any other request must see the records that were produced before it in this loop iteration.
   if (api.key != protocol::ProduceRequest::kApiKey) broker.scratch().produce_turns.run(exchange.loop());
-  if (!needs_scan(api, exchange)) return api.handler(broker, std::move(exchange));
+  const Handler handler = handler_for(api, broker);
+  if (!needs_scan(api, exchange)) return handler(broker, std::move(exchange));
   const protocol::RequestSize size =
       protocol::scan_request(api.key, exchange.version(), exchange.body(), api.limits.max_size()).size;
   if (size.entries > api.limits.max_entries) {
@@ -41,8 +48,8 @@ void dispatch(const ApiEntry& api, Broker& broker, Exchange exchange) {
     return reject_request(broker, exchange,
                           fmt::format("its names and values add up to more than {} MiB", kMaxRequestTextBytes / MiB));
   }
-  if (api.limits.runs_on_loop(size)) return api.handler(broker, std::move(exchange));
-  run_on_worker(broker, std::move(exchange), api.handler);
+  if (api.limits.runs_on_loop(size)) return handler(broker, std::move(exchange));
+  run_on_worker(broker, std::move(exchange), handler);
 }
 
 void run_on_worker(Broker& broker, Executor& loop, std::function<void()> task) {

@@ -185,7 +185,7 @@ void warn_once_a_minute(Broker& broker, const Exchange& exchange, const std::str
 }  // namespace rejection_parts
 
 void reject_request(Broker& broker, Exchange& exchange, std::string_view reason) {
-  const ApiEntry& api = *find_api(exchange.api_key());
+  const ApiEntry& api = *find_member_api(exchange.api_key());
   const std::string message =
       fmt::format("The {} request was rejected because {}. Split it into smaller requests.", api.name, reason);
   rejection_parts::warn_once_a_minute(broker, exchange, message);

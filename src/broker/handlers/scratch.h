@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "broker/handlers/forwarding/remote_topic_creator.h"
 #include "broker/handlers/produce_turn.h"
 #include "broker/handlers/request_worker.h"
 #include "broker/scratch_pool.h"
@@ -38,6 +39,7 @@ struct HandlerScratch {
   ScratchPool<ProduceScratch> produce;
   ScratchPool<protocol::FetchRequest> fetch;
   ProduceTurns produce_turns;  // goes before the pool, to which what is staged gives back
+  RemoteTopicCreator topic_creator;  // only for a cluster member
   RequestWorker worker;
   std::atomic<std::int64_t> next_rejection_warning_ns = INT64_MIN;  // on the monotonic clock
 };

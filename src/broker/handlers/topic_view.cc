@@ -59,4 +59,36 @@ PartitionView view_of(Broker& broker, const metadata::Image& image, std::string_
   return view;
 }
 
+PartitionView view_of(Broker& broker, const metadata::Image& image, std::string_view topic, PartitionId id,
+                      const metadata::PartitionState& partition, std::string_view listener) {
+  PartitionView view = view_of(broker, image, topic, id, partition);
+  for (const NodeId replica : partition.replicas) {
+    if (replica == broker.config().node_id || !is_alive(image, replica)) continue;
+    if (std::ranges::count(image.brokers.at(replica).endpoints, listener, &metadata::Endpoint::name) > 0) continue;
+    if (std::ranges::count(view.offline, replica.value) == 0) view.offline.push_back(replica.value);
+    if (view.leader != replica.value) continue;
+    view.leader = -1;
+    view.error = ErrorCode::LISTENER_NOT_FOUND;
+  }
+  return view;
+}
+
+std::optional<std::pair<std::string, std::int32_t>> address_for_client(const Broker& broker, const protocol::Peer& client,
+                                                                       const metadata::BrokerRegistration& registration) {
+  if (registration.id == broker.config().node_id) return broker.advertised_for(client);
+  const auto endpoint = std::ranges::find(registration.endpoints, client.listener_name, &metadata::Endpoint::name);
+  if (endpoint == registration.endpoints.end()) return std::nullopt;
+  return std::pair<std::string, std::int32_t>(endpoint->host, endpoint->port);
+}
+
+std::int32_t controller_id_for_clients(Broker& broker, const metadata::Image& image) {
+  const NodeId us = broker.config().node_id;
+  if (!broker.is_cluster_member()) return is_alive(image, us) ? us.value : -1;
+  std::vector<std::int32_t> alive;
+  for (const auto& [id, registration] : image.brokers) {
+    if (!registration.fenced) alive.push_back(id.value);
+  }
+  return alive.empty() ? -1 : alive[broker.random().below(alive.size())];
+}
+
 }  // namespace cordwood::broker

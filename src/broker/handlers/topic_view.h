@@ -34,6 +34,17 @@ PartitionView view_of(const metadata::Image& image, const metadata::PartitionSta
 // The same, with no leader while the log of the partition is still loading here.
 PartitionView view_of(Broker& broker, const metadata::Image& image, std::string_view topic, PartitionId id,
                       const metadata::PartitionState& partition);
+// The same for a client on `listener`. To that client, a broker that lacks the listener is offline, and a partition that
+// such a broker leads has LISTENER_NOT_FOUND.
+PartitionView view_of(Broker& broker, const metadata::Image& image, std::string_view topic, PartitionId id,
+                      const metadata::PartitionState& partition, std::string_view listener);
+
+// The host and port of a registered broker on the client's listener, if it has that listener.
+std::optional<std::pair<std::string, std::int32_t>> address_for_client(const Broker& broker, const protocol::Peer& client,
+                                                                       const metadata::BrokerRegistration& registration);
+
+// The ControllerId for clients, who cannot reach the real controller: a live broker that is drawn at random, or -1.
+std::int32_t controller_id_for_clients(Broker& broker, const metadata::Image& image);
 
 std::vector<std::int32_t> node_ids(const std::vector<NodeId>& nodes);
 

@@ -26,7 +26,7 @@ constexpr std::size_t error_label_index(protocol::ErrorCode code) {
 
 metrics::Label request_label() {
   metrics::Label label{"request", {}};
-  for (const ApiEntry& api : api_table()) label.values.emplace_back(api.name);
+  for (const ApiEntry& api : member_api_table()) label.values.emplace_back(api.name);
   return label;
 }
 

@@ -20,7 +20,7 @@ namespace cordwood::broker {
 // Why a request reached no handler.
 enum class UnservedReason { malformed_header, unknown_api, unsupported_version };
 
-// Every `api` parameter is an index into api_table().
+// Every `api` parameter is an index into member_api_table().
 class RequestMetrics {
  public:
   // `registry` must outlive this object.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
 #include "protocol/header.h"
@@ -31,7 +32,7 @@ RequestPipeline::RequestPipeline(const Clock& clock, metrics::Registry& registry
 void RequestPipeline::handle(Broker& broker, protocol::Request request) {
   Result<protocol::RequestHeader> header = protocol::decode_request_header(request.frame->bytes());
   if (!header) return close_unserved(request, UnservedReason::malformed_header, header.error().what);
-  const ApiEntry* api = find_api(header->api_key);
+  const ApiEntry* api = broker.is_cluster_member() ? find_member_api(header->api_key) : find_api(header->api_key);
   if (api == nullptr) {
     return close_unserved(request, UnservedReason::unknown_api,
                           fmt::format("API key {} is not supported", header->api_key));
@@ -69,7 +70,7 @@ DurationMs RequestPipeline::complete(const Exchange& exchange, Exchange::Ending 
 }
 
 std::uint64_t RequestPipeline::received(std::int16_t api_key) const {
-  const ApiEntry* api = find_api(api_key);
+  const ApiEntry* api = find_member_api(api_key);
   return api == nullptr ? 0 : metrics_.received(index_in_api_table(*api));
 }
 

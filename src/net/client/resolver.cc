@@ -52,7 +52,8 @@ void Resolver::resolve(const protocol::NodeAddress& address, Done done) {
       }
     }).detach();
   } catch (const std::system_error& error) {
-    finish(address, Error{Errc::io, fmt::format("cannot start a thread to resolve '{}': {}", address.host, error.what())});
+    finish(address,
+           Error{Errc::io, fmt::format("cannot start a thread to resolve '{}': {}", address.host, error.what())});
   }
 }
 

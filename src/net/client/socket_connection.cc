@@ -34,18 +34,6 @@ bool is_connected_to_itself(int fd) {
   return local.port() == peer.port() && local.host() == peer.host();
 }
 
-void skip_header_tags(protocol::Decoder& decoder, BytesView& bytes) {
-  std::uint32_t count = decoder.uvarint();
-  bytes = bytes.subspan(decoder.position());
-  for (; count > 0 && decoder.ok(); --count) {
-    protocol::Decoder field(bytes, protocol::Form::flexible);
-    field.uvarint();
-    const std::uint32_t size = field.uvarint();
-    if (!field.ok() || size > field.remaining()) return decoder.fail();
-    bytes = bytes.subspan(field.position() + size);
-  }
-}
-
 }  // namespace
 
 SocketConnection::SocketConnection(Context context, protocol::NodeAddress address, std::string client_id)
@@ -75,12 +63,13 @@ void SocketConnection::send(std::int16_t api_key, std::int16_t version, protocol
 
 void SocketConnection::resolve() {
   state_ = State::resolving;
-  context_.resolver.resolve(address_, [this, alive = std::weak_ptr(alive_)](const Result<std::vector<SocketAddress>>& found) {
-    if (alive.expired() || state_ != State::resolving) return;
-    if (!found) return fail(found.error());
-    untried_addresses_.assign(found->begin(), found->end());
-    connect_next({Errc::io, "the host has no address"});
-  });
+  context_.resolver.resolve(address_,
+                            [this, alive = std::weak_ptr(alive_)](const Result<std::vector<SocketAddress>>& found) {
+                              if (alive.expired() || state_ != State::resolving) return;
+                              if (!found) return fail(found.error());
+                              untried_addresses_.assign(found->begin(), found->end());
+                              connect_next({Errc::io, "the host has no address"});
+                            });
 }
 
 void SocketConnection::connect_next(Error last_error) {
@@ -157,8 +146,8 @@ void SocketConnection::read_responses() {
   do {
     if (outstanding_.empty()) return fail({Errc::io, "the node sent more responses than it got requests"});
     const bool is_fetch = outstanding_.front().api_key == protocol::FetchRequest::kApiKey;
-    Result<std::shared_ptr<protocol::Frame>> frame =
-        reader_.read(*transport_, outstanding_.front().correlation_id, is_fetch ? ByteCount{INT32_MAX} : kMaxResponseBytes);
+    Result<std::shared_ptr<protocol::Frame>> frame = reader_.read(*transport_, outstanding_.front().correlation_id,
+                                                                  is_fetch ? ByteCount{INT32_MAX} : kMaxResponseBytes);
     if (!frame) return fail(frame.error());
     set_low_watermark(reader_.missing_bytes());
     if (*frame == nullptr) return;
@@ -173,18 +162,18 @@ void SocketConnection::read_responses() {
 
 Result<protocol::ResponseBody> SocketConnection::body_of(std::shared_ptr<protocol::Frame> frame) const {
   const Outstanding& request = outstanding_.front();
-  BytesView bytes = frame->bytes().subspan(sizeof request.correlation_id);
-  if (protocol::response_header_form(request.api_key, request.version) == protocol::Form::flexible) {
-    protocol::Decoder decoder(bytes, protocol::Form::flexible);
-    skip_header_tags(decoder, bytes);
-    if (!decoder.ok()) return Error{Errc::io, "the header of the response is malformed"};
-  }
+  protocol::Decoder header(frame->bytes(), protocol::response_header_form(request.api_key, request.version));
+  header.i32();  // the correlation id
+  if (header.form() == protocol::Form::flexible) header.skip_tagged_fields();
+  if (!header.ok()) return Error{Errc::io, "the header of the response is malformed"};
+  const BytesView bytes = frame->bytes().subspan(header.position());
   return protocol::ResponseBody{std::move(frame), bytes};
 }
 
 void SocketConnection::set_low_watermark(std::size_t missing_bytes) {
   const int wanted = std::cmp_greater_equal(missing_bytes, kLargeResponseWakeBytes) ? kLargeResponseWakeBytes : 1;
-  if (std::exchange(low_watermark_, wanted) != wanted) set_int_option(transport_->fd(), SOL_SOCKET, SO_RCVLOWAT, wanted);
+  if (std::exchange(low_watermark_, wanted) != wanted)
+    set_int_option(transport_->fd(), SOL_SOCKET, SO_RCVLOWAT, wanted);
 }
 
 void SocketConnection::on_timeout(std::int32_t correlation_id, DurationMs timeout) {

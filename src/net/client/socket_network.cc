@@ -20,8 +20,9 @@ constexpr std::size_t kMaxThreadNameLength = 15;
 class SocketLoop final : public protocol::ClientLoop {
  public:
   SocketLoop(std::unique_ptr<EventLoop> events, const Clock& clock, Logger& logger, std::string_view name)
-      : events_(std::move(events)), resolver_(*events_), clock_(clock), logger_(logger),
-        thread_([this] { events_->run(); }) {
+      : events_(std::move(events)), resolver_(*events_), clock_(clock), logger_(logger), thread_([this] {
+          events_->run();
+        }) {
     ::pthread_setname_np(thread_.native_handle(), std::string(name.substr(0, kMaxThreadNameLength)).c_str());
   }
   ~SocketLoop() override { stop(); }

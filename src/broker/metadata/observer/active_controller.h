@@ -1,4 +1,5 @@
-// What a broker knows about the active controller. QuorumFetcher keeps it current, and RemoteControllerChannel reads it.
+// What a broker knows about the active controller. QuorumFetcher keeps it current, and RemoteControllerChannel reads
+// it.
 //
 // Thread safety: epoch() and versions_of() are safe for all threads. Everything else belongs to the control loop.
 #pragma once

@@ -9,7 +9,8 @@ namespace cordwood::broker::metadata {
 
 using protocol::NodeAddress;
 
-ControllerCandidates::ControllerCandidates(std::vector<ControllerAddress> configured) : configured_(std::move(configured)) {
+ControllerCandidates::ControllerCandidates(std::vector<ControllerAddress> configured)
+    : configured_(std::move(configured)) {
   CHECK(!configured_.empty(), "a cluster member needs the address of a controller");
 }
 

@@ -15,23 +15,25 @@ constexpr std::int16_t kNegotiationVersion = 2;
 
 }  // namespace
 
-ControllerConnection::ControllerConnection(const Clock& clock, protocol::ClientLoop& loop, protocol::NodeAddress address,
-                                           std::string client_id)
+ControllerConnection::ControllerConnection(const Clock& clock, protocol::ClientLoop& loop,
+                                           protocol::NodeAddress address, std::string client_id)
     : clock_(clock), address_(std::move(address)), connection_(loop.connect(address_, std::move(client_id))) {}
 
 void ControllerConnection::send(Request request) {
   if (versions_.empty()) return negotiate(std::move(request));
   const auto theirs = versions_.find(request.api_key);
-  if (theirs == versions_.end() || theirs->second.max < request.versions.min || theirs->second.min > request.versions.max) {
+  if (theirs == versions_.end() || theirs->second.max < request.versions.min ||
+      theirs->second.min > request.versions.max) {
     return request.done(Error{Errc::unsupported, fmt::format("{} supports none of the versions {} to {} of API key {}",
                                                              address_.to_string(), request.versions.min,
                                                              request.versions.max, request.api_key)},
                         0);
   }
   const std::int16_t version = std::min(theirs->second.max, request.versions.max);
-  connection_->send(
-      request.api_key, version, request.encode(version), request.timeout,
-      [version, done = std::move(request.done)](Result<protocol::ResponseBody> body) { done(std::move(body), version); });
+  connection_->send(request.api_key, version, request.encode(version), request.timeout,
+                    [version, done = std::move(request.done)](Result<protocol::ResponseBody> body) {
+                      done(std::move(body), version);
+                    });
 }
 
 void ControllerConnection::negotiate(Request request) {

@@ -26,7 +26,8 @@ class ControllerConnection {
     std::function<void(Result<protocol::ResponseBody>, std::int16_t version)> done;
   };
 
-  ControllerConnection(const Clock& clock, protocol::ClientLoop& loop, protocol::NodeAddress address, std::string client_id);
+  ControllerConnection(const Clock& clock, protocol::ClientLoop& loop, protocol::NodeAddress address,
+                       std::string client_id);
 
   // `request.done` runs before this call returns only if there is no common version.
   void send(Request request);

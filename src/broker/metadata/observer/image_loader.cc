@@ -28,8 +28,10 @@ Result<void> check_cluster_features(const Image& image) {
 }
 
 ImageLoader::ImageLoader(Image base)
-    : image_(std::make_shared<const Image>(std::move(base))), end_offset_(image_->next_offset),
-      effective_offset_(end_offset_), last_epoch_(image_->epoch) {}
+    : image_(std::make_shared<const Image>(std::move(base))),
+      end_offset_(image_->next_offset),
+      effective_offset_(end_offset_),
+      last_epoch_(image_->epoch) {}
 
 Result<void> ImageLoader::apply(const record::BatchView& batch, std::string_view where) {
   const auto advance = [this](Offset offset) {
@@ -66,13 +68,15 @@ Result<void> ImageLoader::add(const MetadataRecord& record) {
     return {};
   }
   if (begins == in_transaction()) {
-    return Error{Errc::corrupt, fmt::format("{} {} a metadata transaction", name_of(record), begins ? "inside" : "outside")};
+    return Error{Errc::corrupt,
+                 fmt::format("{} {} a metadata transaction", name_of(record), begins ? "inside" : "outside")};
   }
   if (begins) {
     transaction_.emplace();
     return {};
   }
-  const std::vector<MetadataRecord> held = std::exchange(transaction_, std::nullopt).value_or(std::vector<MetadataRecord>());
+  const std::vector<MetadataRecord> held =
+      std::exchange(transaction_, std::nullopt).value_or(std::vector<MetadataRecord>());
   if (!ends) return {};
   for (const MetadataRecord& each : held) TRY(change(each));
   return {};

@@ -35,8 +35,10 @@ MetadataReplicaOptions replica_options(const Config& config, const std::string& 
 class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
  public:
   Impl(storage::LogEnvironment environment, const Config& config, protocol::ClientLoop& loop, ObserverOptions options)
-      : environment_(std::move(environment)), options_(std::move(options)),
-        replica_options_(replica_options(config, options_.metadata_dir)), loop_(loop),
+      : environment_(std::move(environment)),
+        options_(std::move(options)),
+        replica_options_(replica_options(config, options_.metadata_dir)),
+        loop_(loop),
         fetcher_(*environment_.clock, *environment_.logger, loop, controller_,
                  {.node_id = config.node_id,
                   .cluster_id = options_.cluster_id,
@@ -46,9 +48,13 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
                   .retry_backoff = config.controller_quorum_retry_backoff_ms,
                   .fetch_max_bytes = config.controller_quorum_fetch_max_bytes,
                   .snapshot_max_bytes = config.controller_quorum_fetch_snapshot_max_bytes,
-                  .sink = [this](FetchedMetadata fetched) { post([this, fetched = std::move(fetched)] { return store(fetched); }); },
+                  .sink =
+                      [this](FetchedMetadata fetched) {
+                        post([this, fetched = std::move(fetched)] { return store(fetched); });
+                      },
                   .on_fatal = [this](const Error& error) { report_fatal(error); }}),
-        own_thread_(options_.executor != nullptr ? nullptr : std::make_unique<ThreadExecutor>(*environment_.clock, "metadata")),
+        own_thread_(options_.executor != nullptr ? nullptr
+                                                 : std::make_unique<ThreadExecutor>(*environment_.clock, "metadata")),
         executor_(own_thread_ ? *own_thread_ : *options_.executor) {}
 
   void find_controller() {
@@ -184,10 +190,13 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
   Executor& executor_;
 };
 
-Result<std::unique_ptr<MetadataObserver>> MetadataObserver::open(storage::LogEnvironment environment, const Config& config,
-                                                                 protocol::ClientLoop& control_loop, ObserverOptions options) {
+Result<std::unique_ptr<MetadataObserver>> MetadataObserver::open(storage::LogEnvironment environment,
+                                                                 const Config& config,
+                                                                 protocol::ClientLoop& control_loop,
+                                                                 ObserverOptions options) {
   if (config.controllers.empty()) {
-    return Error{Errc::invalid, "a cluster member needs controller.quorum.bootstrap.servers or controller.quorum.voters"};
+    return Error{Errc::invalid,
+                 "a cluster member needs controller.quorum.bootstrap.servers or controller.quorum.voters"};
   }
   auto impl = std::make_shared<Impl>(std::move(environment), config, control_loop, std::move(options));
   impl->find_controller();
@@ -200,21 +209,39 @@ MetadataObserver::~MetadataObserver() {
   if (const std::unique_ptr<MetadataReplica> replica = impl_->stop()) replica->log().close_abruptly();
 }
 
-void MetadataObserver::start() { impl_->start(); }
+void MetadataObserver::start() {
+  impl_->start();
+}
 
 Result<void> MetadataObserver::close() {
   const std::unique_ptr<MetadataReplica> replica = impl_->stop();
   return replica ? replica->log().close_cleanly() : Result<void>();
 }
 
-std::int64_t MetadataObserver::applied_offset() const { return impl_->applied_offset(); }
-ActiveController& MetadataObserver::active_controller() { return impl_->controller(); }
-std::shared_ptr<const Image> MetadataObserver::image() const { return impl_->image(); }
-const std::string& MetadataObserver::cluster_id() const { return impl_->options().cluster_id; }
-std::int32_t MetadataObserver::epoch() const { return impl_->controller().epoch(); }
-const std::string& MetadataObserver::metadata_dir() const { return impl_->options().metadata_dir; }
-std::shared_ptr<const storage::PartitionLog> MetadataObserver::metadata_log() const { return impl_->log(); }
-void MetadataObserver::add_listener(Listener listener) { impl_->add_listener(std::move(listener)); }
+std::int64_t MetadataObserver::applied_offset() const {
+  return impl_->applied_offset();
+}
+ActiveController& MetadataObserver::active_controller() {
+  return impl_->controller();
+}
+std::shared_ptr<const Image> MetadataObserver::image() const {
+  return impl_->image();
+}
+const std::string& MetadataObserver::cluster_id() const {
+  return impl_->options().cluster_id;
+}
+std::int32_t MetadataObserver::epoch() const {
+  return impl_->controller().epoch();
+}
+const std::string& MetadataObserver::metadata_dir() const {
+  return impl_->options().metadata_dir;
+}
+std::shared_ptr<const storage::PartitionLog> MetadataObserver::metadata_log() const {
+  return impl_->log();
+}
+void MetadataObserver::add_listener(Listener listener) {
+  impl_->add_listener(std::move(listener));
+}
 
 void MetadataObserver::run_between_changes(std::function<void(const Image&)> task) {
   impl_->post([impl = impl_.get(), task = std::move(task)] {

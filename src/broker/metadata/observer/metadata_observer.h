@@ -9,7 +9,8 @@
 //   4. The owner stops the control loop, and then calls close() or just destroys the observer.
 //
 // NoOpRecords and leader changes advance applied_offset() but publish no image, so image()->next_offset may lag.
-// Thread safety: safe for all threads. close() and the destructor wait for a running listener, so it must not call them.
+// Thread safety: safe for all threads. close() and the destructor wait for a running listener, so it must not call
+// them.
 #pragma once
 
 #include <cstdint>
@@ -57,7 +58,8 @@ class MetadataObserver final : public MetadataSource {
   // been stopped. Idempotent. Errors: io.
   Result<void> close();
 
-  // The CurrentMetadataOffset of a heartbeat: the last record that all listeners have seen, or -1 before the first image.
+  // The CurrentMetadataOffset of a heartbeat: the last record that all listeners have seen, or -1 before the first
+  // image.
   std::int64_t applied_offset() const;
   // For RemoteControllerChannel.
   ActiveController& active_controller();

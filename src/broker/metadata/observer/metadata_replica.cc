@@ -12,7 +12,8 @@
 namespace cordwood::broker::metadata {
 namespace {
 
-// Returns the first batch of `bytes`, or nothing if it is cut off. Errors: corrupt, also if it does not continue the log.
+// Returns the first batch of `bytes`, or nothing if it is cut off. Errors: corrupt, also if it does not continue the
+// log.
 Result<std::optional<record::BatchView>> first_fetched_batch(BytesView bytes, const ReplicaPosition& position,
                                                              std::int32_t leader_epoch) {
   if (bytes.size() < record::kHeaderSize) return std::optional<record::BatchView>();
@@ -48,9 +49,13 @@ Result<std::unique_ptr<MetadataReplica>> MetadataReplica::open(const storage::Lo
 
 MetadataReplica::MetadataReplica(storage::LogEnvironment environment, MetadataReplicaOptions options, ObserverLog log,
                                  ObserverLog::Contents contents)
-    : environment_(std::move(environment)), options_(std::move(options)), log_(std::move(log)),
-      loader_(std::move(contents.snapshot)), unapplied_(std::move(contents.batches)),
-      last_snapshot_at_(environment_.clock->monotonic()), last_timestamp_(environment_.clock->now()) {}
+    : environment_(std::move(environment)),
+      options_(std::move(options)),
+      log_(std::move(log)),
+      loader_(std::move(contents.snapshot)),
+      unapplied_(std::move(contents.batches)),
+      last_snapshot_at_(environment_.clock->monotonic()),
+      last_timestamp_(environment_.clock->now()) {}
 
 ReplicaPosition MetadataReplica::position() const {
   if (unapplied_.empty()) return {loader_.end_offset(), loader_.last_epoch(), high_watermark_};
@@ -59,11 +64,13 @@ ReplicaPosition MetadataReplica::position() const {
 }
 
 Result<MetadataReplica::Outcome> MetadataReplica::handle(const FetchedMetadata& fetched) {
-  const Outcome outcome = TRY(std::visit([&](const auto& content) { return take(content, fetched.leader_epoch); }, fetched.content));
+  const Outcome outcome =
+      TRY(std::visit([&](const auto& content) { return take(content, fetched.leader_epoch); }, fetched.content));
   if (outcome == Outcome::accepted) reported_rejection_ = false;
   // This waits for the image, because the format of the file depends on kraft.version.
   if (has_caught_up_) {
-    QuorumState state{.version = image()->kraft_version >= 1 ? 1 : 0, .leader = fetched.leader, .leader_epoch = fetched.leader_epoch};
+    QuorumState state{
+        .version = image()->kraft_version >= 1 ? 1 : 0, .leader = fetched.leader, .leader_epoch = fetched.leader_epoch};
     if (state.version == 0) state.voters = options_.static_voters;
     TRY(log_.set_quorum_state(state));
   }
@@ -107,14 +114,17 @@ Result<void> MetadataReplica::apply_up_to(Offset high_watermark) {
   return {};
 }
 
-Result<MetadataReplica::Outcome> MetadataReplica::take(const FetchedDivergence& divergence, std::int32_t /*leader_epoch*/) {
+Result<MetadataReplica::Outcome> MetadataReplica::take(const FetchedDivergence& divergence,
+                                                       std::int32_t /*leader_epoch*/) {
   if (divergence.end_offset < loader_.end_offset() || divergence.epoch < loader_.last_epoch()) {
     return lost_committed_records(divergence.end_offset);
   }
   const Offset old_end = position().end_offset;
-  while (position().end_offset > divergence.end_offset || position().last_epoch > divergence.epoch) unapplied_.pop_back();
+  while (position().end_offset > divergence.end_offset || position().last_epoch > divergence.epoch)
+    unapplied_.pop_back();
   const Offset end = position().end_offset;
-  if (end == old_end) return reject(fmt::format("it reports a divergence at offset {}, beyond the log", divergence.end_offset));
+  if (end == old_end)
+    return reject(fmt::format("it reports a divergence at offset {}, beyond the log", divergence.end_offset));
   environment_.logger->info("Truncating the metadata log from offset {} to {}: the quorum did not commit these records",
                             old_end, end);
   TRY(log_.truncate_to(end));
@@ -141,26 +151,31 @@ Result<MetadataReplica::Outcome> MetadataReplica::take(const FetchedSnapshotPart
 
 MetadataReplica::Outcome MetadataReplica::reject(const std::string& why) {
   if (!std::exchange(reported_rejection_, true)) {
-    environment_.logger->warn("Cannot use the controller's response to a metadata fetch, and will fetch again: {}", why);
+    environment_.logger->warn("Cannot use the controller's response to a metadata fetch, and will fetch again: {}",
+                              why);
   }
   return Outcome::rejected;
 }
 
 Error MetadataReplica::lost_committed_records(Offset leader_end) const {
   return {Errc::corrupt,
-          fmt::format("the metadata in {} is committed up to offset {} (epoch {}), but the controller's log differs from it "
-                      "at or before offset {}. The controllers have lost metadata or were formatted again",
-                      log_.log()->directory(), loader_.end_offset(), loader_.last_epoch(), leader_end)};
+          fmt::format(
+              "the metadata in {} is committed up to offset {} (epoch {}), but the controller's log differs from it "
+              "at or before offset {}. The controllers have lost metadata or were formatted again",
+              log_.log()->directory(), loader_.end_offset(), loader_.last_epoch(), leader_end)};
 }
 
 Result<void> MetadataReplica::write_snapshot_if_due() {
   const bool is_old = options_.snapshot_after_ms > DurationMs{0} &&
                       environment_.clock->monotonic() - last_snapshot_at_ >= to_ns(options_.snapshot_after_ms);
-  if (bytes_since_snapshot_ == ByteCount{0} || (bytes_since_snapshot_ < options_.snapshot_after_bytes && !is_old)) return {};
+  if (bytes_since_snapshot_ == ByteCount{0} || (bytes_since_snapshot_ < options_.snapshot_after_bytes && !is_old))
+    return {};
   return write_snapshot();
 }
 
-Result<void> MetadataReplica::maintain() { return log_.is_suspended() ? write_snapshot() : log_.apply_retention(); }
+Result<void> MetadataReplica::maintain() {
+  return log_.is_suspended() ? write_snapshot() : log_.apply_retention();
+}
 
 Result<void> MetadataReplica::write_snapshot() {
   if (loader_.in_transaction() || image()->metadata_version() == 0) return {};

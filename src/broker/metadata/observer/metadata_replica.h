@@ -1,8 +1,8 @@
-// An observer's replica of the metadata log. It checks and stores the leader's responses, and applies what is committed.
+// An observer's replica of the metadata log. It checks and stores the leader's responses, and applies what is
+// committed.
 //
-// Only the newest snapshot is known to be committed after a restart. The batches after it, like newly fetched ones, wait
-// in memory until a leader has confirmed them with a high watermark.
-// Thread safety: the metadata thread.
+// Only the newest snapshot is known to be committed after a restart. The batches after it, like newly fetched ones,
+// wait in memory until a leader has confirmed them with a high watermark. Thread safety: the metadata thread.
 #pragma once
 
 #include <cstdint>

@@ -15,7 +15,8 @@ namespace {
 constexpr std::string_view kPartialSnapshotSuffix = ".part";
 
 // Fills `loaded.walk` and `batches`. Errors: corrupt if the log is damaged or does not continue `snapshot`; io.
-Result<void> read_log_after(io::FileSystem& fs, SnapshotId snapshot, LoadedMetadata& loaded, std::deque<ByteVector>& batches) {
+Result<void> read_log_after(io::FileSystem& fs, SnapshotId snapshot, LoadedMetadata& loaded,
+                            std::deque<ByteVector>& batches) {
   const auto keep = [&](const record::BatchView& batch, const std::string& where) -> Result<void> {
     const record::BatchHeader header = batch.header();
     const bool is_covered = header.base_offset < snapshot.end_offset;
@@ -45,7 +46,8 @@ Result<void> remove_files_if(io::FileSystem& fs, const io::Path& directory, Pred
 }
 
 bool belongs_to_segments(std::string_view name) {
-  return name.ends_with(".log") || name.ends_with("index") || name.ends_with(".snapshot") || name == "leader-epoch-checkpoint";
+  return name.ends_with(".log") || name.ends_with("index") || name.ends_with(".snapshot") ||
+         name == "leader-epoch-checkpoint";
 }
 
 }  // namespace
@@ -66,9 +68,10 @@ Result<ObserverLog> ObserverLog::open(const storage::LogEnvironment& environment
   const SnapshotId start = loaded.snapshot.value_or(SnapshotId());
   if (const Result<void> read = read_log_after(fs, start, loaded, contents.batches); !read) {
     if (read.error().code != Errc::corrupt) return read.error();
-    environment.logger->warn("Fetching the metadata log from the controller again, starting at offset {}. The local copy "
-                             "cannot be used: {}",
-                             start.end_offset, read.error().message());
+    environment.logger->warn(
+        "Fetching the metadata log from the controller again, starting at offset {}. The local copy "
+        "cannot be used: {}",
+        start.end_offset, read.error().message());
     contents.batches.clear();
     loaded.walk = {};
     TRY(remove_files_if(fs, loaded.directory, belongs_to_segments));
@@ -84,8 +87,9 @@ Result<ObserverLog> ObserverLog::open(const storage::LogEnvironment& environment
 
 Result<void> ObserverLog::suspend_if_full(const Result<void>& written) {
   if (TRY(storage::found_room(written)) || std::exchange(is_suspended_, true)) return {};
-  environment_.logger->warn("The disk of {} is full. The broker follows the metadata in memory until there is space again",
-                            log()->directory());
+  environment_.logger->warn(
+      "The disk of {} is full. The broker follows the metadata in memory until there is space again",
+      log()->directory());
   return {};
 }
 
@@ -123,11 +127,13 @@ Result<std::optional<Image>> ObserverLog::write_snapshot_part(const FetchedSnaps
     abandon_download();
     download_ = TRY(fs.open(partial, io::OpenMode::truncate));
   }
-  if (!download_ || download_->path() != partial) return Error{Errc::corrupt, fmt::format("{} lacks its beginning", partial)};
+  if (!download_ || download_->path() != partial)
+    return Error{Errc::corrupt, fmt::format("{} lacks its beginning", partial)};
   TRY(download_->write_at(part.position, part.bytes));
   if (part.position.value + std::ssize(part.bytes) < part.total_size.value) return std::optional<Image>();
   TRY(download_->sync());
-  Image image = TRY(image_of(TRY(read_snapshot_file(fs, partial)), part.id));
+  const SnapshotContent content = TRY(read_snapshot_file(fs, partial));
+  Image image = TRY(image_of(content, part.id));
   TRY(std::exchange(download_, nullptr)->close());
   TRY(fs.rename(partial, path));
   TRY(fs.sync_directory(log()->directory()));

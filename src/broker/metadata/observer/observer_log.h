@@ -1,8 +1,8 @@
 // The files of an observer in __cluster_metadata-0: log segments, snapshots and quorum-state, all in Kafka's format.
 //
-// They are only a copy of the quorum's log. So appends are not synced, a corrupt log is dropped and fetched again, and a
-// full disk is no failure: the log is then suspended, and restarts at the next snapshot that can be written.
-// Thread safety: the metadata thread. Every error is a failure of the directory, unless a method says otherwise.
+// They are only a copy of the quorum's log. So appends are not synced, a corrupt log is dropped and fetched again, and
+// a full disk is no failure: the log is then suspended, and restarts at the next snapshot that can be written. Thread
+// safety: the metadata thread. Every error is a failure of the directory, unless a method says otherwise.
 #pragma once
 
 #include <cstdint>
@@ -35,12 +35,13 @@ class ObserverLog {
   // Does nothing if the file holds `state` already.
   Result<void> set_quorum_state(const QuorumState& state);
 
-  // Writes a part of the leader's snapshot. After the last part it returns the snapshot's image, and the log restarts at
-  // its end. Errors after which the download can be repeated: corrupt, no_space. Others: unsupported, io.
+  // Writes a part of the leader's snapshot. After the last part it returns the snapshot's image, and the log restarts
+  // at its end. Errors after which the download can be repeated: corrupt, no_space. Others: unsupported, io.
   Result<std::optional<Image>> add_snapshot_part(const FetchedSnapshotPart& part);
-  // Writes a snapshot of `image`, which must be committed. `later_batches` is the log after it. A snapshot that cannot be
-  // written is only logged.
-  Result<void> write_snapshot(const Image& image, TimestampMs last_timestamp, const std::deque<ByteVector>& later_batches);
+  // Writes a snapshot of `image`, which must be committed. `later_batches` is the log after it. A snapshot that cannot
+  // be written is only logged.
+  Result<void> write_snapshot(const Image& image, TimestampMs last_timestamp,
+                              const std::deque<ByteVector>& later_batches);
   Result<void> apply_retention() { return is_suspended_ ? Result<void>() : log_->apply_retention(); }
 
   bool is_suspended() const { return is_suspended_; }

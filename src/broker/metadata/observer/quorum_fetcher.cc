@@ -33,7 +33,8 @@ std::int32_t as_max_bytes(ByteCount bytes) {
 template <class Report, class Response, class Topics>
 Report read_leader_report(const Response& response, const Topics& topics) {
   if (response.error_code != ErrorCode::NONE) return {.error = response.error_code};
-  if (topics.size() != 1 || topics.front().partitions.size() != 1) return {.error = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION};
+  if (topics.size() != 1 || topics.front().partitions.size() != 1)
+    return {.error = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION};
   const auto& partition = topics.front().partitions.front();
   Report report{.error = partition.error_code, .epoch = partition.current_leader.leader_epoch};
   if (partition.current_leader.leader_id >= 0) report.leader = NodeId{partition.current_leader.leader_id};
@@ -45,10 +46,15 @@ Report read_leader_report(const Response& response, const Topics& topics) {
 
 }  // namespace
 
-QuorumFetcher::QuorumFetcher(const Clock& clock, Logger& logger, protocol::ClientLoop& loop, ActiveController& controller,
-                             Options options)
-    : clock_(clock), logger_(logger), loop_(loop), controller_(controller), options_(std::move(options)),
-      candidates_(options_.controllers), target_(candidates_.next(std::nullopt, clock.monotonic())) {}
+QuorumFetcher::QuorumFetcher(const Clock& clock, Logger& logger, protocol::ClientLoop& loop,
+                             ActiveController& controller, Options options)
+    : clock_(clock),
+      logger_(logger),
+      loop_(loop),
+      controller_(controller),
+      options_(std::move(options)),
+      candidates_(options_.controllers),
+      target_(candidates_.next(std::nullopt, clock.monotonic())) {}
 
 void QuorumFetcher::start() {
   controller_.set_problem(fmt::format("no controller has responded at {}", candidates_.to_string()));
@@ -91,8 +97,8 @@ void QuorumFetcher::call(Request request, std::int16_t min_version, DurationMs t
         std::make_unique<ControllerConnection>(clock_, loop_, target_, fmt::format("raft-client-{}", options_.node_id));
   }
   in_flight_ = true;
-  auto done = [this, timeout, started = clock_.monotonic(), handle = std::move(handle)](Result<protocol::ResponseBody> body,
-                                                                                       std::int16_t version) {
+  auto done = [this, timeout, started = clock_.monotonic(), handle = std::move(handle)](
+                  Result<protocol::ResponseBody> body, std::int16_t version) {
     in_flight_ = false;
     if (!body) {
       const MonotonicNs now = clock_.monotonic();
@@ -114,7 +120,8 @@ void QuorumFetcher::call(Request request, std::int16_t min_version, DurationMs t
 void QuorumFetcher::fetch(Purpose purpose) {
   DurationMs wait = purpose == Purpose::probe ? DurationMs{0} : kQuorumFetchWait;
   if (position_.high_watermark < position_.end_offset &&
-      controller_.versions_of(protocol::FetchRequest::kApiKey).value_or(VersionRange()).max < kHighWatermarkFetchVersion) {
+      controller_.versions_of(protocol::FetchRequest::kApiKey).value_or(VersionRange()).max <
+          kHighWatermarkFetchVersion) {
     wait = std::min(wait, kUncommittedFetchWait);
   }
   protocol::FetchRequest request;
@@ -143,7 +150,8 @@ void QuorumFetcher::on_fetch(protocol::Reply<protocol::FetchResponse> reply, Pur
   if (purpose == Purpose::probe) return send_after(kProbeInterval);
   const auto& partition = reply.message.responses.front().partitions.front();
   if (partition.diverging_epoch.epoch >= 0) {
-    return deliver({.content = FetchedDivergence{partition.diverging_epoch.epoch, {partition.diverging_epoch.end_offset}}});
+    return deliver(
+        {.content = FetchedDivergence{partition.diverging_epoch.epoch, {partition.diverging_epoch.end_offset}}});
   }
   if (partition.snapshot_id.epoch >= 0 && partition.snapshot_id.end_offset >= 0) {
     download_ = Download{{Offset{partition.snapshot_id.end_offset}, partition.snapshot_id.epoch}};
@@ -166,9 +174,11 @@ void QuorumFetcher::fetch_snapshot(const Download& download) {
   partition.snapshot_id.epoch = download.id.epoch;
   partition.position = download.position.value;
   partition.replica_directory_id = options_.directory_id;
-  call<protocol::FetchSnapshotResponse>(
-      std::move(request), protocol::FetchSnapshotRequest::kMinVersion, options_.request_timeout,
-      [this, download](protocol::Reply<protocol::FetchSnapshotResponse> reply) { on_snapshot_part(std::move(reply), download); });
+  call<protocol::FetchSnapshotResponse>(std::move(request), protocol::FetchSnapshotRequest::kMinVersion,
+                                        options_.request_timeout,
+                                        [this, download](protocol::Reply<protocol::FetchSnapshotResponse> reply) {
+                                          on_snapshot_part(std::move(reply), download);
+                                        });
 }
 
 void QuorumFetcher::on_snapshot_part(protocol::Reply<protocol::FetchSnapshotResponse> reply, const Download& download) {
@@ -224,10 +234,11 @@ void QuorumFetcher::on_rejection(const LeaderReport& report) {
     // This node has just committed the broker's registration, so it is no stale leader.
     stopped_ = true;
     return options_.on_fatal(
-        {Errc::corrupt, fmt::format("the local metadata log has records of epoch {}, but the controller quorum at {} is only "
-                                    "in epoch {}. The controllers were formatted again or restored from a backup, or they "
-                                    "never took over this broker's metadata",
-                                    epoch_, node, report.epoch)});
+        {Errc::corrupt,
+         fmt::format("the local metadata log has records of epoch {}, but the controller quorum at {} is only "
+                     "in epoch {}. The controllers were formatted again or restored from a backup, or they "
+                     "never took over this broker's metadata",
+                     epoch_, node, report.epoch)});
   }
   const bool is_newer = report.epoch > epoch_;
   if (is_newer) {
@@ -240,20 +251,23 @@ void QuorumFetcher::on_rejection(const LeaderReport& report) {
   }
   // The node may be the leader itself, and its advertised address need not be reachable from here.
   if (is_newer && report.leader) return send();
-  const bool is_quorum_error = report.error == ErrorCode::NOT_LEADER_OR_FOLLOWER || report.error == ErrorCode::FENCED_LEADER_EPOCH;
+  const bool is_quorum_error =
+      report.error == ErrorCode::NOT_LEADER_OR_FOLLOWER || report.error == ErrorCode::FENCED_LEADER_EPOCH;
   try_next_controller(is_quorum_error ? fmt::format("{} is not the active controller", node)
                       : report.error == ErrorCode::UNKNOWN_TOPIC_ID
                           ? fmt::format("{} is a broker's listener, not a controller's", node)
-                          : fmt::format("{} responded with {}", node, protocol::to_string(report.error)));
+                          : fmt::format("{} responded with {}", node, protocol::name_of(report.error)));
 }
 
 void QuorumFetcher::on_other_cluster() {
-  const std::string cause = fmt::format("the controller at {} belongs to another cluster than this broker, whose cluster id is {}",
-                                        target_.to_string(), options_.cluster_id);
+  const std::string cause =
+      fmt::format("the controller at {} belongs to another cluster than this broker, whose cluster id is {}",
+                  target_.to_string(), options_.cluster_id);
   other_cluster_.insert(target_);
   // One misconfigured controller must not stop the running brokers of a cluster.
-  if (controller_.address() &&
-      !std::ranges::all_of(candidates_.all(), [this](const auto& address) { return other_cluster_.contains(address); })) {
+  if (controller_.address() && !std::ranges::all_of(candidates_.all(), [this](const auto& address) {
+        return other_cluster_.contains(address);
+      })) {
     return try_next_controller(cause);
   }
   stopped_ = true;
@@ -264,7 +278,8 @@ void QuorumFetcher::on_other_cluster() {
 
 void QuorumFetcher::try_next_controller(const std::string& cause) {
   const MonotonicNs now = clock_.monotonic();
-  controller_.set_problem(fmt::format("found no active controller at {} (last error: {})", candidates_.to_string(), cause));
+  controller_.set_problem(
+      fmt::format("found no active controller at {} (last error: {})", candidates_.to_string(), cause));
   if (failures_ == 0) {
     next_warning_ = now + to_ns(kFirstSearchWarning);
     if (controller_.address()) logger_.info("Looking for the active controller: {}", cause);

@@ -1,7 +1,7 @@
 // Finds the leader of the controller quorum, and fetches its log and snapshots (KIP-595, KIP-630).
 //
-// The fetcher never pauses. While its sink is not ready, because the broker has not registered yet or the metadata thread
-// is busy, it sends a probe twice a second: a fetch whose records it ignores. So ActiveController stays current.
+// The fetcher never pauses. While its sink is not ready, because the broker has not registered yet or the metadata
+// thread is busy, it sends a probe twice a second: a fetch whose records it ignores. So ActiveController stays current.
 // Thread safety: create it anywhere, use it on the control loop, and destroy it after that loop has stopped.
 #pragma once
 

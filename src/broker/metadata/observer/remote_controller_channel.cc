@@ -98,7 +98,8 @@ class RemoteControllerChannel::Lane {
     const auto expired = queue_.extract(id);
     if (expired.empty()) return;
     const Call& call = expired.mapped().call;
-    call.on_failure({Errc::io, fmt::format("no response from the active controller within {} ms: {}", call.timeout, cause())});
+    call.on_failure(
+        {Errc::io, fmt::format("no response from the active controller within {} ms: {}", call.timeout, cause())});
     send_first();
   }
 

@@ -1,0 +1,94 @@
+// AlterConfigs and IncrementalAlterConfigs on a cluster member.
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/configs/loggers.h"
+#include "broker/handlers/config_alteration.h"
+#include "broker/handlers/forwarding/forward.h"
+#include "broker/handlers/forwarding/forwarded_apis.h"
+
+namespace cordwood::broker {
+namespace {
+
+template <class Request>
+std::vector<configs::ResourceChange> resource_changes_of(const Request& request) {
+  std::vector<configs::ResourceChange> resources;
+  for (const auto& resource : request.resources) {
+    configs::ResourceChange& change = resources.emplace_back(resource.resource_type, resource.resource_name);
+    for (const auto& config : resource.configs) {
+      change.changes.push_back({config.name, 0, config.value});
+      if constexpr (requires { config.config_operation; }) change.changes.back().operation = config.config_operation;
+    }
+  }
+  return resources;
+}
+
+// Returns the result for a resource, or nothing if the controller decides. `checked` is what this broker's image says.
+std::optional<metadata::Refusal> decide_on_member(Broker& broker, const Exchange& exchange,
+                                                  const configs::ResourceChange& resource,
+                                                  const metadata::Refusal& checked, Commit commit) {
+  using metadata::ResourceType;
+  using protocol::ErrorCode;
+  if (metadata::Refusal denial = may_alter_configs(exchange, resource); denial.code != ErrorCode::NONE) return denial;
+  const auto type = static_cast<ResourceType>(resource.type);
+  // Only a malformed request is rejected for other resources, because the image may lack a topic that was just created.
+  if (checked.code == ErrorCode::INVALID_REQUEST || (type == ResourceType::broker && checked.code != ErrorCode::NONE)) {
+    return checked;
+  }
+  if (type != ResourceType::broker_logger) return std::nullopt;
+  metadata::Refusal result = configs::check_logger_changes(broker.config().node_id, resource.name, resource.changes);
+  if (result.code == ErrorCode::NONE && commit == Commit::yes)
+    configs::apply_logger_changes(broker.logger(), resource.changes);
+  return result;
+}
+
+template <class Request, class Response>
+void forward_config_changes(Broker& broker, Exchange exchange, configs::Alteration alteration) {
+  Request request;
+  if (!exchange.decode(request)) return;
+  const std::vector<configs::ResourceChange> resources = resource_changes_of(request);
+  const std::vector<configs::ResourceOutcome> checked =
+      decide_alter_configs(broker.config(), *broker.image(), resources, alteration);
+  // The response has the order of the request. A forwarded resource occurs only once, and keeps this error if the
+  // controller leaves it out.
+  Response merged = error_response(request, {protocol::ErrorCode::UNKNOWN_SERVER_ERROR, std::nullopt});
+  std::map<std::pair<std::int8_t, std::string>, std::size_t> forwarded;
+  auto all = std::exchange(request.resources, {});
+  for (std::size_t i = 0; i < resources.size(); ++i) {
+    const std::optional<metadata::Refusal> result = decide_on_member(broker, exchange, resources[i], checked[i].refusal,
+                                                                     request.validate_only ? Commit::no : Commit::yes);
+    if (result) {
+      merged.responses[i].error_code = result->code;
+      merged.responses[i].error_message = result->message;
+    } else {
+      forwarded[{resources[i].type, resources[i].name}] = i;
+      request.resources.push_back(std::move(all[i]));
+    }
+  }
+  if (forwarded.empty()) return exchange.answer(merged);
+  auto merge = [merged = std::move(merged), forwarded = std::move(forwarded)](Response& response) {
+    for (auto& result : std::exchange(response.responses, merged.responses)) {
+      const auto found = forwarded.find({result.resource_type, result.resource_name});
+      if (found != forwarded.end()) response.responses[found->second] = std::move(result);
+    }
+  };
+  forward_and_respond<Response>(broker, std::move(exchange), std::move(request), std::move(merge));
+}
+
+}  // namespace
+
+void forward_alter_configs(Broker& broker, Exchange exchange) {
+  forward_config_changes<protocol::AlterConfigsRequest, protocol::AlterConfigsResponse>(broker, std::move(exchange),
+                                                                                        configs::Alteration::complete);
+}
+
+void forward_incremental_alter_configs(Broker& broker, Exchange exchange) {
+  forward_config_changes<protocol::IncrementalAlterConfigsRequest, protocol::IncrementalAlterConfigsResponse>(
+      broker, std::move(exchange), configs::Alteration::incremental);
+}
+
+}  // namespace cordwood::broker
