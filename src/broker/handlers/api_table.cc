@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <tuple>
 
 namespace cordwood::broker {
 namespace {
@@ -77,11 +78,8 @@ constexpr std::array kMemberOnlyApis = {
 };
 
 // One array, so that an API has the same index in both tables.
-constexpr auto kMemberApis = [] {
-  std::array<ApiEntry, kApis.size() + kMemberOnlyApis.size()> all{};
-  std::ranges::copy(kMemberOnlyApis, std::ranges::copy(kApis, all.begin()).out);
-  return all;
-}();
+constexpr auto kMemberApis =
+    std::apply([](auto... apis) { return std::array{apis...}; }, std::tuple_cat(kApis, kMemberOnlyApis));
 }  // namespace
 
 std::span<const ApiEntry> api_table() { return member_api_table().first(kApis.size()); }
