@@ -1,0 +1,61 @@
+"""Compares the replicas of a partition by reading their segment files."""
+
+from collections import defaultdict
+from collections.abc import Mapping
+from itertools import zip_longest
+from pathlib import Path
+
+import wire
+from log_client import CONTROL, TRANSACTIONAL, Batch, Record
+
+
+class Replica:
+    def __init__(self, directory: Path) -> None:
+        segments = sorted(directory.glob("*.log"))
+        if not segments:
+            raise FileNotFoundError(f"{directory} has no segment")
+        self.batches = [Batch(data) for segment in segments for _, data in wire.batches(segment.read_bytes())]
+        self.last_segment_offset = int(segments[-1].stem)
+
+    def committed_state(self) -> dict[bytes | None, Record]:
+        """Returns the latest committed record of each key, which compaction must not change."""
+        committed: list[Record] = []
+        pending: dict[int, list[Record]] = defaultdict(list)
+        for batch in self.batches:
+            if batch.attributes & CONTROL:
+                records = pending.pop(batch.producer_id, [])
+                committed += [] if batch.is_abort() else records
+            elif batch.attributes & TRANSACTIONAL:
+                pending[batch.producer_id] += batch.records()
+            else:
+                committed += batch.records()
+        return {record.key: record for record in sorted(committed, key=lambda record: record.offset)}
+
+
+def describe(batch: Batch | None) -> str:
+    if batch is None:
+        return "the end of the log"
+    epoch = int.from_bytes(batch.data[12:16], signed=True)
+    return f"offsets {batch.base_offset}-{batch.last_offset} of leader epoch {epoch} with CRC {batch.crc:08x}"
+
+
+def first_difference(directories: Mapping[int, Path], *, is_compacted: bool = False) -> str | None:
+    """Returns None if the partition directories, given by broker id, hold the same batches byte for byte.
+
+    Segment boundaries may differ. Each replica of a compacted topic is cleaned at its own pace, so such replicas must
+    have the same committed state, and the same batches in the part that no cleaner can have reached.
+    """
+    try:
+        replicas = {broker: Replica(directory) for broker, directory in directories.items()}
+    except FileNotFoundError as error:
+        return str(error)
+    start = max(replica.last_segment_offset for replica in replicas.values()) if is_compacted else 0
+    (first_id, first), *others = replicas.items()
+    for other_id, other in others:
+        ours, theirs = ([batch for batch in r.batches if batch.base_offset >= start] for r in (first, other))
+        for one, another in zip_longest(ours, theirs):
+            if one is None or another is None or one.data != another.data:
+                return f"broker {first_id} has {describe(one)} where broker {other_id} has {describe(another)}"
+        if is_compacted and first.committed_state() != other.committed_state():
+            return f"brokers {first_id} and {other_id} have different latest values"
+    return None
