@@ -12,11 +12,23 @@ thread_local bool is_request_worker_thread = false;
 void RequestWorker::post(const Clock& clock, std::function<void()> task) {
   MutexLock lock(mu_);
   if (is_stopped_) return;
+  if (executor_ != nullptr) return executor_->post([this, task = std::move(task)] { run_unless_stopped(task); });
   if (!thread_) {
     thread_ = std::make_unique<ThreadExecutor>(clock, "request-worker");
     thread_->post([] { is_request_worker_thread = true; });
   }
   thread_->post(std::move(task));
+}
+
+void RequestWorker::run_unless_stopped(const std::function<void()>& task) {
+  const MutexLock running(running_mu_);
+  {
+    const MutexLock lock(mu_);
+    if (is_stopped_) return;
+  }
+  is_request_worker_thread = true;
+  task();
+  is_request_worker_thread = false;
 }
 
 void RequestWorker::stop() {
@@ -27,6 +39,7 @@ void RequestWorker::stop() {
     thread = std::move(thread_);
   }
   thread.reset();
+  const MutexLock running(running_mu_);
 }
 
 bool RequestWorker::is_current_thread() {

@@ -15,6 +15,10 @@ namespace cordwood::broker {
 
 class RequestWorker {
  public:
+  // Runs the tasks on `executor` instead of on a thread. Call it before post(). The executor must run nothing once the
+  // worker is destroyed.
+  void use_executor(Executor& executor) { executor_ = &executor; }
+
   // Runs tasks in the order in which they were posted. `clock` must outlive the worker.
   void post(const Clock& clock, std::function<void()> task);
 
@@ -25,6 +29,10 @@ class RequestWorker {
   static bool is_current_thread();
 
  private:
+  void run_unless_stopped(const std::function<void()>& task);
+
+  Executor* executor_ = nullptr;
+  Mutex running_mu_;  // held while a task runs on executor_; before mu_
   Mutex mu_;
   std::unique_ptr<ThreadExecutor> thread_ GUARDED_BY(mu_);
   bool is_stopped_ GUARDED_BY(mu_) = false;

@@ -27,6 +27,13 @@ void GroupCommit::when_flushed(std::shared_ptr<PartitionLog> log, Done done) {
 
 void GroupCommit::make_ready(PartitionLog* log) {
   ready_.push_back(log);
+  if (executor_ != nullptr) {
+    executor_->post([this] {
+      MutexLock lock(mu_);
+      if (!ready_.empty()) flush_one();
+    });
+    return;
+  }
   if (stopping_ || idle_ >= ready_.size() || threads_.size() == most_threads_) {
     wake_.notify_one();
     return;
@@ -79,6 +86,7 @@ void GroupCommit::stop() {
     stopping_ = true;
     threads.swap(threads_);
     wake_.notify_all();
+    while (executor_ != nullptr && !ready_.empty()) flush_one();
   }
   for (std::thread& thread : threads) thread.join();
 }

@@ -16,6 +16,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/executor.h"
 #include "base/mutex.h"
 #include "base/result.h"
 #include "base/types.h"
@@ -28,6 +29,8 @@ class GroupCommit {
   static constexpr std::size_t kThreads = 16;
 
   explicit GroupCommit(std::size_t most_threads = kThreads);
+  // Starts no threads, and flushes on `executor`, which must run nothing once this object is destroyed.
+  explicit GroupCommit(Executor& executor) : most_threads_(0), executor_(&executor) {}
   ~GroupCommit();  // as stop()
 
   // Calls `done` on one of the threads after a flush of the log that began after this call, with its outcome: never called
@@ -54,6 +57,7 @@ class GroupCommit {
   void flush_one() REQUIRES(mu_);
 
   const std::size_t most_threads_;
+  Executor* const executor_ = nullptr;
   mutable Mutex mu_;
   ConditionVariable wake_;
   std::unordered_map<PartitionLog*, Waiting> waiting_ GUARDED_BY(mu_);

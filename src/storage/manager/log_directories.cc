@@ -43,13 +43,22 @@ bool is_disk_error(const Error& error) {
   return error.code == Errc::io || error.code == Errc::no_space || error.code == Errc::not_found;
 }
 
+void sync_parent_directories(io::FileSystem& fs, const io::Path& directory) {
+  for (io::Path path = directory;;) {
+    io::Path parent(io::parent_of(path));
+    if (parent == path || !fs.sync_directory(parent)) return;
+    path = std::move(parent);
+  }
+}
+
 bool leads_to_directory(const io::DirectoryEntry& entry) {
   return entry.kind == io::DirectoryEntry::Kind::directory ||
          entry.kind == io::DirectoryEntry::Kind::symlink_to_directory;
 }
 
 Result<std::unique_ptr<LogDirectories>> LogDirectories::open(LogEnvironment environment,
-                                                             const std::vector<io::Path>& paths) {
+                                                             const std::vector<io::Path>& paths,
+                                                             DirectoryAccess access) {
   if (paths.empty()) return Error{Errc::invalid, "log.dirs is empty; set it to at least one directory"};
   std::unique_ptr<LogDirectories> directories(new LogDirectories(std::move(environment), paths.size()));
   std::vector<LogDirectory> descriptions(paths.size());
@@ -57,7 +66,16 @@ Result<std::unique_ptr<LogDirectories>> LogDirectories::open(LogEnvironment envi
   for (std::size_t i = 0; i < paths.size(); ++i) {
     Slot& slot = directories->slots_[i];
     slot.path = descriptions[i].path = paths[i];
-    const Result<void> opened = directories->lock_and_read(slot, descriptions[i], configured_paths);
+    const auto open_one = [&]() -> Result<void> {
+      if (access == DirectoryAccess::exclusive) {
+        TRY(directories->create_and_lock(slot, configured_paths));
+        return directories->read(descriptions[i]);
+      }
+      if (TRY(directories->env_.fs->exists(slot.path))) TRY(directories->read(descriptions[i]));
+      if (descriptions[i].id.is_zero()) descriptions[i].id = Uuid::random(*directories->env_.random);
+      return {};
+    };
+    const Result<void> opened = open_one();
     if (opened) continue;
     // Errc::exists means that a file has the directory's name.
     if (!is_disk_error(opened.error()) && opened.error().code != Errc::exists) return opened.error();
@@ -75,8 +93,41 @@ Result<std::unique_ptr<LogDirectories>> LogDirectories::open(LogEnvironment envi
   return directories;
 }
 
-Result<void> LogDirectories::lock_and_read(Slot& slot, LogDirectory& description,
-                                           std::map<io::Path, io::Path>& configured_paths) {
+Result<void> LogDirectories::take(const std::string& cluster_id, NodeId node_id) {
+  std::map<io::Path, io::Path> configured_paths;
+  for (std::size_t i = 0; i < size(); ++i) {
+    if (is_offline(i)) continue;
+    const Result<void> taken = take_one(i, {cluster_id, node_id, id(i)}, configured_paths);
+    if (taken) continue;
+    const bool blames_disk = is_disk_error(taken.error()) || taken.error().code == Errc::exists;
+    if (!blames_disk || is_out_of_descriptors(taken.error())) return taken;
+    mark_offline(i, taken.error());
+  }
+  return check_any_online();
+}
+
+Result<void> LogDirectories::take_one(std::size_t directory, const MetaProperties& meta,
+                                      std::map<io::Path, io::Path>& configured_paths) {
+  TRY(create_and_lock(slots_[directory], configured_paths));
+  const LogDirectory& seen = describe()[directory];
+  const auto epoch_of = [](const std::optional<CleanShutdown>& mark) {
+    return mark ? std::optional(mark->broker_epoch) : std::nullopt;
+  };
+  const std::optional<MetaProperties> stored = TRY(read_meta_properties(*env_.fs, seen.path));
+  const std::optional<CleanShutdown> mark = TRY(read_clean_shutdown(*env_.fs, seen.path));
+  if (stored != seen.meta || epoch_of(mark) != epoch_of(seen.clean_shutdown)) {
+    return Error{Errc::locked, fmt::format("another process has used log directory {} since this broker started; "
+                                           "start the broker again",
+                                           seen.path)};
+  }
+  if (stored == meta) return {};
+  TRY(write_meta_properties(*env_.fs, seen.path, meta, env_.clock->now()));
+  sync_parent_directories(*env_.fs, seen.path);
+  update_description(directory, [&](LogDirectory& description) { description.meta = meta; });
+  return {};
+}
+
+Result<void> LogDirectories::create_and_lock(Slot& slot, std::map<io::Path, io::Path>& configured_paths) {
   const io::Path& path = slot.path;
   TRY(env_.fs->create_directories(path));
   const io::Path canonical = TRY(env_.fs->canonical(path));
@@ -89,6 +140,11 @@ Result<void> LogDirectories::lock_and_read(Slot& slot, LogDirectory& description
   }
   if (!lock) return lock.error();
   slot.lock = std::move(*lock);
+  return {};
+}
+
+Result<void> LogDirectories::read(LogDirectory& description) {
+  const io::Path& path = description.path;
   description.meta = TRY(read_meta_properties(*env_.fs, path));
   description.id = description.meta ? description.meta->directory_id.value_or(kZeroUuid) : kZeroUuid;
   description.clean_shutdown = TRY(read_clean_shutdown(*env_.fs, path));

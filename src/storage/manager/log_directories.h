@@ -27,8 +27,13 @@ namespace cordwood::storage {
 // Returns whether `error` blames one disk, so that the other log directories can stay in service.
 bool is_disk_error(const Error& error);
 
+// Makes the name of a new directory durable in its parent, and so on upwards as far as the parents can be opened.
+void sync_parent_directories(io::FileSystem& fs, const io::Path& directory);
+
 // Returns whether `entry` is a directory or a symbolic link to one.
 bool leads_to_directory(const io::DirectoryEntry& entry);
+
+enum class DirectoryAccess : std::uint8_t { exclusive, read_only };
 
 class LogDirectories {
  public:
@@ -37,7 +42,11 @@ class LogDirectories {
   // Creates missing directories, takes their .lock files and reads their identities. A directory with a disk error
   // starts offline. Errors: locked; invalid if a directory is listed twice or the identities disagree; the error of the
   // first directory if none is online. `environment.open_files` must be set.
-  static Result<std::unique_ptr<LogDirectories>> open(LogEnvironment environment, const std::vector<io::Path>& paths);
+  // With `read_only` it creates and locks nothing, and gives each directory without an id a new one, in memory only.
+  static Result<std::unique_ptr<LogDirectories>> open(LogEnvironment environment, const std::vector<io::Path>& paths,
+                                                      DirectoryAccess access = DirectoryAccess::exclusive);
+  // Ends read-only access, as LogManager::take_directories() describes. It must not run concurrently with unlock().
+  Result<void> take(const std::string& cluster_id, NodeId node_id);
 
   std::size_t size() const { return slots_.size(); }
   const io::Path& path(std::size_t directory) const { return slots_[directory].path; }
@@ -84,7 +93,9 @@ class LogDirectories {
 
   LogDirectories(LogEnvironment environment, std::size_t count) : env_(std::move(environment)), slots_(count) {}
   // `configured_paths` maps the canonical path of each earlier directory to its spelling in log.dirs.
-  Result<void> lock_and_read(Slot& slot, LogDirectory& description, std::map<io::Path, io::Path>& configured_paths);
+  Result<void> create_and_lock(Slot& slot, std::map<io::Path, io::Path>& configured_paths);
+  Result<void> read(LogDirectory& description);
+  Result<void> take_one(std::size_t directory, const MetaProperties& meta, std::map<io::Path, io::Path>& configured_paths);
   void update_description(std::size_t directory, const std::function<void(LogDirectory&)>& change);
   void log_descriptor_shortage(const Error& why);
 

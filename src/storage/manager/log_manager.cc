@@ -41,8 +41,8 @@ struct LogManager::Impl {
         cleaner(env, options.log_dirs, options.cleaner, cleaner_owner()),
         provisioner(env, {*directories, registry, pending, checkpoints, cleaner, watcher, deleter}),
         truncator(registry, cleaner, checkpoints),
-        loader(env, options.recovery_threads_per_dir, {*directories, registry, pending, checkpoints, producers},
-               loader_hooks()) {
+        loader(env, options.uses_threads ? std::optional(options.recovery_threads_per_dir) : std::nullopt,
+               {*directories, registry, pending, checkpoints, producers}, loader_hooks()) {
     directories->set_evictor([this](std::size_t directory) {
       registry.evict(directory);
       cleaner.forget_directory(directory);
@@ -115,7 +115,8 @@ LogManager::~LogManager() {
 
 Result<std::unique_ptr<LogManager>> LogManager::open(LogEnvironment environment, LogManagerOptions options) {
   environment.open_files = std::make_shared<OpenFiles>(options.max_open_segments);
-  std::unique_ptr<LogDirectories> directories = TRY(LogDirectories::open(environment, options.log_dirs));
+  const DirectoryAccess access = options.defers_directories ? DirectoryAccess::read_only : DirectoryAccess::exclusive;
+  std::unique_ptr<LogDirectories> directories = TRY(LogDirectories::open(environment, options.log_dirs, access));
   return std::unique_ptr<LogManager>(
       new LogManager(std::make_unique<Impl>(std::move(environment), std::move(options), std::move(directories))));
 }
@@ -128,6 +129,14 @@ const std::vector<LogDirectory>& LogManager::directories() const {
 
 Result<void> LogManager::format(const std::string& cluster_id, NodeId node_id) {
   return impl_->directories->format(cluster_id, node_id);
+}
+
+Result<void> LogManager::take_directories(const std::string& cluster_id, NodeId node_id) {
+  return impl_->directories->take(cluster_id, node_id);
+}
+
+void LogManager::release_directories() {
+  impl_->directories->unlock_and_delete_lock_files();
 }
 
 std::vector<std::string> LogManager::foreign_entries() const {
@@ -263,7 +272,8 @@ Result<void> LogManager::shut_down(std::int64_t broker_epoch) {
   if (!impl.registry.begin_shutdown()) return {};
   return impl.provisioner.shut_down([&] {
     Result<void> closed =
-        close_logs_cleanly(impl.env, *impl.directories, impl.registry, impl.pending, impl.checkpoints, broker_epoch);
+        close_logs_cleanly(impl.env, *impl.directories, impl.registry, impl.pending, impl.checkpoints, broker_epoch,
+                           impl.options.uses_threads ? kShutdownSyncThreads : 1);
     impl.registry.close_all();
     impl.directories->unlock_and_delete_lock_files();
     return closed;

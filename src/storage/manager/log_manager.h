@@ -41,6 +41,11 @@ struct LogManagerOptions {
   // cordwood.min.free.bytes: below it, and below a twentieth of the disk, leaders take no records. 0: never.
   ByteCount min_free{64 * MiB};
   std::size_t max_open_segments = 4096;                    // see storage/segment/open_files.h
+  // If false, load() and shut_down() do all their work on the calling thread, in a fixed order.
+  bool uses_threads = true;
+  // If true, open() creates and locks nothing. It gives each directory without an id a new one, in memory only, and
+  // take_directories() must precede every change.
+  bool defers_directories = false;
 };
 
 struct LogDirectory {
@@ -64,6 +69,12 @@ class LogManager {
   const std::vector<LogDirectory>& directories() const;
   // Writes meta.properties into every directory that has none, with a fresh directory id each.
   Result<void> format(const std::string& cluster_id, NodeId node_id);
+  // Only with LogManagerOptions::defers_directories. Creates and locks the directories, and writes the ids that open()
+  // chose. A directory with a disk error goes offline. Errors: locked, also if another process has used a directory since
+  // open(); the error of the first directory if none is online.
+  Result<void> take_directories(const std::string& cluster_id, NodeId node_id);
+  // For a stop between take_directories() and load(): deletes the .lock files and changes nothing else.
+  void release_directories();
   // Foreign entries of the log directories (lost+found, dot folders): skipped, one warning each.
   std::vector<std::string> foreign_entries() const;
 

@@ -16,7 +16,10 @@ constexpr std::size_t kLongestName = 255;
 }  // namespace
 
 LogMover::LogMover(LogEnvironment environment, LogManager& logs, Moved moved)
-    : env_(environment), logs_(logs), moved_(std::move(moved)) {}
+    : LogMover(std::move(environment), logs, std::move(moved), Options()) {}
+
+LogMover::LogMover(LogEnvironment environment, LogManager& logs, Moved moved, Options options)
+    : env_(std::move(environment)), logs_(logs), moved_(std::move(moved)), options_(std::move(options)) {}
 
 LogMover::~LogMover() { stop(); }
 
@@ -34,14 +37,14 @@ Result<void> LogMover::move(const TopicPartition& partition, std::size_t directo
     move->given_up = true;
   }
   if (directories[directory].id != *present) begin(partition, directory, io::join(directories[directory].path, name));
-  wake_.notify_all();
+  wake();
   return {};
 }
 
 void LogMover::go_on(const std::vector<LogManager::UnfinishedMove>& moves) {
   MutexLock lock(mu_);
   for (const LogManager::UnfinishedMove& move : moves) begin(move.partition, move.to, move.future);
-  wake_.notify_all();
+  wake();
 }
 
 void LogMover::begin(const TopicPartition& partition, std::size_t directory, io::Path future) {
@@ -50,29 +53,69 @@ void LogMover::begin(const TopicPartition& partition, std::size_t directory, io:
   move->directory = directory;
   move->copy.directory = std::move(future);
   moves_.push_back(std::move(move));
-  if (thread_) return;
+  if (thread_ || options_.executor != nullptr) return;
   thread_.emplace([this] { work(); });
   ::pthread_setname_np(thread_->native_handle(), "log-mover");
 }
 
+void LogMover::wake() {
+  wake_.notify_all();
+  if (options_.executor == nullptr || is_turn_posted_ || stopping_) return;
+  if (std::ranges::none_of(moves_, &Move::may_advance)) return;
+  is_turn_posted_ = true;
+  options_.executor->post([this] {
+    take_turn();
+    MutexLock lock(mu_);
+    is_turn_posted_ = false;
+    wake();
+  });
+}
+
 void LogMover::work() {
-  for (std::size_t turn = 0;; ++turn) {
-    std::shared_ptr<Move> move;
+  while (true) {
     {
       MutexLock lock(mu_);
-      const auto may_advance = [](const std::shared_ptr<Move>& one) { return one->may_advance(); };
-      wake_.wait(mu_, [&]() REQUIRES(mu_) { return stopping_ || std::ranges::any_of(moves_, may_advance); });
+      wake_.wait(mu_, [&]() REQUIRES(mu_) { return stopping_ || std::ranges::any_of(moves_, &Move::may_advance); });
       if (stopping_) return;
-      while (!moves_[turn % moves_.size()]->may_advance()) ++turn;
-      move = moves_[turn % moves_.size()];
     }
-    if (advance(*move)) continue;
-    MutexLock lock(mu_);
-    std::erase(moves_, move);
+    take_turn();
   }
 }
 
-bool LogMover::advance(Move& move) {
+void LogMover::take_turn() {
+  MutexLock turn(turn_mu_);
+  std::shared_ptr<Move> move;
+  {
+    MutexLock lock(mu_);
+    if (stopping_ || std::ranges::none_of(moves_, &Move::may_advance)) return;
+    while (!moves_[turn_ % moves_.size()]->may_advance()) ++turn_;
+    move = moves_[turn_++ % moves_.size()];
+  }
+  if (advance(move)) return;
+  {
+    MutexLock lock(mu_);
+    std::erase(moves_, move);
+  }
+  if (move->is_announced && !move->has_moved && options_.abandoned) options_.abandoned(move->partition);
+}
+
+bool LogMover::request_approval(const std::shared_ptr<Move>& move) {
+  if (!options_.announce) return true;
+  {
+    MutexLock lock(mu_);
+    if (move->is_announced) return move->is_approved;
+    move->is_announced = true;
+  }
+  options_.announce(move->partition, logs_.directories()[move->directory].id, [this, weak = std::weak_ptr(move)] {
+    MutexLock lock(mu_);
+    if (const std::shared_ptr<Move> waiting = weak.lock()) waiting->is_approved = true;
+    wake();
+  });
+  return false;
+}
+
+bool LogMover::advance(const std::shared_ptr<Move>& shared_move) {
+  Move& move = *shared_move;
   {
     MutexLock lock(mu_);
     if (move.given_up) {
@@ -102,11 +145,12 @@ bool LogMover::advance(Move& move) {
       move.copied = copied;
       move.lag = missing == ByteCount{0} || !reached ? OffsetDelta{0} : log->log_end_offset() - *reached;
     }
-    if (missing > ByteCount{0}) return true;
+    if (missing > ByteCount{0} || !request_approval(shared_move)) return true;
     Result<void> moved = logs_.relocate(move.partition, move.directory, move.copy);
     // Appends were faster: once more.
     if (!moved && moved.error().code == Errc::limit) return true;
     if (!moved) return moved.error();
+    move.has_moved = true;
     moved_(move.partition, logs_.directories()[move.directory].id);
     return false;
   };
@@ -148,7 +192,7 @@ void LogMover::log_loaded(const TopicPartition& partition) {
   for (const auto& move : moves_) {
     if (move->partition == partition) move->awaits_log = false;
   }
-  wake_.notify_all();
+  wake();
 }
 
 void LogMover::drop(Move& move) {
@@ -164,7 +208,7 @@ std::vector<LogMover::Status> LogMover::moves() const {
   std::vector<Status> all;
   MutexLock lock(mu_);
   for (const auto& move : moves_) {
-    if (!move->given_up) all.push_back({move->partition, move->directory, move->copied, move->lag});
+    if (!move->given_up) all.push_back({move->partition, move->directory, move->copied, move->lag, move->is_announced});
   }
   return all;
 }
@@ -178,6 +222,8 @@ void LogMover::stop() {
     wake_.notify_all();
   }
   if (thread) thread->join();
+  // Waits for a turn that runs on the executor.
+  const MutexLock turn(turn_mu_);
 }
 
 }  // namespace cordwood::storage

@@ -14,6 +14,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/executor.h"
 #include "base/mutex.h"
 #include "base/result.h"
 #include "storage/manager/log_manager.h"
@@ -25,8 +26,18 @@ class LogMover {
  public:
   // Called on the mover's thread after a log has moved.
   using Moved = std::function<void(const TopicPartition& partition, Uuid directory)>;
+  struct Options {
+    // If set, a log changes over only after this function, called once its copy has caught up, has called `proceed`.
+    // `proceed` may run on any thread while the mover exists.
+    std::function<void(const TopicPartition& partition, Uuid directory, std::function<void()> proceed)> announce;
+    // Called for a move that was announced and then failed or was cancelled.
+    std::function<void(const TopicPartition& partition)> abandoned;
+    // If set, the mover starts no thread and works here. It must run nothing once the mover is destroyed.
+    Executor* executor = nullptr;
+  };
   // All must outlive the mover. Its thread starts with the first move.
   LogMover(LogEnvironment environment, LogManager& logs, Moved moved);
+  LogMover(LogEnvironment environment, LogManager& logs, Moved moved, Options options);
   ~LogMover();  // as stop()
 
   // Begins to move the log to the directory with this index, in the place of an earlier move of the same log. Where it
@@ -43,6 +54,7 @@ class LogMover {
     std::size_t directory = 0;
     ByteCount copied;
     OffsetDelta lag;  // log end of the log less that of the copy, counted in whole segments
+    bool is_announced = false;  // see Options::announce
   };
   std::vector<Status> moves() const;
 
@@ -58,13 +70,21 @@ class LogMover {
     OffsetDelta lag;
     bool given_up = false;
     bool awaits_log = false;  // until log_loaded()
-    bool may_advance() const { return given_up || !awaits_log; }
+    bool is_announced = false;
+    bool is_approved = false;
+    bool has_moved = false;
+    bool may_advance() const { return given_up || (!awaits_log && is_announced == is_approved); }
   };
 
   void begin(const TopicPartition& partition, std::size_t directory, io::Path future) REQUIRES(mu_);
+  void wake() REQUIRES(mu_);
   void work();
+  // Advances the next move that can advance, if there is one.
+  void take_turn();
+  // Returns whether the log may change over. If not, the move rests until it may.
+  bool request_approval(const std::shared_ptr<Move>& move);
   // False: it is over.
-  bool advance(Move& move);
+  bool advance(const std::shared_ptr<Move>& shared_move);
   // The log to move, null when there is none (any more). Nothing while it is loading; then the move is marked as waiting for it.
   std::optional<std::shared_ptr<PartitionLog>> find_log(Move& move);
   void drop(Move& move);
@@ -72,10 +92,14 @@ class LogMover {
   const LogEnvironment env_;
   LogManager& logs_;
   const Moved moved_;
+  const Options options_;
+  Mutex turn_mu_;  // held during a turn; before mu_
+  std::size_t turn_ GUARDED_BY(turn_mu_) = 0;
   mutable Mutex mu_;
   ConditionVariable wake_;
   std::vector<std::shared_ptr<Move>> moves_ GUARDED_BY(mu_);  // their copies belong to the thread
   std::optional<std::thread> thread_ GUARDED_BY(mu_);
+  bool is_turn_posted_ GUARDED_BY(mu_) = false;
   bool stopping_ GUARDED_BY(mu_) = false;
 };
 

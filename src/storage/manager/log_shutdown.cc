@@ -13,10 +13,6 @@
 namespace cordwood::storage {
 namespace {
 
-// More than one per core, because these threads wait and the file system's journal commits their writes together.
-// Closing 2,000 new logs on ext4 took 10.4 s with 2 threads, and 2.2 s with 8 or with 32.
-constexpr int kShutdownSyncThreads = 16;
-
 // After an unclean shutdown, both Kafka and Cordwood check the active segment wherever the recovery point is. A roll
 // leaves them an empty segment to check.
 Result<void> roll_if_recovered(PartitionLog& log) {
@@ -85,14 +81,14 @@ void close_registered_log(const LogEnvironment& env, const RegisteredLog& entry,
 
 Result<void> close_logs_cleanly(const LogEnvironment& env, const LogDirectories& directories,
                                 const LogRegistry& registry, const PendingLogs& pending, CheckpointWriter& checkpoints,
-                                std::int64_t broker_epoch) {
+                                std::int64_t broker_epoch, int threads) {
   const std::vector<RegisteredLog> logs = registry.entries();
   ShutdownErrors errors(*env.logger, directories);
   // Log start offsets are saved before producer snapshots use up the remaining disk space.
   for (std::size_t i = 0; i < directories.size(); ++i) {
     if (!directories.is_offline(i)) save_log_starts(i, checkpoints, errors);
   }
-  parallel_for(logs.size(), kShutdownSyncThreads, [&](std::size_t i) {
+  parallel_for(logs.size(), threads, [&](std::size_t i) {
     // A directory that is not fully loaded gets no clean-shutdown file. A failed roll only costs recovery time.
     if (!pending.is_fully_loaded(logs[i].directory)) roll_if_recovered(*logs[i].log).has_value();
     close_registered_log(env, logs[i], errors);

@@ -13,12 +13,16 @@
 
 namespace cordwood::storage {
 
+// More than one per core, because these threads wait and the file system's journal commits their writes together.
+// Closing 2,000 new logs on ext4 took 10.4 s with 2 threads, and 2.2 s with 8 or with 32.
+inline constexpr int kShutdownSyncThreads = 16;
+
 // Closes every log cleanly, writes the checkpoints, and then writes .kafka_cleanshutdown into each online directory
 // whose logs were all loaded and all closed without an error. It continues after an error and returns the first one.
 // A full disk only causes a warning, unless a log start offset could not be saved.
 Result<void> close_logs_cleanly(const LogEnvironment& env, const LogDirectories& directories,
                                 const LogRegistry& registry, const PendingLogs& pending, CheckpointWriter& checkpoints,
-                                std::int64_t broker_epoch);
+                                std::int64_t broker_epoch, int threads = kShutdownSyncThreads);
 
 // For a start that was interrupted: flushes the logs that were recovered, so that their recovery points can be
 // checkpointed. Returns whether the next start can skip everything that was recovered.

@@ -65,6 +65,17 @@ LoadCrew::LoadCrew(std::size_t threads, std::size_t jobs, Work work, const Clock
   for (std::size_t i = 0; i < threads; ++i) threads_.emplace_back([this] { run(); });
 }
 
+LoadCrew::LoadCrew(std::size_t jobs, Work work, const Clock& clock)
+    : jobs_(jobs),
+      work_(std::move(work)),
+      clock_(clock),
+      began_(clock.monotonic()),
+      quick_left_(jobs),
+      not_surveyed_(jobs),
+      running_(1) {
+  run();
+}
+
 LoadCrew::~LoadCrew() { stop(); }
 
 void LoadCrew::run() {

@@ -48,6 +48,8 @@ class LoadCrew {
 
   // Begins at once. `clock` must outlive the crew.
   LoadCrew(std::size_t threads, std::size_t jobs, Work work, const Clock& clock);
+  // Does all the work on the calling thread before it returns.
+  LoadCrew(std::size_t jobs, Work work, const Clock& clock);
   ~LoadCrew();  // stops
 
   // Waits until nothing is left to do, but no longer than a moment (50 ms); true when the crew is through.

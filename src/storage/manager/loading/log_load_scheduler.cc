@@ -42,10 +42,10 @@ class RetryWatch final : public LoadWatch {
 
 }  // namespace
 
-LogLoadScheduler::LogLoadScheduler(LogEnvironment environment, int threads_per_directory, Dependencies dependencies,
-                                   Hooks hooks)
+LogLoadScheduler::LogLoadScheduler(LogEnvironment environment, std::optional<int> threads_per_directory,
+                                   Dependencies dependencies, Hooks hooks)
     : env_(std::move(environment)),
-      threads_per_directory_(std::max(threads_per_directory, 1)),
+      threads_per_directory_(threads_per_directory),
       deps_(dependencies),
       hooks_(std::move(hooks)) {}
 
@@ -54,14 +54,19 @@ LogLoadScheduler::LogLoadScheduler(LogEnvironment environment, int threads_per_d
 Result<void> LogLoadScheduler::load(LogManager::LoadCallbacks callbacks) {
   callbacks_ = std::move(callbacks);
   TRY(scan());
-  // Kafka gives each directory threads of its own. Here all directories share them, and there are never fewer threads
-  // than CPUs, so that one large directory leaves no CPU idle.
-  const std::size_t threads = std::max(static_cast<std::size_t>(threads_per_directory_) * deps_.directories.size(),
-                                       static_cast<std::size_t>(available_cpus()));
   LoadCrew::Work work;
   work.survey = [this](std::size_t job) { return survey(*jobs_[job]); };
   work.load = [this](std::size_t job, LoadWatch& watch) { attempt(jobs_[job], watch); };
-  crew_ = std::make_unique<LoadCrew>(threads, jobs_.size(), std::move(work), *env_.clock);
+  if (threads_per_directory_) {
+    // Kafka gives each directory threads of its own. Here all directories share them, and there are never fewer threads
+    // than CPUs, so that one large directory leaves no CPU idle.
+    const auto per_directory = static_cast<std::size_t>(std::max(*threads_per_directory_, 1));
+    const std::size_t threads =
+        std::max(per_directory * deps_.directories.size(), static_cast<std::size_t>(available_cpus()));
+    crew_ = std::make_unique<LoadCrew>(threads, jobs_.size(), std::move(work), *env_.clock);
+  } else {
+    crew_ = std::make_unique<LoadCrew>(jobs_.size(), std::move(work), *env_.clock);
+  }
   TRY(wait_for_logs());
   return deps_.directories.check_any_online();
 }

@@ -47,8 +47,9 @@ class LogLoadScheduler {
     std::function<void(const io::Path&)> delete_leftover;
   };
 
-  // `threads_per_directory` is num.recovery.threads.per.data.dir.
-  LogLoadScheduler(LogEnvironment environment, int threads_per_directory, Dependencies dependencies, Hooks hooks);
+  // `threads_per_directory` is num.recovery.threads.per.data.dir. Without it, load() starts no thread.
+  LogLoadScheduler(LogEnvironment environment, std::optional<int> threads_per_directory, Dependencies dependencies,
+                   Hooks hooks);
   ~LogLoadScheduler() { stop(); }
 
   // Behaves as LogManager::load().
@@ -92,7 +93,7 @@ class LogLoadScheduler {
   void set_load_has_returned();
 
   const LogEnvironment env_;
-  const int threads_per_directory_;
+  const std::optional<int> threads_per_directory_;
   const Dependencies deps_;
   const Hooks hooks_;
 
