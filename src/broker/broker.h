@@ -46,14 +46,20 @@ namespace transactions {
 class Coordinator;
 class VerificationChannel;
 }
+class ClusterMember;
 class DelayedOperations;
+class FailureMonitor;
 class FetchSessionCache;
+class IsrManager;
 class LocalMarkerChannel;
 class MarkerChannel;
 class ProducerIdAllocator;
 class ReplicaFetchers;
 class ReplicationQuotas;
+class Role;
+class SingleNode;
 class Throttle;
+class WorkerExecutor;
 struct HandlerScratch;
 using ParkedFetches = DelayedOperations;  // an older name
 
@@ -79,6 +85,10 @@ class Broker {
     // member, the request worker, group commits and the cleaner. With the two executors above and a simulated network,
     // a cluster member then starts no thread and never waits for one.
     Executor* background_executor = nullptr;
+    // A cluster member calls this on its metadata thread when its logs are recovered and requests may come. That is
+    // shortly before it is unfenced, and therefore the time to begin listening. A member ignores `loading_grace` and
+    // `stop_requested`: shut_down() ends its start at any point.
+    std::function<void()> on_recovered = nullptr;
   };
   // Opens the directories (formatting empty ones), replays metadata, loads logs and takes leadership. When it returns,
   // requests succeed; listening is the caller's. A partition whose log still recovers (partitions().loading() says how
@@ -102,9 +112,9 @@ class Broker {
   // leaves it unclean. The loops must still be there; no request may come afterwards.
   Result<void> shut_down();
 
-  // A cluster member's start() returns once its directories are open. It then registers, catches up with the metadata
-  // and recovers its logs. `done` runs once, on any thread: when the controller has unfenced the broker and requests may
-  // come, or with the reason why it cannot join. For a single node it runs at once.
+  // A cluster member's start() only reads its directories. It then registers, and only after that locks and formats them,
+  // catches up with the metadata and recovers its logs. `done` runs once, on any thread: when the controller has unfenced
+  // the broker, or with the reason why it cannot join. For a single node it runs at once.
   void when_ready(std::function<void(Result<void>)> done);
   // The controlled shutdown of a cluster member, which hands its leaderships over. Keep serving requests until `done`
   // runs, once and on any thread, and then call shut_down(). It gives up after a timeout. For a single node it runs at once.
@@ -124,11 +134,12 @@ class Broker {
   std::int64_t broker_epoch() const;
   // Only for a single node.
   metadata::Controller& controller();
-  // These five are only for a cluster member. The control loop carries requests to the controller and the coordinators'
+  // These six are only for a cluster member. The control loop carries requests to the controller and the coordinators'
   // requests to other brokers; its functions must not block.
   metadata::ControllerChannel& controller_channel();
   protocol::ClientLoop& control_loop();
   protocol::Network& network();
+  IsrManager& isr_manager();
   ReplicaFetchers& replica_fetchers();
   ReplicationQuotas& replication_quotas();
   PartitionTable& partitions() { return *partitions_; }
@@ -164,6 +175,7 @@ class Broker {
   // The same without a loop: `then` runs on a flush thread, or before this returns once the broker has shut down.
   void when_flushed(std::shared_ptr<Partition> partition, std::function<void(const Result<void>&)> then);
   // `stop` is called, once, when the broker cannot go on: the last log directory has failed, or the one of the metadata.
+  // A cluster member also stops for metadata that it cannot apply, or when another process has taken its node id.
   // On a thread of the broker; the process is expected to end without an orderly stop, as Kafka's does.
   void on_fatal(std::function<void(const std::string& why)> stop);
 
@@ -173,37 +185,33 @@ class Broker {
   metrics::Registry& metrics_registry() { return *metrics_registry_; }
 
  private:
+  friend class Role;
+
   Broker(storage::LogEnvironment environment, Config config);
-  Result<void> open_directories(const StartOptions& options);
+  Result<void> open_logs(const StartOptions& options);
   void start_executors(const StartOptions& options);
-  Result<void> open_controller();
-  void create_coordinators();
-  Result<void> load_logs(StartOptions options);
-  void log_loaded(const TopicPartition& partition);
-  Result<void> lead();
-  // Directories that failed, here or in the background: their partitions answer so, and the controller hears of it.
+  Result<void> open_role(const StartOptions& options);
+  void create_services();
+  void stop_disk_work();
   void notice_failed_directories();
-  void stop_when_nothing_is_left();
-  // Calls the function given to on_fatal(), once.
-  void stop_for_good(const std::string& why);
-  // Applies the dynamic broker settings that changed, other than the defaults of topics and the cleaner's.
-  void apply_dynamic_settings(const metadata::Image& before, const metadata::Image& after);
-  // On a full disk, gives a part of the start reserve to the files of a stop.
-  Result<void> share_start_reserve();
-  // Once a minute: what the metadata log has used of it comes back.
-  void keep_start_reserve();
+  ClusterMember& member();
 
   storage::LogEnvironment environment_;
   Config config_;
   // Declared before the parts that hold requests, so that these can still respond while they are destroyed.
   std::unique_ptr<metrics::Registry> metrics_registry_;
   std::unique_ptr<RequestPipeline> pipeline_;
-  std::unique_ptr<ThreadExecutor> background_;
+  std::unique_ptr<FailureMonitor> failures_;
+  Executor* shared_executor_ = nullptr;  // StartOptions::background_executor
+  std::unique_ptr<WorkerExecutor> background_worker_;
+  Executor* background_ = nullptr;
   std::unique_ptr<ThreadExecutor> timer_thread_;  // null if StartOptions names an executor for timers
   Executor* timers_ = nullptr;
   std::unique_ptr<IoPool> io_pool_;
   std::unique_ptr<storage::LogManager> logs_;
-  std::unique_ptr<metadata::Controller> controller_;
+  std::unique_ptr<Role> role_;
+  SingleNode* single_node_ = nullptr;  // role_ is one of these two
+  ClusterMember* member_ = nullptr;
   metadata::MetadataSource* metadata_source_ = nullptr;
   std::unique_ptr<PartitionTable> partitions_;
   std::unique_ptr<FetchSessionCache> fetch_sessions_;
@@ -215,14 +223,7 @@ class Broker {
   std::shared_ptr<transactions::Coordinator> transactions_;
   std::unique_ptr<storage::GroupCommit> group_commit_;
   std::unique_ptr<storage::LogMover> log_mover_;
-  // Set once each during the start: from then on the partitions, and the coordinators, follow every change of the image.
-  std::atomic<bool> partitions_follow_ = false;
-  std::atomic<bool> coordinators_follow_ = false;
   std::atomic<bool> verifies_transactions_ = true;
-  Mutex failed_mu_;
-  std::set<Uuid> failed_directories_ GUARDED_BY(failed_mu_);  // those that were noticed
-  std::function<void(const std::string&)> stop_ GUARDED_BY(failed_mu_);
-  std::optional<std::string> fatal_ GUARDED_BY(failed_mu_);  // before there was anybody to tell
   std::atomic<bool> shut_down_ = false;
 };
 

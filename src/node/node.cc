@@ -1,10 +1,15 @@
 #include "node/node.h"
 
+#include <algorithm>
+#include <future>
 #include <utility>
 
 #include "base/log.h"
+#include "net/client/socket_network.h"
+#include "net/host_name.h"
 #include "node/follow_connection_limits.h"
 #include "node/metrics.h"
+#include "node/start_waiter.h"
 
 namespace cordwood::node {
 namespace {
@@ -23,6 +28,18 @@ net::ServerOptions server_options(const broker::Config& config) {
   return options;
 }
 
+// As in Kafka, a listener without a host is advertised under the name of the machine. A single node needs no such name,
+// because it gives each client the address at which that client reached it.
+void advertise_host_name(broker::Config& config) {
+  std::vector<broker::ListenerAddress> advertised = config.advertised_listeners.value_or(config.listeners);
+  if (std::ranges::count(advertised, "", &broker::ListenerAddress::host) == 0) return;
+  const std::string name = net::canonical_host_name();
+  for (broker::ListenerAddress& listener : advertised) {
+    if (listener.host.empty()) listener.host = name;
+  }
+  config.advertised_listeners = std::move(advertised);
+}
+
 }  // namespace
 
 Node::Node(storage::LogEnvironment environment, broker::Config config)
@@ -34,6 +51,7 @@ Result<std::unique_ptr<Node>> Node::bind(storage::LogEnvironment environment, br
   std::unique_ptr<Node> node(new Node(std::move(environment), std::move(config)));
   TRY(node->server_.bind());
   for (const auto& bound : node->server_.bound()) node->config_.set_bound_port(bound.name, bound.port);
+  if (node->config_.is_cluster_member) advertise_host_name(node->config_);
   return node;
 }
 
@@ -69,13 +87,24 @@ void Node::schedule_storage_sample(DurationMs delay) {
 
 Result<void> Node::start(broker::Broker::StartOptions options) {
   CHECK(broker_ == nullptr, "a node is started once");
+  const auto waiter = std::make_shared<StartWaiter>();
+  const std::function<bool()> stop_requested = options.stop_requested;
+  if (config_.is_cluster_member) {
+    if (options.network == nullptr) {
+      network_ = std::make_unique<net::SocketNetwork>(*environment_.clock, *environment_.logger);
+      options.network = network_.get();
+    }
+    options.on_recovered = [waiter, callers = std::move(options.on_recovered)] {
+      waiter->set_recovered();
+      if (callers) callers();
+    };
+  }
   broker_ = TRY(broker::Broker::start(environment_, config_, std::move(options)));
   sink_.plug_in(*broker_);
-  follow_connection_limits(*broker_, server_);
-  if (auto started = server_.start(); !started) {
+  broker_->when_ready([waiter](Result<void> outcome) { waiter->set_outcome(std::move(outcome)); });
+  if (auto started = config_.is_cluster_member ? join_cluster(*waiter, stop_requested) : listen(); !started) {
     // The other reason is the one to tell; a stop that is not clean either costs a recovery, no data.
-    (void)broker_->shut_down();
-    broker_.reset();
+    (void)stop();
     return started;
   }
   storage_ = std::make_unique<StorageMonitor>(broker::View(*broker_), *environment_.clock, *environment_.logger);
@@ -85,18 +114,54 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
   return {};
 }
 
-Result<void> Node::stop() {
+Result<void> Node::listen() {
+  follow_connection_limits(*broker_, server_);
+  TRY(server_.start());
+  is_listening_ = true;
+  return {};
+}
+
+// Listening begins while the controller unfences the broker, so that it is there when others learn of it.
+Result<void> Node::join_cluster(StartWaiter& waiter, const std::function<bool()>& stop_requested) {
+  TRY(waiter.wait_until_recovered(stop_requested));
+  TRY(listen());
+  return waiter.wait_until_ready(stop_requested);
+}
+
+void Node::hand_over() {
+  const auto handed_over = std::make_shared<std::promise<void>>();
+  const std::future<void> done = handed_over->get_future();
+  broker_->hand_over([handed_over] { handed_over->set_value(); });
+  done.wait();
+}
+
+void Node::stop_monitoring() {
   // First, because its service reads the broker and may be a client of it.
   if (http_) http_->stop();
+  if (storage_thread_) storage_thread_->stop();
+  storage_.reset();
+}
+
+Result<void> Node::stop() {
+  if (broker_ != nullptr) hand_over();
+  return stop_without_hand_over();
+}
+
+Result<void> Node::stop_without_hand_over() {
+  stop_monitoring();
   if (broker_ == nullptr) return {};
-  storage_thread_->stop();
   // Requests end, then the logs close; what waits is answered in between, while there are still loops to send it.
-  server_.quiesce();
+  if (is_listening_) server_.quiesce();
   Result<void> stopped = broker_->shut_down();
   server_.stop();
-  storage_.reset();
   broker_.reset();
   return stopped;
+}
+
+void Node::kill() {
+  stop_monitoring();
+  server_.stop();
+  broker_.reset();
 }
 
 }  // namespace cordwood::node

@@ -16,9 +16,12 @@
 #include "node/http_endpoint.h"
 #include "node/monitoring_options.h"
 #include "node/storage_monitor.h"
+#include "protocol/client_connection.h"
 #include "storage/log/partition_log.h"
 
 namespace cordwood::node {
+
+class StartWaiter;
 
 class Node {
  public:
@@ -38,7 +41,8 @@ class Node {
   const HttpEndpoint* http() const { return http_.get(); }
 
   // Opens the directories, and serves clients when it returns. Once. Errors: those of Broker::start and net::Server::start;
-  // then nothing runs.
+  // then nothing runs. A cluster member returns once the controller has unfenced it, or with the reason why it cannot join.
+  // It gives up with Errc::closed when `options.stop_requested` returns true.
   Result<void> start(broker::Broker::StartOptions options = {});
 
   const broker::Config& config() const { return config_; }
@@ -47,7 +51,12 @@ class Node {
   broker::Broker& broker() { return *broker_; }
 
   // Answers what waits, closes every log cleanly and every connection. Idempotent. Errors: those of Broker::shut_down.
+  // A cluster member first hands its leaderships over to other brokers.
   Result<void> stop();
+  // The same without the hand-over, for when the whole cluster stops.
+  Result<void> stop_without_hand_over();
+  // Stops as a crash would, with no hand-over and no clean shutdown, but releases the ports and directories. Idempotent.
+  void kill();
 
  private:
   // Where net meets the broker. No connection is open while there is no broker behind it.
@@ -63,6 +72,10 @@ class Node {
   };
 
   Node(storage::LogEnvironment environment, broker::Config config);
+  Result<void> listen();
+  Result<void> join_cluster(StartWaiter& waiter, const std::function<bool()>& stop_requested);
+  void hand_over();
+  void stop_monitoring();
   std::unique_ptr<MonitoringService> make_http_service();
   void schedule_storage_sample(DurationMs delay);
 
@@ -70,6 +83,8 @@ class Node {
   broker::Config config_;
   BrokerSink sink_;
   net::Server server_;
+  bool is_listening_ = false;
+  std::unique_ptr<protocol::Network> network_;  // of a cluster member, unless StartOptions names one
   std::unique_ptr<broker::Broker> broker_;
   std::unique_ptr<StorageMonitor> storage_;
   std::unique_ptr<ThreadExecutor> storage_thread_;

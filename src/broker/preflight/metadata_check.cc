@@ -14,7 +14,8 @@ constexpr const char* kUseMatchingKafka =
     "Cordwood supports the metadata of Apache Kafka 3.3 to 4.4. Run the Kafka version that wrote this directory, or "
     "copy topics out of it with `cordwood backup` and `cordwood restore BACKUP DIR TOPIC`.";
 constexpr const char* kCopyTopicsOut =
-    "Keep this directory in its Kafka cluster. To serve its topics from a single node, copy them with "
+    "Keep this directory in its Kafka cluster: a broker joins it with process.roles=broker and "
+    "controller.quorum.bootstrap.servers. To serve its topics from a single node, copy them with "
     "`cordwood backup` and `cordwood restore BACKUP DIR TOPIC`.";
 
 // Turns the warnings of the replay into notes. The start logs them when it replays the log itself.
@@ -162,9 +163,30 @@ void check_sole_node(const metadata::LoadedMetadata& loaded, const storage::Meta
          "copy the topics with `cordwood backup` and `cordwood restore BACKUP DIR TOPIC`."});
   } else if (const std::size_t count = count_partitions_with_other_replicas(image, us); count > 0) {
     findings.push_back({Impact::warning, "other_replicas", loaded.directory,
-                        fmt::format("the metadata assigns replicas of {} to other brokers. Cordwood does not "
+                        fmt::format("the metadata assigns replicas of {} to other brokers. A single node does not "
                                     "replicate, and serves only the partitions that are in sync on node {}",
                                     count_of(count, "partition"), us)});
+  }
+}
+
+void check_controller_was_handed_over(const metadata::LoadedMetadata& loaded, NodeId us, Findings& findings) {
+  const std::vector<metadata::Voter>& voters = loaded.image.voters;
+  if (!loaded.has_records || voters.size() != 1 || voters.front().id != us) return;
+  findings.push_back(
+      {Impact::stops_broker, "own_controller", loaded.directory,
+       fmt::format("{}: node {} is the only controller of this metadata log, so no other controller knows its topics",
+                   loaded.directory, us),
+       "To run it as a single node, remove process.roles=broker. To grow it into a cluster, first hand the "
+       "controller's role over as docs/cluster.md describes.",
+       Errc::invalid});
+}
+
+void advise_fetching_metadata_again(const io::Path& metadata_dir, Findings& findings) {
+  const io::Path log = io::join(metadata_dir, kMetadataPartition);
+  for (Finding& finding : findings) {
+    if (finding.kind != "metadata_log" || finding.code != Errc::corrupt || finding.path != log) continue;
+    finding.way_out =
+        fmt::format("Move {} out of {}. The broker then fetches the metadata from its controller.", log, metadata_dir);
   }
 }
 

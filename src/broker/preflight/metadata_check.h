@@ -21,4 +21,11 @@ void check_features(const metadata::LoadedMetadata& loaded, Findings& findings);
 // otherwise. `meta` identifies the metadata directory.
 void check_sole_node(const metadata::LoadedMetadata& loaded, const storage::MetaProperties& meta, Findings& findings);
 
+// For a cluster member. Rejects the directory of a single node that is still its own controller: no other controller
+// knows its topics, so they would all be set aside as stray.
+void check_controller_was_handed_over(const metadata::LoadedMetadata& loaded, NodeId us, Findings& findings);
+
+// For a cluster member. Replaces the advice of each finding about a corrupt metadata log, which is only a copy.
+void advise_fetching_metadata_again(const io::Path& metadata_dir, Findings& findings);
+
 }  // namespace cordwood::broker::preflight

@@ -39,14 +39,20 @@ Report examine(io::FileSystem& fs, const Config& config) {
   const SurveyedDirectory& metadata_dir = *std::ranges::find_if(directories, &SurveyedDirectory::is_metadata_dir);
   std::optional<metadata::LoadedMetadata> loaded = read_metadata(fs, metadata_dir, findings);
   const bool is_ours = check_identity(directories, config.node_id, loaded ? &loaded->image : nullptr, findings);
-  if (loaded) {
+  if (config.is_cluster_member) {
+    // The local copy of the metadata may be out of date, so ClusterWatch checks the cluster's.
+    if (loaded && is_ours) check_controller_was_handed_over(*loaded, config.node_id, findings);
+    advise_fetching_metadata_again(metadata_dir.path, findings);
+  } else if (loaded) {
     check_features(*loaded, findings);
     if (is_ours && metadata_dir.meta) check_sole_node(*loaded, *metadata_dir.meta, findings);
     check_stored_settings(config, loaded->image, loaded->directory, findings);
     report_unserved_state(loaded->image, loaded->directory, findings);
-    if (loaded->has_records) report.image = std::make_shared<const metadata::Image>(std::move(loaded->image));
   }
-  check_tiered_topics(find_tiered_topics(fs, directories, report.image.get()), metadata_dir.path, findings);
+  if (loaded && loaded->has_records) report.image = std::make_shared<const metadata::Image>(std::move(loaded->image));
+  if (!config.is_cluster_member) {
+    check_tiered_topics(find_tiered_topics(fs, directories, report.image.get()), metadata_dir.path, findings);
+  }
 
   std::ranges::stable_sort(findings, std::greater(), &Finding::impact);
   return report;

@@ -95,7 +95,8 @@ class LogDirectories {
   // `configured_paths` maps the canonical path of each earlier directory to its spelling in log.dirs.
   Result<void> create_and_lock(Slot& slot, std::map<io::Path, io::Path>& configured_paths);
   Result<void> read(LogDirectory& description);
-  Result<void> take_one(std::size_t directory, const MetaProperties& meta, std::map<io::Path, io::Path>& configured_paths);
+  Result<void> take_one(std::size_t directory, const MetaProperties& meta,
+                        std::map<io::Path, io::Path>& configured_paths);
   void update_description(std::size_t directory, const std::function<void(LogDirectory&)>& change);
   void log_descriptor_shortage(const Error& why);
 

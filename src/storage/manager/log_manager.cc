@@ -271,9 +271,8 @@ Result<void> LogManager::shut_down(std::int64_t broker_epoch) {
   impl.stop_threads();
   if (!impl.registry.begin_shutdown()) return {};
   return impl.provisioner.shut_down([&] {
-    Result<void> closed =
-        close_logs_cleanly(impl.env, *impl.directories, impl.registry, impl.pending, impl.checkpoints, broker_epoch,
-                           impl.options.uses_threads ? kShutdownSyncThreads : 1);
+    Result<void> closed = close_logs_cleanly(impl.env, *impl.directories, impl.registry, impl.pending, impl.checkpoints,
+                                             broker_epoch, impl.options.uses_threads ? kShutdownSyncThreads : 1);
     impl.registry.close_all();
     impl.directories->unlock_and_delete_lock_files();
     return closed;

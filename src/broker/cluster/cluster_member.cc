@@ -1,0 +1,294 @@
+#include "broker/cluster/cluster_member.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "broker/configs/cluster_settings.h"
+#include "broker/metadata/observer/metadata_observer.h"
+#include "broker/metadata/observer/remote_controller_channel.h"
+#include "broker/replication/follower/replica_fetchers.h"
+#include "broker/replication/leader/isr_manager.h"
+#include "broker/replication/leader/replication_quotas.h"
+#include "protocol/messages/allocate_producer_ids.h"
+
+namespace cordwood::broker {
+namespace {
+
+Result<void> require_advertised_addresses(const Config& config) {
+  for (const ListenerAddress& listener : configs::effective_advertised_listeners(config)) {
+    if (!configs::is_wildcard_host(listener.host) && listener.port != 0) continue;
+    return Error{Errc::invalid, fmt::format("listener {} has no address to give to clients and other brokers; set its "
+                                            "host and port in advertised.listeners",
+                                            listener.name)};
+  }
+  return {};
+}
+
+}  // namespace
+
+ClusterMember::ClusterMember(Broker& broker, protocol::Network& network)
+    : Role(broker),
+      network_(network),
+      incarnation_(Uuid::random(broker.random())),
+      metadata_thread_(broker.clock(), "metadata", shared_executor()),
+      assigner_(broker),
+      cluster_watch_(broker.environment(), broker.config()) {}
+
+ClusterMember::~ClusterMember() {
+  stop();
+}
+
+Result<std::unique_ptr<ClusterMember>> ClusterMember::open(Broker& broker, protocol::Network& network) {
+  const Config& config = broker.config();
+  if (config.controllers.empty()) return Error{Errc::invalid, "a cluster member needs the address of a controller"};
+  TRY(require_advertised_addresses(config));
+  std::unique_ptr<ClusterMember> member(new ClusterMember(broker, network));
+  ClusterMember& self = *member;
+  self.directories_ = TRY(MemberDirectories::identify(broker.environment(), config, broker.logs()));
+  self.control_loop_ = TRY(network.start_loop("control"));
+
+  metadata::ObserverOptions options;
+  options.cluster_id = self.directories_->cluster_id();
+  options.metadata_dir = self.directories_->metadata_dir();
+  options.metadata_directory_id = self.directories_->metadata_directory_id();
+  options.executor = &self.metadata_thread_;
+  options.on_fatal = [&self](const Error& why) { self.fail(why); };
+  // After the listeners, so that the heartbeat which this may trigger reports the new offset.
+  options.on_published = [&self] {
+    self.control_loop_->post([&self, image = self.observer_->image()] {
+      if (!self.has_failed_) self.session_->on_image(*image);
+    });
+  };
+  self.observer_ =
+      TRY(metadata::MetadataObserver::open(broker.environment(), config, *self.control_loop_, std::move(options)));
+  self.channel_ = std::make_unique<metadata::RemoteControllerChannel>(
+      broker.clock(), *self.control_loop_, self.observer_->active_controller(), config.node_id);
+  self.quotas_ = std::make_unique<ReplicationQuotas>(config, broker.clock());
+  return member;
+}
+
+Result<void> ClusterMember::start(Broker::StartOptions options) {
+  options_ = std::move(options);
+  isr_manager_ = std::make_unique<IsrManager>(broker());
+  fetchers_ = TRY(ReplicaFetchers::start(broker()));
+  session_ = std::make_unique<ControllerSession>(
+      broker(), *directories_, incarnation_,
+      ControllerSession::Callbacks{.applied_offset = [this] { return observer_->applied_offset(); },
+                                   .on_registered = [this](std::int64_t epoch) { on_registered(epoch); },
+                                   .on_unfenced = [this] { end_start({}); },
+                                   .on_fatal = [this](const Error& why) { fail(why); }});
+  observer_->add_listener([this](const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
+    on_image(before, after);
+  });
+  control_loop_->post([this] { session_->start(); });
+  return {};
+}
+
+void ClusterMember::on_registered(std::int64_t broker_epoch) {
+  const bool is_first = broker_epoch_.exchange(broker_epoch) < 0;
+  if (is_first) metadata_thread_.post([this] { take_directories(); });
+}
+
+void ClusterMember::take_directories() {
+  if (has_failed_) return;
+  if (const Result<void> taken = directories_->take(); !taken) return fail(taken.error());
+  disk_state_ = DiskState::locked;
+  observer_->start();
+}
+
+void ClusterMember::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
+  if (has_failed_ || is_stopping_) return;
+  const NodeId us = broker().config().node_id;
+  const auto registration = after->brokers.find(us);
+  const bool is_ours = registration != after->brokers.end() && registration->second.incarnation == incarnation_;
+  // From here on, the leaderships of our node id belong to a process with other logs.
+  if (!is_ours && registration != after->brokers.end() && registration->second.epoch > broker_epoch_) {
+    return fail({Errc::invalid, fmt::format("another broker has registered with node.id={} while this one was out of "
+                                            "touch with the controller. Give each broker its own node.id",
+                                            us)});
+  }
+  if (disk_state_ != DiskState::loaded) {
+    if (!is_ours) return;
+    if (const Result<void> recovered = recover(after); !recovered) fail(recovered.error());
+    return;
+  }
+  if (const Result<void> safe = cluster_watch_.check_change(before, *after); !safe) return fail(safe.error());
+  apply_dynamic_settings(before, *after);
+  quotas_->on_image(*after);
+  update_partitions(before, after);
+  update_replication(after);
+  update_coordinators(before, after);
+  unfence_when_recovered();
+}
+
+// It blocks the metadata thread, which delays no other broker because this one is fenced.
+Result<void> ClusterMember::recover(const std::shared_ptr<const metadata::Image>& image) {
+  TRY(cluster_watch_.check_first(*image));
+  // Before the logs load, because loading drops the producers that have expired.
+  apply_dynamic_settings(metadata::Image{}, *image);
+  quotas_->on_image(*image);
+
+  storage::LogManager::LoadCallbacks callbacks = load_callbacks(image, options_);
+  callbacks.stop_requested = [this] { return is_stopping_.load(); };
+  callbacks.loaded_late = [this](const TopicPartition& partition) { log_loaded_late(partition); };
+  disk_state_ = DiskState::loading;
+  TRY(broker().logs().load(std::move(callbacks)));
+  disk_state_ = DiskState::loaded;
+
+  broker().partitions().begin_with(image);
+  isr_manager_->start();
+  update_replication(image);
+  TRY(start_coordinators());
+  // Before the first heartbeat that asks to be unfenced, so that it names the directories that failed while loading.
+  notice_failed_directories();
+  start_log_upkeep();
+  unfence_when_recovered();
+  return {};
+}
+
+void ClusterMember::update_replication(const std::shared_ptr<const metadata::Image>& image) {
+  isr_manager_->on_image(image);
+  fetchers_->on_image(image);
+  control_loop_->post(
+      [this, image, withheld = broker().partitions().withheld()] { assigner_.on_image(image, withheld); });
+}
+
+// A log that lacked disk space or file descriptors has been tried again.
+void ClusterMember::log_loaded_late(const TopicPartition& partition) {
+  broker().log_mover().log_loaded(partition);
+  observer_->run_between_changes([this, partition](const metadata::Image& image) {
+    if (has_failed_) return;
+    broker().partitions().log_loaded(partition, image);
+    isr_manager_->on_image(observer_->image());
+    offer_log_to_coordinators(partition, image);
+    notice_failed_directories();
+    control_loop_->post([this, partition] { assigner_.check(partition); });
+    unfence_when_recovered();
+  });
+}
+
+void ClusterMember::unfence_when_recovered() {
+  if (is_recovered_ || has_failed_ || broker().partitions().loading() > 0) return;
+  is_recovered_ = true;
+  if (options_.on_recovered) options_.on_recovered();
+  // Unfencing elects this broker only for replicas whose recorded directory is online, and is not repeated later.
+  control_loop_->post([this] { assigner_.when_idle([this] { session_->allow_unfencing(); }); });
+}
+
+void ClusterMember::when_ready(std::function<void(Result<void>)> done) {
+  std::optional<Result<void>> outcome;
+  {
+    const MutexLock lock(mu_);
+    if (!start_outcome_) return start_waiters_.push_back(std::move(done));
+    outcome = start_outcome_;
+  }
+  done(*outcome);
+}
+
+bool ClusterMember::end_start(const Result<void>& outcome) {
+  std::vector<std::function<void(Result<void>)>> waiters;
+  {
+    const MutexLock lock(mu_);
+    if (start_outcome_) return false;
+    start_outcome_ = outcome;
+    waiters.swap(start_waiters_);
+  }
+  for (const auto& done : waiters) done(outcome);
+  return true;
+}
+
+void ClusterMember::fail(const Error& why) {
+  if (is_stopping_ || has_failed_.exchange(true)) return;
+  // A broker that follows the metadata no more must not keep its leaderships.
+  control_loop_->post([this] {
+    if (session_) session_->hand_over([] {});
+  });
+  if (!end_start(why)) Role::fail(why);
+}
+
+void ClusterMember::hand_over(std::function<void()> done) {
+  if (is_stopping_ || has_failed_ || !broker().config().controlled_shutdown_enable) return done();
+  control_loop_->post([this, done = std::move(done)] { session_->hand_over(done); });
+}
+
+void ClusterMember::stop() {
+  if (is_stopping_.exchange(true)) return;
+  metadata_thread_.stop();
+  if (fetchers_) fetchers_->stop();
+  if (isr_manager_) isr_manager_->stop();
+  if (control_loop_) control_loop_->stop();
+}
+
+Result<void> ClusterMember::shut_down() {
+  end_start(Error{Errc::closed, "stopped before the broker had joined its cluster"});
+  const Result<void> metadata_closed = observer_->close();
+  Result<void> logs_closed;
+  switch (disk_state_) {
+    case DiskState::untouched:
+      broker().logs().release_directories();
+      break;
+    case DiskState::locked:
+      logs_closed = directories_->release_unused(broker_epoch_);
+      break;
+    case DiskState::loading:
+      broker().logs().abandon();
+      break;
+    case DiskState::loaded:
+      logs_closed = close_logs(broker_epoch_);
+      break;
+  }
+  directories_->unlock_metadata_dir();
+  return logs_closed ? metadata_closed : logs_closed;
+}
+
+metadata::MetadataSource& ClusterMember::metadata_source() {
+  return *observer_;
+}
+
+void ClusterMember::allocate_producer_ids(std::function<void(Result<ProducerIdAllocator::Block>)> done) {
+  using Reply = protocol::Reply<protocol::AllocateProducerIdsResponse>;
+  const auto on_reply = [done = std::move(done)](Result<Reply> reply) {
+    if (!reply) return done(reply.error());
+    const protocol::AllocateProducerIdsResponse& block = reply->message;
+    if (block.error_code != protocol::ErrorCode::NONE) {
+      return done(Error{Errc::io, fmt::format("AllocateProducerIds failed with {}", name_of(block.error_code))});
+    }
+    if (block.producer_id_len <= 0 || block.producer_id_start < 0 ||
+        block.producer_id_start > INT64_MAX - block.producer_id_len) {
+      return done(Error{Errc::corrupt, "the controller sent an invalid block of producer ids"});
+    }
+    done(ProducerIdAllocator::Block{block.producer_id_start, block.producer_id_len});
+  };
+  protocol::AllocateProducerIdsRequest request;
+  request.broker_id = broker().config().node_id.value;
+  request.broker_epoch = broker_epoch_;
+  metadata::call_controller<protocol::AllocateProducerIdsResponse>(
+      *channel_, metadata::ControllerLane::forwarding, request, broker().config().request_timeout_ms, on_reply);
+}
+
+std::unique_ptr<storage::LogMover> ClusterMember::make_log_mover() {
+  const auto check = [this](const TopicPartition& partition) {
+    control_loop_->post([this, partition] { assigner_.check(partition); });
+  };
+  storage::LogMover::Options options;
+  options.announce = [this](const TopicPartition& partition, Uuid directory, const std::function<void()>& proceed) {
+    control_loop_->post(
+        [this, partition, directory, proceed] { assigner_.announce_move(partition, directory, proceed); });
+  };
+  options.abandoned = check;
+  if (shared_executor() != nullptr) options.executor = &broker().background();
+  return std::make_unique<storage::LogMover>(
+      broker().environment(), broker().logs(), [check](const TopicPartition& partition, Uuid) { check(partition); },
+      std::move(options));
+}
+
+void ClusterMember::directory_failed(Uuid directory) {
+  control_loop_->post([this, directory] {
+    // A directory that could not be read at the start has no id, and was never registered.
+    if (!directory.is_zero()) session_->directory_failed(directory);
+    assigner_.check_all();
+  });
+}
+
+}  // namespace cordwood::broker

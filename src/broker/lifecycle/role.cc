@@ -1,0 +1,151 @@
+#include "broker/lifecycle/role.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "broker/configs/cleaner_options.h"
+#include "broker/configs/cluster_settings.h"
+#include "broker/configs/topic_configs.h"
+#include "broker/directory_claim.h"
+#include "broker/dynamic_settings.h"
+#include "broker/groups/coordinator.h"
+#include "broker/lifecycle/failure_monitor.h"
+#include "broker/lifecycle/worker_executor.h"
+#include "broker/metadata/log/start_reserve.h"
+#include "broker/metadata/topic_name.h"
+#include "broker/transactions/coordinator.h"
+
+namespace cordwood::broker {
+namespace {
+
+constexpr DurationMs kReserveInterval{60'000};
+
+std::int16_t security_protocol_number(const std::string& name) {
+  if (name == "SSL") return 1;
+  if (name == "SASL_PLAINTEXT") return 2;
+  if (name == "SASL_SSL") return 3;
+  return 0;
+}
+
+}  // namespace
+
+const io::Path& configured_metadata_dir(const Config& config) {
+  return config.metadata_log_dir.empty() ? config.log_dirs.front() : config.metadata_log_dir;
+}
+
+metadata::Endpoint endpoint_of(const ListenerAddress& listener) {
+  return {listener.name, configs::is_wildcard_host(listener.host) ? "localhost" : listener.host, listener.port,
+          security_protocol_number(listener.protocol)};
+}
+
+void Role::fail(const Error& why) {
+  broker_.failures_->stop_for_good(why.message());
+}
+
+Executor* Role::shared_executor() const {
+  return broker_.shared_executor_;
+}
+
+void Role::apply_dynamic_settings(const metadata::Image& before, const metadata::Image& after) const {
+  const Config& config = broker_.config();
+  broker_.verifies_transactions_ = is_partition_verification_enabled(config, after);
+  for (const std::string& warning : dynamic_setting_warnings(config, before, after)) {
+    broker_.logger().warn("{}", warning);
+  }
+  const DurationMs expiration = producer_id_expiration(config, after);
+  if (expiration != producer_id_expiration(config, before)) broker_.logs().set_producer_expiration(expiration);
+}
+
+void Role::update_partitions(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) const {
+  broker_.partitions().apply_image(before, after);
+  broker_.logs().cleaner().reconfigure(configs::make_cleaner_options(broker_.config(), *after));
+}
+
+void Role::update_coordinators(const metadata::Image& before,
+                               const std::shared_ptr<const metadata::Image>& after) const {
+  broker_.groups().on_image(before, after);
+  broker_.transactions().follow(*after);
+}
+
+storage::LogManager::LoadCallbacks Role::load_callbacks(const std::shared_ptr<const metadata::Image>& image,
+                                                        Broker::StartOptions& options) const {
+  const Config& config = broker_.config();
+  storage::LogManager::LoadCallbacks callbacks;
+  callbacks.config_of = [&config, image](const std::string& topic) {
+    return configs::make_log_config(config, *image, topic);
+  };
+  callbacks.claim = [&config, image](const TopicPartition& partition, std::optional<Uuid> topic_id, Uuid) {
+    return claim_of(*image, config.node_id, partition, topic_id);
+  };
+  // Groups and transactions wait for these logs.
+  callbacks.is_urgent = [](const TopicPartition& partition) {
+    return partition.topic == metadata::kConsumerOffsets || partition.topic == metadata::kTransactionState;
+  };
+  callbacks.progress = std::move(options.progress);
+  callbacks.stop_requested = std::move(options.stop_requested);
+  return callbacks;
+}
+
+Result<void> Role::start_coordinators() const {
+  TRY(broker_.groups().start());
+  // After the groups, because the transactions that it resumes may have markers for __consumer_offsets.
+  broker_.transactions().start();
+  return {};
+}
+
+void Role::offer_log_to_coordinators(const TopicPartition& partition, const metadata::Image& image) const {
+  if (partition.topic == metadata::kConsumerOffsets) broker_.groups().partition_loaded(image);
+  if (partition.topic == metadata::kTransactionState) broker_.transactions().follow(image);
+}
+
+void Role::start_log_upkeep() const {
+  storage::LogManager& logs = broker_.logs();
+  logs.start_background(broker_.background(), broker_.group_commit_.get());
+  broker_.log_mover().go_on(logs.unfinished_moves());
+  refill_start_reserve();
+  logs.cleaner().reconfigure(configs::make_cleaner_options(broker_.config(), *broker_.image()));
+  // Produce requests come first, so the cleaner gets the time that is left.
+  logs.start_cleaner([this](int index) {
+    return std::make_unique<WorkerExecutor>(broker_.clock(), fmt::format("cleaner-{}", index).c_str(),
+                                            shared_executor(), ThreadPriority::low);
+  });
+  // A failure may be reported in the middle of an append, with locks held that noticing it needs.
+  const auto notice = [this] { broker_.background().post([this] { notice_failed_directories(); }); };
+  logs.on_directory_failure([notice](std::size_t) { notice(); });
+  notice();
+}
+
+void Role::notice_failed_directories() const {
+  broker_.notice_failed_directories();
+}
+
+void Role::refill_start_reserve() const {
+  metadata::keep_start_reserve(*broker_.environment().fs, configured_metadata_dir(broker_.config()));
+  broker_.background().schedule(broker_.clock().monotonic() + to_ns(kReserveInterval),
+                                [this] { refill_start_reserve(); });
+}
+
+// On a full disk, gives a part of the closed metadata log's reserve to the checkpoints.
+Result<void> Role::share_start_reserve() const {
+  io::FileSystem& fs = *broker_.environment().fs;
+  const io::Path& directory = configured_metadata_dir(broker_.config());
+  if (!metadata::is_disk_full(fs, directory)) return {};
+  TRY(metadata::release_start_reserve(fs, directory));
+  // Checkpoints get more than snapshots do: they hold the log start offsets, and they replace the old files, so
+  // repeated stops do not use up the reserve. If they fail, LogManager::shut_down() reports it.
+  metadata::keep_start_reserve(fs, directory, metadata::kKeptForDeletions);
+  broker_.logs().write_checkpoints().has_value();
+  metadata::keep_start_reserve(fs, directory, metadata::kKeptOverStop);
+  return {};
+}
+
+Result<void> Role::close_logs(std::int64_t broker_epoch) const {
+  Result<void> shared = share_start_reserve();
+  Result<void> closed = broker_.logs().shut_down(broker_epoch);
+  broker_.background_worker_->stop();
+  metadata::keep_start_reserve(*broker_.environment().fs, configured_metadata_dir(broker_.config()));
+  return shared ? closed : shared;
+}
+
+}  // namespace cordwood::broker

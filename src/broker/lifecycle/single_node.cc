@@ -1,0 +1,135 @@
+#include "broker/lifecycle/single_node.h"
+
+#include <fmt/format.h>
+
+#include <future>
+#include <utility>
+
+#include "broker/configs/cluster_settings.h"
+#include "broker/groups/coordinator.h"
+#include "broker/metadata/log/start_reserve.h"
+#include "broker/transactions/coordinator.h"
+#include "broker/transactions/producer_ids_in_use.h"
+
+namespace cordwood::broker {
+namespace {
+
+metadata::ControllerOptions embedded_controller_options(const Config& config) {
+  metadata::ControllerOptions options;
+  options.node_id = config.node_id;
+  options.metadata_dir = configured_metadata_dir(config);
+  options.cluster_id = config.cluster_id;
+  for (const ListenerAddress& listener : configs::effective_advertised_listeners(config)) {
+    options.listeners.push_back(endpoint_of(listener));
+  }
+  options.controller_listener = endpoint_of(config.controller_listener);
+  options.rack = config.rack;
+  options.broker_defaults = config.given;
+  options.snapshot_after_bytes = config.metadata_log_max_record_bytes_between_snapshots;
+  options.snapshot_after_ms = config.metadata_log_max_snapshot_interval_ms;
+  options.log.segment_bytes = config.metadata_log_segment_bytes;
+  options.log.segment_ms = config.metadata_log_segment_ms;
+  options.log.retention = {config.metadata_max_retention_bytes, config.metadata_max_retention_ms};
+  return options;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<SingleNode>> SingleNode::open(Broker& broker) {
+  std::unique_ptr<SingleNode> node(new SingleNode(broker));
+  metadata::ControllerOptions options = embedded_controller_options(broker.config());
+  options.on_directory_failure = [self = node.get(), directory = options.metadata_dir] {
+    self->fail({Errc::io, fmt::format("the metadata log directory {} has failed", directory)});
+  };
+  node->controller_ = TRY(metadata::Controller::open(broker.environment(), broker.logs(), std::move(options)));
+  return node;
+}
+
+Result<void> SingleNode::start(Broker::StartOptions options) {
+  // Before the logs load: they can do without the space that they would take from it.
+  metadata::keep_start_reserve(*broker().environment().fs, configured_metadata_dir(broker().config()));
+  // Also before the logs load, because loading drops the producers that have expired.
+  apply_dynamic_settings(metadata::Image{}, *controller_->image());
+  controller_->add_listener([this](const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
+    on_image(before, after);
+  });
+  TRY(controller_->register_broker());
+  TRY(load_logs(std::move(options)));
+  return lead();
+}
+
+void SingleNode::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
+  apply_dynamic_settings(before, *after);
+  if (partitions_follow_) update_partitions(before, after);
+  if (coordinators_follow_) update_coordinators(before, after);
+}
+
+Result<void> SingleNode::load_logs(Broker::StartOptions options) {
+  storage::LogManager::LoadCallbacks callbacks = load_callbacks(controller_->image(), options);
+  callbacks.grace = options.loading_grace;
+  callbacks.loaded_late = [this](const TopicPartition& partition) { log_loaded_late(partition); };
+  TRY(broker().logs().load(std::move(callbacks)));
+  skip_producer_ids_in_use(broker());
+  // The controller's thread is also told of logs that load late, so the two cannot overlap.
+  std::promise<void> applied;
+  controller_->run_between_changes([&](const metadata::Image&) {
+    broker().partitions().begin_with(controller_->image());
+    applied.set_value();
+  });
+  applied.get_future().wait();
+  return {};
+}
+
+void SingleNode::log_loaded_late(const TopicPartition& partition) {
+  skip_producer_ids_of(broker(), partition);
+  broker().log_mover().log_loaded(partition);
+  controller_->run_between_changes([this, partition](const metadata::Image& image) {
+    broker().partitions().log_loaded(partition, image);
+    if (coordinators_follow_) offer_log_to_coordinators(partition, image);
+    notice_failed_directories();
+  });
+}
+
+Result<void> SingleNode::lead() {
+  partitions_follow_ = true;
+  TRY(controller_->unfence());
+  TRY(start_coordinators());
+  coordinators_follow_ = true;
+  // Catches up with a log of a coordinator that finished loading while the coordinators started.
+  controller_->run_between_changes([this](const metadata::Image& image) {
+    broker().groups().partition_loaded(image);
+    broker().transactions().follow(image);
+  });
+  start_log_upkeep();
+  return {};
+}
+
+Result<void> SingleNode::shut_down() {
+  const Result<std::int64_t> epoch = controller_->shut_down();
+  // The mark of a clean shutdown is true without the epoch too.
+  Result<void> closed = close_logs(epoch ? *epoch : -1);
+  if (!epoch) return epoch.error();
+  return closed;
+}
+
+std::int64_t SingleNode::broker_epoch() const {
+  const std::shared_ptr<const metadata::Image> image = controller_->image();
+  const auto registration = image->brokers.find(broker().config().node_id);
+  return registration == image->brokers.end() ? -1 : registration->second.epoch;
+}
+
+void SingleNode::allocate_producer_ids(std::function<void(Result<ProducerIdAllocator::Block>)> done) {
+  controller_->allocate_producer_ids([done = std::move(done)](Result<metadata::Controller::ProducerIdBlock> block) {
+    if (!block) return done(block.error());
+    done(ProducerIdAllocator::Block{block->first, block->size});
+  });
+}
+
+std::unique_ptr<storage::LogMover> SingleNode::make_log_mover() {
+  return std::make_unique<storage::LogMover>(
+      broker().environment(), broker().logs(),
+      [this](const TopicPartition& partition, Uuid directory) { controller_->log_moved(partition, directory); },
+      storage::LogMover::Options{.executor = shared_executor() != nullptr ? &broker().background() : nullptr});
+}
+
+}  // namespace cordwood::broker
