@@ -1,7 +1,7 @@
 # Every kind of test that does not sit beside its code. Labels: quick (everyday), full (Java, clients, sanitized broker),
 # sampled (a large matrix, which runs in full only with CORDWOOD_LONG=1), lint (slow linters, which run at the lowest priority).
 
-foreach(kind golden property crash fuzz)
+foreach(kind golden property crash fuzz simulation)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${kind}/CMakeLists.txt)
     add_subdirectory(${kind})
   endif()

@@ -1,0 +1,114 @@
+#include "broker/simulation/cluster.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "base/uuid.h"
+
+namespace cordwood::broker::simulation {
+namespace {
+
+constexpr DurationMs kClusterStartTimeout{60'000};
+
+Result<Config> node_config(const ClusterOptions& options, NodeId node, const std::string& cluster_id, Journal& journal) {
+  const std::string replicas = std::to_string(std::min(options.brokers, 3));
+  Settings settings = {
+      {"node.id", std::to_string(node.value)},
+      {"log.dirs", "/data"},
+      {"controller.listener.names", "CONTROLLER"},
+      {"offsets.topic.num.partitions", "1"},
+      {"offsets.topic.replication.factor", replicas},
+      {"transaction.state.log.num.partitions", "1"},
+      {"transaction.state.log.replication.factor", replicas},
+      {"transaction.state.log.min.isr", std::to_string(std::min(options.brokers, 2))},
+      {"group.initial.rebalance.delay.ms", "0"},
+  };
+  if (node == kController) {
+    settings.emplace_back("listeners", "PLAINTEXT://controller:9092,CONTROLLER://controller:9093");
+  } else {
+    settings.emplace_back("process.roles", "broker");
+    settings.emplace_back("controller.quorum.bootstrap.servers", "controller:9093");
+    settings.emplace_back("listeners", fmt::format("PLAINTEXT://broker{}:9092", node));
+    settings.emplace_back("broker.rack", fmt::format("rack{}", node));
+  }
+  settings.insert(settings.end(), options.settings.begin(), options.settings.end());
+  if (const auto own = options.node_settings.find(node.value); own != options.node_settings.end()) {
+    settings.insert(settings.end(), own->second.begin(), own->second.end());
+  }
+  JournalLogger logger(journal, "settings");
+  Config config = TRY(Config::from_properties(settings, logger));
+  if (!config.cluster_id) config.cluster_id = cluster_id;
+  return config;
+}
+
+}  // namespace
+
+SimulatedCluster::SimulatedCluster(std::uint64_t seed)
+    : scheduler_(seed),
+      client_loop_(client_network_.start_loop("loop").value()),
+      last_image_(std::make_shared<metadata::Image>()) {}
+
+Result<std::unique_ptr<SimulatedCluster>> SimulatedCluster::create(const ClusterOptions& options) {
+  std::unique_ptr<SimulatedCluster> cluster(new SimulatedCluster(options.seed));
+  for (std::int32_t id = 1; id <= options.brokers; ++id) cluster->brokers_.push_back(NodeId{id});
+  std::vector<NodeId> nodes = cluster->brokers_;
+  nodes.push_back(kController);
+  const std::string cluster_id = Uuid::random(cluster->scheduler_.random()).to_string();
+  for (const NodeId node : nodes) {
+    Config config = TRY(node_config(options, node, cluster_id, cluster->journal_));
+    cluster->machines_[node] =
+        std::make_unique<Machine>(cluster->scheduler_, cluster->network_, cluster->journal_, std::move(config));
+  }
+  return cluster;
+}
+
+Machine& SimulatedCluster::machine(NodeId node) {
+  const auto found = machines_.find(node);
+  CHECK(found != machines_.end(), "the cluster has a node {}", node);
+  return *found->second;
+}
+
+Result<void> SimulatedCluster::start_all() {
+  if (machine(kController).state() == MachineState::stopped) machine(kController).start();
+  for (const NodeId broker : brokers_) {
+    if (machine(broker).state() == MachineState::stopped) machine(broker).start();
+  }
+  const auto first_failed = [this] {
+    return std::ranges::find_if(machines_, [](const auto& entry) { return entry.second->failure().has_value(); });
+  };
+  const bool has_ended =
+      scheduler_.run_until([&] { return first_failed() != machines_.end() || is_formed(); }, kClusterStartTimeout);
+  if (!has_ended) return Error{Errc::io, fmt::format("the brokers did not join within {} ms", kClusterStartTimeout)};
+  const auto failed = first_failed();
+  if (failed == machines_.end()) return {};
+  Error error = *failed->second->failure();
+  error.what = fmt::format("{}: {}", failed->second->name(), error.what);
+  return error;
+}
+
+bool SimulatedCluster::is_formed() {
+  const auto is_running = [this](NodeId node) { return machine(node).state() == MachineState::running; };
+  if (!std::ranges::all_of(brokers_, is_running)) return false;
+  return std::ranges::all_of(brokers_, [this](NodeId observer) {
+    const std::shared_ptr<const metadata::Image> known = machine(observer).broker()->image();
+    return std::ranges::all_of(brokers_, [&](NodeId node) {
+      const auto registration = known->brokers.find(node);
+      return registration != known->brokers.end() && !registration->second.fenced &&
+             registration->second.epoch == machine(node).broker()->broker_epoch();
+    });
+  });
+}
+
+void SimulatedCluster::isolate(NodeId node, LinkState state) {
+  journal_.note("isolate " + machine(node).name());
+  for (const auto& [other, unused] : machines_) {
+    if (other != node) links().partition(node, other, state);
+  }
+}
+
+std::shared_ptr<const metadata::Image> SimulatedCluster::image() {
+  if (const ControllerNode* controller = machine(kController).controller()) last_image_ = controller->image();
+  return last_image_;
+}
+
+}  // namespace cordwood::broker::simulation
