@@ -11,7 +11,9 @@
 #include "record/batch.h"
 
 namespace cordwood::protocol {
-void PrintTo(ErrorCode code, std::ostream* out) { *out << name_of(code); }
+void PrintTo(ErrorCode code, std::ostream* out) {
+  *out << name_of(code);
+}
 }  // namespace cordwood::protocol
 
 namespace cordwood::broker::simulation {
@@ -190,7 +192,8 @@ Pending<protocol::ProduceResponse> TestCluster::send_produce(int node, const Top
                                                              const std::vector<std::string>& values, Acks acks,
                                                              DurationMs timeout, SimulatedClient* client) {
   const ByteVector batch = make_batch(values, scheduler().now());
-  return send<protocol::ProduceResponse>(node, produce_request(partition, batch, acks, timeout), kProduceVersion, client);
+  return send<protocol::ProduceResponse>(node, produce_request(partition, batch, acks, timeout), kProduceVersion,
+                                         client);
 }
 
 SimulatedClient::Fetched TestCluster::fetch(int node, const TopicPartition& partition, Offset offset,

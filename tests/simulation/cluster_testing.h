@@ -8,8 +8,8 @@
 //   EXPECT_THAT(cluster.consume(orders), ElementsAre("a", "b"));
 //
 // Nodes are plain ints here: brokers 1 to N, and kControllerId. A method that cannot do its job throws, which fails the
-// test. A failed test prints the logs of all nodes. With CORDWOOD_SIMULATION_LOG=1 they are printed as they are written,
-// which also works when a CHECK ends the process.
+// test. A failed test prints the logs of all nodes. With CORDWOOD_SIMULATION_LOG=1 they are printed as they are
+// written, which also works when a CHECK ends the process.
 #pragma once
 
 #include <cstdint>

@@ -54,7 +54,8 @@ Result<void> SimulatedClient::create_topic(const std::string& topic, const Assig
     }
     return true;
   };
-  if (cluster_.scheduler().run_until([&] { return std::ranges::all_of(cluster_.brokers(), has_applied_it); }, timeout_)) {
+  if (cluster_.scheduler().run_until([&] { return std::ranges::all_of(cluster_.brokers(), has_applied_it); },
+                                     timeout_)) {
     return {};
   }
   return Error{Errc::io, fmt::format("a running broker has not applied topic {} after {} ms", topic, timeout_)};

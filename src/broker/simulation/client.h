@@ -56,7 +56,8 @@ class SimulatedClient {
 
   template <class Response, class Request>
   Result<protocol::Reply<Response>> call(NodeId node, const Request& request, std::int16_t version) {
-    protocol::ResponseBody body = TRY(exchange(node, Request::kApiKey, version, protocol::encode_body(request, version)));
+    protocol::ResponseBody body =
+        TRY(exchange(node, Request::kApiKey, version, protocol::encode_body(request, version)));
     return protocol::decode_reply<Response>(std::move(body), version);
   }
 

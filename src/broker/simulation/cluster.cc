@@ -10,7 +10,8 @@ namespace {
 
 constexpr DurationMs kClusterStartTimeout{60'000};
 
-Result<Config> node_config(const ClusterOptions& options, NodeId node, const std::string& cluster_id, Journal& journal) {
+Result<Config> node_config(const ClusterOptions& options, NodeId node, const std::string& cluster_id,
+                           Journal& journal) {
   const std::string replicas = std::to_string(std::min(options.brokers, 3));
   Settings settings = {
       {"node.id", std::to_string(node.value)},

@@ -92,9 +92,8 @@ Result<void> Machine::start_broker(storage::LogEnvironment environment) {
     fail({Errc::io, why});
     halt(Crash::process);
   });
-  broker.when_ready([this, &running](const Result<void>& ready) {
-    running.main.post([this, ready] { on_ready(ready); });
-  });
+  broker.when_ready(
+      [this, &running](const Result<void>& ready) { running.main.post([this, ready] { on_ready(ready); }); });
   return {};
 }
 
@@ -223,15 +222,21 @@ void Machine::thaw() {
   running_->process.set_frozen(false);
 }
 
-bool Machine::is_frozen() const { return running_ != nullptr && running_->process.is_frozen(); }
+bool Machine::is_frozen() const {
+  return running_ != nullptr && running_->process.is_frozen();
+}
 
 void Machine::stall(Thread thread, DurationMs duration) {
   if (running_ == nullptr) return;
   switch (thread) {
-    case Thread::event_loop: return running_->event_loop.stall(duration);
-    case Thread::timers: return running_->timers.stall(duration);
-    case Thread::io: return running_->io.stall(duration);
-    case Thread::background: return running_->background.stall(duration);
+    case Thread::event_loop:
+      return running_->event_loop.stall(duration);
+    case Thread::timers:
+      return running_->timers.stall(duration);
+    case Thread::io:
+      return running_->io.stall(duration);
+    case Thread::background:
+      return running_->background.stall(duration);
   }
 }
 

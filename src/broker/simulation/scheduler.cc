@@ -14,9 +14,13 @@ constexpr std::uint64_t kMaxStepsWithoutIdle = 200'000;
 
 }  // namespace
 
-TimestampMs Scheduler::now() const { return kStartTime + elapsed(); }
+TimestampMs Scheduler::now() const {
+  return kStartTime + elapsed();
+}
 
-DurationMs Scheduler::elapsed() const { return {now_.value / 1'000'000}; }
+DurationMs Scheduler::elapsed() const {
+  return {now_.value / 1'000'000};
+}
 
 void Scheduler::run_for(DurationMs duration) {
   run_until([] { return false; }, duration);

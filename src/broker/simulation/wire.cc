@@ -10,7 +10,9 @@ namespace {
 
 constexpr DurationMs kRetransmitInterval{25};
 
-Side opposite(Side side) { return side == Side::client ? Side::server : Side::client; }
+Side opposite(Side side) {
+  return side == Side::client ? Side::server : Side::client;
+}
 
 }  // namespace
 
@@ -94,9 +96,15 @@ bool Wire::deliver_first(Side from) {
   Fate fate = link == LinkState::rejecting ? Fate::reset : Fate::deliver;
   if (fate == Fate::deliver && !packet.closing) fate = links_.decide(packet.message);
   switch (fate) {
-    case Fate::deliver: arrive(opposite(from), std::move(packet)); break;
-    case Fate::hold: sender.outgoing.push_front(std::move(packet)); return false;
-    case Fate::reset: reset(); break;
+    case Fate::deliver:
+      arrive(opposite(from), std::move(packet));
+      break;
+    case Fate::hold:
+      sender.outgoing.push_front(std::move(packet));
+      return false;
+    case Fate::reset:
+      reset();
+      break;
     case Fate::swallow:
       sender.is_swallowed = true;
       sender.outgoing.clear();
