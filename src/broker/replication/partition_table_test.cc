@@ -1,0 +1,73 @@
+// How a cluster member treats partitions whose log it does not find.
+#include "broker/replication/partition_table.h"
+
+#include "broker/replication/follower/follower_testing.h"
+
+namespace cordwood::broker::partition_table_test {
+namespace {
+
+class MemberPartitionTable : public follower_testing::FollowerTest {
+ protected:
+  static metadata::PartitionState on_directory(Uuid directory, metadata::PartitionState state) {
+    state.directories.assign(state.replicas.size(), directory);
+    return state;
+  }
+  bool serves() const { return table->find("t", PartitionId{0}) != nullptr; }
+
+  static constexpr Uuid kOldDisk{9, 9};
+};
+
+TEST_F(MemberPartitionTable, AWipedReplicaIsRefilledFromTheLeader) {
+  set_partition(0, on_directory(kOldDisk, led_by(2, 5)));
+  start();
+  EXPECT_TRUE(serves());
+  EXPECT_TRUE(has_request());
+}
+
+TEST_F(MemberPartitionTable, AWipedReplicaNeverLeadsAndIsRefilledOnceAnotherDoes) {
+  set_partition(0, on_directory(kOldDisk, led_by(std::nullopt, 5)));
+  start();
+  EXPECT_EQ(table->withheld(), (PartitionTable::Withheld{{kTopicId, PartitionId{0}}}));
+  EXPECT_TRUE(world.logger.contains("t-0 is offline on this broker"));
+  set_partition(0, on_directory(kLostDirectory, led_by(1, 6)));
+  publish();
+  EXPECT_FALSE(serves());
+  start();
+  EXPECT_FALSE(serves()) << "after a restart";
+  set_partition(0, on_directory(kLostDirectory, led_by(2, 7)));
+  publish();
+  EXPECT_TRUE(serves());
+  EXPECT_TRUE(table->withheld().empty());
+}
+
+TEST_F(MemberPartitionTable, ADeletedPartitionDirectoryIsNotReplacedForALeader) {
+  set_partition(0, led_by(1, 5));
+  start();
+  storage::testing_support::append(log(), {}, storage::AppendOrigin::client, LeaderEpoch{5});
+  logs->shut_down(101).value();
+  world.fs->remove_directory_tree("/d/t-0").value();
+  start();
+  EXPECT_FALSE(serves());
+  world.fs->create_directories("/d/t-0").value();
+  start();
+  EXPECT_TRUE(serves()) << "the operator has given up the records";
+}
+
+TEST_F(MemberPartitionTable, ALeaderThatNeverHadTheLogCreatesIt) {
+  set_partition(0, on_directory(kUnassignedDirectory, led_by(1, 1)));
+  start();
+  EXPECT_TRUE(serves());
+}
+
+TEST_F(MemberPartitionTable, TheOnlyReplicaStaysOfflineWithoutItsDisk) {
+  for (const Uuid directory : {kOldDisk, kLostDirectory}) {
+    metadata::PartitionState state = led_by(1, 5);
+    state.replicas = state.isr = {kUs};
+    set_partition(0, on_directory(directory, state));
+    start();
+    EXPECT_FALSE(serves());
+  }
+}
+
+}  // namespace
+}  // namespace cordwood::broker::partition_table_test
