@@ -316,8 +316,11 @@ Result<void> ImageBuilder::change(const UnregisterControllerRecord& record) {
 Result<void> ImageBuilder::change(const ClearElrRecord& record) {
   auto clear = [&](Uuid id) {
     for (auto& [index, partition] : writable_topic(id)->partitions) {
+      if (partition.eligible_leader_replicas.empty() && partition.last_known_elr.empty()) continue;
       partition.eligible_leader_replicas.clear();
       partition.last_known_elr.clear();
+      // Kafka counts this as a change of the partition. AlterPartition fails unless both sides agree on the epoch.
+      ++partition.partition_epoch;
     }
   };
   // Without a name: every topic.

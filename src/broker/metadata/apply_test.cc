@@ -244,6 +244,17 @@ TEST_F(Apply, ClearElrClearsOneTopicOrAll) {
   EXPECT_TRUE(partition().eligible_leader_replicas.empty());
 }
 
+TEST_F(Apply, ClearElrRaisesThePartitionEpochOnlyIfItClearsSomething) {
+  PartitionChangeRecord change = change_record(kOrders, 0);
+  change.eligible_leader_replicas = {1};
+  ASSERT_TRUE(run({change}));
+  const std::int32_t epoch = partition().partition_epoch;
+  ASSERT_TRUE(run({ClearElrRecord{""}}));
+  EXPECT_EQ(partition().partition_epoch, epoch + 1);
+  ASSERT_TRUE(run({ClearElrRecord{""}}));
+  EXPECT_EQ(partition().partition_epoch, epoch + 1);
+}
+
 TEST_F(Apply, TransactionsTakeEffectAtTheirEnd) {
   ImageBuilder builder(image);
   auto feed = [&](RecordBody body) { return builder.apply({std::move(body), 0}); };

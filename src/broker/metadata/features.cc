@@ -39,6 +39,11 @@ std::int16_t group_version(const Image& image) {
   return image.feature(kName);
 }
 
+bool is_elr_enabled(const Image& image) {
+  static const std::string kName(kElrVersion);
+  return image.feature(kName) >= 1;
+}
+
 std::string metadata_version_name(std::int16_t level) {
   int index = level - kLowestNamed;
   if (index < 0 || index >= static_cast<int>(kVersionNames.size())) return fmt::format("level {}", level);

@@ -50,6 +50,9 @@ std::int16_t transaction_version(const Image& image);
 // The finalized group.version. At 1, consumer groups (KIP-848) are enabled.
 std::int16_t group_version(const Image& image);
 
+// Whether the cluster tracks eligible leader replicas (KIP-966).
+bool is_elr_enabled(const Image& image);
+
 // "4.0-IV3" for 25; "level 99" for one that is not known.
 std::string metadata_version_name(std::int16_t level);
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/metadata/controller/node_lists.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/wire_values.h"
 
@@ -9,16 +10,6 @@ namespace cordwood::broker::metadata {
 namespace {
 
 constexpr std::int8_t kRecovering = 1;
-
-bool contains(const std::vector<NodeId>& nodes, NodeId node) { return std::ranges::find(nodes, node) != nodes.end(); }
-
-std::vector<NodeId> without(const std::vector<NodeId>& nodes, NodeId node) {
-  std::vector<NodeId> result;
-  std::ranges::copy_if(nodes, std::back_inserter(result), [&](NodeId other) { return other != node; });
-  return result;
-}
-
-bool elr_is_on(const Image& image) { return image.feature(std::string(kElrVersion)) >= 1; }
 
 PartitionChangeRecord change_of(const TopicState& topic, PartitionId partition) {
   PartitionChangeRecord change;
@@ -88,16 +79,6 @@ std::optional<PartitionChangeRecord> elect(const TopicState& topic, PartitionId 
   return change;
 }
 
-MetadataRecord registration_change(const Image& image, const BrokerRegistration& broker, std::int8_t fenced,
-                                   std::int8_t in_controlled_shutdown = 0) {
-  BrokerRegistrationChangeRecord change;
-  change.broker_id = broker.id.value;
-  change.broker_epoch = broker.epoch;
-  change.fenced = fenced;
-  change.in_controlled_shutdown = in_controlled_shutdown;
-  return record_for(image.metadata_version(), std::move(change));
-}
-
 // Calls `visit(topic, index, partition)` for every partition.
 template <class Visit>
 void for_each_partition(const Image& image, Visit&& visit) {
@@ -127,6 +108,24 @@ void put_supported_features(std::vector<Feature>& into) {
 
 }  // namespace
 
+MetadataRecord registration_change(const Image& image, const BrokerRegistration& broker, std::int8_t fenced,
+                                   std::int8_t in_controlled_shutdown) {
+  BrokerRegistrationChangeRecord change;
+  change.broker_id = broker.id.value;
+  change.broker_epoch = broker.epoch;
+  change.fenced = fenced;
+  change.in_controlled_shutdown = in_controlled_shutdown;
+  return record_for(image.metadata_version(), std::move(change));
+}
+
+MetadataRecord producer_id_block(const Image& image, NodeId broker, std::int64_t broker_epoch) {
+  ProducerIdsRecord record;
+  record.broker_id = broker.value;
+  record.broker_epoch = broker_epoch;
+  record.next_producer_id = image.next_producer_id + kProducerIdBlockSize;
+  return record_for(image.metadata_version(), record);
+}
+
 std::vector<MetadataRecord> controller_registration(const Image& image, const BrokerIdentity& us) {
   if (image.metadata_version() < kRegisterControllerFrom) return {};
   RegisterControllerRecord record;
@@ -139,7 +138,7 @@ std::vector<MetadataRecord> controller_registration(const Image& image, const Br
 
 std::vector<MetadataRecord> fence_the_dead(const Image& image, NodeId us) {
   std::vector<MetadataRecord> records;
-  bool elr = elr_is_on(image);
+  bool elr = is_elr_enabled(image);
   for (const auto& [id, broker] : image.brokers) {
     if (broker.fenced) continue;
     for_each_partition(image, [&](const TopicState& topic, PartitionId index, const PartitionState& partition) {
@@ -157,7 +156,7 @@ std::vector<MetadataRecord> fence_the_dead(const Image& image, NodeId us) {
 
 std::vector<MetadataRecord> broker_registration(const Image& image, const BrokerIdentity& us, LastStop last_stop) {
   std::vector<MetadataRecord> records;
-  bool elr = elr_is_on(image);
+  bool elr = is_elr_enabled(image);
   for_each_partition(image, [&](const TopicState& topic, PartitionId index, const PartitionState& partition) {
     PartitionChangeRecord change = change_of(topic, index);
     bool changed = false;
@@ -232,7 +231,7 @@ std::vector<MetadataRecord> controlled_shutdown(const Image& image, NodeId us) {
   auto broker = image.brokers.find(us);
   if (broker == image.brokers.end()) return records;
   records.push_back(registration_change(image, broker->second, 0, kEnterControlledShutdown));
-  bool elr = elr_is_on(image);
+  bool elr = is_elr_enabled(image);
   for_each_partition(image, [&](const TopicState& topic, PartitionId index, const PartitionState& partition) {
     if (auto change = lose(topic, index, partition, us, elr)) {
       records.push_back(record_for(image.metadata_version(), std::move(*change)));
@@ -263,7 +262,7 @@ std::vector<MetadataRecord> directory_failure(const Image& image, NodeId us, Uui
   std::vector<MetadataRecord> records;
   auto broker = image.brokers.find(us);
   if (broker == image.brokers.end()) return records;
-  bool elr = elr_is_on(image);
+  bool elr = is_elr_enabled(image);
   for_each_partition(image, [&](const TopicState& topic, PartitionId index, const PartitionState& partition) {
     auto at = std::ranges::find(partition.replicas, us);
     auto place = static_cast<std::size_t>(at - partition.replicas.begin());

@@ -28,6 +28,14 @@ struct BrokerIdentity {
 
 enum class LastStop { clean, unclean };
 
+// A BrokerRegistrationChangeRecord. The last two arguments take the constants of wire_values.h; 0 changes nothing.
+MetadataRecord registration_change(const Image& image, const BrokerRegistration& broker, std::int8_t fenced,
+                                   std::int8_t in_controlled_shutdown = 0);
+
+inline constexpr std::int32_t kProducerIdBlockSize = 1000;
+// The record that gives a broker the block of producer ids that starts at image.next_producer_id.
+MetadataRecord producer_id_block(const Image& image, NodeId broker, std::int64_t broker_epoch);
+
 // RegisterController; nothing below the metadata.version that has it.
 std::vector<MetadataRecord> controller_registration(const Image& image, const BrokerIdentity& us);
 

@@ -13,6 +13,7 @@
 #include "broker/metadata/controller/broker_lifecycle.h"
 #include "broker/metadata/controller/deferred_start.h"
 #include "broker/metadata/controller/directory_identity.h"
+#include "broker/metadata/controller/sole_voter.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/log/metadata_log.h"
 #include "broker/metadata/log/start_reserve.h"
@@ -22,7 +23,6 @@
 namespace cordwood::broker::metadata {
 namespace {
 
-constexpr std::int32_t kProducerIdBlock = 1000;
 constexpr DurationMs kHousekeepingInterval{60'000};
 constexpr DurationMs kDiskCheckInterval{1'000};
 
@@ -111,7 +111,7 @@ struct Controller::Impl {
     identity = TRY(identify_directories(env, logs, options));
     LoadedMetadata loaded = TRY(load_metadata(*env.fs, identity.metadata_dir, *env.logger));
     TRY(check_sole_voter(loaded, options.node_id, identity.metadata_directory_id));
-    std::vector<MetadataRecord> first_records = TRY(bootstrap_records(loaded));
+    std::vector<MetadataRecord> first_records = TRY(first_log_records(loaded, std::move(identity.adopted), options));
     last_stop = how_it_was_left(loaded.image);
 
     log = TRY(MetadataLog::open(env, loaded, options.log));
@@ -133,35 +133,6 @@ struct Controller::Impl {
     return {};
   }
 
-  // What a log without any record starts with. Also refuses feature levels above ours, before anything is written.
-  Result<std::vector<MetadataRecord>> bootstrap_records(const LoadedMetadata& loaded) {
-    std::map<std::string, std::int16_t> features = loaded.image.features;
-    if (!loaded.has_records) {
-      Image first = TRY(image_of(SnapshotContent{{}, {}, loaded.bootstrap}, {}));
-      features = first.features;
-    }
-    if (loaded.image.kraft_version > 0) features[std::string(kKRaftVersion)] = loaded.image.kraft_version;
-    TRY(check_finalized_features(features, loaded.directory));
-    if (loaded.has_records) return std::vector<MetadataRecord>{};
-
-    std::vector<MetadataRecord> records = loaded.bootstrap;
-    for (MetadataRecord& record : identity.adopted) {
-      records.push_back(record_for(features[std::string(kMetadataVersion)], std::move(record.body)));
-    }
-    if (features[std::string(kElrVersion)] >= 1) {
-      // With ELR the cluster-wide value must exist; it starts as the static one.
-      auto given = options.broker_defaults.find("min.insync.replicas");
-      records.push_back({ConfigRecord{static_cast<std::int8_t>(ResourceType::broker), "", "min.insync.replicas",
-                                      given == options.broker_defaults.end() ? "1" : given->second},
-                         0});
-    }
-    if (features[std::string(kMetadataVersion)] >= kMetadataTransactionsFrom) {
-      records.insert(records.begin(), {BeginTransactionRecord{"Bootstrap records"}, 0});
-      records.push_back({EndTransactionRecord{}, 0});
-    }
-    return records;
-  }
-
   // Clean when every directory says so with the epoch under which this broker was registered.
   LastStop how_it_was_left(const Image& image) const {
     auto broker = image.brokers.find(options.node_id);
@@ -176,32 +147,12 @@ struct Controller::Impl {
   // before. Not flushed: nobody is told of it before unfence().
   Result<void> begin_epoch() {
     if (epoch == own_epoch) return {};
-    QuorumState state;
-    state.version = logged->kraft_version >= 1 ? 1 : 0;
-    state.leader = options.node_id;
-    state.leader_epoch = own_epoch;
-    if (state.version == 0) state.voters = {options.node_id};
+    const QuorumState state = sole_voter_state(*logged, options.node_id, own_epoch);
     // If the file stays behind, the log's epoch counts, in Kafka too.
     TRY(storage::found_room(write_quorum_state(*env.fs, log->log()->directory(), state)));
 
     ImageBuilder builder(*logged);
-    std::vector<ControlRecord> control;
-    LeaderChangeMessage leader;
-    leader.leader_id = options.node_id.value;
-    leader.voters.push_back({options.node_id.value, {}});
-    leader.granting_voters.push_back({options.node_id.value, {}});
-    control.push_back(std::move(leader));
-    if (builder.image().kraft_version >= 1) {
-      std::vector<Voter> voters = builder.image().voters;
-      std::vector<Endpoint> endpoints{options.controller_listener};
-      endpoints.front().security_protocol = 0;
-      bool moved = voters.front().endpoints != endpoints;
-      if (moved || !voters_in_log) {
-        voters.front().endpoints = endpoints;
-        control.push_back(KRaftVersionRecord{0, builder.image().kraft_version});
-        control.push_back(to_record(voters));
-      }
-    }
+    const std::vector<ControlRecord> control = epoch_start_records(*logged, options, voters_in_log);
     const Result<void> written = log->append(std::span<const ControlRecord>(control), own_epoch);
     if (!written) return append_failed(written.error());
     epoch = own_epoch;
@@ -263,9 +214,8 @@ struct Controller::Impl {
       const auto* feature = std::get_if<FeatureLevelRecord>(&record.body);
       if (feature == nullptr || feature->name != kKRaftVersion) continue;
       TRY(abort_open_transaction());
-      Voter us{options.node_id, identity.metadata_directory_id, {options.controller_listener}};
-      us.endpoints.front().security_protocol = 0;
-      const std::vector<ControlRecord> control{KRaftVersionRecord{0, feature->feature_level}, to_record(std::vector{us})};
+      const std::vector<ControlRecord> control =
+          kraft_upgrade_records(options, identity.metadata_directory_id, feature->feature_level);
       const Result<void> written = log->append(std::span<const ControlRecord>(control), epoch);
       if (!written) return append_failed(written.error());
       ImageBuilder builder(*logged);
@@ -370,10 +320,7 @@ struct Controller::Impl {
   }
 
   bool snapshot_is_due() const {
-    if (start_is_deferred) return false;
-    if (log->bytes_since_snapshot() >= options.snapshot_after_bytes) return true;
-    return options.snapshot_after_ms > DurationMs{0} && log->bytes_since_snapshot() > ByteCount{0} &&
-           env.clock->monotonic() - log->last_snapshot_at() >= to_ns(options.snapshot_after_ms);
+    return !start_is_deferred && is_snapshot_due(*log, options, env.clock->monotonic());
   }
 
   void take_snapshot() {
@@ -630,13 +577,9 @@ void Controller::directory_failed(Uuid directory) {
 
 void Controller::allocate_producer_ids(std::function<void(Result<ProducerIdBlock>)> done) {
   impl_->submit([this, done = std::move(done)](const Image& image) {
-    ProducerIdBlock block{image.next_producer_id, kProducerIdBlock};
-    ProducerIdsRecord record;
-    record.broker_id = impl_->options.node_id.value;
-    record.broker_epoch = impl_->epoch_of(image);
-    record.next_producer_id = block.first + block.size;
+    ProducerIdBlock block{image.next_producer_id, kProducerIdBlockSize};
     Decision decision;
-    decision.records.push_back(record_for(image.metadata_version(), std::move(record)));
+    decision.records.push_back(producer_id_block(image, impl_->options.node_id, impl_->epoch_of(image)));
     decision.done = [done, block](const Result<std::shared_ptr<const Image>>& outcome) {
       if (outcome) {
         done(block);

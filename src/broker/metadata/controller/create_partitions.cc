@@ -39,9 +39,7 @@ std::optional<Refusal> grow(const Image& image, const GrowingTopic& wanted, Plac
       for (std::int32_t broker : assignment.broker_ids) nodes.push_back(NodeId{broker});
     }
   } else {
-    std::vector<NodeId> chosen;
-    if (auto refusal = placement.choose(static_cast<std::int32_t>(factor), chosen)) return refusal;
-    replicas.assign(static_cast<std::size_t>(additional), chosen);
+    if (auto refusal = placement.choose(static_cast<std::int32_t>(factor), additional, replicas)) return refusal;
   }
   std::vector<MetadataRecord> added;
   std::int32_t index = present;
@@ -65,7 +63,7 @@ CreatePartitionsDecision decide_create_partitions(const Image& image, const std:
     std::int64_t size = present ? static_cast<std::int64_t>(present->partitions.size()) : 0;
     if (present && topic.count > size) additional += topic.count - size;
   }
-  Placement placement(image, rules.us, rules.directories);
+  Placement placement = rules.placement(image);
   std::set<std::string> answered;
   for (const GrowingTopic& topic : topics) {
     if (!answered.insert(topic.name).second) continue;

@@ -88,9 +88,10 @@ class Creation {
     std::int32_t partitions = topic_.num_partitions == kDefault ? rules_.config->num_partitions : topic_.num_partitions;
     std::int16_t factor =
         topic_.replication_factor == kDefault ? rules_.config->default_replication_factor : topic_.replication_factor;
-    std::vector<NodeId> replicas;
-    if (auto refusal = placement_.choose(factor, replicas)) return refusal;
+    std::vector<std::vector<NodeId>> lists;
+    if (auto refusal = placement_.choose(factor, partitions, lists)) return refusal;
     for (std::int32_t index = 0; index < partitions; ++index) {
+      const std::vector<NodeId>& replicas = lists[static_cast<std::size_t>(index)];
       if (auto refusal = placement_.place(id_, PartitionId{index}, replicas, records_)) return refusal;
     }
     result_.partitions = partitions;
@@ -172,7 +173,7 @@ CreateTopicsDecision decide_create_topics(const Image& image, const std::vector<
       if (may_collide(name)) collisions[collision_key(name)].insert(name);
     }
   }
-  Placement placement(image, rules.us, rules.directories);
+  Placement placement = rules.placement(image);
   std::set<std::string> answered;
   for (const RequestedTopic& topic : topics) {
     if (!answered.insert(topic.name).second) continue;

@@ -69,7 +69,7 @@ struct SeparateDirectory {
 };
 
 // Creates the directory if it is absent, locks it as Kafka does, and reads its identity.
-Result<SeparateDirectory> take_separate_directory(io::FileSystem& fs, const storage::LogManager& logs,
+Result<SeparateDirectory> take_separate_directory(io::FileSystem& fs, const std::vector<storage::LogDirectory>& log_dirs,
                                                   const ControllerOptions& options) {
   const io::Path& path = options.metadata_dir;
   const auto unusable = [&](const Error& why) {
@@ -92,7 +92,7 @@ Result<SeparateDirectory> take_separate_directory(io::FileSystem& fs, const stor
   separate.directory.meta = *meta;
   if (!*meta || !(*meta)->directory_id) return separate;
   separate.directory.id = *(*meta)->directory_id;
-  for (const storage::LogDirectory& other : logs.directories()) {
+  for (const storage::LogDirectory& other : log_dirs) {
     if (other.id != separate.directory.id) continue;
     return refused(fmt::format("{} has the same directory.id {} as {}. Each directory needs its own: give the log "
                                "directory a new one from `cordwood storage random-uuid`",
@@ -152,7 +152,7 @@ Result<DirectoryIdentity> identify_directories(const storage::LogEnvironment& en
   std::vector<std::string> holdings;  // "DIR holds partitions", for each directory with data
   const std::optional<std::size_t> position = find_directory(fs, logs, options.metadata_dir);
   std::optional<SeparateDirectory> separate;
-  if (!position) separate = TRY(take_separate_directory(fs, logs, options));
+  if (!position) separate = TRY(take_separate_directory(fs, logs.directories(), options));
   std::vector<storage::LogDirectory> all = logs.directories();
   if (separate) all.push_back(separate->directory);
   const io::Path metadata_path = position ? all[*position].path : options.metadata_dir;
@@ -228,6 +228,30 @@ Result<DirectoryIdentity> identify_directories(const storage::LogEnvironment& en
   }
   return DirectoryIdentity{*cluster_id, metadata_dir->path, metadata_dir->id, std::move(adopted),
                            separate.has_value(), separate ? separate->lock : nullptr};
+}
+
+Result<DirectoryIdentity> identify_controller_directory(const storage::LogEnvironment& environment,
+                                                        const ControllerOptions& options,
+                                                        std::vector<MetadataRecord> features) {
+  io::FileSystem& fs = *environment.fs;
+  SeparateDirectory taken = TRY(take_separate_directory(fs, {}, options));
+  storage::LogDirectory& directory = taken.directory;
+  if (directory.meta) {
+    TRY(check_meta(directory, options, options.cluster_id));
+  } else if (TRY(contents_of(fs, directory.path)).any()) {
+    return refused(fmt::format("No `meta.properties` found in {}, although it holds data. Restore the file from a backup, "
+                               "or give the controller an empty directory",
+                               directory.path));
+  } else {
+    const std::string cluster_id = options.cluster_id ? *options.cluster_id : Uuid::random(*environment.random).to_string();
+    TRY(format_separate_directory(environment, directory, cluster_id, options.node_id));
+    sync_names_above(fs, directory.path);
+  }
+  if (!TRY(has_metadata(fs, directory.path))) {
+    const BootstrapFiles files{options.node_id, directory.id, options.controller_listener, std::move(features)};
+    TRY(write_bootstrap_files(fs, directory.path, files, environment.clock->now()));
+  }
+  return DirectoryIdentity{directory.meta->cluster_id, directory.path, directory.id, {}, true, taken.lock};
 }
 
 }  // namespace cordwood::broker::metadata

@@ -32,4 +32,10 @@ struct DirectoryIdentity {
 Result<DirectoryIdentity> identify_directories(const storage::LogEnvironment& environment, storage::LogManager& logs,
                                                const ControllerOptions& options);
 
+// The same for a controller-only node, which has just options.metadata_dir. An empty directory is formatted with the
+// FeatureLevelRecords in `features`. Errors: invalid (another node's or cluster's directory), locked, io.
+Result<DirectoryIdentity> identify_controller_directory(const storage::LogEnvironment& environment,
+                                                        const ControllerOptions& options,
+                                                        std::vector<MetadataRecord> features);
+
 }  // namespace cordwood::broker::metadata

@@ -5,11 +5,34 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "broker/metadata/controller/striped_placement.h"
 #include "broker/metadata/features.h"
 
 namespace cordwood::broker::metadata {
 
 using protocol::ErrorCode;
+
+namespace {
+
+Refusal cannot_replicate(std::int32_t replication_factor, std::string_view reason) {
+  return {ErrorCode::INVALID_REPLICATION_FACTOR,
+          fmt::format("Unable to replicate the partition {} time(s): {}", replication_factor, reason)};
+}
+
+Refusal too_few_brokers(std::int32_t replication_factor, std::size_t brokers) {
+  return cannot_replicate(replication_factor,
+                          fmt::format("The target replication factor of {} cannot be reached because only {} broker(s) are "
+                                      "registered or some brokers have all their log directories cordoned.",
+                                      replication_factor, brokers));
+}
+
+}  // namespace
+
+Uuid default_directory(const Image& image, NodeId broker) {
+  const auto at = image.brokers.find(broker);
+  if (at == image.brokers.end() || at->second.log_dirs.size() > 1) return kUnassignedDirectory;
+  return at->second.log_dirs.empty() ? kMigratingDirectory : at->second.log_dirs.front();
+}
 
 Placement::Placement(const Image& image, NodeId us, const std::vector<Uuid>& directories) : image_(image), us_(us) {
   for (Uuid directory : directories) partitions_in_[directory] = 0;
@@ -33,18 +56,32 @@ Uuid Placement::next_directory() {
 
 std::optional<Refusal> Placement::choose(std::int32_t replication_factor, std::vector<NodeId>& replicas) const {
   auto registered = static_cast<std::int32_t>(image_.brokers.size());
-  if (replication_factor > registered) {
-    return Refusal{ErrorCode::INVALID_REPLICATION_FACTOR,
-                   fmt::format("Unable to replicate the partition {0} time(s): The target replication factor of {0} cannot be "
-                               "reached because only {1} broker(s) are registered or some brokers have all their log "
-                               "directories cordoned.",
-                               replication_factor, registered)};
-  }
+  if (replication_factor > registered) return too_few_brokers(replication_factor, image_.brokers.size());
   replicas = {us_};
   for (const auto& [id, broker] : image_.brokers) {
     if (static_cast<std::int32_t>(replicas.size()) == replication_factor) break;
     if (id != us_) replicas.push_back(id);
   }
+  return std::nullopt;
+}
+
+std::optional<Refusal> Placement::choose(std::int32_t replication_factor, std::int32_t partitions,
+                                         std::vector<std::vector<NodeId>>& lists) const {
+  if (striping_ == nullptr) {
+    std::vector<NodeId> replicas;
+    if (auto refusal = choose(replication_factor, replicas)) return refusal;
+    lists.assign(static_cast<std::size_t>(partitions), replicas);
+    return std::nullopt;
+  }
+  StripedPlacement stripes(image_, *striping_);
+  if (stripes.unfenced_brokers() == 0) {
+    return cannot_replicate(replication_factor,
+                            "All brokers are currently fenced, or have all their log directories cordoned.");
+  }
+  const auto factor = static_cast<std::size_t>(replication_factor);
+  if (factor > stripes.brokers()) return too_few_brokers(replication_factor, stripes.brokers());
+  lists.clear();
+  for (std::int32_t i = 0; i < partitions; ++i) lists.push_back(stripes.next(factor));
   return std::nullopt;
 }
 
@@ -60,6 +97,9 @@ std::optional<Refusal> Placement::check_manual(const std::vector<std::int32_t>& 
     if (!image_.brokers.contains(NodeId{sorted[i]})) {
       return refuse(fmt::format("broker {}, but no such broker is registered.", sorted[i]));
     }
+    if (striping_ != nullptr && is_fully_cordoned(image_.brokers.at(NodeId{sorted[i]}))) {
+      return refuse(fmt::format("broker {}, but all its log directories are cordoned.", sorted[i]));
+    }
     if (i > 0 && sorted[i] == sorted[i - 1]) return refuse(fmt::format("the broker {} more than once.", sorted[i]));
   }
   if (replication_factor && *replication_factor != brokers.size()) {
@@ -73,7 +113,8 @@ std::optional<Refusal> Placement::check_manual(const std::vector<std::int32_t>& 
 std::optional<Refusal> Placement::place(Uuid topic_id, PartitionId partition, const std::vector<NodeId>& replicas,
                                         std::vector<MetadataRecord>& records) {
   bool has_directories = image_.metadata_version() >= kDirectoryIdsFrom;
-  if (has_directories && partitions_in_.empty() && std::ranges::find(replicas, us_) != replicas.end()) {
+  const bool has_own_replica = striping_ == nullptr && std::ranges::find(replicas, us_) != replicas.end();
+  if (has_directories && partitions_in_.empty() && has_own_replica) {
     return Refusal{ErrorCode::KAFKA_STORAGE_ERROR, "No log directory is online."};
   }
   PartitionRecord record;
@@ -84,7 +125,12 @@ std::optional<Refusal> Placement::place(Uuid topic_id, PartitionId partition, co
     auto broker = image_.brokers.find(replica);
     bool alive = broker != image_.brokers.end() && !broker->second.fenced && !broker->second.in_controlled_shutdown;
     if (alive) record.isr.push_back(replica.value);
-    if (has_directories) record.directories.push_back(replica == us_ ? next_directory() : kUnassignedDirectory);
+    if (!has_directories) continue;
+    if (striping_ != nullptr) {
+      record.directories.push_back(default_directory(image_, replica));
+    } else {
+      record.directories.push_back(replica == us_ ? next_directory() : kUnassignedDirectory);
+    }
   }
   if (record.isr.empty()) {
     return Refusal{ErrorCode::INVALID_REPLICA_ASSIGNMENT,

@@ -2,6 +2,8 @@
 //
 // One broker places: its own replica comes first, further ones go to the other registered brokers, which are fenced here
 // and so not in sync. Our replica goes into the online directory that has the fewest partitions. Decisions only.
+//
+// The controller of several brokers stripes the replicas over them instead (striped_placement.h).
 #pragma once
 
 #include <map>
@@ -9,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/random.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/metadata_record.h"
 #include "protocol/error_code.h"
@@ -26,11 +29,19 @@ inline Refusal invalid_request(std::string message) {
 }
 inline Refusal invalid_config(std::string message) { return {protocol::ErrorCode::INVALID_CONFIG, std::move(message)}; }
 
+// The directory that the controller records for a new replica. A broker with several directories reports it later.
+Uuid default_directory(const Image& image, NodeId broker);
+
 class Placement {
  public:
   // `directories`: the online ones. `image` must outlive the object.
   Placement(const Image& image, NodeId us, const std::vector<Uuid>& directories);
+  // For the controller of several brokers. `image` and `random` must outlive the object.
+  Placement(const Image& image, Random& random) : image_(image), striping_(&random) {}
 
+  // Fills `lists` with the replicas of `partitions` new partitions of one topic.
+  std::optional<Refusal> choose(std::int32_t replication_factor, std::int32_t partitions,
+                                std::vector<std::vector<NodeId>>& lists) const;
   // A replica list of `replication_factor` brokers.
   std::optional<Refusal> choose(std::int32_t replication_factor, std::vector<NodeId>& replicas) const;
   // What is wrong with a list of replicas that the client named; `replication_factor` is that of the partitions before.
@@ -45,6 +56,7 @@ class Placement {
 
   const Image& image_;
   NodeId us_;
+  Random* striping_ = nullptr;  // null for a single node
   std::map<Uuid, std::size_t> partitions_in_;  // online directory -> partitions of ours in it
 };
 

@@ -4,32 +4,15 @@
 
 #include <algorithm>
 
+#include "broker/metadata/controller/node_lists.h"
+#include "broker/metadata/wire_values.h"
+
 namespace cordwood::broker::metadata {
 namespace {
 
 using protocol::ErrorCode;
 using Request = protocol::AlterPartitionReassignmentsRequest;
 using Nodes = std::vector<NodeId>;
-
-bool among(const Nodes& nodes, NodeId node) { return std::ranges::find(nodes, node) != nodes.end(); }
-
-Nodes those_in(const Nodes& nodes, const Nodes& wanted) {
-  Nodes result;
-  std::ranges::copy_if(nodes, std::back_inserter(result), [&](NodeId node) { return among(wanted, node); });
-  return result;
-}
-
-Nodes those_not_in(const Nodes& nodes, const Nodes& unwanted) {
-  Nodes result;
-  std::ranges::copy_if(nodes, std::back_inserter(result), [&](NodeId node) { return !among(unwanted, node); });
-  return result;
-}
-
-std::vector<std::int32_t> wire_ids(const Nodes& nodes) {
-  std::vector<std::int32_t> result;
-  for (NodeId node : nodes) result.push_back(node.value);
-  return result;
-}
 
 // The lists of a partition's replicas: before and after.
 struct Replicas {
@@ -64,7 +47,7 @@ std::optional<PartitionChangeRecord> change_to(const Replicas& next, const Topic
   bool changes = false;
   auto set = [&](std::optional<std::vector<std::int32_t>>& field, const Nodes& now, const Nodes& then) {
     if (now == then) return;
-    field = wire_ids(then);
+    field = ids(then);
     changes = true;
   };
   set(change.replicas, partition.replicas, next.replicas);
@@ -76,62 +59,83 @@ std::optional<PartitionChangeRecord> change_to(const Replicas& next, const Topic
   if (!changes) return std::nullopt;
   // Who lost a replica must learn of it: a new leader epoch. A leader that goes hands over to one in sync.
   bool shrinks = !those_not_in(partition.replicas, next.replicas).empty();
-  if (partition.leader && (shrinks || !among(next.isr, *partition.leader))) {
-    change.leader = among(next.isr, *partition.leader) ? partition.leader->value : next.isr.front().value;
+  if (partition.leader && (shrinks || !contains(next.isr, *partition.leader))) {
+    change.leader = contains(next.isr, *partition.leader) ? partition.leader->value : next.isr.front().value;
   }
   return change;
 }
 
-std::optional<Refusal> reassign(const Request& request, const Request::Partition& wanted, const Image& image,
-                                const TopicState& topic, const Placement& placement, std::vector<MetadataRecord>& records) {
-  PartitionId index{wanted.partition_index};
-  auto at = topic.partitions.find(index);
-  if (at == topic.partitions.end()) {
-    return Refusal{ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, fmt::format("Unable to find partition {}:{}.", topic.name, index)};
-  }
-  const PartitionState& partition = at->second;
+std::optional<Refusal> reassign_on_single_node(const Request& request, const Image& image, const TopicState& topic,
+                                               PartitionId index, const std::optional<Nodes>& target,
+                                               std::vector<MetadataRecord>& records) {
+  const PartitionState& partition = topic.partitions.at(index);
   Nodes original = those_not_in(partition.replicas, partition.adding_replicas);
   Replicas next;
-  if (wanted.replicas) {
-    if (auto refusal = placement.check_manual(*wanted.replicas, std::nullopt)) return refusal;
-    Nodes target;
-    for (std::int32_t id : *wanted.replicas) target.push_back(NodeId{id});
-    if (!request.allow_replication_factor_change && target.size() != original.size()) {
-      return Refusal{ErrorCode::INVALID_REPLICATION_FACTOR,
-                     fmt::format("The replication factor is changed from {} to {}", original.size(), target.size())};
+  if (target) {
+    if (!request.allow_replication_factor_change && target->size() != original.size()) {
+      return replication_factor_changed(original.size(), target->size());
     }
-    next = on_the_way_to(target, partition);
+    next = on_the_way_to(*target, partition);
   } else {
-    if (!is_reassigned(partition)) return Refusal{ErrorCode::NO_REASSIGNMENT_IN_PROGRESS, std::nullopt};
     next = {original, those_in(partition.isr, original), {}, {}};
-    if (next.isr.empty() && !partition.isr.empty()) {
-      return Refusal{ErrorCode::INVALID_REPLICA_ASSIGNMENT,
-                     fmt::format("Unable to revert partition assignment for {}:{} because it would require an unclean leader election.",
-                                 topic.name, index)};
-    }
+    if (next.isr.empty() && !partition.isr.empty()) return revert_would_be_unclean(topic, index);
   }
   if (auto change = change_to(next, topic, index, partition)) records.push_back(record_for(image.metadata_version(), *std::move(change)));
   return std::nullopt;
 }
 
+std::optional<Refusal> check_and_reassign(const Request::Partition& wanted, const TopicState& topic,
+                                          const Placement& placement, const Reassign& reassign) {
+  PartitionId index{wanted.partition_index};
+  auto at = topic.partitions.find(index);
+  if (at == topic.partitions.end()) {
+    return Refusal{ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, fmt::format("Unable to find partition {}:{}.", topic.name, index)};
+  }
+  if (!wanted.replicas) {
+    if (!is_reassigned(at->second)) return Refusal{ErrorCode::NO_REASSIGNMENT_IN_PROGRESS, std::nullopt};
+    return reassign(topic, index, std::nullopt);
+  }
+  if (auto refusal = placement.check_manual(*wanted.replicas, std::nullopt)) return refusal;
+  return reassign(topic, index, node_ids(*wanted.replicas));
+}
+
 }  // namespace
 
-ReassignmentDecision decide_reassignment(const Image& image, const Request& request, NodeId us) {
-  ReassignmentDecision decision;
-  Placement placement(image, us, {});
+Refusal replication_factor_changed(std::size_t before, std::size_t after) {
+  return {ErrorCode::INVALID_REPLICATION_FACTOR, fmt::format("The replication factor is changed from {} to {}", before, after)};
+}
+
+Refusal revert_would_be_unclean(const TopicState& topic, PartitionId index) {
+  return {ErrorCode::INVALID_REPLICA_ASSIGNMENT,
+          fmt::format("Unable to revert partition assignment for {}:{} because it would require an unclean leader election.",
+                      topic.name, index)};
+}
+
+std::vector<ReassignedTopic> reassign_each(const Image& image, const Request& request, const Placement& placement,
+                                           const Reassign& reassign) {
+  std::vector<ReassignedTopic> topics;
   for (const auto& wanted : request.topics) {
-    ReassignedTopic& answer = decision.topics.emplace_back(wanted.name, std::vector<ReassignedTopic::Partition>());
+    ReassignedTopic& answer = topics.emplace_back(wanted.name, std::vector<ReassignedTopic::Partition>());
     auto topic = image.topic(wanted.name);
     for (const auto& partition : wanted.partitions) {
       std::optional<Refusal> refusal;
       if (topic == nullptr) {
         refusal = Refusal{ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, fmt::format("Unable to find a topic named {}.", wanted.name)};
       } else {
-        refusal = reassign(request, partition, image, *topic, placement, decision.records);
+        refusal = check_and_reassign(partition, *topic, placement, reassign);
       }
       answer.partitions.push_back({partition.partition_index, refusal.value_or(Refusal{})});
     }
   }
+  return topics;
+}
+
+ReassignmentDecision decide_reassignment(const Image& image, const Request& request, NodeId us) {
+  ReassignmentDecision decision;
+  const auto reassign = [&](const TopicState& topic, PartitionId index, const std::optional<Nodes>& target) {
+    return reassign_on_single_node(request, image, topic, index, target, decision.records);
+  };
+  decision.topics = reassign_each(image, request, Placement(image, us, {}), reassign);
   return decision;
 }
 

@@ -5,6 +5,9 @@
 // once. A partition never loses its last replica in sync by it.
 #pragma once
 
+#include <cstddef>
+#include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +34,19 @@ struct ReassignmentDecision {
 
 // Checks, codes and texts are Apache Kafka 4.4.0's (seen).
 ReassignmentDecision decide_reassignment(const Image& image, const protocol::AlterPartitionReassignmentsRequest& request, NodeId us);
+
+// Starts the reassignment of an existing partition to a valid `target`. Without a target, it cancels the reassignment
+// that is in progress.
+using Reassign = std::function<std::optional<Refusal>(const TopicState& topic, PartitionId index,
+                                                      const std::optional<std::vector<NodeId>>& target)>;
+
+// Makes the checks that hold for any number of brokers, and calls `reassign` for each partition that passes them.
+std::vector<ReassignedTopic> reassign_each(const Image& image, const protocol::AlterPartitionReassignmentsRequest& request,
+                                           const Placement& placement, const Reassign& reassign);
+
+// The errors that a Reassign function may return.
+Refusal replication_factor_changed(std::size_t before, std::size_t after);
+Refusal revert_would_be_unclean(const TopicState& topic, PartitionId index);
 
 inline bool is_reassigned(const PartitionState& partition) {
   return !partition.adding_replicas.empty() || !partition.removing_replicas.empty();

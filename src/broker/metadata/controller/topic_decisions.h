@@ -27,6 +27,11 @@ struct TopicRules {
   NodeId us;
   std::vector<Uuid> directories;  // online ones
   Random* random = nullptr;
+  bool has_several_brokers = false;  // then `us` is only a controller, and `directories` is unused
+
+  Placement placement(const Image& image) const {
+    return has_several_brokers ? Placement(image, *random) : Placement(image, us, directories);
+  }
 };
 
 struct CreatedTopic {
