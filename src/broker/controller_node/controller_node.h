@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -54,8 +55,9 @@ class ControllerNode {
   void disconnected(const protocol::Peer& peer);
 
   // Any thread. Declares that the broker's process has ended. The broker is fenced, and a request that is handed in
-  // after this call may register it again.
-  void expire_session(NodeId broker);
+  // after this call may register it again. `done` runs on any thread once image() shows the fencing, or once the node
+  // has failed or shut down.
+  void expire_session(NodeId broker, std::function<void()> done = {});
 
   // Closes the metadata log and unlocks the directory. Waiting and later requests get their connection closed.
   // Call it on the executor, or while no other thread runs the executor. Idempotent.
@@ -68,9 +70,9 @@ class ControllerNode {
 
  private:
   class Impl;
-  explicit ControllerNode(std::shared_ptr<Impl> impl);
+  explicit ControllerNode(std::unique_ptr<Impl> impl);
 
-  std::shared_ptr<Impl> impl_;
+  std::unique_ptr<Impl> impl_;
 };
 
 }  // namespace cordwood::broker

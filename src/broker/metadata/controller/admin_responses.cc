@@ -39,7 +39,9 @@ void list_reassigned_partitions(const TopicState& topic, const std::vector<std::
   if (!entry.partitions.empty()) response.topics.push_back(std::move(entry));
 }
 
-bool is_known_election(ElectionType type) { return type == ElectionType::preferred || type == ElectionType::unclean; }
+bool is_known_election(ElectionType type) {
+  return type == ElectionType::preferred || type == ElectionType::unclean;
+}
 
 protocol::ElectLeadersResponse::PartitionResult election_result(const Image& image, const std::string& name,
                                                                 std::int32_t index, ElectionType type,

@@ -18,6 +18,20 @@ std::vector<Endpoint> voter_endpoints(const ControllerOptions& options) {
 
 }  // namespace
 
+ControllerOptions metadata_log_options(const Config& config) {
+  ControllerOptions options;
+  options.node_id = config.node_id;
+  options.metadata_dir = config.metadata_log_dir.empty() ? config.log_dirs.front() : config.metadata_log_dir;
+  options.cluster_id = config.cluster_id;
+  options.broker_defaults = config.given;
+  options.snapshot_after_bytes = config.metadata_log_max_record_bytes_between_snapshots;
+  options.snapshot_after_ms = config.metadata_log_max_snapshot_interval_ms;
+  options.log.segment_bytes = config.metadata_log_segment_bytes;
+  options.log.segment_ms = config.metadata_log_segment_ms;
+  options.log.retention = {config.metadata_max_retention_bytes, config.metadata_max_retention_ms};
+  return options;
+}
+
 Result<std::vector<MetadataRecord>> first_log_records(const LoadedMetadata& loaded, std::vector<MetadataRecord> adopted,
                                                       const ControllerOptions& options) {
   std::map<std::string, std::int16_t> features = loaded.image.features;

@@ -8,10 +8,14 @@
 #include <vector>
 
 #include "base/result.h"
+#include "broker/config.h"
 #include "broker/metadata/controller/controller.h"
 #include "broker/metadata/log/metadata_log.h"
 
 namespace cordwood::broker::metadata {
+
+// The options that concern the metadata log. Listeners and the rack are left to the caller.
+ControllerOptions metadata_log_options(const Config& config);
 
 // Returns the records that an empty log starts with, `adopted` among them, and none for any other log.
 // Fails with Errc::unsupported if a feature level is above ours, so call it before anything is written.

@@ -23,8 +23,8 @@ void shuffle_items(std::vector<Item>& items, Random& random) {
 
 bool is_fully_cordoned(const BrokerRegistration& broker) {
   if (broker.log_dirs.empty() || !broker.cordoned_log_dirs) return false;
-  return std::ranges::all_of(broker.log_dirs,
-                             [&](Uuid directory) { return std::ranges::count(*broker.cordoned_log_dirs, directory) > 0; });
+  return std::ranges::all_of(
+      broker.log_dirs, [&](Uuid directory) { return std::ranges::count(*broker.cordoned_log_dirs, directory) > 0; });
 }
 
 StripedPlacement::StripedPlacement(const Image& image, Random& random) : random_(random) {

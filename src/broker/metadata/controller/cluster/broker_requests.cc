@@ -52,7 +52,8 @@ ErrorCode check_proposed_isr(const Image& image, const PartitionState& partition
   }
   // KIP-903: a follower that has restarted since its last fetch may have lost its records.
   const auto has_restarted = [&](const AlterPartitionRequest::BrokerState& member) {
-    return member.broker_epoch != kUnknownBrokerEpoch && !is_current_epoch(image, member.broker_id, member.broker_epoch);
+    return member.broker_epoch != kUnknownBrokerEpoch &&
+           !is_current_epoch(image, member.broker_id, member.broker_epoch);
   };
   if (!std::ranges::all_of(isr, [&](NodeId member) { return is_active(image, member); }) ||
       std::ranges::any_of(proposal.new_isr_with_epochs, has_restarted)) {
@@ -152,8 +153,8 @@ Decided<protocol::AssignReplicasToDirsResponse> decide_directory_assignment(
   return {draft.take(), std::move(response)};
 }
 
-Decided<protocol::AllocateProducerIdsResponse> decide_producer_ids(const Image& image,
-                                                                   const protocol::AllocateProducerIdsRequest& request) {
+Decided<protocol::AllocateProducerIdsResponse> decide_producer_ids(
+    const Image& image, const protocol::AllocateProducerIdsRequest& request) {
   if (!is_current_epoch(image, request.broker_id, request.broker_epoch)) {
     return {{}, {.error_code = ErrorCode::STALE_BROKER_EPOCH}};
   }

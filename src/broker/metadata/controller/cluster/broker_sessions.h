@@ -1,7 +1,7 @@
 // What the controller knows about its brokers from their heartbeats. None of it is stored in the metadata log.
 //
-// A session begins with a broker's first heartbeat and lasts until broker.session.timeout.ms after its latest one. While
-// it lasts, no other process can register with that id.
+// A session begins with a broker's first heartbeat and lasts until broker.session.timeout.ms after its latest one.
+// While it lasts, no other process can register with that id.
 //
 // Thread safety: one thread.
 #pragma once

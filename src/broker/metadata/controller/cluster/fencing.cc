@@ -79,7 +79,8 @@ void take_directories_offline(Draft& draft, const BrokerRegistration& broker, co
   draft.add(std::move(change));
 }
 
-void update_cordoned_directories(Draft& draft, const BrokerRegistration& broker, const BrokerHeartbeatRequest& request) {
+void update_cordoned_directories(Draft& draft, const BrokerRegistration& broker,
+                                 const BrokerHeartbeatRequest& request) {
   if (draft.image().metadata_version() < kCordonedDirectoriesFrom || !request.cordoned_log_dirs) return;
   if (broker.cordoned_log_dirs && std::ranges::is_permutation(*broker.cordoned_log_dirs, *request.cordoned_log_dirs)) {
     return;

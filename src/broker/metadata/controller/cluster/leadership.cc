@@ -54,9 +54,10 @@ std::optional<Refusal> cancel_reassignment(Draft& draft, const TopicState& topic
       return revert_would_be_unclean(topic, index);
     }
     target.isr = {target.replicas.front()};
-    draft.warn(fmt::format("The reassignment of {}-{} was cancelled with no original replica in sync, so records may "
-                           "be lost",
-                           topic.name, index));
+    draft.warn(
+        fmt::format("The reassignment of {}-{} was cancelled with no original replica in sync, so records may "
+                    "be lost",
+                    topic.name, index));
   }
   change_partition(draft, topic, index, std::move(target));
   return std::nullopt;

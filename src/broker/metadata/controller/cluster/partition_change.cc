@@ -198,7 +198,8 @@ bool is_online_directory(const BrokerRegistration& broker, Uuid directory) {
 }
 
 Uuid replica_directory(const PartitionState& partition, NodeId replica) {
-  const auto place = static_cast<std::size_t>(std::ranges::find(partition.replicas, replica) - partition.replicas.begin());
+  const auto place =
+      static_cast<std::size_t>(std::ranges::find(partition.replicas, replica) - partition.replicas.begin());
   const bool is_known = place < partition.replicas.size() && place < partition.directories.size();
   return is_known ? partition.directories[place] : kUnassignedDirectory;
 }

@@ -5,7 +5,8 @@
 //   1. It completes a reassignment whose new replicas are in sync.
 //   2. It updates the eligible leader replicas (ELR, KIP-966): the replicas that left the ISR when that took it below
 //      min.insync.replicas. The high watermark has stood still since, so they hold every committed record.
-//   3. It elects a leader: the present one, a member of the ISR, a member of the ELR if the ISR is empty, the last known
+//   3. It elects a leader: the present one, a member of the ISR, a member of the ELR if the ISR is empty, the last
+//   known
 //      leader if both are empty, and finally any replica if the election is unclean.
 //   4. It raises the leader epoch if the leader changes or a replica is removed.
 //
@@ -38,8 +39,9 @@ struct ChangeOptions {
   bool leaving_is_unclean = false;  // it may have lost records, so it does not stay eligible either
 };
 
-// `target` is the partition's present state with changes to its replicas, directories, ISR, adding and removing replicas
-// or leader recovery state. Its directories are parallel to the present replicas. Returns whether a record was added.
+// `target` is the partition's present state with changes to its replicas, directories, ISR, adding and removing
+// replicas or leader recovery state. Its directories are parallel to the present replicas. Returns whether a record was
+// added.
 bool change_partition(Draft& draft, const TopicState& topic, PartitionId index, PartitionState target,
                       const ChangeOptions& options = {});
 

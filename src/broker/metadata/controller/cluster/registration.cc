@@ -23,7 +23,9 @@ using protocol::ErrorCode;
 
 constexpr std::int16_t kMaxSecurityProtocol = 3;
 
-Refusal invalid_registration(std::string reason) { return {ErrorCode::INVALID_REGISTRATION, std::move(reason)}; }
+Refusal invalid_registration(std::string reason) {
+  return {ErrorCode::INVALID_REGISTRATION, std::move(reason)};
+}
 
 std::optional<Refusal> check_directories(const Image& image, const BrokerRegistrationRequest& request) {
   if (image.metadata_version() < kDirectoryIdsFrom) return std::nullopt;
