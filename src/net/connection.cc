@@ -48,6 +48,10 @@ void ConnectionChannel::mute(DurationMs duration) {
   on_loop([duration](Connection& connection) { connection.mute(duration); });
 }
 
+void ConnectionChannel::allow_pipelining(std::uint64_t sequence, std::int16_t api_key) {
+  on_loop([sequence, api_key](Connection& connection) { connection.allow_pipelining(sequence, api_key); });
+}
+
 Connection::Connection(ConnectionSet& set, std::uint64_t id, std::unique_ptr<Transport> transport,
                        std::shared_ptr<const protocol::Peer> peer)
     : set_(set),
@@ -127,13 +131,21 @@ Connection::Step Connection::write_some() {
 Connection::Step Connection::read_some() {
   if (!awaited_.empty() && reset_) return end();
   if (set_.quiet() || unmute_timer_ != 0) return Step::wait;
-  if (!awaited_.empty()) return turn_left_ > 0 && next_joins() ? next_frame(reader_.take(input_)) : Step::wait;
+  if (!awaited_.empty() && (held_ || !pipelined_api())) {
+    if (held_ || turn_left_ <= 0 || !next_joins()) return Step::wait;
+    const FrameReader::State state = reader_.take(input_);
+    if (state != FrameReader::State::frame_ready) return next_frame(state);
+    hand_over(reader_.frame());
+    return Step::again;
+  }
   if (turn_left_ <= 0) {
     set_.drive_later(id_);
     return Step::wait;
   }
-  if (!input_.empty() || needs_memory_) return next_frame(reader_.take(input_));
-  if (read_ended_) return end();  // half-closed by the peer, and everything it has asked is answered
+  if (held_) return hand_over_or_hold(std::move(held_));
+  if (!input_.empty() || needs_memory_ || has_bad_size_) return next_frame(reader_.take(input_));
+  // Half-closed by the peer. The connection ends once everything it has asked is answered.
+  if (read_ended_) return awaited_.empty() ? end() : Step::wait;
   if (!readable_) return Step::wait;
 
   MutableBytesView room = reader_.room();
@@ -167,9 +179,12 @@ Connection::Step Connection::next_frame(FrameReader::State state) {
       if (!std::exchange(memory_wake_set_, true)) set_.wake_when_memory_is_there(id_, reader_.memory_wanted());
       return Step::wait;
     case FrameReader::State::bad_size:
+      // Earlier requests still get their responses.
+      has_bad_size_ = true;
+      if (!awaited_.empty()) return Step::wait;
       return end(fmt::format("invalid request size of {} bytes (socket.request.max.bytes is {})",
                              reader_.announced_size(), set_.settings().request_max_bytes));
-    case FrameReader::State::frame_ready: hand_over(); return Step::again;
+    case FrameReader::State::frame_ready: return hand_over_or_hold(reader_.frame());
   }
   return Step::again;
 }
@@ -190,11 +205,30 @@ void Connection::memory_is_there() {
   drive();
 }
 
-void Connection::hand_over() {
+std::optional<std::int16_t> Connection::pipelined_api() const {
+  if (awaited_.empty() || awaited_.size() >= kMaxPipelinedRequests) return std::nullopt;
+  const std::optional<std::int16_t> api = awaited_.front().pipelined_api;
+  const auto allows_it = [&](const Awaited& request) {
+    return request.answer ? !std::holds_alternative<Refusal>(*request.answer) : request.pipelined_api == api;
+  };
+  return api && std::ranges::all_of(awaited_, allows_it) ? api : std::nullopt;
+}
+
+Connection::Step Connection::hand_over_or_hold(std::unique_ptr<protocol::Frame> frame) {
+  const BytesView bytes = frame->bytes();
+  if (awaited_.empty() || (bytes.size() >= sizeof(std::int16_t) && pipelined_api() == load_be<std::int16_t>(bytes, 0))) {
+    hand_over(std::move(frame));
+  } else {
+    held_ = std::move(frame);
+  }
+  return Step::again;
+}
+
+void Connection::hand_over(std::unique_ptr<protocol::Frame> frame) {
   awaited_.emplace_back();
   turn_left_ -= ConnectionSet::kRequestCost;
   protocol::Request request;
-  request.frame = reader_.frame();
+  request.frame = std::move(frame);
   request.peer = peer_;
   request.responder = protocol::Responder(channel_, ++sequence_);
   request.received = set_.clock().monotonic();
@@ -205,15 +239,28 @@ void Connection::answer(std::uint64_t sequence, protocol::Payload payload) { ans
 void Connection::answer_nothing(std::uint64_t sequence) { answered(sequence, Nothing{}); }
 void Connection::refuse(std::uint64_t sequence, std::string why) { answered(sequence, Refusal{std::move(why)}); }
 
-void Connection::answered(std::uint64_t sequence, Answer answer) {
+Connection::Awaited* Connection::find_awaited(std::uint64_t sequence) {
   const std::uint64_t first = sequence_ + 1 - awaited_.size();
-  if (sequence < first || sequence > sequence_ || awaited_[sequence - first]) return;
-  awaited_[sequence - first] = std::move(answer);
+  if (sequence < first || sequence > sequence_ || awaited_[sequence - first].answer) return nullptr;
+  return &awaited_[sequence - first];
+}
+
+void Connection::allow_pipelining(std::uint64_t sequence, std::int16_t api_key) {
+  Awaited* const request = find_awaited(sequence);
+  if (request == nullptr) return;
+  request->pipelined_api = api_key;
+  if (!driving_) drive();
+}
+
+void Connection::answered(std::uint64_t sequence, Answer answer) {
+  Awaited* const request = find_awaited(sequence);
+  if (request == nullptr) return;
+  request->answer = std::move(answer);
   if (!driving_) drive();
 }
 
 Connection::Step Connection::begin_answer() {
-  Answer answer = std::move(*awaited_.front());
+  Answer answer = std::move(*awaited_.front().answer);
   awaited_.erase(awaited_.begin());
   if (const auto* refusal = std::get_if<Refusal>(&answer)) return end(refusal->why);
   if (auto* payload = std::get_if<protocol::Payload>(&answer)) writer_.start(std::move(*payload));

@@ -5,6 +5,9 @@
 // (at most ConnectionSet::kScratch bytes) are handed over without that wait. What a pipelining client sends meanwhile
 // stays in the kernel: a connection holds the frames it has handed over, their answers and the rest of one read, and a
 // client that does not read its answers is not read from. Idle, it holds no buffer at all.
+//
+// Requests that only wait for their responses can allow pipelining (ResponseChannel::allow_pipelining()). The connection
+// then keeps reading, and hands over requests of the same API until kMaxPipelinedRequests wait.
 #pragma once
 
 #include <cstdint>
@@ -36,6 +39,7 @@ class ConnectionChannel final : public protocol::ResponseChannel,
   void send_nothing(std::uint64_t sequence) override;
   void close(std::uint64_t sequence, std::string why) override;
   void mute(DurationMs duration) override;
+  void allow_pipelining(std::uint64_t sequence, std::int16_t api_key) override;
   // On the loop.
   void detach() { connection_ = nullptr; }
 
@@ -50,6 +54,8 @@ class ConnectionChannel final : public protocol::ResponseChannel,
 // One thread: its loop.
 class Connection final : public EventLoop::Handler {
  public:
+  static constexpr std::size_t kMaxPipelinedRequests = 32;
+
   Connection(ConnectionSet& set, std::uint64_t id, std::unique_ptr<Transport> transport,
              std::shared_ptr<const protocol::Peer> peer);
   ~Connection() override;
@@ -65,6 +71,7 @@ class Connection final : public EventLoop::Handler {
   void answer(std::uint64_t sequence, protocol::Payload payload);
   void answer_nothing(std::uint64_t sequence);
   void refuse(std::uint64_t sequence, std::string why);
+  void allow_pipelining(std::uint64_t sequence, std::int16_t api_key);
 
   // Hands over no further request for `duration`. A pause that already lasts longer is kept.
   void mute(DurationMs duration);
@@ -80,13 +87,21 @@ class Connection final : public EventLoop::Handler {
     std::string why;
   };
   using Answer = std::variant<protocol::Payload, Nothing, Refusal>;
+  struct Awaited {
+    std::optional<Answer> answer;
+    std::optional<std::int16_t> pipelined_api;  // set once the request allows pipelining
+  };
 
   Step write_some();
   Step read_some();
   Step next_frame(FrameReader::State state);
-  void hand_over();
+  void hand_over(std::unique_ptr<protocol::Frame> frame);
+  // The API whose requests may be handed over, if all waiting requests allow that.
+  std::optional<std::int16_t> pipelined_api() const;
+  Step hand_over_or_hold(std::unique_ptr<protocol::Frame> frame);
+  Awaited* find_awaited(std::uint64_t sequence);
   // An answer is there for the request that waits longest: it leaves. None may be on its way.
-  bool is_answered() const { return !awaited_.empty() && awaited_.front().has_value(); }
+  bool is_answered() const { return !awaited_.empty() && awaited_.front().answer.has_value(); }
   Step begin_answer();
   void answered(std::uint64_t sequence, Answer answer);
   // The next request has come along with one that waits, and joins it.
@@ -114,7 +129,8 @@ class Connection final : public EventLoop::Handler {
   MonotonicNs muted_until_;
   MonotonicNs last_activity_;
   std::uint64_t sequence_ = 0;    // of the request handed over last
-  std::vector<std::optional<Answer>> awaited_;  // of the last requests up to that one: their answers, as far as they came
+  std::vector<Awaited> awaited_;  // of the last requests up to that one: their answers, as far as they came
+  std::unique_ptr<protocol::Frame> held_;  // read ahead, but not of the API that is pipelined
   std::int64_t turn_left_ = 0;    // bytes that this drive() may still move
   bool readable_ = false;
   bool writable_ = false;
@@ -122,6 +138,7 @@ class Connection final : public EventLoop::Handler {
   bool read_ended_ = false;       // a read has found it
   bool reset_ = false;            // no answer can arrive any more
   bool needs_memory_ = false;     // the reader stands still until the budget has some
+  bool has_bad_size_ = false;     // the next frame is invalid, and ends the connection
   bool memory_wake_set_ = false;
   bool driving_ = false;
   bool over_ = false;

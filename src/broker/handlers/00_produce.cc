@@ -6,7 +6,8 @@
 // (produce_turn.h). acks=0 has no answer: a failure closes the connection, so that the client looks for a new leader; it is
 // written at once, because nothing that comes behind a failure may be. Where flush.messages makes a flush due the answer
 // waits for the disk, and the loop does not. Every code was seen on Apache Kafka 4.4.0. Transactional batches are
-// verified with their coordinator first (produce_verification.h).
+// verified with their coordinator first (produce_verification.h). With acks=all the response waits for the followers
+// (produce_wait.h).
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -21,6 +22,7 @@
 #include "broker/handlers/dispatch.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/produce_verification.h"
+#include "broker/handlers/produce_wait.h"
 #include "broker/handlers/produced_batch.h"
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/topic_name.h"
@@ -36,7 +38,6 @@ using protocol::ErrorCode;
 using protocol::ProduceRequest;
 using protocol::ProduceResponse;
 
-constexpr std::int16_t kLeaderHintsFrom = 10;
 constexpr std::int16_t kTopicIdsFrom = 13;
 // The client id with which Kafka's own tools may write to internal topics.
 constexpr std::string_view kAdminClientId = "__admin_client";
@@ -49,71 +50,6 @@ bool is_compressed(BytesView records) {
   const std::optional<record::BatchHeader> header = peek_batch_header(records);
   return header && header->codec_bits() != 0;
 }
-
-// With acks=0 there is no response, and a failure closes the connection.
-void respond_to_produce(Exchange& exchange, std::int16_t acks, const ProduceResponse& response,
-                        std::optional<ErrorCode> failed) {
-  if (acks != 0) return exchange.answer(response);
-  if (!failed) return exchange.answer_nothing();
-  exchange.close_instead_of(response,
-                            "a Produce request with acks=0 failed: " + std::string(protocol::name_of(*failed)));
-}
-
-// A response that waits until its partitions are flushed. It has no deadline, because in Kafka the flush is part of the
-// append. The flushes go on if the client disconnects.
-class DelayedProduce final : public DelayedOperation {
- public:
-  // A partition and its place in the response.
-  struct Flush {
-    std::shared_ptr<Partition> partition;
-    std::size_t topic = 0;
-    std::size_t index = 0;
-    bool has_succeeded = false;
-  };
-
-  DelayedProduce(Broker& broker, Exchange exchange, std::int16_t acks, ProduceResponse response,
-                 std::optional<ErrorCode> failed, std::vector<Flush> flushes)
-      : DelayedOperation(broker.delayed_operations(), exchange.peer()), exchange_(std::move(exchange)), acks_(acks),
-        response_(std::move(response)), failed_(failed), flushes_(std::move(flushes)), running_(flushes_.size()) {}
-
-  // On the event loop or the request worker.
-  void start_flushes(Broker& broker) {
-    wait();
-    for (Flush& flush : flushes_) {
-      broker.when_flushed(flush.partition, loop(), [this, weak = weak_from_this(), &flush](const Result<void>& flushed) {
-        const auto alive = weak.lock();
-        if (!alive) return;
-        flush.has_succeeded = flushed.has_value();
-        --running_;
-        check();
-      });
-    }
-  }
-
- private:
-  bool is_ready() override { return running_ == 0; }
-
-  void on_complete(Completion completion) override {
-    if (completion == Completion::disconnected) return exchange_.close("disconnected");
-    for (const Flush& flush : flushes_) {
-      if (flush.has_succeeded) continue;
-      ProduceResponse::Partition& partition = response_.responses[flush.topic].partition_responses[flush.index];
-      partition.error_code = ErrorCode::KAFKA_STORAGE_ERROR;
-      partition.base_offset = -1;
-      partition.log_append_time_ms = -1;
-      partition.log_start_offset = -1;
-      failed_ = ErrorCode::KAFKA_STORAGE_ERROR;
-    }
-    respond_to_produce(exchange_, acks_, response_, failed_);
-  }
-
-  Exchange exchange_;
-  std::int16_t acks_;
-  ProduceResponse response_;
-  std::optional<ErrorCode> failed_;
-  std::vector<Flush> flushes_;
-  std::size_t running_;  // flushes without a result
-};
 
 class ProduceCall final : public StagedProduce {
  public:
@@ -208,6 +144,9 @@ class ProduceCall final : public StagedProduce {
     return std::ranges::any_of(staged_, [](const Staged& staged) { return staged.validated.header.producer_id >= 0; });
   }
 
+  // A cluster member finds retries in the log, so it may have several unacknowledged batches of a producer.
+  bool may_be_joined() const override { return (broker_.is_cluster_member() && request_.acks == -1) || !is_idempotent(); }
+
   void on_written() override {
     if (!has_entries_left()) return finish();
     release_written();
@@ -237,10 +176,9 @@ class ProduceCall final : public StagedProduce {
       into.error_code = take(staged, into);
       if (into.error_code != ErrorCode::NONE) failed_ = into.error_code;
     }
-    if (flushes_.empty()) return respond_to_produce(exchange_, request_.acks, response_, failed_);
-    std::make_shared<DelayedProduce>(broker_, std::move(exchange_), request_.acks, std::move(response_), failed_,
-                                     std::move(flushes_))
-        ->start_flushes(broker_);
+    if (waits_.empty()) return respond_to_produce(exchange_, request_.acks, response_, failed_);
+    respond_after_waits(broker_, std::move(exchange_),
+                        {request_.acks, DurationMs{request_.timeout_ms}, std::move(response_), failed_, std::move(waits_)});
   }
 
   // With its place in the answer.
@@ -405,7 +343,7 @@ class ProduceCall final : public StagedProduce {
   // What became of it in the log.
   ErrorCode take(const Staged& staged, ProduceResponse::Partition& into) {
     const Partition::Appended& appended = staged.appended;
-    if (appended.flush_to) flushes_.push_back({staged.partition, staged.topic, staged.index});
+    note_wait(staged);
     if (appended.code != ErrorCode::NONE) return explain(*staged.partition, appended, into);
     into.base_offset = appended.base_offset.value;
     into.log_start_offset = appended.log_start_offset.value;
@@ -415,6 +353,22 @@ class ProduceCall final : public StagedProduce {
       into.log_append_time_ms = staged.validated.header.max_timestamp.value;
     }
     return ErrorCode::NONE;
+  }
+
+  void note_wait(const Staged& staged) {
+    const Partition::Appended& appended = staged.appended;
+    const bool is_cluster_member = broker_.is_cluster_member();
+    if (!appended.flush_to && !is_cluster_member) return;
+    ProduceWait wait{staged.partition, staged.topic, staged.index, appended.leader_epoch, appended.flush_to.has_value()};
+    if (is_cluster_member && appended.code == ErrorCode::NONE && request_.acks == -1) {
+      // A duplicate waits too: its first append may not be replicated yet.
+      const Offset end = next(appended.last_offset);
+      if (staged.partition->replication_outcome(appended.leader_epoch, end) != ErrorCode::NONE) wait.replicate_to = end;
+    }
+    if (is_cluster_member && appended.code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER && request_.acks != 0) {
+      wait.search = staged.validated.header;
+    }
+    if (wait.needs_flush || wait.replicate_to || wait.search) waits_.push_back(std::move(wait));
   }
 
   void set_rules(const Partition& partition, const storage::LogConfig& config) {
@@ -498,7 +452,7 @@ class ProduceCall final : public StagedProduce {
   }
 
   void hint(const LeaderHint& leader, ProduceResponse::Partition& into) {
-    if (exchange_.version() < kLeaderHintsFrom) return;
+    if (exchange_.version() < kLeaderHintProduceVersion) return;
     into.current_leader.leader_id = leader.leader_id;
     into.current_leader.leader_epoch = leader.leader_epoch;
     add_node_endpoint(broker_, exchange_.peer(), leader.leader_id, response_.node_endpoints);
@@ -524,7 +478,7 @@ class ProduceCall final : public StagedProduce {
   std::vector<Staged> staged_;
   std::size_t written_ = 0;        // so many of them are in the log already
   std::size_t rebuilt_bytes_ = 0;  // of those that are not
-  std::vector<DelayedProduce::Flush> flushes_;
+  std::vector<ProduceWait> waits_;
 };
 
 }  // namespace

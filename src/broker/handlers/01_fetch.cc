@@ -5,6 +5,9 @@
 // max_wait_ms are over; a fetch that waits is a DelayedFetch with a waiter on each partition. What is read stays in its
 // file: an answer holds ranges. Every code was seen on Apache Kafka 4.4.0. Known difference: we send whole batches only,
 // Kafka cuts the last one off at the limit.
+//
+// A follower's fetch also tells the leader its position (fetch_followers.h), and skips the idle partitions of its session
+// (replication/fetch_session.h).
 #include <algorithm>
 #include <atomic>
 #include <memory>
@@ -17,6 +20,7 @@
 #include "broker/broker.h"
 #include "broker/replication/fetch_session.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/fetch_followers.h"
 #include "broker/handlers/fetch_reading.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/scratch.h"
@@ -30,6 +34,7 @@ using protocol::FetchRequest;
 using protocol::FetchResponse;
 
 constexpr std::int16_t kStorageErrorFrom = 6;
+constexpr std::int16_t kFetchFromFollowerFrom = 11;
 constexpr std::int16_t kFetchByIdFrom = 13;
 constexpr std::int16_t kReplicaStateFrom = 15;
 constexpr std::int16_t kFetchLeaderHintsFrom = 16;
@@ -65,9 +70,9 @@ Watched watched(const storage::PartitionLog& log) {
 // arrives. As in Kafka, max_wait_ms does not limit the wait for a disk. Only the waiters run outside the event loop.
 class DelayedFetch final : public DelayedOperation {
  public:
-  DelayedFetch(Broker& broker, Exchange exchange, FetchPlan plan, const FetchParams& params)
+  DelayedFetch(Broker& broker, Exchange exchange, FetchPlan plan, FetchParams params)
       : DelayedOperation(broker.delayed_operations(), exchange.peer()), broker_(broker), exchange_(std::move(exchange)),
-        plan_(std::move(plan)), params_(params), readings_(count()) {
+        plan_(std::move(plan)), params_(std::move(params)), readings_(count()) {
     begin_pass(Phase::first_pass);
   }
 
@@ -87,11 +92,11 @@ class DelayedFetch final : public DelayedOperation {
     if (is_reading_disk_) return false;
     if (phase_ == Phase::first_pass) {
       if (!continue_pass()) return false;
-      if (params_.max_wait_ms <= 0 || plan_.partitions.empty() || is_enough()) return true;
+      if (params_.max_wait_ms <= 0 || (plan_.partitions.empty() && !plan_.has_idle) || is_enough()) return true;
       begin_waiting();
     }
     if (phase_ == Phase::waiting) {
-      if (!is_overdue_ && !read_changed()) return false;
+      if (!is_overdue_ && !add_resumed() && !read_changed()) return false;
       begin_pass(Phase::last_pass);
     }
     return continue_pass();
@@ -117,10 +122,18 @@ class DelayedFetch final : public DelayedOperation {
 
   void begin_pass(Phase phase) {
     remove_waiters();
+    if (phase == Phase::last_pass) add_resumed();
     phase_ = phase;
     next_ = 0;
     budget_ = {ByteCount{params_.max_bytes}, true};
     disk_read_.reset();
+  }
+
+  // Adds the partitions of the session that are no longer idle. Returns whether there were any.
+  bool add_resumed() {
+    if (!plan_.has_idle || !FetchSessionCache::add_resumed(plan_)) return false;
+    readings_.resize(count());
+    return true;
   }
 
   // Reads the partitions in order within the limits of the whole response. The first one with data may exceed them, so
@@ -145,6 +158,11 @@ class DelayedFetch final : public DelayedOperation {
     if (!options) return true;
     const auto finish = [&](Result<storage::ReadResult> result) {
       finish_fetch_read(asked, options->limit, std::move(result), reading);
+      // Had the leadership ended before the read, the follower could get records of another leader.
+      if (params_.reader.is_follower()) {
+        const ErrorCode error = check_fetch_role(*reading.partition, params_.reader, asked);
+        if (error != ErrorCode::NONE) reading = {.error = error, .partition = reading.partition};
+      }
       return true;
     };
     if (disk_read && disk_read->partition == reading.partition &&
@@ -199,16 +217,25 @@ class DelayedFetch final : public DelayedOperation {
       wait_for(i);
       // No waiter reports a change between the read and the line above.
       const Partition& partition = *readings_[i].partition;
-      if (partition.check_leader(-1) != ErrorCode::NONE || watched(*partition.log()) != watched(readings_[i].result)) {
+      if (check_fetch_role(partition, params_.reader, plan_.partitions[i]) != ErrorCode::NONE ||
+          watched(*partition.log()) != watched(readings_[i].result)) {
         changed_[i] = true;
       }
+    }
+    if (plan_.has_idle) {
+      FetchSessionCache::on_resumed(plan_, [weak = weak_from_this()] {
+        if (const auto alive = weak.lock()) alive->wake();
+      });
     }
     set_deadline(broker_.clock().monotonic() + to_ns(DurationMs{params_.max_wait_ms}));
   }
 
   void wait_for(std::size_t i) {
     waiters_[i].partition = readings_[i].partition;
-    waiters_[i].id = readings_[i].partition->add_waiter([this, weak = weak_from_this(), i] {
+    const bool is_follower = params_.reader.is_follower();
+    const PartitionChanges interest{
+        .log_end = is_follower, .high_watermark = !is_follower || plan_.partitions[i].high_watermark != kNoFollowerHighWatermark};
+    waiters_[i].id = readings_[i].partition->add_waiter(interest, [this, weak = weak_from_this(), i] {
       const auto alive = weak.lock();
       if (!alive) return;
       changed_[i] = true;
@@ -226,12 +253,22 @@ class DelayedFetch final : public DelayedOperation {
     if (disk_read_ && read_alone(next_)) return true;
     for (std::size_t i = 0; i < count() && !is_reading_disk_; ++i) {
       if (!changed_[i].exchange(false)) continue;
+      if (has_news_for_follower(i)) return true;
       // The waiter is renewed before the read, so that no change falls in between.
       waiters_[i].partition->remove_waiter(waiters_[i].id);
       wait_for(i);
       if (read_alone(i)) return true;
     }
     return !is_reading_disk_ && is_enough();
+  }
+
+  // Whether the response is due, as far as the offsets of a partition that changed tell without a read.
+  bool has_news_for_follower(std::size_t i) const {
+    if (!params_.reader.is_follower()) return false;
+    const storage::PartitionLog& log = *waiters_[i].partition->log();
+    // DeleteRecords waits until the follower has heard of the new start.
+    if (log.log_start_offset() > readings_[i].result.log_start_offset) return true;
+    return params_.min_bytes <= 1 && !readings_[i].is_throttled && log.log_end_offset().value > plan_.partitions[i].fetch_offset;
   }
 
   // Returns whether this partition alone makes the response due.
@@ -253,6 +290,8 @@ class DelayedFetch final : public DelayedOperation {
       verdict.log_start_offset = reading.result.log_start_offset.value;
       verdict.has_records = reading.bytes() > 0;
       verdict.has_diverging_epoch = reading.divergence.has_value();
+      verdict.has_preferred_replica = reading.preferred_replica.has_value();
+      if (plan_.follower) verdict.partition = reading.partition;
     }
     FetchSessionCache::Conclusion conclusion = broker_.fetch_sessions().finish(plan_, verdicts);
 
@@ -284,7 +323,8 @@ class DelayedFetch final : public DelayedOperation {
       into.high_watermark = reading.result.high_watermark.value;
       into.last_stable_offset = reading.result.last_stable_offset.value;
       into.log_start_offset = reading.result.log_start_offset.value;
-      if (reading.bytes() > 0) reading.partition->count_fetched(reading.result.range.size);
+      if (reading.bytes() > 0) count_sent(*reading.partition, reading.result.range.size);
+      if (reading.preferred_replica) into.preferred_read_replica = reading.preferred_replica->value;
       into.records->range = std::move(reading.result.range);
       if (reading.divergence) {
         into.diverging_epoch.epoch = reading.divergence->epoch;
@@ -314,6 +354,11 @@ class DelayedFetch final : public DelayedOperation {
       into.current_leader.leader_epoch = leader.leader_epoch;
       add_node_endpoint(broker_, exchange_.peer(), leader.leader_id, response.node_endpoints);
     }
+  }
+
+  void count_sent(Partition& partition, ByteCount bytes) {
+    if (params_.reader.is_follower()) return count_replicated_bytes(broker_, partition, bytes);
+    partition.count_fetched(bytes);
   }
 
   Broker& broker_;
@@ -372,7 +417,9 @@ FetchSessionCache::Request session_request(const FetchRequest& request, std::int
                                   partition.fetch_offset,
                                   partition.partition_max_bytes,
                                   partition.current_leader_epoch,
-                                  partition.last_fetched_epoch});
+                                  partition.last_fetched_epoch,
+                                  partition.log_start_offset,
+                                  partition.high_watermark});
     }
   }
   for (const FetchRequest::ForgottenTopic& topic : request.forgotten_topics_data) {
@@ -381,6 +428,16 @@ FetchSessionCache::Request session_request(const FetchRequest& request, std::int
     }
   }
   return asked;
+}
+
+// A follower counts as caught up only as of its last recorded fetch, so idle partitions are looked at well within the lag
+// limit. A fetch that waits for more than one byte has to watch all of its partitions.
+std::optional<IdleFollower> idle_follower_of(const Broker& broker, const FetchParams& params) {
+  constexpr std::int64_t kMaxIdleMs = 1000;
+  constexpr std::int64_t kChecksPerLagLimit = 8;
+  if (!params.reader.is_follower() || !broker.is_cluster_member() || params.min_bytes > 1) return std::nullopt;
+  const DurationMs max_idle{std::min(kMaxIdleMs, broker.config().replica_lag_time_max_ms.value / kChecksPerLagLimit)};
+  return IdleFollower{NodeId{params.reader.replica_id}, to_ns(max_idle)};
 }
 
 struct FetchScratchRelease {
@@ -413,14 +470,23 @@ void handle_fetch(Broker& broker, Exchange exchange) {
     params.max_bytes =
         std::clamp<std::int64_t>(request.max_bytes, 0, std::max<std::int64_t>(0, broker.config().fetch_max_bytes.value));
     params.min_bytes = std::min<std::int64_t>(request.min_bytes, params.max_bytes);
-    plan = broker.fetch_sessions().begin(session_request(request, exchange.version(), params.reader.is_follower()));
+    if (params.reader.is_follower()) {
+      identify_follower(broker, request.replica_state.replica_epoch, params.reader);
+    } else if (broker.is_cluster_member() && exchange.version() >= kFetchFromFollowerFrom) {
+      params.reader.may_read_follower = true;
+      if (broker.config().replica_selector == ReplicaSelector::rack_aware) params.reader.rack = request.rack_id;
+    }
+    FetchSessionCache::Request asked = session_request(request, exchange.version(), params.reader.is_follower());
+    asked.follower = idle_follower_of(broker, params);
+    plan = broker.fetch_sessions().begin(std::move(asked));
   }
   if (plan.error != ErrorCode::NONE) {
     FetchResponse response;
     response.error_code = plan.error;
     return exchange.answer(response);
   }
-  std::make_shared<DelayedFetch>(broker, std::move(exchange), std::move(plan), params)->start();
+  if (params.reader.is_follower()) record_follower_positions(broker, params.reader, plan.partitions);
+  std::make_shared<DelayedFetch>(broker, std::move(exchange), std::move(plan), std::move(params))->start();
 }
 
 }  // namespace cordwood::broker

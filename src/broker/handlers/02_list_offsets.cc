@@ -34,6 +34,10 @@ constexpr std::int64_t kMaxTimestamp = -3;
 constexpr std::int64_t kEarliestLocal = -4;
 constexpr std::int64_t kLatestTiered = -5;
 constexpr std::int64_t kEarliestPendingUpload = -6;
+// Any other replica id than a consumer's sees up to the log end.
+constexpr std::int32_t kConsumerReplicaId = -1;
+constexpr std::int32_t kDebuggingReplicaId = -2;  // any replica serves it
+constexpr std::int16_t kOffsetNotAvailableFrom = 5;
 // The largest decompressed batch that a search on the I/O pool may hold.
 constexpr std::int64_t kMaxPoolSearchBytes = 16 * MiB;
 
@@ -144,10 +148,11 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
     Located located = locate(broker_, name.topic, name.partition);
     if (!located.partition) return located.error;
     Partition& partition = *located.partition;
-    if (ErrorCode error = partition.check_leader(asked.current_leader_epoch); error != ErrorCode::NONE) return error;
+    if (ErrorCode error = check_role(partition, asked); error != ErrorCode::NONE) return error;
 
     switch (asked.timestamp) {
       case kLatest:
+        if (ErrorCode error = check_high_watermark(partition); error != ErrorCode::NONE) return error;
         into.offset = visible_end(partition).value;
         into.leader_epoch = partition.leadership().leader_epoch;
         return ErrorCode::NONE;
@@ -165,9 +170,21 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
     }
   }
 
+  ErrorCode check_role(const Partition& partition, const ListOffsetsRequest::Partition& asked) const {
+    return request_.replica_id == kDebuggingReplicaId ? partition.check_replica(asked.current_leader_epoch)
+                                                      : partition.check_leader(asked.current_leader_epoch);
+  }
+
+  // A new leader's high watermark can be below one that its predecessor has shown to clients (KIP-207).
+  ErrorCode check_high_watermark(const Partition& partition) const {
+    const Offset epoch_start = partition.leadership().epoch_start_offset;
+    if (request_.replica_id != kConsumerReplicaId || partition.log()->high_watermark() >= epoch_start) return ErrorCode::NONE;
+    return exchange_.version() >= kOffsetNotAvailableFrom ? ErrorCode::OFFSET_NOT_AVAILABLE : ErrorCode::LEADER_NOT_AVAILABLE;
+  }
+
   Offset visible_end(const Partition& partition) const {
     const storage::PartitionLog& log = *partition.log();
-    if (request_.replica_id >= 0 && partition.is_remote_replica(NodeId{request_.replica_id})) return log.log_end_offset();
+    if (request_.replica_id != kConsumerReplicaId) return log.log_end_offset();
     return request_.isolation_level == 1 ? log.last_stable_offset() : log.high_watermark();
   }
 
@@ -182,9 +199,13 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
     const Partition& partition = *search.partition;
     ListOffsetsResponse::Partition& into = search.into;
     if (!record) broker_.log_failed(*partition.log(), record.error());
-    if (ErrorCode error = recheck_leader(broker_, partition, search.asked.current_leader_epoch); error != ErrorCode::NONE) return error;
+    if (check_role(partition, search.asked) != ErrorCode::NONE) {
+      const ErrorCode error = recheck_leader(broker_, partition, search.asked.current_leader_epoch);
+      if (error != ErrorCode::NONE) return error;
+    }
     if (!record) return error_code_of(record.error().code);
-    if (!*record || (*record)->offset >= visible_end(partition)) return ErrorCode::NONE;
+    const ErrorCode if_not_found = check_high_watermark(partition);
+    if (!*record || (*record)->offset >= visible_end(partition)) return if_not_found;
     into.offset = (*record)->offset.value;
     into.timestamp = (*record)->timestamp.value;
     if ((*record)->epoch) into.leader_epoch = (*record)->epoch->value;

@@ -1,8 +1,9 @@
 // DeleteRecords (key 21), versions 0-2: v2 flexible.
 //
-// Moves the log start offset; data leaves the disk when whole segments lie below it. -1 is the high watermark. Kafka
-// waits until all replicas have done the same; with a replica set of one that is at once, so TimeoutMs never matters.
+// Moves the log start offset; data leaves the disk when whole segments lie below it. -1 is the high watermark. A cluster
+// member waits until the followers have done the same (delete_records_wait.h). On a single node TimeoutMs never matters.
 // The answer waits for the checkpoint of the log starts: no crash brings the records back.
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -13,6 +14,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/delete_records_wait.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/storage_errors.h"
@@ -61,6 +63,8 @@ void refuse_those_offline(Broker& broker, DeleteRecordsResponse& response) {
 struct DeleteRecordsCall {
   Exchange exchange;
   DeleteRecordsResponse response;
+  MonotonicNs deadline;
+  std::vector<LowWatermarkWait> waits;  // empty on a single node
 };
 
 void checkpoint_and_respond(Broker& broker, DeleteRecordsCall& call) {
@@ -70,7 +74,13 @@ void checkpoint_and_respond(Broker& broker, DeleteRecordsCall& call) {
                          written.error().message());
     refuse_those_offline(broker, call.response);
   }
-  call.exchange.answer(call.response);
+  if (call.waits.empty()) return call.exchange.answer(call.response);
+  for (LowWatermarkWait& wait : call.waits) {
+    if (wait.offset.value != kToHighWatermark) continue;
+    wait.offset = Offset{call.response.topics[wait.topic].partitions[wait.index].low_watermark};
+  }
+  respond_after_low_watermarks(broker, std::move(call.exchange), std::move(call.response), std::move(call.waits),
+                               call.deadline);
 }
 
 }  // namespace
@@ -83,7 +93,8 @@ void handle_delete_records(Broker& broker, Exchange exchange) {
   for (const auto& topic : request.topics) {
     for (const auto& partition : topic.partitions) asked[topic.name][partition.partition_index] = partition.offset;
   }
-  const auto call = std::make_shared<DeleteRecordsCall>(DeleteRecordsCall{std::move(exchange), {}});
+  const MonotonicNs deadline = broker.clock().monotonic() + to_ns(DurationMs{std::max(0, request.timeout_ms)});
+  const auto call = std::make_shared<DeleteRecordsCall>(DeleteRecordsCall{std::move(exchange), {}, deadline, {}});
   std::vector<IoPool::Task> deletions;
   // Reserved, because the deletions keep references to the entries of the response.
   call->response.topics.reserve(asked.size());
@@ -100,6 +111,10 @@ void handle_delete_records(Broker& broker, Exchange exchange) {
           denied ? Located{nullptr, ErrorCode::TOPIC_AUTHORIZATION_FAILED} : locate(broker, topic, PartitionId{index});
       answer.error_code = located.error;
       if (!located.partition) continue;
+      if (broker.is_cluster_member()) {
+        call->waits.push_back(
+            {located.partition, call->response.topics.size() - 1, answers.partitions.size() - 1, Offset{offset}});
+      }
       deletions.push_back({located.partition->write_lane(), [&broker, call, &answer, held = located.partition, to = offset] {
                              answer.error_code = delete_records(broker, *held, to, answer.low_watermark);
                            }});

@@ -14,9 +14,9 @@ using protocol::ErrorCode;
 using protocol::OffsetForLeaderEpochRequest;
 using protocol::OffsetForLeaderEpochResponse;
 
-ErrorCode look_up(Broker& broker, const Exchange& exchange, const TopicPartition& name,
+ErrorCode look_up(Broker& broker, const Exchange& exchange, bool is_broker, const TopicPartition& name,
                   const OffsetForLeaderEpochRequest::Partition& asked, OffsetForLeaderEpochResponse::Partition& into) {
-  if (authorise(exchange, Operation::describe, Resource::topic, name.topic) == Verdict::denied) {
+  if (!is_broker && authorise(exchange, Operation::describe, Resource::topic, name.topic) == Verdict::denied) {
     return ErrorCode::TOPIC_AUTHORIZATION_FAILED;
   }
   Located located = locate(broker, name.topic, name.partition);
@@ -33,6 +33,9 @@ ErrorCode look_up(Broker& broker, const Exchange& exchange, const TopicPartition
 void handle_offset_for_leader_epoch(Broker& broker, Exchange exchange) {
   OffsetForLeaderEpochRequest request;
   if (!exchange.decode(request)) return;
+  // Brokers need no permission on the topics that they replicate.
+  const bool is_broker = broker.is_cluster_member() &&
+                         authorise(exchange, Operation::cluster_action, Resource::cluster, kClusterResource) != Verdict::denied;
   OffsetForLeaderEpochResponse response;
   for (const auto& topic : request.topics) {
     auto& answers = response.topics.emplace_back();
@@ -40,7 +43,7 @@ void handle_offset_for_leader_epoch(Broker& broker, Exchange exchange) {
     for (const auto& asked : topic.partitions) {
       auto& answer = answers.partitions.emplace_back();
       answer.partition = asked.partition;
-      answer.error_code = look_up(broker, exchange, {topic.topic, PartitionId{asked.partition}}, asked, answer);
+      answer.error_code = look_up(broker, exchange, is_broker, {topic.topic, PartitionId{asked.partition}}, asked, answer);
     }
   }
   exchange.answer(response);

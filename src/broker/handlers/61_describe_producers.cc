@@ -31,6 +31,11 @@ struct DescribeProducersCall {
   std::atomic<std::size_t> producers = 0;  // in all partitions so far
 };
 
+// In a cluster any replica responds: `kafka-transactions describe-producers --broker-id` asks followers.
+ErrorCode check_describable(const Broker& broker, const Partition& partition) {
+  return broker.is_cluster_member() ? partition.check_replica(-1) : partition.check_leader(-1);
+}
+
 // Returns null, and sets the error in `answer`, if the partition cannot be described.
 std::shared_ptr<Partition> find_described(Broker& broker, const Exchange& exchange, const std::string& topic,
                                           DescribeProducersResponse::Partition& answer) {
@@ -39,7 +44,7 @@ std::shared_ptr<Partition> find_described(Broker& broker, const Exchange& exchan
     return nullptr;
   }
   const Located located = locate(broker, topic, PartitionId{answer.partition_index});
-  answer.error_code = located.partition ? located.partition->check_leader(-1) : located.error;
+  answer.error_code = located.partition ? check_describable(broker, *located.partition) : located.error;
   if (answer.error_code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION && !broker.image()->topic(topic)) {
     answer.error_message = "This server does not host this topic-partition.";
   }
@@ -71,6 +76,7 @@ void handle_describe_producers(Broker& broker, Exchange exchange) {
   const auto call = std::make_shared<DescribeProducersCall>(std::move(exchange));
   // A request may name a partition many times; it still gets one task.
   std::unordered_map<std::shared_ptr<Partition>, std::vector<DescribeProducersResponse::Partition*>> answers_of;
+  std::vector<std::shared_ptr<Partition>> partitions;  // in the order of the request, which does not depend on addresses
   // Reserved, because the listings keep references to the entries of the response.
   call->response.topics.reserve(request.topics.size());
   for (const auto& topic : request.topics) {
@@ -81,12 +87,14 @@ void handle_describe_producers(Broker& broker, Exchange exchange) {
       auto& answer = answers.partitions.emplace_back();
       answer.partition_index = index;
       const std::shared_ptr<Partition> partition = find_described(broker, call->exchange, topic.name, answer);
-      if (partition) answers_of[partition].push_back(&answer);
+      if (!partition) continue;
+      if (!answers_of.contains(partition)) partitions.push_back(partition);
+      answers_of[partition].push_back(&answer);
     }
   }
   std::vector<IoPool::Task> listings;
-  for (auto& [partition, answers] : answers_of) {
-    listings.push_back({partition->read_lane(), [call, held = partition, entries = std::move(answers)] {
+  for (const auto& partition : partitions) {
+    listings.push_back({partition->read_lane(), [call, held = partition, entries = std::move(answers_of[partition])] {
                           for (auto* answer : entries) list_producers(*call, *held, *answer);
                         }});
   }

@@ -4,7 +4,9 @@
 #include <tuple>
 
 #include "broker/authorizer.h"
+#include "broker/handlers/fetch_followers.h"
 #include "broker/handlers/partition_lookup.h"
+#include "broker/replication/leader/replica_selector.h"
 #include "broker/storage_errors.h"
 
 namespace cordwood::broker {
@@ -12,15 +14,7 @@ namespace {
 
 using protocol::ErrorCode;
 
-ErrorCode may_read(const Partition& partition, const FetchReader& reader, std::int32_t current_epoch) {
-  ErrorCode error = partition.check_leader(current_epoch);
-  if (error == ErrorCode::NOT_LEADER_OR_FOLLOWER && reader.replica_id == -2) return ErrorCode::NONE;
-  if (error != ErrorCode::NONE) return error;
-  if (reader.is_follower() && !partition.is_remote_replica(NodeId{reader.replica_id})) {
-    return ErrorCode::NOT_LEADER_OR_FOLLOWER;
-  }
-  return ErrorCode::NONE;
-}
+constexpr std::int32_t kDebuggingFetcher = -2;
 
 Offset visible_end(const storage::ReadResult& result, storage::ReadLimit limit) {
   switch (limit) {
@@ -34,9 +28,26 @@ Offset visible_end(const storage::ReadResult& result, storage::ReadLimit limit) 
   CHECK(false, "ReadLimit {}", static_cast<int>(limit));
 }
 
-// Compares the epoch of the reader's last record with our history. Errors are codes; no divergence is nothing.
-ErrorCode check_divergence(const storage::PartitionLog& log, const FetchPartition& asked,
-                           std::optional<storage::EpochEndOffset>& divergence) {
+}  // namespace
+
+Located locate_for_fetch(Broker& broker, const FetchReader& reader, const FetchKey& key) {
+  return reader.by_topic_id ? locate(broker, key.topic_id, key.partition) : locate(broker, key.topic, key.partition);
+}
+
+ErrorCode check_fetch_role(const Partition& partition, const FetchReader& reader, const FetchPartition& asked) {
+  const std::int32_t epoch = asked.current_leader_epoch;
+  if (reader.may_read_follower || reader.replica_id == kDebuggingFetcher) return partition.check_replica(epoch);
+  const ErrorCode error = partition.check_leader(epoch);
+  if (error != ErrorCode::NONE || !reader.is_follower()) return error;
+  if (!partition.is_remote_replica(NodeId{reader.replica_id})) {
+    // A reassignment adds replicas without raising the leader epoch, so the follower's metadata may be the newer one.
+    return epoch >= 0 ? ErrorCode::UNKNOWN_LEADER_EPOCH : ErrorCode::NOT_LEADER_OR_FOLLOWER;
+  }
+  return reader.has_stale_broker_epoch ? ErrorCode::NOT_LEADER_OR_FOLLOWER : ErrorCode::NONE;
+}
+
+ErrorCode check_fetch_divergence(const storage::PartitionLog& log, const FetchPartition& asked,
+                                 std::optional<storage::EpochEndOffset>& divergence) {
   if (asked.last_fetched_epoch < 0) return ErrorCode::NONE;
   storage::EpochEndOffset ours = log.end_offset_for_epoch(asked.last_fetched_epoch);
   // An epoch that we never had: this reader knows more than we do.
@@ -46,13 +57,10 @@ ErrorCode check_divergence(const storage::PartitionLog& log, const FetchPartitio
   return ErrorCode::NONE;
 }
 
-}  // namespace
-
 std::optional<storage::ReadOptions> prepare_fetch_read(Broker& broker, const Exchange& exchange, const FetchReader& reader,
                                                        const FetchPartition& asked, FetchBudget budget,
                                                        FetchReading& reading) {
-  Located located = reader.by_topic_id ? locate(broker, asked.key.topic_id, asked.key.partition)
-                                       : locate(broker, asked.key.topic, asked.key.partition);
+  Located located = locate_for_fetch(broker, reader, asked.key);
   reading.partition = std::move(located.partition);
   reading.error = located.error;
   if (!reading.partition) return std::nullopt;
@@ -64,11 +72,19 @@ std::optional<storage::ReadOptions> prepare_fetch_read(Broker& broker, const Exc
   }
   // Kafka has no answer for a negative size but its code for "unknown".
   reading.error = asked.max_bytes < 0 ? ErrorCode::UNKNOWN_SERVER_ERROR
-                                      : may_read(partition, reader, asked.current_leader_epoch);
+                                      : check_fetch_role(partition, reader, asked);
   if (reading.error != ErrorCode::NONE) return std::nullopt;
 
   const storage::PartitionLog& log = *partition.log();
-  reading.error = check_divergence(log, asked, reading.divergence);
+  if (!reader.rack.empty()) {
+    reading.preferred_replica = select_read_replica(partition.replica_status(), *broker.image(),
+                                                    {reader.rack, exchange.peer().listener_name, Offset{asked.fetch_offset}});
+    if (reading.preferred_replica) {
+      reading.result = offsets_only(log);
+      return std::nullopt;
+    }
+  }
+  reading.error = check_fetch_divergence(log, asked, reading.divergence);
   if (reading.error != ErrorCode::NONE) return std::nullopt;
 
   storage::ReadOptions options;
@@ -78,6 +94,11 @@ std::optional<storage::ReadOptions> prepare_fetch_read(Broker& broker, const Exc
   options.limit = reader.is_follower()     ? storage::ReadLimit::log_end
                   : reader.read_committed ? storage::ReadLimit::last_stable
                                           : storage::ReadLimit::high_watermark;
+  reading.is_throttled = reader.is_follower() && is_follower_throttled(broker, partition, NodeId{reader.replica_id});
+  if (reading.is_throttled) {
+    options.max_bytes = {};
+    options.at_least_one_batch = false;
+  }
   if (reading.divergence) {
     // Only the offsets are wanted, and the reader's own offset may lie beyond our end.
     options.from = log.log_end_offset();
@@ -117,7 +138,11 @@ void finish_fetch_read(const FetchPartition& asked, storage::ReadLimit limit, Re
   }
   reading.result = std::move(*read);
   reading.visible_end = visible_end(reading.result, limit);
-  reading.in_closed_segment = reading.result.in_older_segment && Offset{asked.fetch_offset} < reading.visible_end;
+  reading.in_closed_segment =
+      reading.result.in_older_segment && Offset{asked.fetch_offset} < reading.visible_end && !reading.is_throttled;
+  // A follower's high watermark cannot pass its own log end.
+  reading.has_newer_high_watermark = limit == storage::ReadLimit::log_end &&
+                                     std::min(reading.result.high_watermark.value, asked.fetch_offset) > asked.high_watermark;
 }
 
 }  // namespace cordwood::broker

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "broker/broker.h"
+#include "broker/handlers/partition_lookup.h"
 #include "broker/replication/fetch_session.h"
 #include "broker/replication/partition.h"
 #include "protocol/error_code.h"
@@ -19,6 +20,12 @@ struct FetchReader {
   std::int32_t replica_id = -1;  // -1 consumer, -2 debugging consumer (needs no leader), >= 0 follower
   bool read_committed = false;
   bool by_topic_id = false;
+  bool may_read_follower = false;  // a consumer that understands KIP-392, in a cluster
+  std::string rack;                // of a consumer; empty unless the replica selector uses it
+  // These are set for a follower only.
+  std::int64_t broker_epoch = -1;
+  bool has_stale_broker_epoch = false;
+  bool may_join_isr = false;
 
   bool is_follower() const { return replica_id >= 0; }
 };
@@ -34,10 +41,16 @@ struct FetchReading {
   Offset visible_end;
   // Nothing is gained by waiting for more: the bytes lie in a segment that is closed.
   bool in_closed_segment = false;
+  bool is_throttled = false;                // the replication quota withholds the records
+  bool has_newer_high_watermark = false;    // than the one that a follower has named (KIP-1166)
+  std::optional<NodeId> preferred_replica;  // the consumer is sent there, and gets no records
 
   std::int64_t bytes() const { return result.range.size.value; }
   // An answer is due whatever the other partitions have.
-  bool is_due() const { return error != protocol::ErrorCode::NONE || divergence || in_closed_segment; }
+  bool is_due() const {
+    return error != protocol::ErrorCode::NONE || divergence || in_closed_segment || has_newer_high_watermark ||
+           preferred_replica;
+  }
 };
 
 struct FetchBudget {
@@ -45,8 +58,17 @@ struct FetchBudget {
   bool at_least_one_batch = false;
 };
 
+Located locate_for_fetch(Broker& broker, const FetchReader& reader, const FetchKey& key);
+
+// Checks that this broker's role, and the leader epoch, allow `reader` to fetch from the partition.
+protocol::ErrorCode check_fetch_role(const Partition& partition, const FetchReader& reader, const FetchPartition& asked);
+
+// Compares the epoch of the reader's last record with the log, and sets `divergence` if the reader must truncate.
+protocol::ErrorCode check_fetch_divergence(const storage::PartitionLog& log, const FetchPartition& asked,
+                                           std::optional<storage::EpochEndOffset>& divergence);
+
 // Finds and checks a partition without waiting for a disk. `reading` must be empty. Returns how to read the log of
-// `reading.partition`, or nullopt if `reading` has an error and is complete.
+// `reading.partition`, or nullopt if `reading` is complete without that.
 std::optional<storage::ReadOptions> prepare_fetch_read(Broker& broker, const Exchange& exchange, const FetchReader& reader,
                                                        const FetchPartition& asked, FetchBudget budget,
                                                        FetchReading& reading);

@@ -14,7 +14,7 @@ class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
   Turn(Executor& loop, IoPool& io_pool) : loop_(loop), io_pool_(io_pool) {}
 
   void add(std::uint64_t connection_id, std::shared_ptr<StagedProduce> produce, std::size_t held_bytes) {
-    last_connection_ = produce->is_idempotent() ? std::nullopt : std::optional(connection_id);
+    last_connection_ = produce->may_be_joined() ? std::optional(connection_id) : std::nullopt;
     staged_.push_back(std::move(produce));
     staged_bytes_ += held_bytes;
     if (staged_bytes_ >= kMaxStagedBytes) return run();

@@ -40,9 +40,11 @@ class StagedProduce : public std::enable_shared_from_this<StagedProduce> {
   virtual void list(std::vector<StagedAppend*>& into) = 0;
   // Called on the loop once every listed append has its result. The produce may add itself again.
   virtual void on_written() = 0;
-  // True if a batch has a producer id. The connection's next request then waits for this one's response, because after
-  // a crash only the last batch of a producer is recognized as a duplicate.
+  // True if a batch has a producer id.
   virtual bool is_idempotent() const = 0;
+  // Whether the connection's next request may be staged too. By default it waits for the response to an idempotent one,
+  // because after a crash only the last batch of a producer is recognized as a duplicate.
+  virtual bool may_be_joined() const { return !is_idempotent(); }
 };
 
 // Threads: safe for all; what is staged is touched on its loop alone.
@@ -63,7 +65,7 @@ class ProduceTurns {
   // On `loop`: writes or queues what is staged there. No later append overtakes it.
   void run(Executor& loop);
 
-  // On the peer's loop: whether its last request is staged and not idempotent, so that its next produce can be staged too.
+  // On the peer's loop: whether its last request is staged and may be joined, so that its next produce can be staged too.
   bool is_last_staged(const protocol::Peer& peer);
 
  private:

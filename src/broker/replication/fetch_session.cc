@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "broker/replication/leader/replica_tracker.h"
+#include "broker/replication/partition.h"
 
 namespace cordwood::broker {
 namespace {
@@ -70,15 +72,23 @@ std::size_t FetchKeyHash::operator()(const FetchKey& key) const noexcept {
 
 // One client's session. The list is in reading order: a partition that gave records goes to the end, so that none
 // starves.
-class FetchSession {
+class FetchSession : public std::enable_shared_from_this<FetchSession> {
  public:
   FetchSession(std::int32_t session_id, bool by_topic_id) : id(session_id), uses_topic_ids(by_topic_id) {}
+  ~FetchSession() {
+    for (Known& known : idle) remove_waiter(known);
+  }
+  FetchSession(const FetchSession&) = delete;
+  FetchSession& operator=(const FetchSession&) = delete;
 
   struct Known {
     FetchPartition asked;
     std::int64_t high_watermark = -1;  // as told last; -1 makes the next answer hold it
     std::int64_t log_start_offset = -1;
+    Partition::WaiterId waiter = 0;  // not 0 while the partition is idle
+    std::weak_ptr<Partition> watched;
   };
+  using Place = std::list<Known>::iterator;
 
   const std::int32_t id;
   const bool uses_topic_ids;
@@ -87,10 +97,15 @@ class FetchSession {
   std::list<Known> partitions GUARDED_BY(mu);
   std::unordered_map<FetchKey, std::list<Known>::iterator, FetchKeyHash> index GUARDED_BY(mu);
   std::size_t bytes GUARDED_BY(mu) = 0;  // estimated
+  std::list<Known> idle GUARDED_BY(mu);  // not in `partitions`
+  MonotonicNs all_planned_at GUARDED_BY(mu);
+  std::vector<FetchPartition> resumed GUARDED_BY(mu);  // since the last plan
+  std::function<void()> on_resumed GUARDED_BY(mu);
 
   Known& add(FetchPartition asked) REQUIRES(mu) {
     auto at = index.find(asked.key);
     if (at != index.end()) {
+      resume(at->second);
       at->second->asked = std::move(asked);
       return *at->second;
     }
@@ -104,8 +119,63 @@ class FetchSession {
     auto at = index.find(key);
     if (at == index.end()) return;
     bytes -= session_bytes(key);
+    resume(at->second);
     partitions.erase(at->second);
     index.erase(at);
+  }
+
+  // Makes the partition idle if the follower has been told everything, and the leader knows that.
+  void suspend_if_idle(Place place, const std::shared_ptr<Partition>& partition, NodeId follower) REQUIRES(mu) {
+    if (place->waiter != 0 || !has_nothing_new(*place, *partition, follower)) return;
+    place->watched = partition;
+    place->waiter = partition->add_waiter({.log_end = true}, [weak = weak_from_this(), key = place->asked.key] {
+      if (const auto self = weak.lock()) self->on_change(key);
+    });
+    idle.splice(idle.end(), partitions, place);
+    // The waiter does not report a change that came before it.
+    if (!has_nothing_new(*place, *partition, follower)) resume(place);
+  }
+
+  // Returns whether the partition was idle.
+  bool resume(Place place) REQUIRES(mu) {
+    if (place->waiter == 0) return false;
+    remove_waiter(*place);
+    partitions.splice(partitions.end(), idle, place);
+    return true;
+  }
+
+ private:
+  static void remove_waiter(Known& known) {
+    if (const auto partition = known.watched.lock()) partition->remove_waiter(known.waiter);
+    known.watched.reset();
+    known.waiter = 0;
+  }
+
+  // With the high watermark at the log end, only an append, a new log start or a new role can bring news.
+  static bool has_nothing_new(const Known& known, const Partition& partition, NodeId follower) {
+    const Offset offset{known.asked.fetch_offset};
+    const storage::PartitionLog& log = *partition.log();
+    if (known.high_watermark != offset.value || log.log_end_offset() != offset) return false;
+    if (log.log_start_offset().value != known.log_start_offset) return false;
+    bool is_recorded = false;
+    const auto read = [&](const ReplicaTracker& replicas) {
+      is_recorded = replicas.is_in_sync(follower) && replicas.position_of(follower) == offset;
+    };
+    partition.read_replicas(std::cref(read));
+    return is_recorded;
+  }
+
+  void on_change(const FetchKey& key) EXCLUDES(mu) {
+    std::function<void()> wake;
+    {
+      MutexLock lock(mu);
+      const auto found = index.find(key);
+      if (found == index.end() || !resume(found->second)) return;
+      resumed.push_back(found->second->asked);
+      // The fetch that is woken takes all that have been resumed by then.
+      wake = std::exchange(on_resumed, {});
+    }
+    if (wake) wake();
   }
 };
 
@@ -146,12 +216,21 @@ FetchPlan FetchSessionCache::begin(Request request) {
     for (FetchPartition& partition : request.partitions) session->add(std::move(partition));
     for (const FetchKey& key : request.forgotten) session->forget(key);
     session->expected_epoch = epoch_after(session->expected_epoch);
-    count = session->partitions.size();
+    const MonotonicNs now = request.follower ? clock_.monotonic() : MonotonicNs();
+    if (!request.follower || now - session->all_planned_at >= request.follower->max_idle) {
+      while (!session->idle.empty()) session->resume(session->idle.begin());
+    }
+    if (session->idle.empty()) session->all_planned_at = now;
+    session->resumed.clear();
+    session->on_resumed = {};
+    count = session->index.size();
     bytes = session->bytes;
     if (count > 0 && count <= kMaxSessionPartitions) {
       plan.kind = FetchPlan::Kind::incremental;
       plan.next_epoch = session->expected_epoch;
-      plan.partitions.reserve(count);
+      plan.follower = request.follower;
+      plan.has_idle = !session->idle.empty();
+      plan.partitions.reserve(session->partitions.size());
       for (const FetchSession::Known& known : session->partitions) plan.partitions.push_back(known.asked);
       plan.session = session;
     }
@@ -165,6 +244,21 @@ FetchPlan FetchSessionCache::begin(Request request) {
     plan.error = ErrorCode::FETCH_SESSION_ID_NOT_FOUND;
   }
   return plan;
+}
+
+bool FetchSessionCache::add_resumed(FetchPlan& plan) {
+  FetchSession& session = *plan.session;
+  MutexLock lock(session.mu);
+  if (session.expected_epoch != plan.next_epoch || session.resumed.empty()) return false;
+  plan.partitions.insert(plan.partitions.end(), session.resumed.begin(), session.resumed.end());
+  session.resumed.clear();
+  return true;
+}
+
+void FetchSessionCache::on_resumed(const FetchPlan& plan, std::function<void()> wake) {
+  FetchSession& session = *plan.session;
+  MutexLock lock(session.mu);
+  if (session.expected_epoch == plan.next_epoch) session.on_resumed = std::move(wake);
 }
 
 FetchSessionCache::Conclusion FetchSessionCache::finish(const FetchPlan& plan, std::span<const FetchVerdict> verdicts) {
@@ -185,13 +279,14 @@ FetchSessionCache::Conclusion FetchSessionCache::finish(const FetchPlan& plan, s
     return conclusion;
   }
   conclusion.session_id = session.id;
+  session.on_resumed = {};
   conclusion.include.assign(plan.partitions.size(), false);
   for (std::size_t i = 0; i < verdicts.size(); ++i) {
     auto at = session.index.find(plan.partitions[i].key);
     if (at == session.index.end()) continue;
     FetchSession::Known& known = *at->second;
     const FetchVerdict& verdict = verdicts[i];
-    bool say = verdict.has_records || verdict.has_diverging_epoch;
+    bool say = verdict.has_records || verdict.has_diverging_epoch || verdict.has_preferred_replica;
     if (std::exchange(known.high_watermark, verdict.high_watermark) != verdict.high_watermark) say = true;
     if (std::exchange(known.log_start_offset, verdict.log_start_offset) != verdict.log_start_offset) say = true;
     if (verdict.error != ErrorCode::NONE) {
@@ -201,6 +296,9 @@ FetchSessionCache::Conclusion FetchSessionCache::finish(const FetchPlan& plan, s
     }
     conclusion.include[i] = say;
     if (verdict.has_records) session.partitions.splice(session.partitions.end(), session.partitions, at->second);
+    if (plan.follower && verdict.partition && !verdict.has_records && !verdict.has_diverging_epoch) {
+      session.suspend_if_idle(at->second, verdict.partition, plan.follower->id);
+    }
   }
   return conclusion;
 }

@@ -11,12 +11,17 @@
 //   (id, 0)        closes the session; a full fetch that asks for a new one
 //   (id, n > 0)    incremental
 //
+// In a follower's session, a partition is idle while the follower is in sync and has everything. An idle partition is
+// left out of the plans until it changes or the follower names it, so a fetch costs only as much as its busy partitions.
+//
 // Answers to the odd ones were seen on Apache Kafka 4.4.0.   Threads: safe for all.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <unordered_map>
@@ -34,6 +39,9 @@ namespace cordwood::broker {
 inline constexpr std::int32_t kNoFetchSession = 0;
 inline constexpr std::int32_t kFullFetchEpoch = 0;
 inline constexpr std::int32_t kFinalFetchEpoch = -1;
+inline constexpr std::int64_t kNoFollowerHighWatermark = INT64_MAX;
+
+class Partition;
 
 // A partition as a fetch names it: by topic id (v13 and later) or by topic name; the other one is zero or empty.
 struct FetchKey {
@@ -56,6 +64,8 @@ struct FetchPartition {
   std::int32_t max_bytes = 0;
   std::int32_t current_leader_epoch = -1;
   std::int32_t last_fetched_epoch = -1;
+  std::int64_t log_start_offset = -1;                      // of a follower
+  std::int64_t high_watermark = kNoFollowerHighWatermark;  // of a follower that wants to hear of a newer one at once
 };
 
 // What a session must know of an answer to decide whether the partition is in it.
@@ -65,6 +75,14 @@ struct FetchVerdict {
   std::int64_t log_start_offset = -1;
   bool has_records = false;
   bool has_diverging_epoch = false;
+  bool has_preferred_replica = false;
+  std::shared_ptr<Partition> partition;  // if set, it may become idle
+};
+
+// The follower of a session whose partitions may become idle.
+struct IdleFollower {
+  NodeId id;
+  DurationNs max_idle;  // after this time, a plan holds all partitions again
 };
 
 class FetchSession;
@@ -80,6 +98,8 @@ struct FetchPlan {
   std::int32_t next_epoch = kFinalFetchEpoch;
   bool uses_topic_ids = false;
   bool privileged = false;                 // a follower's
+  std::optional<IdleFollower> follower;    // incremental only
+  bool has_idle = false;                   // the session has partitions that the plan leaves out
 };
 
 class FetchSessionCache {
@@ -102,8 +122,14 @@ class FetchSessionCache {
     // A partition named twice counts as named the last time, at the place of the first.
     std::vector<FetchPartition> partitions;
     std::vector<FetchKey> forgotten;
+    std::optional<IdleFollower> follower;
   };
   FetchPlan begin(Request request);
+
+  // These two are for a plan with `has_idle`. add_resumed() appends the idle partitions that have changed since begin(),
+  // and returns whether there were any. `wake` runs on any thread, without a lock, for the next one.
+  static bool add_resumed(FetchPlan& plan);
+  static void on_resumed(const FetchPlan& plan, std::function<void()> wake);
 
   struct Conclusion {
     protocol::ErrorCode error = protocol::ErrorCode::NONE;  // not NONE: answered like FetchPlan::error

@@ -1,0 +1,22 @@
+// Recognizes the retry of a batch that the producer state has forgotten.
+//
+// A log remembers the last five batches of each producer, but a producer snapshot holds only the last one. So a
+// restart or a truncation forgets the other four. A leader that overlaps the waits of pipelined requests can have all
+// five in its log without a response. Rejecting their retries would make the producer write them a second time.
+#pragma once
+
+#include <optional>
+
+#include "base/result.h"
+#include "record/batch.h"
+#include "storage/log/partition_log.h"
+
+namespace cordwood::broker {
+
+// Returns the batch that `retry` repeats, if it is one of its producer's last five and precedes those that the log
+// remembers. It reads batch headers backwards from there, up to a limit, and may wait for the disk. Errors: those of
+// PartitionLog::read().
+Result<std::optional<storage::CachedBatch>> find_forgotten_batch(const storage::PartitionLog& log,
+                                                                 const record::BatchHeader& retry);
+
+}  // namespace cordwood::broker
