@@ -100,6 +100,72 @@ ByteVector in_one_go(std::initializer_list<std::string_view> requests) {
 
 std::array<protocol::Request, 3> take_three(HeldRequests& held) { return {held.take(), held.take(), held.take()}; }
 
+// The first two bytes of a frame are its API key.
+constexpr std::int16_t kKeyOfAa = 0x6161;
+
+TEST(Connection, PipelinesRequestsOfOneApiAndRespondsInOrder) {
+  HeldRequests held;
+  Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
+  auto client = s.connect();
+  s.send(client, framed("aa1"));
+  s.run();
+  auto first = held.take();
+  s.send(client, in_one_go({"aa2", "bb3", "aa4"}));
+  s.run();
+  EXPECT_EQ(held.count(), 0u);
+  first.responder.allow_pipelining(kKeyOfAa);
+  s.run();
+  ASSERT_EQ(held.count(), 1u);
+  auto second = held.take();
+  second.responder.allow_pipelining(kKeyOfAa);
+  second.responder.send(payload_of("two"));
+  s.run();
+  EXPECT_EQ(held.count(), 0u) << "a request of another API waits for all responses";
+  EXPECT_EQ(s.received(client), "");
+  first.responder.send(payload_of("one"));
+  s.run();
+  EXPECT_EQ(s.received(client), text_of(in_one_go({"one", "two"})));
+  ASSERT_EQ(held.count(), 1u);
+  EXPECT_EQ(as_text(held.take().frame->bytes()), "bb3");
+}
+
+TEST(Connection, LimitsThePipelinedRequests) {
+  HeldRequests held;
+  Stepped s([&](protocol::Request request) {
+    request.responder.allow_pipelining(kKeyOfAa);
+    held.hold(std::move(request));
+  });
+  auto client = s.connect();
+  for (std::size_t i = 0; i < Connection::kMaxPipelinedRequests + 2; ++i) s.send(client, framed("aa"));
+  s.run();
+  ASSERT_EQ(held.count(), Connection::kMaxPipelinedRequests);
+  held.take().responder.send_nothing();
+  s.run();
+  EXPECT_EQ(held.count(), Connection::kMaxPipelinedRequests);
+}
+
+TEST(Connection, APipelinedRequestIsAnsweredBeforeABadFrameOrTheEndOfTheStreamClosesTheConnection) {
+  for (const bool sends_bad_frame : {false, true}) {
+    HeldRequests held;
+    Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
+    auto client = s.connect();
+    s.send(client, framed("aa"));
+    if (sends_bad_frame) {
+      s.send(client, ByteVector(4));
+    } else {
+      ::shutdown(client.get(), SHUT_WR);
+    }
+    s.run();
+    auto request = held.take();
+    request.responder.allow_pipelining(kKeyOfAa);
+    s.run();
+    request.responder.send(payload_of("done"));
+    s.run();
+    EXPECT_EQ(s.received(client), text_of(framed("done")));
+    EXPECT_TRUE(s.closed(client));
+  }
+}
+
 TEST(Connection, MutedConnectionSendsItsResponseAndReadsOnlyAfterThePause) {
   HeldRequests held;
   Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });

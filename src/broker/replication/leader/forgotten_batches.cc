@@ -36,12 +36,14 @@ class ProducerBatchCursor {
     const Offset end = std::exchange(end_, from);
     for (Offset at = from; at < end;) {
       const FileRange range =
-          TRY(log_.read({.from = at, .max_bytes = {MiB}, .at_least_one_batch = true, .limit = storage::ReadLimit::log_end}))
+          TRY(log_.read(
+                  {.from = at, .max_bytes = {MiB}, .at_least_one_batch = true, .limit = storage::ReadLimit::log_end}))
               .range;
       if (range.size.value == 0) return false;
       for (ByteCount done; done < range.size && at < end;) {
         std::array<std::byte, record::kHeaderSize> bytes{};
-        if (--headers_left_ < 0 || TRY(range.source->read_at(range.position + done, bytes)) < bytes.size()) return false;
+        if (--headers_left_ < 0 || TRY(range.source->read_at(range.position + done, bytes)) < bytes.size())
+          return false;
         const Result<record::BatchHeader> header = record::read_header(bytes);
         if (!header || header->magic != 2 || header->last_offset() < at) return false;
         if (header->base_offset >= end) return true;

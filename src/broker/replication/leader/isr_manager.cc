@@ -187,7 +187,8 @@ class IsrManager::State : public std::enable_shared_from_this<State> {
     metadata::call_controller<AlterPartitionResponse>(
         broker_.controller_channel(), metadata::ControllerLane::alter_partition, std::move(request),
         broker_.config().request_timeout_ms,
-        [weak = weak_from_this(), sent = std::move(sent)](const Result<protocol::Reply<AlterPartitionResponse>>& reply) {
+        [weak = weak_from_this(),
+         sent = std::move(sent)](const Result<protocol::Reply<AlterPartitionResponse>>& reply) {
           const auto self = weak.lock();
           if (self && !self->is_stopped_) self->take_reply(sent, reply);
         });

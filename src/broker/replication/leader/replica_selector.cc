@@ -9,8 +9,9 @@ namespace {
 bool serves_rack(const metadata::Image& image, NodeId broker, const RackConsumer& consumer) {
   const auto found = image.brokers.find(broker);
   if (found == image.brokers.end() || found->second.fenced || found->second.rack != consumer.rack) return false;
-  return std::ranges::any_of(found->second.endpoints,
-                             [&](const metadata::Endpoint& endpoint) { return endpoint.name == consumer.listener_name; });
+  return std::ranges::any_of(found->second.endpoints, [&](const metadata::Endpoint& endpoint) {
+    return endpoint.name == consumer.listener_name;
+  });
 }
 
 bool holds_offset(const ReplicaStatus& replica, Offset offset) {
