@@ -43,6 +43,7 @@ EXTRA = {
     ("cli", "broker/transactions/transaction_records.h"),
     # The inspector is a service behind the node's HTTP port. It does not see the Node or its Kafka listeners.
     ("inspector", "net/http/http_server.h"),
+    ("inspector", "node/cluster/cluster_control.h"),
     ("inspector", "node/http_endpoint.h"),
     ("inspector", "node/metrics.h"),
     ("inspector", "node/monitoring_options.h"),

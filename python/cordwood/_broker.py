@@ -61,6 +61,7 @@ class Broker:
             self._command.append(f"--data-dir={Path(data_dir).absolute()}")
         self._keeps_data = data_dir is not None or "log.dirs" in settings or "log.dir" in settings
         self._advertises_own_port = "advertised.listeners" not in settings
+        self._reuses_ports = True
         self._port = port
         self._chooses_inspector = "cordwood.inspector.listener" not in settings
         self._has_settings = bool(settings)
@@ -85,13 +86,13 @@ class Broker:
             if not same_inspector or "cannot start the inspector" not in str(error):
                 raise
             self._start(command)
-        if self._advertises_own_port:
+        if self._reuses_ports and self._advertises_own_port:
             self._port = self.port
         return self
 
     def _same_inspector_arguments(self) -> list[str]:
         url = self._ready.get("inspector_url") if self._ready else None
-        if not self._chooses_inspector or not url:
+        if not self._reuses_ports or not self._chooses_inspector or not url:
             return []
         arguments = [f"--override=cordwood.inspector.listener={urlsplit(url).netloc}"]
         if not self._has_settings:  # A broker without settings allows actions, and any override would end that.

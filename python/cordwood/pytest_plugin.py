@@ -8,7 +8,7 @@ from typing import Any, Callable
 
 import pytest
 
-from cordwood import Broker
+from cordwood import Broker, Cluster
 
 _MAX_LOG_LINES = 200
 
@@ -27,7 +27,7 @@ class _BrokerFactory:
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
-        "cordwood(topics=..., settings=..., ...): arguments of cordwood.Broker for the cordwood_broker fixture",
+        "cordwood(topics=..., settings=..., ...): arguments for cordwood_broker and cordwood_cluster",
     )
 
 
@@ -41,6 +41,17 @@ def cordwood_broker_factory() -> Iterator[Callable[..., Broker]]:
 @pytest.fixture
 def cordwood_broker(request: pytest.FixtureRequest, cordwood_broker_factory: Callable[..., Broker]) -> Broker:
     """A running Kafka-compatible broker for this test alone. Configure it with @pytest.mark.cordwood(...)."""
+    return cordwood_broker_factory(**_marker_arguments(request))
+
+
+@pytest.fixture
+def cordwood_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
+    """Three running brokers with replication, for this test alone. Configure them with @pytest.mark.cordwood(...)."""
+    with Cluster(**_marker_arguments(request)) as cluster:
+        yield cluster
+
+
+def _marker_arguments(request: pytest.FixtureRequest) -> dict[str, Any]:
     arguments: dict[str, Any] = {}
     settings: dict[str, object] = {}
     # From the module to the test, so that the closest marker wins.
@@ -52,7 +63,7 @@ def cordwood_broker(request: pytest.FixtureRequest, cordwood_broker_factory: Cal
                 raise TypeError("@pytest.mark.cordwood takes only keyword arguments, such as topics={'orders': 3}")
             arguments.update(marker.kwargs)
             settings.update(marker.kwargs.get("settings") or {})
-    return cordwood_broker_factory(**{**arguments, "settings": settings})
+    return {**arguments, "settings": settings}
 
 
 @pytest.hookimpl(hookwrapper=True)

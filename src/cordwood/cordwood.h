@@ -35,6 +35,7 @@ namespace cordwood {
 class Logger;  // base/log.h
 
 namespace embedding {
+class ClusterEngine;
 class Engine;
 class LogHandle;
 class RecordCursor;
@@ -219,6 +220,42 @@ class EmbeddedBroker : public Store {
   explicit EmbeddedBroker(const std::shared_ptr<embedding::Engine>& engine);
 
   std::string bootstrap_servers_;
+};
+
+// Several brokers and a controller in this process, with real replication over loopback, for tests of Kafka clients.
+// The brokers have the ids 1 to `brokers`. Topics get up to three replicas unless their creator or a setting says
+// otherwise.
+//
+// Copies refer to the same cluster. It stops when close() is called, or when the last copy is destroyed.
+// Thread safety: safe for all threads.
+class EmbeddedCluster {
+ public:
+  // Keeps the data in subdirectories of `directory`, and opens what it finds there. Each broker listens on a free port
+  // of 127.0.0.1, which it keeps across restarts. Requests succeed when this returns.
+  // Errors: those of EmbeddedBroker::start(); Errc::invalid if the directory holds a single broker or more brokers.
+  static Result<EmbeddedCluster> start(const std::filesystem::path& directory, std::int32_t brokers = 3,
+                                       const StoreOptions& options = {});
+
+  // The addresses of all brokers, for a client's bootstrap.servers.
+  const std::string& bootstrap_servers() const;
+
+  // These return when the other brokers know about the change, and succeed if there is nothing to do.
+  // Errors: Errc::not_found for an unknown id; Errc::closed after close().
+  //
+  // A controlled shutdown: the broker hands its leaderships over first.
+  Result<void> stop_broker(std::int32_t id) const;
+  // As in a crash: nothing is handed over or flushed.
+  Result<void> kill_broker(std::int32_t id) const;
+  // The broker serves requests when this returns, but may still be catching up with the leaders.
+  Result<void> start_broker(std::int32_t id) const;
+
+  // Flushes every log and stops all brokers. Closing twice is harmless.
+  Result<void> close() const;
+
+ private:
+  explicit EmbeddedCluster(std::shared_ptr<embedding::ClusterEngine> engine);
+
+  std::shared_ptr<embedding::ClusterEngine> engine_;
 };
 
 }  // namespace cordwood

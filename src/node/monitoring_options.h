@@ -15,6 +15,8 @@
 
 namespace cordwood::node {
 
+class ClusterControl;  // node/cluster/cluster_control.h
+
 // All that a service gets of a running node. It stays valid until the service is destroyed.
 struct ServiceContext {
   broker::View view;
@@ -25,6 +27,7 @@ struct ServiceContext {
   std::string version;
   TimestampMs started;
   std::function<StorageUsage()> storage = {};  // may wait for a disk
+  ClusterControl* cluster = nullptr;           // set if the broker is one of several in this process
 };
 
 using ServiceFactory = std::function<std::unique_ptr<MonitoringService>(ServiceContext)>;

@@ -9,6 +9,7 @@
 #include "broker/metadata/controller/topic_decisions.h"
 #include "broker/metadata/topic_name.h"
 #include "command/help.h"
+#include "node/cluster/cluster_layout.h"
 #include "server/run_command.h"
 
 namespace cordwood::server {
@@ -22,6 +23,10 @@ constexpr cli::OptionSpec kBrokerOptions[] = {
      .argument = "NAME[:PARTITIONS]",
      .help = "create this topic unless it exists",
      .repeatable = true},
+    {.name = "brokers",
+     .argument = "N",
+     .help = "for development: run a cluster of N brokers in this process, on consecutive ports and with its data in "
+             "./cordwood-cluster"},
     {.name = "ephemeral",
      .help = "for tests: use a temporary directory and free ports, print one JSON line when ready, and exit when the "
              "parent process exits"},
@@ -50,6 +55,8 @@ constexpr cli::Command kBroker{
         "Settings have Apache Kafka's names, such as listeners, advertised.listeners and log.dirs. Without FILE, the "
         "broker reads KAFKA_* variables and CLUSTER_ID as the apache/kafka container image does: KAFKA_NUM_PARTITIONS "
         "sets num.partitions. Values may contain ${env:NAME} and ${file:PATH:KEY} placeholders.\n\n"
+        "With process.roles=broker and controller.quorum.bootstrap.servers, the broker joins the cluster of those Kafka "
+        "controllers.\n\n"
         "The inspector has three settings: cordwood.inspector.listener (HOST:PORT, or empty to turn it off), "
         "cordwood.inspector.token, and cordwood.inspector.actions (true allows changes from the page).\n\n"
         "SIGTERM or SIGINT stops the broker cleanly, and a second signal, 500 ms or more later, ends it immediately. "
@@ -124,6 +131,13 @@ Result<std::string> parse_data_dir(const std::string& text, const RunBroker& bro
   return text;
 }
 
+Result<std::int32_t> parse_broker_count(const std::string& text) {
+  const std::optional<std::int32_t> count = cli::parse_number<std::int32_t>(text);
+  if (count && *count >= 1 && *count <= node::kMaxLocalBrokers) return *count;
+  return Error{Errc::invalid,
+               fmt::format("--brokers must be a number from 1 to {}, not '{}'", node::kMaxLocalBrokers, text)};
+}
+
 Result<Command> parse_broker(const std::vector<std::string>& arguments, std::size_t at) {
   const auto options = cli::parse_options(kBrokerGrammar, std::span(arguments).subspan(at));
   if (!options) return usage_of(options.error());
@@ -140,6 +154,7 @@ Result<Command> parse_broker(const std::vector<std::string>& arguments, std::siz
   for (const std::string& text : options->values("log-format")) {
     broker.log_format = text == "json" ? LogFormat::json : LogFormat::text;
   }
+  for (const std::string& text : options->values("brokers")) broker.brokers = TRY(parse_broker_count(text));
   broker.topics = TRY(parse_topics(options->values("topic")));
   broker.ephemeral = options->has("ephemeral");
   return Command(std::move(broker));

@@ -38,6 +38,7 @@ struct RunBroker {
   std::vector<StartupTopic> topics;  // with distinct, valid names
   bool ephemeral = false;
   LogFormat log_format = LogFormat::text;
+  std::optional<std::int32_t> brokers;  // of a local cluster; absent for one broker by itself
   bool operator==(const RunBroker&) const = default;
 };
 using Command = std::variant<RunBroker, ShowHelp, ShowVersion>;

@@ -23,7 +23,22 @@ std::string as_json_string(std::string_view text) {
   return json;
 }
 
-// A wildcard is not an address that a browser can open.
+std::string json_string_or_null(const std::string& text) {
+  return text.empty() ? "null" : as_json_string(text);
+}
+
+// The members that the lines of a broker and of a cluster share, without braces.
+std::string common_json_members(const std::string& servers, const std::string& inspector, const std::string& cluster_id,
+                                const std::string& data_dir) {
+  std::error_code error;
+  const std::filesystem::path directory = std::filesystem::canonical(data_dir, error);
+  return fmt::format(R"("bootstrap_servers":{},"inspector_url":{},"cluster_id":{},"data_dir":{},"pid":{},"version":{})",
+                     as_json_string(servers), json_string_or_null(inspector), as_json_string(cluster_id),
+                     as_json_string(error ? data_dir : directory.string()), ::getpid(), as_json_string(version_text()));
+}
+
+}  // namespace
+
 std::string inspector_url(const node::HttpEndpoint& http) {
   std::string url = http.url();
   for (const std::string_view wildcard : {"http://0.0.0.0:", "http://[::]:"}) {
@@ -31,8 +46,6 @@ std::string inspector_url(const node::HttpEndpoint& http) {
   }
   return url;
 }
-
-}  // namespace
 
 std::string ready_line(DurationNs took, node::Node& node) {
   std::vector<std::string> listeners;
@@ -51,16 +64,37 @@ std::string ready_line(DurationNs took, node::Node& node) {
 
 std::string json_ready_line(node::Node& node) {
   const broker::ListenerAddress& listener = node.config().listeners.front();
-  std::error_code error;
-  const std::filesystem::path directory = std::filesystem::canonical(node.config().log_dirs.front(), error);
+  return fmt::format("{{{}}}\n",
+                     common_json_members(net::to_text(local_host_of(listener), listener.port),
+                                         node.http() == nullptr ? "" : inspector_url(*node.http()),
+                                         node.broker().metadata_source().cluster_id(), node.config().log_dirs.front()));
+}
+
+std::string ready_line(DurationNs took, const node::LocalCluster& cluster, const std::string& data_dir) {
+  const std::vector<node::LocalBroker> brokers = cluster.brokers();
+  std::string line = fmt::format("Cordwood {} ready in {} ms: {} {} at {}, cluster id {}, data in {}", version_text(),
+                                 (took.value + 500'000) / 1'000'000, brokers.size(),
+                                 brokers.size() == 1 ? "broker" : "brokers", cluster.bootstrap_servers(),
+                                 cluster.cluster_id(), data_dir);
+  if (!brokers.front().inspector_url.empty()) line += "; inspector at " + brokers.front().inspector_url;
+  return escape_for_log(line) + "\n";
+}
+
+std::string json_ready_line(const node::LocalCluster& cluster, const std::string& data_dir,
+                            const node::HttpEndpoint* control) {
+  const std::vector<node::LocalBroker> brokers = cluster.brokers();
+  std::vector<std::string> entries;
+  entries.reserve(brokers.size());
+  for (const node::LocalBroker& broker : brokers) {
+    entries.push_back(fmt::format(R"({{"id":{},"address":{},"inspector_url":{}}})", broker.id.value,
+                                  as_json_string(broker.address), json_string_or_null(broker.inspector_url)));
+  }
   return fmt::format(
-      R"({{"bootstrap_servers":{},"inspector_url":{},"cluster_id":{},"data_dir":{},"pid":{},"version":{}}})"
+      R"({{{},"brokers":[{}],"control_url":{},"control_token":{}}})"
       "\n",
-      as_json_string(net::to_text(local_host_of(listener), listener.port)),
-      node.http() == nullptr ? "null" : as_json_string(inspector_url(*node.http())),
-      as_json_string(node.broker().metadata_source().cluster_id()),
-      as_json_string(error ? node.config().log_dirs.front() : directory.string()), ::getpid(),
-      as_json_string(version_text()));
+      common_json_members(cluster.bootstrap_servers(), brokers.front().inspector_url, cluster.cluster_id(), data_dir),
+      fmt::join(entries, ","), json_string_or_null(control == nullptr ? "" : control->url()),
+      json_string_or_null(control == nullptr ? "" : control->rules().token));
 }
 
 }  // namespace cordwood::server

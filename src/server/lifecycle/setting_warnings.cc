@@ -8,6 +8,7 @@
 namespace cordwood::server {
 
 void warn_about_replication_factors(broker::Broker& broker) {
+  if (broker.is_cluster_member()) return;
   const auto check = [&](std::string_view topic, std::string_view key, int factor, std::string_view feature) {
     if (factor <= 1 || broker.image()->topic(std::string(topic)) != nullptr) return;
     broker.logger().warn("{} is {}, so this single broker cannot create {}, and {} will not work; set it to 1", key,
@@ -17,6 +18,12 @@ void warn_about_replication_factors(broker::Broker& broker) {
         broker.config().offsets_topic_replication_factor, "consumer groups");
   check(broker::metadata::kTransactionState, "transaction.state.log.replication.factor",
         broker.config().transaction_state_log_replication_factor, "transactions");
+  if (const int factor = broker.config().default_replication_factor; factor > 1) {
+    broker.logger().warn(
+        "default.replication.factor is {}, so this single broker cannot create topics with the default; set it to 1, or "
+        "start a cluster with --brokers {}",
+        factor, factor);
+  }
 }
 
 }  // namespace cordwood::server

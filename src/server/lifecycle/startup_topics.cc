@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/metadata/controller_channel.h"
 #include "broker/topic_creation.h"
 
 namespace cordwood::server {
@@ -14,19 +15,19 @@ namespace {
 using broker::metadata::Controller;
 using broker::metadata::Image;
 
+void warn_if_partition_count_differs(broker::Broker& broker, const Image& image, const StartupTopic& topic) {
+  const auto existing = image.topic(topic.name);
+  if (!existing || !topic.partitions || std::cmp_equal(*topic.partitions, existing->partitions.size())) return;
+  broker.logger().warn(
+      "--topic {}:{}: the topic already exists with a partition count of {} and is left unchanged; "
+      "use 'cordwood topics --alter' to add partitions",
+      topic.name, *topic.partitions, existing->partitions.size());
+}
+
 // Returns no records if the topic exists.
 Result<std::vector<broker::metadata::MetadataRecord>> decide_startup_topic(broker::Broker& broker, const Image& image,
                                                                            const StartupTopic& topic) {
-  if (const auto existing = image.topics.find(topic.name); existing != image.topics.end()) {
-    const std::size_t count = existing->second->partitions.size();
-    if (topic.partitions && std::cmp_not_equal(*topic.partitions, count)) {
-      broker.logger().warn(
-          "--topic {}:{}: the topic already exists with a partition count of {} and is left unchanged; "
-          "use 'cordwood topics --alter' to add partitions",
-          topic.name, *topic.partitions, count);
-    }
-    return std::vector<broker::metadata::MetadataRecord>();
-  }
+  if (image.topic(topic.name)) return std::vector<broker::metadata::MetadataRecord>();
   auto request = broker::automatic_topic(broker.config(), topic.name);
   if (topic.partitions) request.num_partitions = *topic.partitions;
   request.replication_factor = 1;
@@ -58,11 +59,32 @@ Result<void> create_startup_topic(broker::Broker& broker, const StartupTopic& to
   return future.get();
 }
 
+Result<void> create_startup_topic_in_cluster(broker::Broker& broker, const StartupTopic& topic) {
+  using protocol::CreateTopicsResponse;
+  protocol::CreateTopicsRequest request;
+  request.topics = {broker::automatic_topic(broker.config(), topic.name)};
+  if (topic.partitions) request.topics.front().num_partitions = *topic.partitions;
+  const auto outcome = std::make_shared<std::promise<Result<protocol::Reply<CreateTopicsResponse>>>>();
+  auto future = outcome->get_future();
+  broker::metadata::call_controller<CreateTopicsResponse>(
+      broker.controller_channel(), broker::metadata::ControllerLane::forwarding, std::move(request),
+      broker.config().request_timeout_ms, [outcome](auto reply) { outcome->set_value(std::move(reply)); });
+  const protocol::Reply<CreateTopicsResponse> reply = TRY(future.get());
+  for (const auto& created : reply.message.topics) {
+    using enum protocol::ErrorCode;
+    if (created.error_code == NONE || created.error_code == TOPIC_ALREADY_EXISTS) continue;
+    return Error{Errc::invalid, created.error_message.value_or(std::string(name_of(created.error_code)))};
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<void> create_startup_topics(broker::Broker& broker, const std::vector<StartupTopic>& topics) {
   for (const StartupTopic& topic : topics) {
-    if (const Result<void> created = create_startup_topic(broker, topic); !created) {
+    warn_if_partition_count_differs(broker, *broker.image(), topic);
+    const auto create = broker.is_cluster_member() ? create_startup_topic_in_cluster : create_startup_topic;
+    if (const Result<void> created = create(broker, topic); !created) {
       return Error{created.error().code,
                    fmt::format("cannot create the topic of --topic {}: {}", topic.name, created.error().message())};
     }

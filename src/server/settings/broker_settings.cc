@@ -22,6 +22,7 @@ namespace {
 using broker::Setting;
 
 constexpr ByteCount kMaxPropertiesFileSize{16 * MiB};
+constexpr const char* kDefaultClusterDirectory = "./cordwood-cluster";
 
 bool is_from_variable(const Setting& setting) {
   return setting.origin.starts_with("KAFKA_");
@@ -210,6 +211,9 @@ Result<void> complete_settings(const RunBroker& command, const SettingSources& s
   TRY(broker::configs::resolve_placeholders(settings, {sources.files, variable, sources.locate}));
   derive_listeners(sources.variables, settings, logger);
   if (uses_container_defaults(command, sources.variables)) add_container_defaults(sources.files, settings);
+  if (command.brokers && find_setting(settings, "log.dir") == nullptr) {
+    set_default(settings, "log.dirs", kDefaultClusterDirectory);
+  }
   if (command.port) apply_port(*command.port, settings);
   return {};
 }

@@ -1,0 +1,75 @@
+#include "server/cluster/run_cluster.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "node/cluster/local_cluster.h"
+#include "server/cluster/cluster_inspectors.h"
+#include "server/cluster/control_service.h"
+#include "server/lifecycle/ready_line.h"
+#include "server/lifecycle/start_errors.h"
+#include "server/lifecycle/startup_topics.h"
+
+namespace cordwood::server {
+namespace {
+
+Result<std::unique_ptr<node::LocalCluster>> bind_cluster(ProcessRun& process, const broker::Config& config,
+                                                         ClusterInspectors& inspectors) {
+  node::LocalCluster::Options options{
+      .brokers = process.command().brokers.value_or(1),
+      .start = process.start_options(),
+      .hooks = {.before_start = [&inspectors](node::Node& node) { inspectors.attach(node); },
+                .after_stop = [&inspectors](const broker::Config& member) { inspectors.serve_stopped(member); }},
+      .inspector_url = [&inspectors](NodeId id) { return inspectors.url_of(id); }};
+  auto cluster = node::LocalCluster::bind(process.environment(config), config, std::move(options));
+  if (cluster) return cluster;
+  const Error& error = cluster.error();
+  return error.what.starts_with("cannot listen") ? explain_listener_error(error) : explain_directory_error(error);
+}
+
+Result<void> create_cluster_topics(const node::LocalCluster& cluster, const RunBroker& command) {
+  Result<void> created;
+  cluster.use_if_running(NodeId{1},
+                         [&](broker::Broker& broker) { created = create_startup_topics(broker, command.topics); });
+  cluster.wait_for_metadata();
+  return created;
+}
+
+Result<int> serve_cluster(ProcessRun& process, const broker::Config& config, node::LocalCluster& cluster) {
+  if (const Result<void> started = cluster.start(); !started) {
+    if (const std::optional<int> code = process.exit_code_if_interrupted(started.error())) return *code;
+    return explain_directory_error(started.error());
+  }
+  TRY(create_cluster_topics(cluster, process.command()));
+  std::unique_ptr<node::HttpEndpoint> control;
+  if (process.command().ephemeral) control = TRY(serve_cluster_control(cluster, process.environment(config)));
+
+  const std::string& directory = config.log_dirs.front();
+  process.serve_until_stop_request(process.prints_json() ? json_ready_line(cluster, directory, control.get())
+                                                         : ready_line(process.elapsed(), cluster, directory));
+  // Before `control` is destroyed, because its requests may wait for a broker that is starting.
+  TRY(cluster.stop());
+  process.logger().info("stopped");
+  return 0;
+}
+
+}  // namespace
+
+Result<int> run_cluster(ProcessRun& process, BrokerSettings settings) {
+  const broker::Config& config = settings.config;
+  TRY(reject_backup_directories(process.disk(), config));
+  TRY(check_data_directories(config));
+  ClusterInspectors inspectors(process, settings);
+  TRY(inspectors.open_ports(process.command().brokers.value_or(1)));
+  const std::unique_ptr<node::LocalCluster> cluster = TRY(bind_cluster(process, config, inspectors));
+  inspectors.set_cluster(*cluster);
+  Result<int> code = serve_cluster(process, config, *cluster);
+  // The pages of stopped brokers read the cluster, and its threads open such pages, so both end before it is destroyed.
+  const Result<void> stopped = cluster->stop();
+  inspectors.close_ports();
+  if (!stopped) process.logger().error("the cluster did not stop cleanly: {}", stopped.error().message());
+  return code;
+}
+
+}  // namespace cordwood::server

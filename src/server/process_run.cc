@@ -1,0 +1,120 @@
+#include "server/process_run.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <utility>
+
+#include "inspector/broker_inspector.h"
+#include "server/lifecycle/service_notify.h"
+#include "server/process.h"
+#include "server/settings/kafka_variables.h"
+#include "storage/manager/log_manager.h"
+
+namespace cordwood::server {
+namespace {
+
+// A partition that recovers for longer than this no longer keeps the others waiting.
+constexpr DurationMs kLoadingGrace{2'000};
+
+void show_loading_progress(const storage::LoadProgress& progress) {
+  // Nobody needs to see what is over in a moment. A line of its own comes over it when all is done.
+  if (progress.elapsed < to_ns({500})) return;
+  std::fprintf(stderr, "\r\x1b[Kloading %s\r", progress.to_string().c_str());
+  if (progress.logs_done == progress.logs_total) std::fputs("\x1b[K", stderr);
+}
+
+const char* stop_reason(std::optional<int> signal_number) {
+  return signal_number ? signal_name(*signal_number) : "the parent process has exited";
+}
+
+}  // namespace
+
+ProcessRun::ProcessRun(const RunBroker& command, Clock& clock, MonotonicNs began, Logger& logger)
+    : command_(command),
+      clock_(clock),
+      began_(began),
+      logger_(logger),
+      parent_(command.ephemeral ? std::make_unique<ParentWatch>() : nullptr) {}
+
+Result<BrokerSettings> ProcessRun::load_settings() {
+  std::optional<io::Path> directory;
+  if (needs_temporary_directory(command_)) {
+    const std::string parent = find_variable(variables_, "TMPDIR").value_or("");
+    temporary_ = TRY(TemporaryDirectory::create(parent.empty() ? "/tmp" : parent));
+    directory = temporary_->path();
+  }
+  BrokerSettings settings = TRY(load_broker_settings(command_, {disk_, variables_}, directory, logger_));
+  if (command_.properties_file.empty()) apply_log_level(variables_, logger_);
+  return settings;
+}
+
+storage::LogEnvironment ProcessRun::environment(const broker::Config& config) {
+  const bool is_disposable = temporary_ && config.metadata_log_dir.empty();
+  io::FileSystem* files = is_disposable ? static_cast<io::FileSystem*>(&unsynced_disk_) : &disk_;
+  return {files, &clock_, &random_, &logger_};
+}
+
+broker::Broker::StartOptions ProcessRun::start_options() const {
+  broker::Broker::StartOptions options;
+  options.loading_grace = kLoadingGrace;
+  options.stop_requested = [this] { return is_stop_requested(); };
+  options.max_open_segments = segments_that_may_be_open();
+  const bool is_watched = command_.log_format == LogFormat::text && ::isatty(STDERR_FILENO) == 1;
+  if (is_watched && !command_.brokers) options.progress = show_loading_progress;
+  return options;
+}
+
+node::MonitoringOptions ProcessRun::inspector_options(node::ClusterControl* cluster) {
+  node::MonitoringOptions monitoring;
+  monitoring.version = version_text();
+  monitoring.started = clock_.now() - DurationMs{elapsed().value / 1'000'000};
+  monitoring.make_service = [this, cluster](node::ServiceContext context) {
+    context.cluster = cluster;
+    return inspector::make_broker_inspector(std::move(context), clock_, random_);
+  };
+  return monitoring;
+}
+
+std::optional<int> ProcessRun::exit_code_if_interrupted(const Error& start_error) {
+  if (start_error.code != Errc::closed || !is_stop_requested()) return std::nullopt;
+  const std::optional<int> number = wait_for_stop_request();
+  logger_.info("{}: {}", stop_reason(number), start_error.message());
+  return number ? 128 + *number : 0;
+}
+
+void ProcessRun::serve_until_stop_request(const std::string& ready_line) {
+  const bool is_read = (std::fputs(ready_line.c_str(), stdout) != EOF && std::fflush(stdout) == 0) || errno != EPIPE;
+  // An orphan cannot always be recognized by its parent, but then nobody reads its output.
+  const bool is_abandoned = !is_read && command_.ephemeral;
+  if (!is_abandoned) notify("READY=1");
+  logger_.info("{}: stopping", stop_reason(is_abandoned ? std::nullopt : wait_for_stop_request()));
+  notify("STOPPING=1");
+}
+
+void ProcessRun::halt() {
+  if (temporary_) temporary_->remove();
+  server::halt();
+}
+
+void ProcessRun::notify(std::string_view state) {
+  const std::string socket = find_variable(variables_, "NOTIFY_SOCKET").value_or("");
+  if (socket.empty()) return;
+  if (const Result<void> sent = notify_service_manager(socket, state); !sent) {
+    logger_.warn("the service manager was not notified of {}: {}", state, sent.error().message());
+  }
+}
+
+bool ProcessRun::is_stop_requested() const {
+  return stop_signal_is_pending() || (parent_ && parent_->has_exited());
+}
+
+std::optional<int> ProcessRun::wait_for_stop_request() {
+  const std::optional<int> number = wait_for_stop_signal(parent_.get());
+  // Ctrl-C and a test fixture often both send a signal, and the second one must not leave the directory behind.
+  if (!temporary_ && number) end_on_next_stop_signal();
+  return number;
+}
+
+}  // namespace cordwood::server
