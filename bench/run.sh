@@ -4,6 +4,7 @@
 #   bench/run.sh offline|console [OPTIONS]   the commands: tools on files; the console producer and consumer
 #   bench/run.sh inspector [OPTIONS]         the inspector: how long it takes to show much, and what it costs the broker
 #   bench/run.sh coordinators [OPTIONS]      transactions and offset commits, over the network
+#   bench/run.sh replication [OPTIONS]       three brokers: acks=all, follower catch-up and restarts
 #   bench/run.sh fixture [OPTIONS]           starting and stopping a broker from Python
 # CORDWOOD_KAFKA_LIBS names the folder of Apache Kafka's jars.
 set -euo pipefail
@@ -17,6 +18,10 @@ case ${1:-} in
   coordinators)
     ninja -C build/bench cordwood bench/coordinator_load >/dev/null
     CORDWOOD_BINARY=build/bench/cordwood exec python3 bench/coordinators.py "${@:2}"
+    ;;
+  replication)
+    ninja -C build/bench cordwood bench/replication_load >/dev/null
+    CORDWOOD_BINARY=build/bench/cordwood exec tests/with_clients.sh bench/replication.py "${@:2}"
     ;;
   inspector | fixture)
     ninja -C build/bench cordwood >/dev/null

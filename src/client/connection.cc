@@ -45,8 +45,13 @@ Result<Connection> Connection::open(const std::string& host, const net::SocketAd
   TRY(limit_waits(socket.get(), timeout));
   int yes = 1;
   (void)::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-  if (::connect(socket.get(), address.raw(), address.length) != 0) {
-    int reason = errno == EINPROGRESS ? ETIMEDOUT : errno;
+  int connected = 0;
+  // A socket with a timeout reports EINTR after the process was stopped and resumed. Linux lets the call be repeated.
+  do {
+    connected = ::connect(socket.get(), address.raw(), address.length);
+  } while (connected != 0 && errno == EINTR);
+  if (connected != 0) {
+    int reason = errno == EINPROGRESS || errno == EALREADY ? ETIMEDOUT : errno;
     return system_error("cannot connect to " + text, reason);
   }
   return Connection(std::move(socket), std::move(text), std::move(client_id));

@@ -109,7 +109,7 @@ def files_of(directory, topic):
 
 
 def main():
-    seed = int(os.environ.get("CORDWOOD_SEED", random.randrange(1 << 30)))
+    seed = int(os.environ.get("CORDWOOD_SEED", random.randrange(1 << 30) if os.environ.get("CORDWOOD_LONG") else 1))
     print(f"seed {seed}")
     cases = list(scenarios(random.Random(seed)))
     with harness.workspace("identity") as folder:

@@ -382,7 +382,7 @@ def read_start(broker, topic, partition):
 
 
 def main():
-    seed = int(os.environ.get("CORDWOOD_SEED", random.randrange(1 << 30)))
+    seed = int(os.environ.get("CORDWOOD_SEED", random.randrange(1 << 30) if os.environ.get("CORDWOOD_LONG") else 1))
     print(f"seed {seed}")
     port = harness.free_port()
     with harness.workspace("swap") as folder, harness.Cordwood(folder, overrides=SETTINGS, port=port) as cordwood, \

@@ -370,7 +370,9 @@ def test_the_plugin_works_under_xdist(run, tmp_path, monkeypatch):
 
 
 EXAMPLE_RUNS = [
-    pytest.param("test_orders.py test_restart.py conftest.py", "python -m pytest", "2 passed", id="pytest"),
+    pytest.param(
+        "test_orders.py test_restart.py test_failover.py conftest.py", "python -m pytest", "3 passed", id="pytest"
+    ),
     pytest.param("example.py", "python example.py", "PartitionCount: 3", id="python"),
     pytest.param("example.sh", "bash example.sh", "two apples", id="shell"),
     pytest.param("orders.test.mjs", "node orders.test.mjs", "pass 1", id="node"),

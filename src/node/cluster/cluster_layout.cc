@@ -65,9 +65,10 @@ Result<void> check_cluster_directory(io::FileSystem& files, const io::Path& dire
   }
   const std::int32_t highest = highest_broker_in(files, directory);
   if (highest > brokers) {
-    return Error{Errc::invalid, fmt::format("{} holds a cluster of {} brokers, so it cannot run with {}; start at least "
-                                            "that many, or choose another directory",
-                                            directory, highest, brokers)};
+    return Error{Errc::invalid,
+                 fmt::format("{} holds a cluster of {} brokers, so it cannot run with {}; start at least "
+                             "that many, or choose another directory",
+                             directory, highest, brokers)};
   }
   // A new controller would know none of their topics.
   if (highest > 0 && !is_formatted(files, controller)) {
@@ -99,7 +100,8 @@ std::string listener_list(const std::vector<broker::ListenerAddress>& listeners)
 
 // DescribeConfigs shows Config::given.
 void record_identity(broker::Config& config, const char* role) {
-  for (const char* key : {"broker.id", "log.dir", "metadata.log.dir", "controller.quorum.voters"}) config.given.erase(key);
+  for (const char* key : {"broker.id", "log.dir", "metadata.log.dir", "controller.quorum.voters"})
+    config.given.erase(key);
   config.given["process.roles"] = role;
   config.given["node.id"] = std::to_string(config.node_id.value);
   config.given["log.dirs"] = fmt::format("{}", fmt::join(config.log_dirs, ","));
@@ -172,8 +174,8 @@ broker::Config member_config(broker::Config base, NodeId id, const broker::Contr
   if (base.advertised_listeners) shift_ports(*base.advertised_listeners, id.value - 1);
   const auto& advertised = base.advertised_listeners ? *base.advertised_listeners : base.listeners;
   const auto chosen = base.given.find("inter.broker.listener.name");
-  const bool is_known = chosen != base.given.end() &&
-                        std::ranges::count(advertised, chosen->second, &broker::ListenerAddress::name) > 0;
+  const bool is_known =
+      chosen != base.given.end() && std::ranges::count(advertised, chosen->second, &broker::ListenerAddress::name) > 0;
   base.inter_broker_listener_name = is_known ? chosen->second : advertised.front().name;
 
   record_identity(base, "broker");

@@ -99,8 +99,8 @@ LocalMember* LocalCluster::find(NodeId id) const {
 void LocalCluster::request(NodeId id, BrokerAction action, Done done) {
   LocalMember* member = find(id);
   if (member == nullptr) {
-    return done(Error{Errc::not_found,
-                      fmt::format("there is no broker {}; the ids are 1 to {}", id.value, members_.size())});
+    return done(
+        Error{Errc::not_found, fmt::format("there is no broker {}; the ids are 1 to {}", id.value, members_.size())});
   }
   member->request(action, std::move(done));
 }

@@ -29,15 +29,15 @@ Result<void> ClusterInspectors::open_ports(std::int32_t brokers) {
   if (listener.empty()) return {};
   const Result<net::HttpAddress> first = net::HttpAddress::parse(listener);
   if (!first) return Error{Errc::invalid, "cordwood.inspector.listener: " + first.error().what};
-  if (const auto checked = config.inspector_token ? node::check_token(*config.inspector_token) : Result<void>(); !checked) {
+  if (const auto checked = config.inspector_token ? node::check_token(*config.inspector_token) : Result<void>();
+      !checked) {
     return Error{Errc::invalid, "cordwood.inspector.token: " + checked.error().what};
   }
   for (std::int32_t id = 1; id <= brokers; ++id) {
     const int port = first->port == 0 ? 0 : first->port + id - 1;
     const bool is_usable = port <= UINT16_MAX && !is_port_of_a_broker(config, brokers, port);
-    const Result<void> opened =
-        is_usable ? open_port(NodeId{id}, {first->host, static_cast<std::uint16_t>(port)})
-                  : Error{Errc::locked, fmt::format("port {} is not available", port)};
+    const Result<void> opened = is_usable ? open_port(NodeId{id}, {first->host, static_cast<std::uint16_t>(port)})
+                                          : Error{Errc::locked, fmt::format("port {} is not available", port)};
     if (opened) continue;
     const Error error = explain_inspector_error(opened.error());
     if (config.inspector_listener && !settings_.inspector_is_optional) {

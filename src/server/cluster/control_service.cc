@@ -29,7 +29,8 @@ class ControlService final : public node::MonitoringService {
     const bool has_shape = request.http.method == "POST" && path.size() == 3 && path[0] == "brokers";
     const auto id = has_shape ? cli::parse_number<std::int32_t>(path[1]) : std::nullopt;
     const auto action = has_shape ? broker_action_named(path[2]) : std::nullopt;
-    if (!id || !action) return error_answer(404, "use POST with /brokers/ID/stop, /brokers/ID/kill or /brokers/ID/start");
+    if (!id || !action)
+      return error_answer(404, "use POST with /brokers/ID/stop, /brokers/ID/kill or /brokers/ID/start");
     const Result<void> outcome = cluster_.run(NodeId{*id}, *action);
     if (outcome) return node::text_answer(200, "done\n");
     return error_answer(outcome.error().code == Errc::not_found ? 404 : 500, outcome.error().message());

@@ -72,10 +72,10 @@ std::string json_ready_line(node::Node& node) {
 
 std::string ready_line(DurationNs took, const node::LocalCluster& cluster, const std::string& data_dir) {
   const std::vector<node::LocalBroker> brokers = cluster.brokers();
-  std::string line = fmt::format("Cordwood {} ready in {} ms: {} {} at {}, cluster id {}, data in {}", version_text(),
-                                 (took.value + 500'000) / 1'000'000, brokers.size(),
-                                 brokers.size() == 1 ? "broker" : "brokers", cluster.bootstrap_servers(),
-                                 cluster.cluster_id(), data_dir);
+  std::string line =
+      fmt::format("Cordwood {} ready in {} ms: {} {} at {}, cluster id {}, data in {}", version_text(),
+                  (took.value + 500'000) / 1'000'000, brokers.size(), brokers.size() == 1 ? "broker" : "brokers",
+                  cluster.bootstrap_servers(), cluster.cluster_id(), data_dir);
   if (!brokers.front().inspector_url.empty()) line += "; inspector at " + brokers.front().inspector_url;
   return escape_for_log(line) + "\n";
 }

@@ -20,7 +20,8 @@ void warn_about_replication_factors(broker::Broker& broker) {
         broker.config().transaction_state_log_replication_factor, "transactions");
   if (const int factor = broker.config().default_replication_factor; factor > 1) {
     broker.logger().warn(
-        "default.replication.factor is {}, so this single broker cannot create topics with the default; set it to 1, or "
+        "default.replication.factor is {}, so this single broker cannot create topics with the default; set it to 1, "
+        "or "
         "start a cluster with --brokers {}",
         factor, factor);
   }

@@ -1,0 +1,182 @@
+"""`cordwood --brokers N` and cordwood.Cluster: several brokers and their controller in one process."""
+
+import re
+import shutil
+import socket
+import sys
+from pathlib import Path
+
+import harness
+import pytest
+import wire
+from broker_process import BrokerProcess
+from confluent_kafka import Consumer, Producer
+from confluent_kafka.admin import AdminClient
+
+sys.path.insert(0, str(Path(harness.ROOT) / "python"))
+from cordwood import BrokerError, Cluster
+
+NO_INSPECTOR = ["--override", "cordwood.inspector.listener="]
+THREE_BROKERS = ["--brokers", "3", "--port", "0", "--log-format", "json", *NO_INSPECTOR]
+
+
+@pytest.fixture
+def start_cluster():
+    clusters = []
+
+    def start(*args, **options):
+        clusters.append(Cluster(*args, binary=harness.binary(), timeout=120, **options))
+        return clusters[-1].start()
+
+    yield start
+    for cluster in clusters:
+        cluster.stop()
+        assert "Sanitizer" not in cluster.log, cluster.log
+
+
+def partition_of(cluster, broker_id, topic="orders"):
+    """Partition 0 as this broker describes it."""
+    admin = AdminClient({"bootstrap.servers": cluster.addresses[broker_id], "log_level": 0})
+    return admin.list_topics(topic, timeout=60).topics[topic].partitions[0]
+
+
+def produce(cluster, values):
+    errors = []
+    producer = Producer({"bootstrap.servers": cluster.bootstrap_servers, "enable.idempotence": True, "log_level": 0})
+    for value in values:
+        producer.produce("orders", value, partition=0, on_delivery=lambda error, _: errors.append(error))
+    assert producer.flush(120) == 0
+    assert errors == [None] * len(values)
+
+
+def consume(cluster, count):
+    settings = {"group.id": "readers", "auto.offset.reset": "earliest", "enable.auto.commit": False, "log_level": 0}
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap_servers, **settings})
+    consumer.subscribe(["orders"])
+    values = [message.value().decode() for message in consumer.consume(count, 120)]
+    consumer.close()
+    return values
+
+
+def replica_bytes(directory, broker_id):
+    return b"".join(path.read_bytes() for path in sorted((directory / f"broker-{broker_id}/orders-0").glob("*.log")))
+
+
+def test_the_first_commands_of_a_tutorial(tmp_path, wait_until):
+    with BrokerProcess(tmp_path, *THREE_BROKERS) as cluster:
+        assert [broker["id"] for broker in cluster.ready["brokers"]] == [1, 2, 3]
+        assert cluster.ready["control_url"] is None
+        assert Path(cluster.ready["data_dir"]) == (tmp_path / "cordwood-cluster").resolve()
+
+        def in_sync():
+            try:
+                described = cluster.tool("topics", "--describe", "--topic", "orders")
+            except AssertionError:  # This broker has not seen the topic yet.
+                return []
+            return [sorted(isr.split(",")) for isr in re.findall(r"Isr: (\S+)", described)]
+
+        cluster.tool("topics", "--create", "--topic", "orders", "--partitions", "3", "--replication-factor", "3")
+        wait_until(lambda: in_sync() == [["1", "2", "3"]] * 3, "three full ISRs")
+        cluster.tool("console-producer", "--topic", "orders", stdin="hello\n")
+        assert (
+            cluster.tool("console-consumer", "--topic", "orders", "--from-beginning", "--max-messages", "1")
+            == "hello\n"
+        )
+        cluster.tool("topics", "--alter", "--topic", "orders", "--partitions", "5")
+        wait_until(lambda: in_sync() == [["1", "2", "3"]] * 5, "five full ISRs")
+        cluster.stop()
+
+
+def test_records_survive_the_loss_of_each_leader(start_cluster, tmp_path, wait_until):
+    cluster = start_cluster({"orders": 1}, data_dir=tmp_path / "data", settings={"offsets.topic.num.partitions": 1})
+    written = []
+    for number, end in enumerate((cluster.stop_broker, cluster.kill_broker, cluster.kill_broker)):
+        leader = partition_of(cluster, 1).leader
+        other = leader % 3 + 1
+        written.append(f"before {number}")
+        produce(cluster, written[-1:])
+
+        end(leader)
+        assert leader not in partition_of(cluster, other).isrs
+        with pytest.raises(ConnectionRefusedError):
+            socket.create_connection(("127.0.0.1", int(cluster.addresses[leader].rpartition(":")[2]))).close()
+        written.append(f"after {number}")
+        produce(cluster, written[-1:])
+
+        if number == 2:
+            shutil.rmtree(cluster.data_dir / f"broker-{leader}")
+        cluster.start_broker(leader)
+        wait_until(lambda: len(partition_of(cluster, 1).isrs) == 3, "a full ISR")
+    assert consume(cluster, len(written)) == written
+    cluster.stop()
+    assert (
+        replica_bytes(cluster.data_dir, 1) == replica_bytes(cluster.data_dir, 2) == replica_bytes(cluster.data_dir, 3)
+    )
+    assert b"after 2" in replica_bytes(cluster.data_dir, 1)
+
+
+@pytest.mark.parametrize("end", ["stop", "kill"])
+def test_the_whole_cluster_restarts_with_its_records(end, start_cluster, tmp_path):
+    settings = {"offsets.topic.num.partitions": 1, "min.insync.replicas": 2, "cordwood.inspector.listener": ""}
+    cluster = start_cluster({"orders": 1}, data_dir=tmp_path / "data", settings=settings)
+    cluster_id = cluster.cluster_id
+    produce(cluster, ["one"])
+    getattr(cluster, end)()
+    cluster.start()
+    assert cluster.cluster_id == cluster_id
+    produce(cluster, ["two"])
+    assert consume(cluster, 2) == ["one", "two"]
+
+
+def test_writes_are_rejected_below_the_minimum_isr(start_cluster):
+    cluster = start_cluster({"orders": 1}, settings={"min.insync.replicas": 2, "cordwood.inspector.listener": ""})
+    cluster.stop_broker(2)
+    cluster.stop_broker(3)
+    cluster.stop_broker(3)
+    with wire.Connection(cluster.port) as connection:
+        code, _ = wire.produce(connection, "orders", 0, wire.batch([wire.record(0, None, b"v")]), acks=-1)
+    assert code == 19  # NOT_ENOUGH_REPLICAS
+    with pytest.raises(ValueError, match="the ids are 1 to 3"):
+        cluster.stop_broker(4)
+
+
+def test_a_failed_start_of_one_broker_gives_the_reason(start_cluster):
+    cluster = start_cluster(brokers=2, settings={"cordwood.inspector.listener": ""})
+    cluster.stop_broker(2)
+    identity = cluster.data_dir / "broker-2/meta.properties"
+    original = identity.read_text()
+    identity.write_text(original.replace("node.id=2", "node.id=7"))
+    with pytest.raises(BrokerError, match=r"cannot start broker 2: .*\b7\b"):
+        cluster.start_broker(2)
+    identity.write_text(original)
+    cluster.start_broker(2)
+
+
+def test_directories_of_another_shape_are_rejected_unchanged(tmp_path, cordwood, fingerprint):
+    with BrokerProcess(tmp_path, *THREE_BROKERS, "--data-dir", "cluster") as cluster:
+        cluster.stop()
+    with BrokerProcess(tmp_path, *THREE_BROKERS[2:], "--data-dir", "single") as single:
+        single.stop()
+    shutil.copytree(tmp_path / "cluster", tmp_path / "headless", ignore=shutil.ignore_patterns("controller"))
+    before = fingerprint(tmp_path)
+    for arguments, message in [
+        (["--brokers", "3", "--data-dir", "single"], "single is the data directory of a single broker"),
+        (["--data-dir", "cluster"], "start it with --brokers 3"),
+        (["--brokers", "2", "--data-dir", "cluster"], "holds a cluster of 3 brokers"),
+        (["--brokers", "3", "--data-dir", "headless"], "headless/controller is missing"),
+        (["--brokers", "0"], "--brokers must be a number from 1 to 16"),
+        (["--brokers", "3", "--port", "65535"], "need the ports 65535 to 65537"),
+    ]:
+        done = cordwood("--port", "0", *NO_INSPECTOR, *arguments, check=False)
+        assert done.returncode != 0
+        assert message in done.stderr
+    assert fingerprint(tmp_path) == before
+
+
+def test_a_port_in_use_leaves_no_directory(tmp_path, cordwood):
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        port = taken.getsockname()[1]
+        done = cordwood("--brokers", "1", "--port", port, *NO_INSPECTOR, check=False)
+    assert done.returncode == 1
+    assert f"127.0.0.1:{port}" in done.stderr
+    assert list(tmp_path.iterdir()) == []
