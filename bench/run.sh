@@ -21,7 +21,7 @@ case ${1:-} in
     ;;
   replication)
     ninja -C build/bench cordwood bench/replication_load >/dev/null
-    CORDWOOD_BINARY=build/bench/cordwood exec tests/with_clients.sh bench/replication.py "${@:2}"
+    CORDWOOD_BINARY=build/bench/cordwood exec python3 bench/replication.py "${@:2}"
     ;;
   inspector | fixture)
     ninja -C build/bench cordwood >/dev/null
