@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Measures three Cordwood brokers and three Kafka brokers in turns, each cluster under one Kafka controller.
 
-Topics have three replicas and min.insync.replicas=2, and the brokers have Kafka's default settings otherwise. Kafka runs
-with the JVM options of its start scripts, and is warmed with the same loads first. replication_load.cc describes the
-loads. CPU time is the sum over the three broker processes.
+Topics have three replicas and min.insync.replicas=2, and the brokers have Kafka's default settings otherwise. Kafka
+runs with the JVM options of its start scripts, and is warmed with the same loads first. replication_load.cc describes
+the loads. CPU time is the sum over the three broker processes.
 """
 
 import argparse
@@ -22,7 +22,7 @@ from pathlib import Path
 from run import BUILD, JVM, PROGRAMS, ROOT
 from warm_memory import warm_memory
 
-sys.path[:0] = [os.path.join(ROOT, "tests/e2e"), os.path.join(ROOT, "tests/scenarios")]
+sys.path.insert(0, os.path.join(ROOT, "tests/scenarios"))
 import wire
 from cluster import CORDWOOD, KAFKA, Cluster
 

@@ -27,7 +27,7 @@ LAYERS = {
     "storage": {"base", "io", "record"},
     "net": {"base", "protocol"},
     "broker": {"base", "io", "record", "protocol", "storage"},
-    "node": {"base", "io", "storage", "net", "broker"},
+    "node": {"base", "io", "protocol", "storage", "net", "broker"},
     "cordwood": {"base", "io", "record", "protocol", "storage", "broker", "node"},
     "client": {"base", "record", "protocol", "net"},
     "command": {"base", "io"},
