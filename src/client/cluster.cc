@@ -155,13 +155,15 @@ Outcome<Link*> Cluster::any_link(std::string_view call, MonotonicNs deadline) {
     std::vector<Node> candidates;
     for (const auto& [id, node] : nodes_) candidates.push_back(node);
     if (candidates.empty()) candidates = bootstrap_;
-    for (const Node& node : candidates) {
-      auto link = connect(node, deadline);
+    for (std::size_t tried = 0; tried < candidates.size(); ++tried) {
+      auto link = connect(candidates[failed_candidates_ % candidates.size()], deadline);
       if (link || link.error().code == ErrorCode::UNSUPPORTED_VERSION) return link;
+      ++failed_candidates_;
       if (remaining(deadline).value == 0) return no_node(call);
     }
     // All brokers known from metadata are gone: the addresses given may lead to others.
     nodes_.clear();
+    failed_candidates_ = 0;
     if (!options_.pause(smaller(wait, remaining(deadline)))) return no_node(call);
     if (remaining(deadline).value == 0) return no_node(call);
     wait = smaller({wait.value * 2}, options_.reconnect_backoff_max);
@@ -223,6 +225,15 @@ Outcome<protocol::MetadataResponse> Cluster::metadata(const std::optional<std::v
 }
 
 Outcome<Link*> Cluster::broker(std::int32_t id, std::string_view call, MonotonicNs deadline) {
+  return broker_while([] { return true; }, id, call, deadline);
+}
+
+Outcome<Link*> Cluster::leader(std::int32_t id, std::string_view call, MonotonicNs deadline) {
+  return broker_while([&] { return nodes_.contains(id); }, id, call, deadline);
+}
+
+Outcome<Link*> Cluster::broker_while(const std::function<bool()>& is_wanted, std::int32_t id, std::string_view call,
+                                     MonotonicNs deadline) {
   DurationMs wait = options_.reconnect_backoff;
   for (;;) {
     if (Link* link = link_to(id)) return link;
@@ -236,6 +247,7 @@ Outcome<Link*> Cluster::broker(std::int32_t id, std::string_view call, Monotonic
     if (remaining(deadline).value == 0) return no_node(call);
     auto fresh = metadata(std::vector<std::string>(), call, deadline);
     if (!fresh) return fresh.error();
+    if (!is_wanted()) return static_cast<Link*>(nullptr);
   }
 }
 
@@ -244,14 +256,18 @@ Outcome<Link*> Cluster::controller(std::string_view call, MonotonicNs deadline) 
     auto fresh = metadata(std::vector<std::string>(), call, deadline);
     if (!fresh) return fresh.error();
   }
-  if (!nodes_.contains(controller_id_)) return any(call, deadline);
-  return broker(controller_id_, call, deadline);
+  for (;;) {
+    const std::int32_t id = controller_id_;
+    if (!nodes_.contains(id)) return any(call, deadline);
+    if (Link* link = TRY(broker_while([&] { return controller_id_ == id; }, id, call, deadline))) return link;
+  }
 }
 
 Outcome<Link*> Cluster::coordinator(CoordinatorType type, const std::string& key, std::string_view call, MonotonicNs deadline) {
   for (int attempt = 0;; ++attempt) {
     if (auto known = coordinators_.find({type, key}); known != coordinators_.end()) {
-      return broker(known->second, call, deadline);
+      if (Link* link = TRY(leader(known->second, call, deadline))) return link;
+      forget_coordinator(type, key);
     }
     Link* link = TRY(any(call, deadline));
     protocol::FindCoordinatorRequest request;
@@ -275,7 +291,7 @@ Outcome<Link*> Cluster::coordinator(CoordinatorType type, const std::string& key
       if (code == ErrorCode::NONE) {
         coordinators_[{type, key}] = node.id;
         nodes_.try_emplace(node.id, node);
-        return broker(node.id, call, deadline);
+        continue;
       }
       failure = failure_of(code, message);
     }

@@ -135,6 +135,9 @@ class Cluster {
   Outcome<Link*> any(std::string_view call, MonotonicNs deadline);
   // The broker of this id, as the newest metadata tell it. `call` as above.
   Outcome<Link*> broker(std::int32_t id, std::string_view call, MonotonicNs deadline);
+  // broker() for a partition's leader. Returns null once the cluster no longer lists that broker, so that the caller can
+  // look up the new leader instead of waiting for the old one.
+  Outcome<Link*> leader(std::int32_t id, std::string_view call, MonotonicNs deadline);
   // The broker that takes changes: the controller of the metadata, where KRaft names any broker that is alive.
   Outcome<Link*> controller(std::string_view call, MonotonicNs deadline);
   // Asks again while the coordinator is not there. Failures: what FindCoordinator answers for good.
@@ -146,6 +149,8 @@ class Cluster {
   // and the answer is empty.
   Outcome<protocol::MetadataResponse> metadata(const std::optional<std::vector<std::string>>& topics, std::string_view call,
                                                MonotonicNs deadline);
+  // Remembers the brokers of a response, so that they can stand in for the bootstrap servers.
+  void learn(const protocol::MetadataResponse& metadata);
   // The brokers of the newest metadata, by id.
   const std::map<std::int32_t, Node>& nodes() const { return nodes_; }
   const std::string& cluster_id() const { return cluster_id_; }
@@ -159,7 +164,9 @@ class Cluster {
   Link* link_to(std::int32_t id);
   DurationMs remaining(MonotonicNs deadline) const;
   Failure no_node(std::string_view call) const;
-  void learn(const protocol::MetadataResponse& metadata);
+  // broker(), which returns null if `is_wanted` is false after new metadata.
+  Outcome<Link*> broker_while(const std::function<bool()>& is_wanted, std::int32_t id, std::string_view call,
+                              MonotonicNs deadline);
   Outcome<Link*> any_link(std::string_view call, MonotonicNs deadline);
   Outcome<Nothing> learn_controllers(Link& link);
 
@@ -171,6 +178,7 @@ class Cluster {
   std::map<std::int32_t, std::unique_ptr<Link>> links_;
   std::map<std::pair<CoordinatorType, std::string>, std::int32_t> coordinators_;
   std::int32_t controller_id_ = -1;
+  std::size_t failed_candidates_ = 0;  // any() continues after these, so that one frozen broker cannot use up every call
   std::string cluster_id_;
 };
 

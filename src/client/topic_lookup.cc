@@ -40,6 +40,11 @@ const Node* Lookup::leader_of(const TopicPartition& partition) const {
   return node == nodes.end() ? nullptr : &node->second;
 }
 
+std::int32_t Lookup::leader_epoch_of(const TopicPartition& partition) const {
+  if (leader_of(partition) == nullptr) return -1;
+  return topics.at(partition.topic).partitions[static_cast<std::size_t>(partition.partition.value)].leader_epoch;
+}
+
 Outcome<Lookup> look_up(Cluster& cluster, const std::optional<std::vector<std::string>>& topics, bool create,
                         MonotonicNs deadline) {
   Link* link = TRY(cluster.any("metadata", deadline));
@@ -54,6 +59,7 @@ Outcome<Lookup> look_up(Cluster& cluster, const std::optional<std::vector<std::s
   // Ours count from 1.
   lookup.correlation_id = link->connection().last_correlation_id() - 1;
   if (answer->error_code != ErrorCode::NONE) return failure_of(answer->error_code);
+  if (!answer->brokers.empty()) cluster.learn(answer.message);
   for (const auto& broker : answer->brokers) {
     lookup.nodes[broker.node_id] = {broker.node_id, broker.host, broker.port, broker.rack};
   }

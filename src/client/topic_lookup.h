@@ -45,6 +45,8 @@ struct Lookup {
   std::int32_t correlation_id = 0;     // of the request, counted from 0 as Java does
 
   const Node* leader_of(const TopicPartition& partition) const;
+  // -1 if it is not known.
+  std::int32_t leader_epoch_of(const TopicPartition& partition) const;
 };
 
 // Asks once, on any broker that can be reached before `deadline`; nothing for `topics` asks for all. `create`: a broker

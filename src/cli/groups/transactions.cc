@@ -354,8 +354,8 @@ class Transactions {
       auto metadata = TRY(cluster_.metadata(std::vector<std::string>{key.topic}, looking_up, deadline));
       for (const auto& topic : metadata.topics) {
         for (const auto& found : topic.partitions) {
-          if (found.partition_index == key.partition && found.leader_id >= 0)
-            return cluster_.broker(found.leader_id, call, deadline);
+          if (found.partition_index != key.partition || found.leader_id < 0) continue;
+          if (client::Link* link = TRY(cluster_.leader(found.leader_id, call, deadline))) return link;
         }
       }
       TRY(cluster_.back_off(attempt, looking_up, deadline));

@@ -324,7 +324,8 @@ Outcome<std::map<GroupPartition, FoundOffset>> Groups::offsets_at(const std::map
       }
     }
     for (const auto& [leader, wanted] : by_leader) {
-      Link* link = TRY(cluster_.broker(leader, "listOffsets(api=LIST_OFFSETS)", deadline));
+      Link* link = TRY(cluster_.leader(leader, "listOffsets(api=LIST_OFFSETS)", deadline));
+      if (link == nullptr) continue;
       protocol::ListOffsetsRequest request;
       request.replica_id = -1;
       using Topic = protocol::ListOffsetsRequest::Topic;

@@ -40,8 +40,9 @@ std::map<PartitionKey, Failure> ask_leaders(Cluster& cluster, std::string_view c
     auto leaders = leaders_of(cluster, call, open, deadline);
     if (!leaders) return give_up(leaders.error());
     for (const auto& [leader, keys] : *leaders) {
-      auto link = cluster.broker(leader, call, deadline);
+      auto link = cluster.leader(leader, call, deadline);
       if (!link) return give_up(link.error());
+      if (*link == nullptr) continue;
       auto answer = ask(**link, keys);
       if (!answer && protocol::is_retriable(answer.error().code)) continue;
       for (const PartitionKey& key : keys) {

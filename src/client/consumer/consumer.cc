@@ -367,6 +367,28 @@ Outcome<Nothing> Consumer::reset_positions(std::int32_t node, const std::vector<
   return Nothing{};
 }
 
+const Node* Consumer::fetch_source(const TopicPartition& partition, State& state) {
+  if (const std::optional<ReadReplica>& replica = state.read_replica) {
+    const auto node = known_.nodes.find(replica->node);
+    if (node != known_.nodes.end() && replica->leader_epoch == known_.leader_epoch_of(partition) &&
+        clock_.monotonic() < replica->expires) {
+      return &node->second;
+    }
+    state.read_replica.reset();
+  }
+  return known_.leader_of(partition);
+}
+
+void Consumer::prefer_replica(const TopicPartition& partition, State& state, std::int32_t node) {
+  const MonotonicNs now = clock_.monotonic();
+  // The leader chooses again after metadata.max.age.ms, but the follower must get at least one fetch.
+  const DurationMs lease = std::max(options_.metadata_max_age, options_.retry_backoff_max);
+  state.read_replica = ReadReplica{node, known_.leader_epoch_of(partition), now + to_ns(lease)};
+  if (known_.nodes.contains(node)) return;
+  state.not_before = now + to_ns(options_.retry_backoff);
+  metadata_wanted_ = true;
+}
+
 // Each broker gets one request at a time, for the partitions of which nothing lies here unread.
 void Consumer::send_fetches() {
   const MonotonicNs now = clock_.monotonic();
@@ -376,26 +398,29 @@ void Consumer::send_fetches() {
     State& state = states_.at(partition);
     // One answer may lie here while the next one is on its way.
     if (!state.position || state.under_way || state.fetched.size() > 1 || state.not_before > now) continue;
-    const Node* leader = known_.leader_of(partition);
-    if (leader == nullptr) {
+    const Node* source = fetch_source(partition, state);
+    if (source == nullptr) {
       if (known_.topics.contains(partition.topic)) metadata_wanted_ = true;
       continue;
     }
-    if (requests_.contains(leader->id)) continue;
-    auto& request = requests[leader->id];
+    if (requests_.contains(source->id)) continue;
+    auto& request = requests[source->id];
     if (request.topics.empty() || request.topics.back().topic != partition.topic)
       request.topics.emplace_back().topic = partition.topic;
     auto& entry = request.topics.back().partitions.emplace_back();
     entry.partition = partition.partition.value;
+    // A former leader would otherwise go on serving this consumer, however far it lags.
+    entry.current_leader_epoch = known_.leader_epoch_of(partition);
     entry.fetch_offset = state.fetch_position.value;
     entry.partition_max_bytes = options_.max_partition_fetch_bytes;
-    under_way[leader->id].partitions[partition] = state.seek_count;
+    under_way[source->id].partitions[partition] = state.seek_count;
   }
   for (auto& [node, request] : requests) {
     request.max_wait_ms = static_cast<std::int32_t>(options_.fetch_max_wait.value);
     request.min_bytes = options_.fetch_min_bytes;
     request.max_bytes = options_.fetch_max_bytes;
     request.isolation_level = static_cast<std::int8_t>(options_.isolation);
+    request.rack_id = options_.group.rack;
     auto link = links_.to(known_.nodes.at(node));
     std::optional<std::int16_t> version;
     if (link)
@@ -404,6 +429,7 @@ void Consumer::send_fetches() {
     if (!version || !(*link)->connection().send(request, *version)) {
       for (const auto& [partition, seek_count] : under_way[node].partitions) {
         states_.at(partition).not_before = now + to_ns(options_.retry_backoff);
+        states_.at(partition).read_replica.reset();
       }
       links_.drop(node);
       metadata_wanted_ = true;
@@ -423,6 +449,7 @@ void Consumer::link_lost(std::int32_t node) {
       auto state = states_.find(partition);
       if (state == states_.end()) continue;
       state->second.under_way = false;
+      state->second.read_replica.reset();
       state->second.not_before = clock_.monotonic() + to_ns(options_.retry_backoff);
     }
     requests_.erase(request);
@@ -464,10 +491,14 @@ Outcome<Nothing> Consumer::receive(std::int32_t node) {
 Outcome<Nothing> Consumer::take(const TopicPartition& partition, const protocol::FetchResponse::Partition& answer,
                                 const std::shared_ptr<const ByteVector>& frame) {
   State& state = states_.at(partition);
+  const bool follower_failed = answer.error_code != ErrorCode::NONE && std::exchange(state.read_replica, std::nullopt);
   switch (answer.error_code) {
     case ErrorCode::NONE:
+      if (answer.preferred_read_replica >= 0) prefer_replica(partition, state, answer.preferred_read_replica);
       break;
     case ErrorCode::OFFSET_OUT_OF_RANGE:
+      // Only the leader knows whether the offset exists.
+      if (follower_failed) return Nothing{};
       if (options_.reset == OffsetReset::none) {
         return Failure{answer.error_code, fmt::format("Fetch position {} is out of range for partition {}",
                                                       state.fetch_position, partition.to_string())};

@@ -116,6 +116,12 @@ class Consumer {
     std::vector<protocol::FetchResponse::AbortedTransaction> aborted;
     std::set<std::int64_t> aborting;  // producers whose transaction at hand was aborted
   };
+  // A follower that the leader has told this consumer to fetch from (KIP-392).
+  struct ReadReplica {
+    std::int32_t node = -1;
+    std::int32_t leader_epoch = -1;
+    MonotonicNs expires{0};
+  };
   struct State {
     std::optional<Offset> position;  // of the next record to hand out
     std::int32_t leader_epoch = -1;  // of the record before it
@@ -126,6 +132,7 @@ class Consumer {
     std::uint64_t seek_count = 0;  // answers to fetches from before are dropped
     std::deque<Fetched> fetched;
     MonotonicNs not_before{0};
+    std::optional<ReadReplica> read_replica;
   };
   struct Request {
     std::int16_t version = 0;
@@ -142,6 +149,9 @@ class Consumer {
   std::vector<std::string> without_position() const;
   Outcome<Nothing> reset_positions(std::int32_t node, const std::vector<TopicPartition>& partitions);
   std::int64_t timestamp_of(OffsetReset reset) const;
+  // The read replica while it is valid, or else the leader. Null if there is no leader.
+  const Node* fetch_source(const TopicPartition& partition, State& state);
+  void prefer_replica(const TopicPartition& partition, State& state, std::int32_t node);
   void send_fetches();
   Outcome<Nothing> receive(std::int32_t node);
   Outcome<Nothing> take(const TopicPartition& partition, const protocol::FetchResponse::Partition& answer,

@@ -1,0 +1,330 @@
+// MetadataObserver and RemoteControllerChannel against a quorum with failovers, which a sole controller cannot have.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cerrno>
+
+#include "broker/metadata/log/metadata_log.h"
+#include "broker/metadata/observer/metadata_observer.h"
+#include "broker/metadata/observer/remote_controller_channel.h"
+#include "io/faulty_file_system.h"
+#include "io/memory_file_system.h"
+#include "scripted_quorum.h"
+
+namespace cordwood::broker::metadata::observer_test {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using Health = ScriptedQuorum::Health;
+using HeartbeatReply = Result<protocol::Reply<protocol::BrokerHeartbeatResponse>>;
+
+constexpr const char* kLogDirectory = "/data/__cluster_metadata-0";
+
+TopicRecord topic(const std::string& name) {
+  return {name, Uuid{7, std::hash<std::string>()(name)}};
+}
+
+std::vector<std::string> topics_in(const Image& image) {
+  std::vector<std::string> names;
+  for (const auto& [name, state] : image.topics) names.push_back(name);
+  return names;
+}
+
+class ObserverTest : public testing::Test {
+ protected:
+  ObserverTest() {
+    config_.node_id = NodeId{9};
+    config_.controllers = {{{}, "controller", 3}, {{}, "controller", 2}, {{}, "controller", 1}};
+    quorum_.commit({FeatureLevelRecord{"metadata.version", 25}, topic("a")});
+  }
+
+  void open() {
+    observer_ = *MetadataObserver::open({files_.get(), &clock_, &random_, &logger_}, config_, quorum_,
+                                        {.cluster_id = "cluster",
+                                         .metadata_dir = "/data",
+                                         .executor = &metadata_thread_,
+                                         .on_fatal = [this](const Error& error) { fatal_ = error.message(); }});
+    observer_->add_listener([this](const Image&, const auto& after) { published_.push_back(topics_in(*after)); });
+    channel_ =
+        std::make_unique<RemoteControllerChannel>(clock_, quorum_, observer_->active_controller(), config_.node_id);
+    run_for(200);
+  }
+  void start() {
+    open();
+    observer_->start();
+    run_for(1'000);
+  }
+  // Ends the process. What it had scheduled is dropped, as by a stopped loop.
+  void stop() {
+    channel_.reset();
+    observer_.reset();
+    quorum_.stop();
+    published_.clear();
+  }
+  void cut_power(std::uint64_t seed) {
+    std::unique_ptr<io::MemFileSystem> survivor = disk_->crash_clone(seed);
+    stop();
+    files_ = std::make_unique<io::FaultyFileSystem>(*survivor);
+    disk_ = std::move(survivor);
+  }
+  void run_for(int milliseconds) {
+    for (int elapsed = 0; elapsed < milliseconds; elapsed += 10) {
+      while (quorum_.run_ready() + (metadata_thread_is_stuck_ ? 0 : metadata_thread_.run_ready()) > 0) {
+      }
+      clock_.advance(DurationMs{10});
+    }
+  }
+  void send_heartbeat(std::optional<HeartbeatReply>& reply, DurationMs timeout = DurationMs{30'000}) {
+    call_controller<protocol::BrokerHeartbeatResponse>(*channel_, ControllerLane::heartbeat,
+                                                       protocol::BrokerHeartbeatRequest(), timeout,
+                                                       [&reply](HeartbeatReply result) { reply = std::move(result); });
+  }
+  void make_leader_snapshot(const std::vector<std::string>& topics) {
+    SnapshotContent content{.records = {{FeatureLevelRecord{"metadata.version", 25}, 0}}};
+    for (const std::string& name : topics) content.records.push_back({topic(name), 0});
+    quorum_.snapshot_id = SnapshotId{quorum_.end(), quorum_.epoch};
+    io::MemFileSystem scratch;
+    ASSERT_TRUE(write_snapshot_file(scratch, "/snapshot", content, *quorum_.snapshot_id, clock_.now(), clock_.now()));
+    const std::shared_ptr<io::File> file = *scratch.open("/snapshot", io::OpenMode::read);
+    quorum_.snapshot.resize(static_cast<std::size_t>(file->size()->value));
+    ASSERT_TRUE(file->read_at(FilePosition{0}, quorum_.snapshot));
+  }
+  std::vector<std::string> topics() const { return topics_in(*observer_->image()); }
+  std::vector<std::string> topics_on_disk() { return topics_in(load_metadata(*disk_, "/data", logger_)->image); }
+
+  ManualClock clock_;
+  SeededRandom random_{1};
+  MemoryLogger logger_;
+  std::unique_ptr<io::MemFileSystem> disk_ = std::make_unique<io::MemFileSystem>(&clock_);
+  std::unique_ptr<io::FaultyFileSystem> files_ = std::make_unique<io::FaultyFileSystem>(*disk_);
+  Config config_;
+  ScriptedQuorum quorum_{clock_};
+  ManualExecutor metadata_thread_{clock_};
+  bool metadata_thread_is_stuck_ = false;
+  std::unique_ptr<MetadataObserver> observer_;
+  std::unique_ptr<RemoteControllerChannel> channel_;
+  std::vector<std::vector<std::string>> published_;
+  std::string fatal_;
+};
+
+TEST_F(ObserverTest, TheChannelWorksBeforeAnythingIsWritten) {
+  quorum_.max_heartbeat_version = 1;
+  open();
+  std::optional<HeartbeatReply> reply;
+  send_heartbeat(reply);
+  run_for(100);
+  ASSERT_TRUE(reply && *reply);
+  EXPECT_EQ((*reply)->version, 1);
+  EXPECT_THAT(files_->trace(), IsEmpty());
+  EXPECT_EQ(observer_->applied_offset(), -1);
+}
+
+TEST_F(ObserverTest, AnUnreachableQuorumIsNamedWhenACallExpires) {
+  for (auto& [id, health] : quorum_.nodes) health = Health::down;
+  open();
+  std::optional<HeartbeatReply> reply;
+  send_heartbeat(reply, DurationMs{500});
+  run_for(600);
+  ASSERT_TRUE(reply && !*reply);
+  EXPECT_THAT(reply->error().message(),
+              HasSubstr("controller:3, controller:2, controller:1 (last error: connection refused)"));
+}
+
+TEST_F(ObserverTest, AnotherClusterIsFatalAtStart) {
+  for (auto& [id, health] : quorum_.nodes) health = Health::other_cluster;
+  open();
+  EXPECT_THAT(fatal_, HasSubstr("controller:3 belongs to another cluster"));
+  EXPECT_THAT(files_->trace(), IsEmpty());
+}
+
+TEST_F(ObserverTest, OneForeignControllerDoesNotStopARunningBroker) {
+  start();
+  quorum_.nodes[1] = Health::other_cluster;
+  quorum_.elect(2);
+  quorum_.commit({topic("b")});
+  run_for(500);
+  EXPECT_EQ(fatal_, "");
+  EXPECT_THAT(topics(), ElementsAre("a", "b"));
+}
+
+TEST_F(ObserverTest, NoOpsAdvanceTheOffsetWithoutANewImage) {
+  start();
+  const std::shared_ptr<const Image> image = observer_->image();
+  quorum_.commit({NoOpRecord()});
+  run_for(100);
+  EXPECT_EQ(observer_->applied_offset(), quorum_.end().value - 1);
+  EXPECT_EQ(observer_->image(), image);
+  EXPECT_EQ(published_.size(), 1);
+}
+
+TEST_F(ObserverTest, AnUncommittedTailIsNeverAppliedNotEvenAfterARestart) {
+  quorum_.append({topic("lost")});
+  start();
+  EXPECT_THAT(topics_on_disk(), ElementsAre("a", "lost"));
+  EXPECT_THAT(published_, ElementsAre(ElementsAre("a")));
+  ASSERT_TRUE(observer_->close());
+  stop();
+  quorum_.elect(2);
+  quorum_.commit({topic("b")});
+  start();
+  EXPECT_THAT(published_, ElementsAre(ElementsAre("a", "b")));
+  EXPECT_THAT(topics_on_disk(), ElementsAre("a", "b"));
+  const QuorumState state = **read_quorum_state(*disk_, kLogDirectory);
+  EXPECT_EQ(state.leader, NodeId{2});
+  EXPECT_EQ(state.leader_epoch, 2);
+}
+
+TEST_F(ObserverTest, CallsLeaveAFrozenControllerEvenIfTheMetadataThreadIsStuck) {
+  config_.controllers = {{{}, "controller", 1}, {{}, "controller", 3}};
+  start();
+  metadata_thread_is_stuck_ = true;
+  run_for(100);
+  quorum_.nodes[1] = Health::frozen;
+  std::optional<HeartbeatReply> reply;
+  send_heartbeat(reply);
+  quorum_.elect(2);
+  run_for(3'000);
+  ASSERT_TRUE(reply && *reply);
+  EXPECT_EQ(observer_->epoch(), 2);
+  metadata_thread_is_stuck_ = false;
+  run_for(100);
+  EXPECT_EQ(observer_->applied_offset(), quorum_.end().value - 1);
+}
+
+TEST_F(ObserverTest, ATransactionTakesEffectAtItsEndOrNotAtAll) {
+  start();
+  quorum_.commit({topic("b"), BeginTransactionRecord(), topic("c")});
+  run_for(100);
+  EXPECT_THAT(topics(), ElementsAre("a", "b"));
+  EXPECT_EQ(observer_->applied_offset(), 2);
+  quorum_.commit({topic("d"), EndTransactionRecord(), BeginTransactionRecord(), topic("aborted")});
+  run_for(100);
+  quorum_.elect(2);
+  quorum_.commit({AbortTransactionRecord()});
+  run_for(500);
+  EXPECT_THAT(topics(), ElementsAre("a", "b", "c", "d"));
+  EXPECT_EQ(observer_->applied_offset(), quorum_.end().value - 1);
+}
+
+TEST_F(ObserverTest, ACorruptBatchIsNeverAppended) {
+  start();
+  for (const std::size_t position : {record::kBaseOffset + 7, record::kBatchLength, record::kPartitionLeaderEpoch,
+                                     record::kMagic, record::kHeaderSize + 3}) {
+    const Offset end = quorum_.end();
+    quorum_.damage = [position](ByteVector& bytes) { bytes[position] ^= std::byte{0x40}; };
+    quorum_.commit({topic(std::to_string(position))});
+    run_for(100);
+    EXPECT_EQ(observer_->metadata_log()->log_end_offset(), end) << position;
+    quorum_.damage = nullptr;
+    run_for(1'100);
+    EXPECT_EQ(observer_->applied_offset(), end.value) << position;
+  }
+}
+
+TEST_F(ObserverTest, ASnapshotReplacesTheLogOnceItArrivesIntact) {
+  config_.controller_quorum_fetch_snapshot_max_bytes = ByteCount{50};
+  start();
+  quorum_.elect(1);
+  quorum_.commit({topic("b")});
+  make_leader_snapshot({"a", "b"});
+  quorum_.commit({topic("c")});
+  quorum_.damage = [](ByteVector& bytes) { bytes.back() ^= std::byte{1}; };
+  run_for(500);
+  EXPECT_THAT(*list_snapshots(*disk_, kLogDirectory), IsEmpty());
+  quorum_.damage = nullptr;
+  run_for(1'500);
+  EXPECT_THAT(topics(), ElementsAre("a", "b", "c"));
+  EXPECT_EQ(observer_->metadata_log()->log_start_offset(), quorum_.snapshot_id->end_offset);
+  EXPECT_THAT(topics_on_disk(), ElementsAre("a", "b", "c"));
+}
+
+TEST_F(ObserverTest, ItsOwnSnapshotsHoldOnlyCommittedRecordsAndExpire) {
+  config_.metadata_log_max_record_bytes_between_snapshots = ByteCount{1};
+  config_.metadata_max_retention_bytes = ByteCount{1};
+  start();
+  quorum_.commit({topic("b")});
+  quorum_.append({topic("uncommitted")});
+  run_for(100);
+  EXPECT_THAT(*list_snapshots(*disk_, kLogDirectory), ElementsAre(SnapshotId{quorum_.high_watermark, 1}));
+  EXPECT_THAT(topics_in((*load_newest_snapshot(*disk_, kLogDirectory, logger_))->image), ElementsAre("a", "b"));
+}
+
+TEST_F(ObserverTest, ANewerMetadataVersionIsFatal) {
+  start();
+  quorum_.commit({FeatureLevelRecord{"metadata.version", 99}});
+  run_for(100);
+  EXPECT_THAT(fatal_, HasSubstr("needs metadata.version at level 99"));
+  EXPECT_EQ(observer_->image()->metadata_version(), 25);
+}
+
+TEST_F(ObserverTest, AnUnknownFeatureIsFatal) {
+  start();
+  quorum_.commit({FeatureLevelRecord{"future.version", 1}});
+  run_for(100);
+  EXPECT_THAT(fatal_, HasSubstr("the unknown feature future.version"));
+  EXPECT_EQ(published_.size(), 1);
+}
+
+TEST_F(ObserverTest, AQuorumThatLostCommittedRecordsIsFatal) {
+  const Offset before = quorum_.end();
+  quorum_.commit({topic("b")});
+  start();
+  quorum_.high_watermark = before;
+  quorum_.elect(2);
+  run_for(500);
+  EXPECT_THAT(fatal_, HasSubstr("The controllers have lost metadata"));
+  EXPECT_THAT(topics_on_disk(), ElementsAre("a", "b"));
+}
+
+TEST_F(ObserverTest, ALogFromALaterEpochThanTheQuorumsIsFatal) {
+  quorum_.elect(1);
+  start();
+  stop();
+  quorum_.batches.pop_back();
+  quorum_.epoch = 1;
+  start();
+  EXPECT_THAT(fatal_,
+              HasSubstr("has records of epoch 2, but the controller quorum at controller:1 is only in epoch 1"));
+}
+
+TEST_F(ObserverTest, AFullDiskSuspendsOnlyTheLocalCopy) {
+  start();
+  files_->arm(
+      {.counted = io::FileCall::write, .fail_at = 1, .repeat = io::Fault::Repeat::from_then_on, .sys_errno = ENOSPC});
+  quorum_.commit({topic("b")});
+  run_for(100);
+  EXPECT_THAT(topics(), ElementsAre("a", "b"));
+  files_->disarm();
+  quorum_.append({topic("c")});
+  clock_.advance(DurationMs{60'000});
+  run_for(100);
+  EXPECT_EQ(fatal_, "");
+  EXPECT_THAT(topics_on_disk(), ElementsAre("a", "b", "c"));
+}
+
+// Each round has a truncation and a snapshot download, and the power fails at a different file operation.
+TEST_F(ObserverTest, RecoversFromAPowerCutAtAnyPoint) {
+  config_.metadata_log_max_record_bytes_between_snapshots = ByteCount{400};
+  std::vector<std::string> committed{"a"};
+  for (std::uint64_t round = 1; round <= 60; ++round) {
+    SCOPED_TRACE(round);
+    quorum_.append({topic("uncommitted")});
+    start();
+    ASSERT_EQ(fatal_, "");
+    ASSERT_THAT(published_, ElementsAre(committed));
+    files_->arm({.fail_at = static_cast<std::int64_t>(round), .repeat = io::Fault::Repeat::from_then_on});
+    quorum_.elect(1);
+    run_for(100);
+    committed.push_back(fmt::format("t{:02}", round));
+    quorum_.commit({topic(committed.back())});
+    if (round % 3 != 0) make_leader_snapshot(committed);
+    run_for(100);
+    cut_power(round);
+    fatal_.clear();
+  }
+}
+
+}  // namespace
+}  // namespace cordwood::broker::metadata::observer_test
