@@ -18,8 +18,6 @@ namespace cordwood::broker {
 namespace {
 
 constexpr DurationMs kControllerMaintenanceInterval{60'000};
-// A longer interval would overflow the clock's nanoseconds.
-constexpr DurationMs kMaxControllerInterval{std::int64_t{365} * 24 * 3'600'000};
 
 }  // namespace
 
@@ -88,7 +86,7 @@ class ControllerNode::Impl {
            [this] { committer_.write(metadata::cluster::decide_unclean_elections(config_, *log_->newest())); });
     if (config_.auto_leader_rebalance_enable) {
       const std::int64_t seconds =
-          std::min(config_.leader_imbalance_check_interval_seconds, kMaxControllerInterval.value / 1000);
+          std::min(config_.leader_imbalance_check_interval_seconds, INT64_MAX / 1000);
       repeat(DurationMs{seconds * 1000},
              [this] { committer_.write(metadata::cluster::decide_leader_rebalance(config_, *log_->newest())); });
     }
@@ -97,7 +95,7 @@ class ControllerNode::Impl {
   }
 
   void repeat(DurationMs interval, std::function<void()> task) {
-    const DurationNs delay = to_ns(std::clamp(interval, DurationMs{1}, kMaxControllerInterval));
+    const DurationNs delay = to_ns(std::max(interval, DurationMs{1}));
     executor_.schedule(now() + delay, [this, interval, task = std::move(task)] {
       task();
       repeat(interval, task);

@@ -3,12 +3,13 @@
 // The first request of practically every client. A version that we do not know is answered in the layout of v0, so that
 // its sender can read which ones we do know. The answer's header is never flexible.
 #include <algorithm>
-#include <cctype>
-#include <string_view>
+#include <map>
+#include <string>
 
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/forwarding/forwarded_apis.h"
+#include "broker/metadata/controller/node_descriptions.h"
 #include "broker/metadata/controller_channel.h"
 #include "protocol/messages/api_versions.h"
 
@@ -18,34 +19,6 @@ namespace {
 using protocol::ApiVersionsRequest;
 using protocol::ApiVersionsResponse;
 using protocol::ErrorCode;
-
-constexpr std::int16_t kSoftwareNameFrom = 3;
-// Older readers take a feature whose lowest level is 0 for a broken one.
-constexpr std::int16_t kZeroMinimumFrom = 4;
-constexpr std::int16_t kClusterCheckFrom = 5;
-constexpr std::int32_t kNoNode = -1;
-
-// Letters and digits, with '-' and '.' between them.
-bool is_software_text(std::string_view text) {
-  auto is_alphanumeric = [](char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0; };
-  return !text.empty() && is_alphanumeric(text.front()) && is_alphanumeric(text.back()) &&
-         std::ranges::all_of(text, [&](char c) { return is_alphanumeric(c) || c == '-' || c == '.'; });
-}
-
-ErrorCode check(Broker& broker, const ApiVersionsRequest& request, std::int16_t version) {
-  if (version >= kSoftwareNameFrom &&
-      (!is_software_text(request.client_software_name) || !is_software_text(request.client_software_version))) {
-    return ErrorCode::INVALID_REQUEST;
-  }
-  if (version >= kClusterCheckFrom) {
-    if (request.cluster_id.has_value() != (request.node_id != kNoNode)) return ErrorCode::INVALID_REQUEST;
-    if (request.cluster_id && (*request.cluster_id != broker.metadata_source().cluster_id() ||
-                               request.node_id != broker.config().node_id.value)) {
-      return ErrorCode::REBOOTSTRAP_REQUIRED;
-    }
-  }
-  return ErrorCode::NONE;
-}
 
 ApiVersionsResponse::ApiKey entry(const ApiEntry& api) {
   ApiVersionsResponse::ApiKey key;
@@ -77,26 +50,8 @@ void add_features(Broker& broker, std::int16_t version, ApiVersionsResponse& res
   auto image = broker.image();
   // What this broker registered with is what it supports.
   auto us = image->brokers.find(broker.config().node_id);
-  if (us != image->brokers.end()) {
-    for (const auto& [name, range] : us->second.features) {
-      if (version < kZeroMinimumFrom && range.min == 0) continue;
-      auto& feature = response.supported_features.emplace_back();
-      feature.name = name;
-      feature.min_version = range.min;
-      feature.max_version = range.max;
-    }
-  }
-  auto finalize = [&](const std::string& name, std::int16_t level) {
-    if (level == 0) return;
-    auto& feature = response.finalized_features.emplace_back();
-    feature.name = name;
-    feature.max_version_level = level;
-    feature.min_version_level = level;
-  };
-  for (const auto& [name, level] : image->features) finalize(name, level);
-  // Kept in a control record rather than among the features.
-  if (!image->features.contains("kraft.version")) finalize("kraft.version", image->kraft_version);
-  response.finalized_features_epoch = image->next_offset.value - 1;
+  const std::map<std::string, metadata::FeatureRange> none;
+  metadata::add_feature_levels(*image, us == image->brokers.end() ? none : us->second.features, version, response);
 }
 
 }  // namespace
@@ -111,7 +66,8 @@ void handle_api_versions(Broker& broker, Exchange exchange) {
   }
   ApiVersionsRequest request;
   if (!exchange.decode(request)) return;
-  response.error_code = check(broker, request, exchange.version());
+  response.error_code = metadata::check_api_versions(request, exchange.version(), broker.metadata_source().cluster_id(),
+                                                     broker.config().node_id);
   if (response.error_code == ErrorCode::NONE) {
     if (broker.is_cluster_member()) {
       response.api_keys = member_api_keys(broker.controller_channel());

@@ -7,6 +7,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/config_alteration.h"
+#include "broker/metadata/controller/admin_responses.h"
 #include "protocol/messages/alter_configs.h"
 
 namespace cordwood::broker {
@@ -18,18 +19,13 @@ void handle_alter_configs(Broker& broker, Exchange exchange) {
   AlterConfigsRequest request;
   if (!exchange.decode(request)) return;
   auto response = std::make_shared<AlterConfigsResponse>();
-  std::vector<configs::ResourceChange> resources;
-  for (auto& resource : request.resources) {
+  for (const auto& resource : request.resources) {
     auto& result = response->responses.emplace_back();
     result.resource_type = resource.resource_type;
     result.resource_name = resource.resource_name;
-    auto& change = resources.emplace_back();
-    change.type = resource.resource_type;
-    change.name = std::move(resource.resource_name);
-    for (auto& config : resource.configs) change.changes.push_back({std::move(config.name), 0, std::move(config.value)});
   }
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  alter_configs(broker, *waiting, std::move(resources), configs::Alteration::complete,
+  alter_configs(broker, *waiting, metadata::resource_changes(request), configs::Alteration::complete,
                 request.validate_only ? Commit::no : Commit::yes,
                 [response, waiting](const std::vector<metadata::Refusal>& refusals) {
                   for (std::size_t i = 0; i < refusals.size(); ++i) {

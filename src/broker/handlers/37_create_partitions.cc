@@ -5,6 +5,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
+#include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/topic_creation.h"
 #include "protocol/messages/create_partitions.h"
@@ -14,25 +15,7 @@ namespace {
 
 using metadata::GrownTopic;
 using protocol::CreatePartitionsRequest;
-using protocol::CreatePartitionsResponse;
 using protocol::ErrorCode;
-
-CreatePartitionsResponse answer_of(const std::vector<GrownTopic>& topics) {
-  CreatePartitionsResponse response;
-  for (const GrownTopic& topic : topics) {
-    auto& entry = response.results.emplace_back();
-    entry.name = topic.name;
-    entry.error_code = topic.refusal.code;
-    entry.error_message = topic.refusal.message;
-  }
-  return response;
-}
-
-std::vector<GrownTopic> all_failed(const CreatePartitionsRequest& request, ErrorCode code) {
-  std::vector<GrownTopic> topics;
-  for (const auto& topic : request.topics) topics.push_back({topic.name, {code, std::nullopt}});
-  return topics;
-}
 
 // A coordinator finds a group or a transactional id by its hash modulo the partition count, which it reads at
 // startup. A new count points to partitions that do not hold the state.
@@ -58,7 +41,7 @@ void handle_create_partitions(Broker& broker, Exchange exchange) {
   auto request = std::make_shared<CreatePartitionsRequest>();
   if (!exchange.decode(*request)) return;
   if (request->timeout_ms <= 0) {
-    exchange.answer(answer_of(all_failed(*request, ErrorCode::REQUEST_TIMED_OUT)));
+    exchange.answer(metadata::failure_response(*request, ErrorCode::REQUEST_TIMED_OUT));
     return;
   }
   auto forbidden = std::make_shared<std::vector<GrownTopic>>();
@@ -77,7 +60,8 @@ void handle_create_partitions(Broker& broker, Exchange exchange) {
     topics->insert(topics->end(), forbidden->begin(), forbidden->end());
     decision.done = [&broker, request, topics, waiting](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
       if (outcome && !request->validate_only) warn_if_coordinator_topic_grew(broker.logger(), *topics);
-      waiting->answer(answer_of(outcome ? *topics : all_failed(*request, ErrorCode::KAFKA_STORAGE_ERROR)));
+      waiting->answer(outcome ? metadata::create_partitions_response(*topics)
+                              : metadata::failure_response(*request, ErrorCode::KAFKA_STORAGE_ERROR));
     };
     return decision;
   });

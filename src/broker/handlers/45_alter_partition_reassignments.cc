@@ -5,6 +5,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
+#include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/controller/reassignment.h"
 #include "protocol/messages/alter_partition_reassignments.h"
 
@@ -12,29 +13,7 @@ namespace cordwood::broker {
 namespace {
 
 using protocol::AlterPartitionReassignmentsRequest;
-using protocol::AlterPartitionReassignmentsResponse;
 using protocol::ErrorCode;
-
-AlterPartitionReassignmentsResponse reassignment_refused(const AlterPartitionReassignmentsRequest& request, ErrorCode code) {
-  AlterPartitionReassignmentsResponse response;
-  response.allow_replication_factor_change = request.allow_replication_factor_change;
-  response.error_code = code;
-  return response;
-}
-
-AlterPartitionReassignmentsResponse reassignment_answer(const AlterPartitionReassignmentsRequest& request,
-                                              const std::vector<metadata::ReassignedTopic>& topics) {
-  AlterPartitionReassignmentsResponse response;
-  response.allow_replication_factor_change = request.allow_replication_factor_change;
-  for (const auto& topic : topics) {
-    auto& entry = response.responses.emplace_back();
-    entry.name = topic.name;
-    for (const auto& partition : topic.partitions) {
-      entry.partitions.push_back({partition.index, partition.refusal.code, partition.refusal.message});
-    }
-  }
-  return response;
-}
 
 }  // namespace
 
@@ -42,7 +21,7 @@ void handle_alter_partition_reassignments(Broker& broker, Exchange exchange) {
   auto request = std::make_shared<AlterPartitionReassignmentsRequest>();
   if (!exchange.decode(*request)) return;
   if (authorise(exchange, Operation::alter, Resource::cluster, kClusterResource) == Verdict::denied) {
-    exchange.answer(reassignment_refused(*request, ErrorCode::CLUSTER_AUTHORIZATION_FAILED));
+    exchange.answer(metadata::failure_response(*request, ErrorCode::CLUSTER_AUTHORIZATION_FAILED));
     return;
   }
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
@@ -52,7 +31,8 @@ void handle_alter_partition_reassignments(Broker& broker, Exchange exchange) {
     decision.records = std::move(decided.records);
     decision.done = [request, topics = std::move(decided.topics),
                      waiting](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
-      waiting->answer(outcome ? reassignment_answer(*request, topics) : reassignment_refused(*request, ErrorCode::KAFKA_STORAGE_ERROR));
+      waiting->answer(outcome ? metadata::reassignment_response(*request, topics)
+                              : metadata::failure_response(*request, ErrorCode::KAFKA_STORAGE_ERROR));
     };
     return decision;
   });

@@ -6,7 +6,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/metadata/topic_name.h"
+#include "broker/metadata/controller/node_descriptions.h"
 #include "protocol/messages/describe_quorum.h"
 
 namespace cordwood::broker {
@@ -16,19 +16,13 @@ using protocol::DescribeQuorumRequest;
 using protocol::DescribeQuorumResponse;
 using protocol::ErrorCode;
 
-void describe(Broker& broker, DescribeQuorumResponse::Partition& partition) {
+metadata::SoleVoterQuorum quorum_of_single_node(Broker& broker) {
   const auto log = broker.controller().metadata_log();
-  const std::int64_t end = log->log_end_offset().value;
-  partition.leader_id = broker.config().node_id.value;
-  partition.leader_epoch = broker.controller().epoch();
-  partition.high_watermark = end;
-  auto& voter = partition.current_voters.emplace_back();
-  voter.replica_id = partition.leader_id;
-  voter.log_end_offset = end;
-  voter.last_fetch_timestamp = voter.last_caught_up_timestamp = broker.clock().now().value;
+  metadata::SoleVoterQuorum quorum{.epoch = broker.controller().epoch(), .high_watermark = log->log_end_offset()};
   const auto& directories = broker.logs().directories();
   const auto at = std::ranges::find(directories, io::parent_of(log->directory()), &storage::LogDirectory::path);
-  if (at != directories.end()) voter.replica_directory_id = at->id;
+  if (at != directories.end()) quorum.directory_id = at->id;
+  return quorum;
 }
 
 }  // namespace
@@ -43,28 +37,7 @@ void handle_describe_quorum(Broker& broker, Exchange exchange) {
     exchange.answer(response);
     return;
   }
-  bool is_described = false;
-  for (const auto& topic : request.topics) {
-    auto& answers = response.topics.emplace_back();
-    answers.topic_name = topic.topic_name;
-    for (const auto& asked : topic.partitions) {
-      auto& answer = answers.partitions.emplace_back();
-      answer.partition_index = asked.partition_index;
-      if (topic.topic_name == kClusterMetadata && asked.partition_index == 0) {
-        answer.error_message = "";
-        describe(broker, answer);
-        is_described = true;
-      } else {
-        answer.error_code = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
-        answer.error_message = "This server does not host this topic-partition.";
-      }
-    }
-  }
-  if (is_described) {
-    const ListenerAddress& listener = broker.config().controller_listener;
-    response.nodes.push_back({broker.config().node_id.value, {{listener.name, listener.host, listener.port}}});
-  }
-  exchange.answer(response);
+  exchange.answer(metadata::describe_quorum(request, broker.config(), quorum_of_single_node(broker), broker.clock().now()));
 }
 
 }  // namespace cordwood::broker

@@ -8,24 +8,13 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
+#include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/controller/feature_updates.h"
 #include "broker/metadata/features.h"
 #include "protocol/messages/update_features.h"
 
 namespace cordwood::broker {
 namespace {
-
-protocol::UpdateFeaturesResponse update_features_response(const protocol::UpdateFeaturesRequest& request,
-                                                          const metadata::Refusal& refusal) {
-  protocol::UpdateFeaturesResponse response;
-  response.error_code = refusal.code;
-  response.error_message = refusal.message;
-  if (refusal.code != protocol::ErrorCode::NONE) return response;
-  for (const auto& update : request.feature_updates) {
-    response.results.push_back({update.feature, protocol::ErrorCode::NONE, "NONE"});
-  }
-  return response;
-}
 
 void log_feature_levels(Logger& logger, const protocol::UpdateFeaturesRequest& request, const metadata::Image& image) {
   for (const auto& update : request.feature_updates) {
@@ -43,6 +32,7 @@ void log_feature_levels(Logger& logger, const protocol::UpdateFeaturesRequest& r
 }  // namespace
 
 void handle_update_features(Broker& broker, Exchange exchange) {
+  using metadata::update_features_response;
   using protocol::ErrorCode;
   auto request = std::make_shared<protocol::UpdateFeaturesRequest>();
   if (!exchange.decode(*request)) return;

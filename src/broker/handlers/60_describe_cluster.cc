@@ -7,6 +7,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/topic_view.h"
+#include "broker/metadata/controller/node_descriptions.h"
 #include "protocol/messages/describe_cluster.h"
 
 namespace cordwood::broker {
@@ -14,31 +15,13 @@ namespace {
 
 using protocol::DescribeClusterRequest;
 using protocol::DescribeClusterResponse;
-using protocol::ErrorCode;
-
-constexpr std::int8_t kBrokers = 1;
-constexpr std::int8_t kControllers = 2;
-
-std::optional<DescribeClusterResponse> wrong_endpoint(std::int8_t type) {
-  if (type == kBrokers) return std::nullopt;
-  DescribeClusterResponse response;
-  if (type == kControllers) {
-    response.error_code = ErrorCode::MISMATCHED_ENDPOINT_TYPE;
-    response.error_message =
-        "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER";
-  } else {
-    response.error_code = ErrorCode::UNSUPPORTED_ENDPOINT_TYPE;
-    response.error_message = fmt::format("Unsupported endpoint type {}", type);
-  }
-  return response;
-}
 
 }  // namespace
 
 void handle_describe_cluster(Broker& broker, Exchange exchange) {
   DescribeClusterRequest request;
   if (!exchange.decode(request)) return;
-  if (auto wrong = wrong_endpoint(request.endpoint_type)) {
+  if (auto wrong = metadata::check_endpoint_type(request, metadata::EndpointType::broker)) {
     exchange.answer(*wrong);
     return;
   }
