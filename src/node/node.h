@@ -16,7 +16,6 @@
 #include "node/http_endpoint.h"
 #include "node/monitoring_options.h"
 #include "node/storage_monitor.h"
-#include "protocol/client_connection.h"
 #include "storage/log/partition_log.h"
 
 namespace cordwood::node {

@@ -153,6 +153,13 @@ void check_sole_node(const metadata::LoadedMetadata& loaded, const storage::Meta
     findings.push_back(std::move(finding));
     return;
   }
+  if (is_observers_copy(loaded, us)) {
+    findings.push_back({Impact::stops_broker, "other_voters", loaded.directory,
+                        fmt::format("{} belongs to a cluster with other controllers, so node {} cannot run it alone",
+                                    loaded.directory, us),
+                        kCopyTopicsOut, Errc::invalid});
+    return;
+  }
   if (const std::vector<std::string> led_elsewhere = partitions_led_elsewhere(image, us); !led_elsewhere.empty()) {
     findings.push_back(
         {Impact::stops_broker, "other_leaders", loaded.directory,
@@ -167,6 +174,19 @@ void check_sole_node(const metadata::LoadedMetadata& loaded, const storage::Meta
                                     "replicate, and serves only the partitions that are in sync on node {}",
                                     count_of(count, "partition"), us)});
   }
+}
+
+bool is_observers_copy(const metadata::LoadedMetadata& loaded, NodeId us) {
+  std::vector<NodeId> controllers = loaded.leader_change_voters;
+  if (!loaded.image.voters.empty()) {
+    controllers.clear();
+    for (const metadata::Voter& voter : loaded.image.voters) controllers.push_back(voter.id);
+  }
+  // A snapshot of a static quorum names its controllers only in their registrations.
+  if (controllers.empty()) {
+    for (const auto& [id, registration] : loaded.image.controllers) controllers.push_back(id);
+  }
+  return !controllers.empty() && std::ranges::count(controllers, us) == 0;
 }
 
 void check_controller_was_handed_over(const metadata::LoadedMetadata& loaded, NodeId us, Findings& findings) {

@@ -21,6 +21,9 @@ void check_features(const metadata::LoadedMetadata& loaded, Findings& findings);
 // otherwise. `meta` identifies the metadata directory.
 void check_sole_node(const metadata::LoadedMetadata& loaded, const storage::MetaProperties& meta, Findings& findings);
 
+// Returns whether the log was written by controllers that do not include node `us`.
+bool is_observers_copy(const metadata::LoadedMetadata& loaded, NodeId us);
+
 // For a cluster member. Rejects the directory of a single node that is still its own controller: no other controller
 // knows its topics, so they would all be set aside as stray.
 void check_controller_was_handed_over(const metadata::LoadedMetadata& loaded, NodeId us, Findings& findings);

@@ -39,6 +39,7 @@ Report examine(io::FileSystem& fs, const Config& config) {
   const SurveyedDirectory& metadata_dir = *std::ranges::find_if(directories, &SurveyedDirectory::is_metadata_dir);
   std::optional<metadata::LoadedMetadata> loaded = read_metadata(fs, metadata_dir, findings);
   const bool is_ours = check_identity(directories, config.node_id, loaded ? &loaded->image : nullptr, findings);
+  report.is_member_directory = loaded && metadata_dir.meta && is_observers_copy(*loaded, metadata_dir.meta->node_id);
   if (config.is_cluster_member) {
     // The local copy of the metadata may be out of date, so ClusterWatch checks the cluster's.
     if (loaded && is_ours) check_controller_was_handed_over(*loaded, config.node_id, findings);

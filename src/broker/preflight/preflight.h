@@ -19,6 +19,7 @@ namespace cordwood::broker::preflight {
 struct Report {
   Findings findings;                             // Sorted by impact, the highest first.
   std::shared_ptr<const metadata::Image> image;  // Null if the metadata log is absent, empty or unreadable.
+  bool is_member_directory = false;              // The metadata log is a broker's copy of the log of other nodes.
 };
 
 // Examines the settings and the directories that `config` names. Read errors become findings. A directory that does

@@ -272,9 +272,13 @@ void explain_outcome(const Explaining& e, const broker::preflight::Findings& fin
     text = fmt::format("the broker would not start: {}", rejection->text());
   } else if (!e.data.has_metadata && std::ranges::any_of(e.data.partitions, is_of_topic)) {
     text = "no metadata log was found, so the broker would adopt the topics and partitions from their directories";
+  } else if (trial.is_cluster_member()) {
+    text = fmt::format("the broker would join cluster {} as node {} if its controller accepts it; this explanation uses "
+                       "the copy of the metadata in {}",
+                       trial.cluster_id(), trial.node_id(), e.data.metadata_dir);
   } else {
-    text = fmt::format("the broker would start as node {} of cluster {}, with its metadata in {}", trial.broker()->config().node_id,
-                       trial.broker()->metadata_source().cluster_id(),
+    text = fmt::format("the broker would start as node {} of cluster {}, with its metadata in {}", trial.node_id(),
+                       trial.cluster_id(),
                        e.data.metadata_dir.empty() ? e.data.log_dirs.front().path : e.data.metadata_dir);
   }
   if (e.json) {
@@ -305,10 +309,10 @@ Result<void> explain_start(const Explaining& e, const std::optional<std::string>
   TrialStart trial(e.session, config_for_directories(fs, e.data.paths(), e.data.config));
   std::ranges::copy(trial.findings(), std::back_inserter(findings));
   explain_outcome(e, findings, trial);
-  if (trial.broker() == nullptr) return expect_formatted_log_dirs(fs, e.data);
+  if (trial.logs() == nullptr) return expect_formatted_log_dirs(fs, e.data);
   for (const PartitionOnDisk* partition : partitions) {
     if (e.session.out.failed() || e.session.interrupted) break;
-    const auto log = trial.broker()->logs().find(partition->partition);
+    const auto log = trial.logs()->find(partition->partition);
     const bool is_stray = log == nullptr || (partition->topic_id && log->topic_id() != partition->topic_id);
     if (is_stray) {
       e.session.out.print("{}: not in the cluster's metadata, so the broker would rename it to a stray directory and "

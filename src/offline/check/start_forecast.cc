@@ -91,9 +91,9 @@ void add_stopped_broker(cli::Session& session, const broker::Config& config, Sta
   std::ranges::copy(trial.findings(), std::back_inserter(forecast.findings));
   std::ranges::move(find_missing_partitions(session.files, config.log_dirs, config.node_id, trial.image()),
                     std::back_inserter(forecast.missing_partitions));
-  if (trial.broker() == nullptr) return;
+  if (trial.logs() == nullptr) return;
   if (trial.image() != nullptr) add_future_strays(session.files, config, *trial.image(), forecast);
-  for (const std::shared_ptr<storage::PartitionLog>& log : trial.broker()->logs().all()) {
+  for (const std::shared_ptr<storage::PartitionLog>& log : trial.logs()->all()) {
     forecast.open_transactions[log->directory()] = open_transactions_of(*log);
     if (trial.image() != nullptr && !log->config().cleanup_compact) forecast.gapless_logs.insert(log->directory());
   }

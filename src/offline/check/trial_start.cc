@@ -7,10 +7,16 @@
 
 #include "broker/broker.h"
 #include "broker/configs/config_providers.h"
+#include "broker/configs/topic_configs.h"
+#include "broker/directory_claim.h"
+#include "broker/dynamic_settings.h"
+#include "broker/preflight/cluster_watch.h"
 #include "broker/preflight/settings_check.h"
 
 namespace cordwood::offline {
 namespace {
+
+constexpr std::size_t kMaxTrialOpenSegments = 64;
 
 // A trial start gets as many descriptors as a broker does.
 void allow_all_descriptors() {
@@ -48,7 +54,12 @@ Result<broker::preflight::Findings> check_config_file(io::FileSystem& fs, const 
 TrialStart::TrialStart(cli::Session& session, broker::Config config)
     : clock_(session.clock),
       overlay_(session.files, clock_),
-      report_(broker::preflight::examine(session.files, config)) {
+      report_(broker::preflight::examine(session.files, config)),
+      node_id_(config.node_id) {
+  if (report_.is_member_directory) {
+    config.is_cluster_member = true;
+    report_ = broker::preflight::examine(session.files, config);
+  }
   if (std::ranges::none_of(report_.findings, &broker::preflight::Finding::rejects_start)) {
     start(session, std::move(config));
   }
@@ -57,7 +68,6 @@ TrialStart::TrialStart(cli::Session& session, broker::Config config)
 TrialStart::~TrialStart() = default;
 
 void TrialStart::start(cli::Session& session, broker::Config config) {
-  constexpr std::size_t kMaxOpenSegments = 64;
   allow_all_descriptors();
   const io::Path first_directory = config.log_dirs.front();
   config.given["log.cleaner.enable"] = "false";
@@ -65,21 +75,58 @@ void TrialStart::start(cli::Session& session, broker::Config config) {
   config.min_free_bytes = ByteCount{0};
 
   broker::Broker::StartOptions options;
-  options.max_open_segments = kMaxOpenSegments;
+  options.max_open_segments = kMaxTrialOpenSegments;
   options.stop_requested = [&session] { return session.interrupted.load(); };
   options.progress = [this](const storage::LoadProgress&) { lines_until_loaded_ = logger_.lines().size(); };
-  auto started =
-      broker::Broker::start({&overlay_, &clock_, &session.random, &logger_}, std::move(config), std::move(options));
-  if (started) {
-    broker_ = *std::move(started);
-    return;
-  }
+  const storage::LogEnvironment environment{&overlay_, &clock_, &session.random, &logger_};
+  const Result<void> started = [&]() -> Result<void> {
+    if (config.is_cluster_member) {
+      return load_member_logs(environment, config, {.progress = options.progress, .stop_requested = options.stop_requested});
+    }
+    broker_ = TRY(broker::Broker::start(environment, std::move(config), std::move(options)));
+    return {};
+  }();
+  if (started) return;
   report_.findings.insert(report_.findings.begin(), {broker::preflight::Impact::stops_broker,
                                                      "start_failed",
                                                      first_directory,
                                                      started.error().message(),
                                                      {},
                                                      started.error().code});
+}
+
+Result<void> TrialStart::load_member_logs(const storage::LogEnvironment& environment, const broker::Config& config,
+                                          storage::LogManager::LoadCallbacks callbacks) {
+  // A member that was stopped during its first fetch has no metadata yet.
+  const auto image = report_.image ? report_.image : std::make_shared<const broker::metadata::Image>();
+  TRY(broker::preflight::ClusterWatch(environment, config).check_first(*image));
+  storage::LogManagerOptions options;
+  options.log_dirs = config.log_dirs;
+  options.max_open_segments = kMaxTrialOpenSegments;
+  options.producer.expiration_ms = broker::producer_id_expiration(config, *image);
+  std::unique_ptr<storage::LogManager> logs = TRY(storage::LogManager::open(environment, std::move(options)));
+  callbacks.config_of = [config, image](const std::string& topic) {
+    return broker::configs::make_log_config(config, *image, topic);
+  };
+  if (report_.image) {
+    callbacks.claim = [us = node_id_, image](const TopicPartition& partition, std::optional<Uuid> topic_id, Uuid) {
+      return broker::claim_of(*image, us, partition, topic_id);
+    };
+  }
+  TRY(logs->load(std::move(callbacks)));
+  member_logs_ = std::move(logs);
+  return {};
+}
+
+storage::LogManager* TrialStart::logs() {
+  return broker_ ? &broker_->logs() : member_logs_.get();
+}
+
+std::string TrialStart::cluster_id() {
+  for (const storage::LogDirectory& directory : logs()->directories()) {
+    if (directory.meta) return directory.meta->cluster_id;
+  }
+  return broker_ ? broker_->metadata_source().cluster_id() : std::string();
 }
 
 std::vector<std::string> TrialStart::warnings(Phase phase) const {

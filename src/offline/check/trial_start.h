@@ -1,5 +1,8 @@
 // Runs the preflight check and the real Broker::start() with all changes kept in memory, for `verify` and
 // `explain start`. The broker has no listener, and neither cleans logs nor applies retention.
+//
+// A cluster member cannot start without its controller, which a tool must not contact. For a member's directory, the
+// trial therefore only loads the logs, and judges them by the local copy of the metadata.
 #pragma once
 
 #include <memory>
@@ -12,6 +15,7 @@
 #include "command/session.h"
 #include "datadir/session_clock.h"
 #include "io/overlay_file_system.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::broker {
 class Broker;
@@ -36,8 +40,13 @@ class TrialStart {
   // The metadata before the start. Null if there is no usable metadata log.
   const broker::metadata::Image* image() const { return report_.image.get(); }
 
-  // The started broker, or null if the start was rejected or failed.
-  broker::Broker* broker() { return broker_.get(); }
+  bool is_cluster_member() const { return report_.is_member_directory; }
+
+  // The loaded logs, or null if the start was rejected or failed.
+  storage::LogManager* logs();
+  // These two require logs().
+  NodeId node_id() const { return node_id_; }
+  std::string cluster_id();
 
   enum class Phase {
     whole_start,
@@ -48,13 +57,18 @@ class TrialStart {
 
  private:
   void start(cli::Session& session, broker::Config config);
+  Result<void> load_member_logs(const storage::LogEnvironment& environment, const broker::Config& config,
+                                storage::LogManager::LoadCallbacks callbacks);
 
   SessionClock clock_;
   io::OverlayFileSystem overlay_;
   MemoryLogger logger_;
   broker::preflight::Report report_;
   std::size_t lines_until_loaded_ = 0;
-  std::unique_ptr<broker::Broker> broker_;  // Last, because it uses the members above.
+  NodeId node_id_;
+  // Last, because they use the members above. At most one is set.
+  std::unique_ptr<broker::Broker> broker_;
+  std::unique_ptr<storage::LogManager> member_logs_;
 };
 
 }  // namespace cordwood::offline
