@@ -1,0 +1,351 @@
+// The leader's side of replication, with real followers and a real controller.
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "broker/broker.h"
+#include "broker/replication/leader/isr_manager.h"
+#include "cluster_testing.h"
+#include "protocol/messages/alter_partition.h"
+#include "protocol/messages/delete_records.h"
+#include "protocol/messages/describe_producers.h"
+#include "protocol/messages/incremental_alter_configs.h"
+#include "protocol/messages/list_offsets.h"
+
+namespace cordwood::broker::simulation::leader_test {
+namespace {
+
+using protocol::AlterPartitionRequest;
+using protocol::AlterPartitionResponse;
+using protocol::ErrorCode;
+using protocol::FetchRequest;
+using protocol::FetchResponse;
+using protocol::ProduceResponse;
+using Ids = std::vector<int>;
+using Values = std::vector<std::string>;
+
+class LeaderTest : public testing::Test {
+ protected:
+  // Broker 1 leads. Followers lag out of the ISR before their sessions end.
+  LeaderTest() {
+    cluster_.produce(orders_, {"first"});
+    cluster_.wait_until_in_sync(orders_);
+  }
+
+  // The broker keeps its session with the controller, but cannot fetch from broker 1.
+  void cut_off(int follower) { cluster_.partition(1, follower); }
+  void wait_for_isr(const Ids& isr) {
+    cluster_.wait_until([&] { return cluster_.isr(orders_) == isr; });
+    cluster_.wait_for_metadata();
+  }
+  std::int64_t high_watermark() { return cluster_.log(1, orders_).high_watermark().value; }
+
+  Pending<ProduceResponse> send_idempotent(std::int32_t sequence, DurationMs timeout,
+                                           SimulatedClient* client = nullptr) {
+    record::BatchOptions options;
+    options.producer_id = 4000;
+    options.producer_epoch = 0;
+    options.base_sequence = sequence;
+    const ByteVector batch = make_batch({std::to_string(sequence)}, cluster_.scheduler().now(), options);
+    return cluster_.send<ProduceResponse>(1, produce_request(orders_, batch, Acks::all, timeout), kProduceVersion,
+                                          client);
+  }
+
+  FetchRequest follower_fetch(std::int32_t replica, std::int64_t offset) {
+    FetchRequest request = fetch_request(orders_, Offset{offset});
+    request.replica_state.replica_id = replica;
+    request.topics.at(0).topic_id = cluster_.image()->topic(orders_.topic)->id;
+    return request;
+  }
+  ErrorCode error_of_fetch(int node, const FetchRequest& request, std::int16_t version = FetchRequest::kMaxVersion) {
+    return cluster_.call<FetchResponse>(node, request, version)->responses.at(0).partitions.at(0).error_code;
+  }
+
+  protocol::ListOffsetsResponse::Partition list_offset(int node, std::int64_t timestamp, std::int32_t replica = -1,
+                                                       std::int16_t version = 11) {
+    protocol::ListOffsetsRequest request;
+    request.replica_id = replica;
+    request.topics.push_back({orders_.topic, {{0, -1, timestamp}}});
+    return cluster_.call<protocol::ListOffsetsResponse>(node, request, version)->topics.at(0).partitions.at(0);
+  }
+
+  protocol::DeleteRecordsResponse::Partition delete_records(std::int64_t offset, std::int32_t timeout_ms) {
+    protocol::DeleteRecordsRequest request;
+    request.topics.push_back({orders_.topic, {{0, offset}}});
+    request.timeout_ms = timeout_ms;
+    return cluster_.call<protocol::DeleteRecordsResponse>(1, request)->topics.at(0).partitions.at(0);
+  }
+
+  void set_config(metadata::ResourceType type, const std::string& name, const std::string& key,
+                  const std::string& value) {
+    protocol::IncrementalAlterConfigsRequest request;
+    auto& resource = request.resources.emplace_back();
+    resource.resource_type = static_cast<std::int8_t>(type);
+    resource.resource_name = name;
+    resource.configs.push_back({key, 0, value});
+    const auto response = cluster_.call<protocol::IncrementalAlterConfigsResponse>(1, request);
+    ASSERT_EQ(response->responses.at(0).error_code, ErrorCode::NONE);
+    cluster_.wait_for_metadata();
+  }
+
+  TestCluster cluster_{
+      {.settings = {{"replica.lag.time.max.ms", "4000"},
+                    {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}}}};
+  const TopicPartition orders_ = cluster_.create_topic("orders", {{1, 2, 3}}, {{"min.insync.replicas", "2"}});
+};
+
+TEST_F(LeaderTest, AWriteWaitsForALaggingFollowerUntilTheControllerRemovesIt) {
+  cut_off(3);
+  const auto write = cluster_.send_produce(1, orders_, {"second"});
+  cluster_.run_for({3000});
+  EXPECT_FALSE(write.is_done());
+  EXPECT_EQ(cluster_.consume(orders_), Values{"first"});
+  EXPECT_EQ(cluster_.replica(1, orders_)->replica_status().at(2).lag, OffsetDelta{1});
+  EXPECT_EQ(error_of(write), ErrorCode::NONE);
+  EXPECT_EQ(cluster_.isr(orders_), (Ids{1, 2}));
+
+  cluster_.heal();
+  wait_for_isr({1, 2, 3});
+  cluster_.run_for({100});
+  EXPECT_EQ(cluster_.broker(1).isr_manager().counters().shrinks, 1U);
+  EXPECT_EQ(cluster_.broker(1).isr_manager().counters().expands, 1U);
+  EXPECT_GE(cluster_.replica(1, orders_)->traffic().replication_bytes_out, 2 * cluster_.log_bytes(1, orders_).size());
+}
+
+TEST_F(LeaderTest, BelowTheMinimumNothingIsCommitted) {
+  cut_off(2);
+  cut_off(3);
+  const auto waiting = cluster_.send_produce(1, orders_, {"waits"}, Acks::all, {10'000});
+  wait_for_isr({1});
+  EXPECT_EQ(error_of(cluster_.send_produce(1, orders_, {"rejected"})), ErrorCode::NOT_ENOUGH_REPLICAS);
+  EXPECT_EQ(error_of(cluster_.send_produce(1, orders_, {"hidden"}, Acks::leader)), ErrorCode::NONE);
+  EXPECT_EQ(error_of(waiting), ErrorCode::REQUEST_TIMED_OUT);
+  EXPECT_EQ(cluster_.consume(orders_), Values{"first"});
+
+  set_config(metadata::ResourceType::topic, "orders", "min.insync.replicas", "1");
+  EXPECT_EQ(cluster_.consume(orders_), (Values{"first", "waits", "hidden"}));
+}
+
+TEST_F(LeaderTest, AnIsolatedLeaderAcknowledgesNothingAndThenNamesItsSuccessor) {
+  set_config(metadata::ResourceType::topic, "orders", "min.insync.replicas", "1");
+  cluster_.isolate(1);
+  const auto write = cluster_.send_produce(1, orders_, {"lost"}, Acks::all, {100'000});
+  cluster_.wait_until([&] { return cluster_.leader(orders_) == 2; });
+  cluster_.produce(orders_, {"second"});
+  cluster_.run_for({20'000});
+  EXPECT_FALSE(write.is_done());
+
+  cluster_.heal();
+  const auto response = write.get();
+  EXPECT_EQ(error_of(write), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  EXPECT_EQ(response->responses.at(0).partition_responses.at(0).current_leader.leader_id, 2);
+  EXPECT_EQ(response->node_endpoints.at(0).node_id, 2);
+  cluster_.wait_until_in_sync(orders_);
+  EXPECT_EQ(cluster_.fetch(1, orders_).values(), (Values{"first", "second"}));
+}
+
+TEST_F(LeaderTest, ADuplicateWaitsForItsFirstAppend) {
+  cut_off(3);
+  EXPECT_EQ(error_of(send_idempotent(0, {200})), ErrorCode::REQUEST_TIMED_OUT);
+  EXPECT_EQ(error_of(send_idempotent(0, {200})), ErrorCode::REQUEST_TIMED_OUT);
+  cluster_.heal();
+  EXPECT_EQ(error_of(send_idempotent(0, {30'000})), ErrorCode::NONE);
+  EXPECT_EQ(cluster_.consume(orders_), (Values{"first", "0"}));
+}
+
+TEST_F(LeaderTest, PipelinedWritesWaitTogetherAndTheirRetriesAreRecognizedAfterARestart) {
+  cut_off(3);
+  SimulatedClient& client = cluster_.connect();
+  std::vector<Pending<ProduceResponse>> writes;
+  for (std::int32_t sequence = 0; sequence < 5; ++sequence) {
+    writes.push_back(send_idempotent(sequence, {30'000}, &client));
+    cluster_.run_for({20});
+  }
+  EXPECT_EQ(cluster_.log(1, orders_).log_end_offset(), Offset{6});
+  EXPECT_FALSE(writes.front().is_done());
+  cluster_.heal();
+  for (const auto& write : writes) EXPECT_EQ(error_of(write), ErrorCode::NONE);
+
+  for (const int node : {3, 2, 1}) cluster_.stop(node);
+  cluster_.start(1);
+  cluster_.wait_until([&] { return cluster_.leader(orders_) == 1; });
+  cluster_.start(2);
+  wait_for_isr({1, 2});
+  for (std::int32_t sequence = 0; sequence < 5; ++sequence) {
+    const auto retry = send_idempotent(sequence, {30'000}).get()->responses.at(0).partition_responses.at(0);
+    EXPECT_EQ(retry.error_code, ErrorCode::NONE);
+    EXPECT_EQ(retry.base_offset, 1 + sequence);
+  }
+  EXPECT_EQ(error_of(send_idempotent(9, {30'000})), ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
+  EXPECT_EQ(cluster_.log(1, orders_).log_end_offset(), Offset{6});
+}
+
+TEST_F(LeaderTest, AnExpansionWhoseResponseIsLateHoldsTheHighWatermark) {
+  cut_off(3);
+  cluster_.produce(orders_, {"second"});
+  bool has_proposed = false;
+  cluster_.links().intercept([&](const Message& message) {
+    if (!message.is_request<AlterPartitionRequest>()) return Fate::deliver;
+    has_proposed = true;
+    return Fate::hold;
+  });
+  cluster_.heal();
+  cluster_.wait_until([&] { return has_proposed; });
+  cut_off(3);
+  EXPECT_EQ(error_of(cluster_.send_produce(1, orders_, {"third"}, Acks::all, {10'000})), ErrorCode::REQUEST_TIMED_OUT);
+  EXPECT_EQ(high_watermark(), 2);
+}
+
+TEST_F(LeaderTest, AChangeIsSentAgainAfterErrorsOfTheRequestAndOfThePartition) {
+  int requests = 0;
+  cluster_.links().intercept([&](Message& message) {
+    if (message.is_request<AlterPartitionRequest>() && ++requests <= 2) {
+      // The controller rejects both: the first for its broker epoch, the second for its partition.
+      auto request = message.decode_body<AlterPartitionRequest>();
+      if (requests == 1) request.broker_epoch += 1000;
+      request.topics.at(0).partitions.at(0).new_isr_with_epochs.clear();
+      message.replace_body(request);
+    } else if (message.is_response_to<AlterPartitionRequest>() && requests == 2) {
+      auto response = message.decode_body<AlterPartitionResponse>();
+      response.topics.at(0).partitions.at(0).error_code = ErrorCode::UNKNOWN_SERVER_ERROR;
+      message.replace_body(response);
+    }
+    return Fate::deliver;
+  });
+  cut_off(3);
+  cluster_.produce(orders_, {"second"});
+  EXPECT_EQ(requests, 3);
+  EXPECT_EQ(cluster_.broker(1).isr_manager().counters().failed_updates, 1U);
+}
+
+TEST_F(LeaderTest, AnIdlePartitionKeepsItsFollowersAndReplicatesAtOnce) {
+  for (int round = 0; round < 4; ++round) {
+    cluster_.run_for({5'130});
+    const DurationMs before = cluster_.scheduler().elapsed();
+    cluster_.produce(orders_, {"more"});
+    EXPECT_LT(cluster_.scheduler().elapsed() - before, DurationMs{50}) << "virtual time";
+  }
+  EXPECT_EQ(cluster_.broker(1).isr_manager().counters().shrinks, 0U);
+}
+
+TEST_F(LeaderTest, FetchesThatDoNotCountAsAPosition) {
+  cut_off(3);
+  cluster_.produce(orders_, {"second"}, Acks::leader);
+  FetchRequest stranger = follower_fetch(9, 2);
+  EXPECT_EQ(error_of_fetch(1, stranger), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  stranger.topics.at(0).partitions.at(0).current_leader_epoch = 0;
+  EXPECT_EQ(error_of_fetch(1, stranger), ErrorCode::UNKNOWN_LEADER_EPOCH);
+  FetchRequest stale = follower_fetch(3, 2);
+  stale.replica_state.replica_epoch = cluster_.broker(3).broker_epoch() - 1;
+  EXPECT_EQ(error_of_fetch(1, stale), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  EXPECT_EQ(error_of_fetch(1, follower_fetch(3, 3)), ErrorCode::OFFSET_OUT_OF_RANGE);
+  FetchRequest diverging = follower_fetch(3, 3);
+  diverging.topics.at(0).partitions.at(0).last_fetched_epoch = 0;
+  EXPECT_EQ(cluster_.call<FetchResponse>(1, diverging)->responses.at(0).partitions.at(0).diverging_epoch.end_offset, 2);
+  EXPECT_EQ(high_watermark(), 1);
+
+  EXPECT_EQ(error_of_fetch(1, follower_fetch(3, 2)), ErrorCode::NONE);
+  EXPECT_EQ(high_watermark(), 2);
+}
+
+TEST_F(LeaderTest, OnlyAFollowerThatNamesItsHighWatermarkIsWokenByANewOne) {
+  cut_off(2);
+  cut_off(3);
+  cluster_.produce(orders_, {"second"}, Acks::leader);
+  FetchRequest request = follower_fetch(2, 2);
+  request.max_wait_ms = 2000;
+  request.min_bytes = 1;
+  const auto plain = cluster_.send<FetchResponse>(1, request);
+  request.topics.at(0).partitions.at(0).high_watermark = 1;
+  const auto eager = cluster_.send<FetchResponse>(1, request);
+  cluster_.run_for({100});
+  EXPECT_FALSE(eager.is_done());
+  EXPECT_EQ(error_of_fetch(1, follower_fetch(3, 2)), ErrorCode::NONE);
+  cluster_.run_for({100});
+  EXPECT_FALSE(plain.is_done());
+  ASSERT_TRUE(eager.is_done());
+  EXPECT_EQ(eager.get()->responses.at(0).partitions.at(0).high_watermark, 2);
+}
+
+TEST_F(LeaderTest, ANewLeaderHasNoLatestOffsetUntilItsHighWatermarkReachesItsEpoch) {
+  cluster_.partition(2, 3);
+  cluster_.produce(orders_, {"second"});
+  cluster_.links().intercept([](const Message& message) {
+    return message.from == NodeId{1} && message.is_response_to<FetchRequest>() ? Fate::hold : Fate::deliver;
+  });
+  cluster_.machine(1).stop();
+  cluster_.wait_until([&] { return cluster_.replica(2, orders_)->leadership().is_leader; });
+  EXPECT_EQ(list_offset(2, -1).error_code, ErrorCode::OFFSET_NOT_AVAILABLE);
+  EXPECT_EQ(list_offset(2, -1, -1, 4).error_code, ErrorCode::LEADER_NOT_AVAILABLE);
+  EXPECT_EQ(list_offset(2, INT64_MAX).error_code, ErrorCode::OFFSET_NOT_AVAILABLE);
+  EXPECT_EQ(list_offset(2, -2).offset, 0);
+  EXPECT_EQ(list_offset(2, -1, 3).offset, 2);
+  cluster_.heal();
+  cluster_.wait_until([&] { return cluster_.log(2, orders_).high_watermark() == Offset{2}; });
+  EXPECT_EQ(list_offset(2, -1).offset, 2);
+}
+
+TEST_F(LeaderTest, WhatAFollowerServes) {
+  EXPECT_EQ(cluster_.fetch(2, orders_).values(), Values{"first"});
+  EXPECT_EQ(error_of_fetch(2, fetch_request(orders_, {0}), 10), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  EXPECT_EQ(error_of_fetch(2, follower_fetch(3, 0)), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  EXPECT_EQ(error_of(cluster_.send_produce(2, orders_, {"x"})), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  EXPECT_EQ(list_offset(2, -1).error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  EXPECT_EQ(list_offset(2, -1, -2).offset, 1);
+
+  EXPECT_EQ(error_of(send_idempotent(0, {30'000})), ErrorCode::NONE);
+  protocol::DescribeProducersRequest request;
+  request.topics.push_back({orders_.topic, {0}});
+  const auto described = cluster_.call<protocol::DescribeProducersResponse>(2, request);
+  EXPECT_EQ(described->topics.at(0).partitions.at(0).active_producers.size(), 1U);
+}
+
+TEST_F(LeaderTest, AConsumerIsSentToTheFollowerInItsRack) {
+  FetchRequest request = fetch_request(orders_, {0});
+  request.max_wait_ms = 60'000;
+  request.min_bytes = 1;
+  const auto sent_to = [&](int node, const std::string& rack) {
+    request.rack_id = rack;
+    const auto response = cluster_.call<FetchResponse>(node, request, kFetchVersion);
+    const auto& partition = response->responses.at(0).partitions.at(0);
+    EXPECT_EQ(partition.records.value().size() == 0, partition.preferred_read_replica >= 0);
+    return partition.preferred_read_replica;
+  };
+  EXPECT_EQ(sent_to(1, "rack3"), 3);
+  EXPECT_EQ(sent_to(1, "rack1"), -1);
+  EXPECT_EQ(sent_to(2, "rack3"), -1);
+}
+
+TEST_F(LeaderTest, DeleteRecordsWaitsForEveryLiveReplica) {
+  cluster_.produce(orders_, {"second", "third"});
+  const DurationMs before = cluster_.scheduler().elapsed();
+  EXPECT_EQ(delete_records(1, 30'000).low_watermark, 1);
+  EXPECT_LT(cluster_.scheduler().elapsed() - before, DurationMs{200}) << "virtual time";
+  EXPECT_EQ(cluster_.log(3, orders_).log_start_offset(), Offset{1});
+
+  cut_off(3);
+  const auto timed_out = delete_records(2, 1000);
+  EXPECT_EQ(timed_out.error_code, ErrorCode::REQUEST_TIMED_OUT);
+  EXPECT_EQ(timed_out.low_watermark, 1);
+  cluster_.machine(3).crash();
+  const auto after_fencing = delete_records(-1, 30'000);
+  EXPECT_EQ(after_fencing.error_code, ErrorCode::NONE);
+  EXPECT_EQ(after_fencing.low_watermark, 3);
+}
+
+TEST_F(LeaderTest, TheThrottleSlowsOnlyAFollowerOutsideTheIsr) {
+  set_config(metadata::ResourceType::broker, "1", "leader.replication.throttled.rate", "100");
+  set_config(metadata::ResourceType::topic, "orders", "leader.replication.throttled.replicas", "0:1");
+  cluster_.stop(3);
+  for (int i = 0; i < 3; ++i) cluster_.produce(orders_, {std::string(10'000, 'x')});
+  cluster_.start(3);
+  cluster_.run_for({2000});
+  EXPECT_EQ(cluster_.log(3, orders_).log_end_offset(), Offset{1});
+  set_config(metadata::ResourceType::topic, "orders", "leader.replication.throttled.replicas", "0:2");
+  cluster_.run_for({1000});
+  EXPECT_EQ(cluster_.log(3, orders_).log_end_offset(), Offset{4});
+}
+
+}  // namespace
+}  // namespace cordwood::broker::simulation::leader_test
