@@ -186,6 +186,8 @@ TEST(ReplicatedLogPowerCut, LeavesAPrefixOfTheOldOrTheNewLogWithTheRightEpochs) 
   Manager manager(world.environment());
   fill_and_flush(manager);
 
+  world.memory->sync_everything();
+
   struct Cut {
     std::unique_ptr<io::MemFileSystem> disk;
     bool is_after_truncation;
