@@ -9,7 +9,9 @@
 
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/cleaner_options.h"
+#include "broker/configs/config_value.h"
 #include "broker/configs/topic_config_keys.h"
+#include "storage/text_number.h"
 
 namespace cordwood::broker {
 namespace {
@@ -19,6 +21,7 @@ constexpr const char* kMaxConnectionsPerIpKey = "max.connections.per.ip";
 constexpr const char* kConnectionOverridesKey = "max.connections.per.ip.overrides";
 constexpr const char* kProducerIdExpirationKey = "producer.id.expiration.ms";
 constexpr const char* kPartitionVerificationKey = "transaction.partition.verification.enable";
+constexpr const char* kLogMoveRateKey = "replica.alter.log.dirs.io.max.bytes.per.second";
 
 // In order of precedence.
 std::array<metadata::ConfigResource, 2> dynamic_resources_of(const Config& config) {
@@ -73,11 +76,22 @@ bool is_partition_verification_enabled(const Config& config, const metadata::Ima
   return value ? value->integer != 0 : config.transaction_partition_verification_enable;
 }
 
+std::optional<std::int64_t> log_move_rate(const Config& config, const metadata::Image& image) {
+  for (const metadata::ConfigResource& resource : dynamic_resources_of(config)) {
+    const metadata::ConfigValues& values = image.config(resource);
+    const auto found = values.find(kLogMoveRateKey);
+    if (found == values.end()) continue;
+    const auto rate = storage::parse_number<std::int64_t>(configs::trim(found->second));
+    if (rate >= 0) return rate;
+  }
+  return std::nullopt;
+}
+
 bool is_applied_dynamically(std::string_view key) {
   for (const char* own :
        {kMaxConnectionsKey, kMaxConnectionsPerIpKey, kConnectionOverridesKey, kProducerIdExpirationKey,
         kPartitionVerificationKey, "group.consumer.assignment.interval.ms", "group.consumer.assignor.offload.enable",
-        "leader.replication.throttled.rate", "follower.replication.throttled.rate"}) {
+        "leader.replication.throttled.rate", "follower.replication.throttled.rate", kLogMoveRateKey}) {
     if (key == own) return true;
   }
   if (std::ranges::count(configs::cleaner_keys(), key) > 0) return true;

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,6 +33,9 @@ DurationMs producer_id_expiration(const Config& config, const metadata::Image& i
 
 // Returns the transaction.partition.verification.enable in force. Cheap enough to call for every request.
 bool is_partition_verification_enabled(const Config& config, const metadata::Image& image);
+
+// Returns the replica.alter.log.dirs.io.max.bytes.per.second in force, if there is one.
+std::optional<std::int64_t> log_move_rate(const Config& config, const metadata::Image& image);
 
 // Whether a dynamic value of this key takes effect.
 bool is_applied_dynamically(std::string_view key);

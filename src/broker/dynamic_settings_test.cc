@@ -18,6 +18,15 @@ Image with(const std::string& broker, const metadata::ConfigValues& values, Imag
   return image;
 }
 
+TEST(DynamicSettings, TheRateOfMovesBetweenLogDirectories) {
+  const std::string key = "replica.alter.log.dirs.io.max.bytes.per.second";
+  const Image cluster = with("", {{key, " 20"}});
+  EXPECT_EQ(log_move_rate({}, {}), std::nullopt);
+  EXPECT_EQ(log_move_rate({}, with("1", {{key, "30"}}, cluster)), 30);
+  EXPECT_EQ(log_move_rate({}, with("1", {{key, "-1"}}, cluster)), 20);
+  EXPECT_THAT(dynamic_setting_warnings({}, {}, cluster), IsEmpty());
+}
+
 TEST(DynamicSettings, ThisBrokerGoesBeforeTheClusterAndTheClusterBeforeTheFile) {
   Config config;
   config.max_connections = 10;

@@ -55,6 +55,7 @@ void Role::apply_dynamic_settings(const metadata::Image& before, const metadata:
   }
   const DurationMs expiration = producer_id_expiration(config, after);
   if (expiration != producer_id_expiration(config, before)) broker_.logs().set_producer_expiration(expiration);
+  broker_.log_mover().set_max_rate(log_move_rate(config, after));
 }
 
 void Role::update_partitions(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) const {

@@ -277,6 +277,26 @@ TEST_F(LogMoverTest, MovesBesideAppends) {
   EXPECT_EQ(content_of(*world_.fs, "/d1/recovery-point-offset-checkpoint").find("t 0"), std::string::npos);
 }
 
+TEST_F(LogMoverTest, KeepsToTheRateUntilTheLimitIsRemoved) {
+  const auto log = logs_->get_or_create(slow_, {6, 6}, LogConfig(), logs_->directories()[0].id).value();
+  for (int i = 0; i < 8; ++i) append(*log, {.value_size = 500'000});
+  LogMover mover(world_.environment(), *logs_, [](const TopicPartition&, Uuid) {}, {.executor = &executor_});
+  const auto pass = [&](DurationMs time) {
+    world_.clock.advance(time);
+    executor_.run_ready();
+  };
+  mover.set_max_rate(MiB / 2);
+  mover.move(slow_, 1).value();
+  pass({0});
+  pass({1'900});
+  EXPECT_EQ(mover.moves().at(0).copied, ByteCount{MiB});
+  pass({100});
+  EXPECT_EQ(mover.moves().at(0).copied, ByteCount{2 * MiB});
+  mover.set_max_rate(std::nullopt);
+  pass({100});
+  EXPECT_EQ(log->directory(), "/d2/s-0");
+}
+
 TEST_F(LogMoverTest, GivenUpAndBegunAnew) {
   {
     LogMover stopped(world_.environment(), *logs_, [](const TopicPartition&, Uuid) { FAIL(); });

@@ -4,6 +4,8 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <chrono>
+#include <utility>
 
 #include "storage/segment/segment.h"
 
@@ -63,7 +65,7 @@ void LogMover::wake() {
   if (options_.executor == nullptr || is_turn_posted_ || stopping_) return;
   if (std::ranges::none_of(moves_, &Move::may_advance)) return;
   is_turn_posted_ = true;
-  options_.executor->post([this] {
+  options_.executor->schedule(env_.clock->monotonic() + pause(), [this] {
     take_turn();
     MutexLock lock(mu_);
     is_turn_posted_ = false;
@@ -77,9 +79,27 @@ void LogMover::work() {
       MutexLock lock(mu_);
       wake_.wait(mu_, [&]() REQUIRES(mu_) { return stopping_ || std::ranges::any_of(moves_, &Move::may_advance); });
       if (stopping_) return;
+      if (const DurationNs delay = pause(); delay > DurationNs{0}) wake_.wait_for(mu_, std::chrono::nanoseconds(delay.value));
     }
     take_turn();
   }
+}
+
+void LogMover::set_max_rate(std::optional<std::int64_t> bytes_per_second) {
+  MutexLock lock(mu_);
+  if (std::exchange(max_rate_, bytes_per_second) != bytes_per_second) throttled_until_ = MonotonicNs{0};
+}
+
+DurationNs LogMover::pause() const {
+  // A cancelled move copies nothing.
+  if (!max_rate_ || std::ranges::any_of(moves_, &Move::given_up)) return {0};
+  return std::clamp(throttled_until_ - env_.clock->monotonic(), DurationNs{0}, to_ns(DurationMs{100}));
+}
+
+void LogMover::throttle(ByteCount copied) {
+  if (!max_rate_ || copied <= ByteCount{0}) return;
+  const DurationNs cost{copied.value * to_ns(DurationMs{1000}).value / std::max<std::int64_t>(*max_rate_, 1)};
+  throttled_until_ = std::max(throttled_until_, env_.clock->monotonic()) + cost;
 }
 
 void LogMover::take_turn() {
@@ -87,9 +107,10 @@ void LogMover::take_turn() {
   std::shared_ptr<Move> move;
   {
     MutexLock lock(mu_);
-    if (stopping_ || std::ranges::none_of(moves_, &Move::may_advance)) return;
+    if (stopping_ || std::ranges::none_of(moves_, &Move::may_advance) || pause() > DurationNs{0}) return;
     while (!moves_[turn_ % moves_.size()]->may_advance()) ++turn_;
-    move = moves_[turn_++ % moves_.size()];
+    const auto cancelled = std::ranges::find_if(moves_, &Move::given_up);
+    move = cancelled != moves_.end() ? *cancelled : moves_[turn_++ % moves_.size()];
   }
   if (advance(move)) return;
   {
@@ -142,6 +163,7 @@ bool LogMover::advance(const std::shared_ptr<Move>& shared_move) {
     }
     {
       MutexLock lock(mu_);
+      throttle(std::min(copied - move.copied, kStep));
       move.copied = copied;
       move.lag = missing == ByteCount{0} || !reached ? OffsetDelta{0} : log->log_end_offset() - *reached;
     }

@@ -49,6 +49,9 @@ class LogMover {
   // The log has been opened, or never will be: a move of it that waits for that goes on.
   void log_loaded(const TopicPartition& partition);
 
+  // replica.alter.log.dirs.io.max.bytes.per.second, for all moves together. nullopt removes the limit.
+  void set_max_rate(std::optional<std::int64_t> bytes_per_second);
+
   struct Status {
     TopicPartition partition;
     std::size_t directory = 0;
@@ -79,6 +82,9 @@ class LogMover {
   void begin(const TopicPartition& partition, std::size_t directory, io::Path future) REQUIRES(mu_);
   void wake() REQUIRES(mu_);
   void work();
+  // How long the throttle delays the next turn. A long pause comes in parts, so that a new rate applies soon.
+  DurationNs pause() const REQUIRES(mu_);
+  void throttle(ByteCount copied) REQUIRES(mu_);
   // Advances the next move that can advance, if there is one.
   void take_turn();
   // Returns whether the log may change over. If not, the move rests until it may.
@@ -99,6 +105,8 @@ class LogMover {
   ConditionVariable wake_;
   std::vector<std::shared_ptr<Move>> moves_ GUARDED_BY(mu_);  // their copies belong to the thread
   std::optional<std::thread> thread_ GUARDED_BY(mu_);
+  std::optional<std::int64_t> max_rate_ GUARDED_BY(mu_);
+  MonotonicNs throttled_until_ GUARDED_BY(mu_){0};
   bool is_turn_posted_ GUARDED_BY(mu_) = false;
   bool stopping_ GUARDED_BY(mu_) = false;
 };
