@@ -21,7 +21,8 @@ THREE_BROKERS = ["--brokers", "3", "--port", "0", "--log-format", "json", *NO_IN
 
 
 @pytest.fixture
-def start_cluster():
+def start_cluster(tmp_path):
+    """Depends on tmp_path so that the clusters stop before it is removed."""
     clusters = []
 
     def start(*args, **options):
