@@ -70,7 +70,14 @@ class Exchange {
   MonotonicNs received() const { return request_.received; }
   MutableBytesView body() { return request_.frame->bytes().subspan(body_at_); }
   bool pending() const { return request_.responder.pending(); }
-  ByteCount request_bytes() const { return {static_cast<std::int64_t>(request_.frame->bytes().size())}; }
+  ByteCount request_bytes() const { return request_.frame ? ByteCount{std::ssize(request_.frame->bytes())} : released_bytes_; }
+  // Frees the frame of a request that only waits for its response. body() must not be called afterwards.
+  void release_frame() {
+    released_bytes_ = request_bytes();
+    request_.frame.reset();
+  }
+  // Lets the connection hand over further requests of this API while this one waits (protocol/exchange.h).
+  void allow_pipelining() { request_.responder.allow_pipelining(api_key_); }
   const Admission& admission() const { return admission_; }
 
   // Reads the body into `into`. False when it is malformed: the connection has then been closed and the handler ends.
@@ -134,6 +141,7 @@ class Exchange {
   std::string client_id_;
   std::size_t body_at_;
   Admission admission_;
+  ByteCount released_bytes_;
 };
 
 }  // namespace cordwood::broker

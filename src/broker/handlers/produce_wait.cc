@@ -32,6 +32,7 @@ class DelayedProduce final : public DelayedOperation {
   void begin() {
     for (const ProduceWait& entry : pending_.waits) running_ += entry.needs_flush || entry.search ? 1 : 0;
     const bool is_cluster_member = broker_.is_cluster_member();
+    if (is_cluster_member) exchange_.release_frame();
     wait();
     for (ProduceWait& entry : pending_.waits) {
       if (entry.needs_flush) {
@@ -96,6 +97,7 @@ class DelayedProduce final : public DelayedOperation {
     if (running_ == 0 && (is_replicated || is_overdue_)) return true;
     if (broker_.is_cluster_member() && !std::exchange(has_deadline_, true)) {
       set_deadline(broker_.clock().monotonic() + to_ns(std::max(pending_.timeout, DurationMs{0})));
+      if (pending_.acks != 0) exchange_.allow_pipelining();
     }
     return false;
   }
