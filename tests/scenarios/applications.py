@@ -181,6 +181,7 @@ class Reader:
         self.consumer.assign([TopicPartition(*partition, OFFSET_BEGINNING) for partition in self.unfinished])
         self.records = []
         self.last_offsets = {}
+        self.end_offsets = {}  # The last end that the consumer has reached in each partition.
 
     def __enter__(self):
         return self
@@ -197,6 +198,7 @@ class Reader:
                 self.last_offsets[message.topic(), message.partition()] = message.offset()
             elif message.error().code() == KafkaError._PARTITION_EOF:
                 self.unfinished.discard((message.topic(), message.partition()))
+                self.end_offsets[message.topic(), message.partition()] = message.offset()
             else:
                 assert message.error().code() != KafkaError._AUTO_OFFSET_RESET, message.error()
         return len(self.records)

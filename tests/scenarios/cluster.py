@@ -186,7 +186,7 @@ class Cluster:
             if time.monotonic() > deadline:
                 text = description if isinstance(description, str) else description()
                 raise AssertionError(f"timed out waiting for {text}{last_error}; the logs are in {self.folder}")
-            time.sleep(0.05)
+            time.sleep(0.1)
 
     def reachable(self, nodes: Iterable[ClusterNode]) -> list[ClusterNode]:
         return [node for node in nodes if node.is_up and node.id not in self.isolated]

@@ -9,12 +9,26 @@ import wire
 from log_client import CONTROL, TRANSACTIONAL, Batch, Record
 
 
+def segments_of(directory: Path) -> list[Path]:
+    if segments := sorted(directory.glob("*.log")):
+        return segments
+    raise FileNotFoundError(f"{directory} has no segment")
+
+
+def batches_of(segment: Path) -> list[Batch]:
+    return [Batch(data) for _, data in wire.batches(segment.read_bytes())]
+
+
+def log_end_offset(directory: Path) -> int:
+    segment = segments_of(directory)[-1]
+    batches = batches_of(segment)
+    return int(batches[-1].last_offset + 1 if batches else segment.stem)
+
+
 class Replica:
     def __init__(self, directory: Path) -> None:
-        segments = sorted(directory.glob("*.log"))
-        if not segments:
-            raise FileNotFoundError(f"{directory} has no segment")
-        self.batches = [Batch(data) for segment in segments for _, data in wire.batches(segment.read_bytes())]
+        segments = segments_of(directory)
+        self.batches = [batch for segment in segments for batch in batches_of(segment)]
         self.last_segment_offset = int(segments[-1].stem)
 
     def committed_state(self) -> dict[bytes | None, Record]:

@@ -1,6 +1,7 @@
 """Checks a history of transactions against what consumers read. It knows nothing about clients or brokers.
 
-Every written value is unique, so a record that a consumer reads identifies its transaction.
+Every written value is unique, so a record that a consumer reads identifies its transaction. A write of an
+idempotent producer counts as a transaction of its own.
 """
 
 from collections import defaultdict
@@ -23,6 +24,7 @@ class Anomaly(Enum):
     TORN_TRANSACTION = "torn transaction"
     BACKWARD_OFFSET = "backward offset"
     ALTERED_RECORD = "altered record"
+    REORDERED = "reordered"
 
 
 @dataclass
@@ -40,6 +42,7 @@ class Transaction:
     name: str
     outcome: Outcome = Outcome.ABORTED
     writes: list[Write] = field(default_factory=list)
+    producer: str | None = None  # A history lists the transactions of one producer in the order in which they began.
 
 
 @dataclass
@@ -147,6 +150,16 @@ class Checker:
                     yield Finding(Anomaly.BACKWARD_OFFSET, f"{write} overtook an earlier write of {transaction.name}")
                 last[partition] = write.offset
 
+    def producers_keep_their_order(self):
+        offsets = {record.value: record.offset for record in self.history.final_read}
+        latest = {}
+        for transaction in (t for t in self.history.transactions if t.producer):
+            for write in (w for w in transaction.writes if w.value in offsets):
+                earlier = latest.get(key := (transaction.producer, write.topic, write.partition))
+                if earlier and offsets[write.value] < offsets[earlier.value]:
+                    yield Finding(Anomaly.REORDERED, f"{write} was sent after {earlier}, but precedes it in the log")
+                latest[key] = write
+
     def records_are_copied_once(self):
         copies = defaultdict(list)
         for transaction in self.visible:
@@ -173,6 +186,7 @@ def check(history):
         *checker.transactions_are_complete(),
         *checker.consumers_read_in_order(),
         *checker.acknowledged_offsets_rise(),
+        *checker.producers_keep_their_order(),
         *checker.records_are_copied_once(),
         *checker.group_offsets_rise(),
     ]

@@ -1,8 +1,9 @@
-"""The client processes of test_history.py: history_clients.py writer|copier ADDRESS NAME JOURNAL [GROUP_PROTOCOL]
+"""The client processes of the history tests: history_clients.py ROLE ADDRESSES NAME JOURNAL [GROUP_PROTOCOL]
 
 A writer writes random transactions to "events" and "latest". A copier is a member of the group "copiers" and copies
-"events" to "copies". Both abort some transactions on purpose. Each step goes into the journal before it is taken, and
-each result after it has arrived, so the journal is true whenever the process is killed.
+"events" to "copies". Both abort some transactions on purpose. An appender is an idempotent producer that writes to
+"plain" without transactions. Each step goes into the journal before it is taken, and each result after it has arrived,
+so the journal is true whenever the process is killed.
 """
 
 import contextlib
@@ -20,7 +21,15 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 from history_checker import Outcome, Transaction, Write
 
 PARTITIONS = {"events": 4, "latest": 2, "copies": 2}
+PLAIN_TOPIC, PLAIN_PARTITIONS = "plain", 3
 GROUP = "copiers"
+# With the defaults, librdkafka stays with a frozen or isolated broker for minutes.
+FAILOVER_SETTINGS = {
+    "socket.timeout.ms": 4000,
+    "socket.connection.setup.timeout.ms": 4000,
+    "topic.metadata.refresh.interval.ms": 1000,
+    "metadata.max.age.ms": 900000,
+}
 ABORT_SHARE = 0.2
 # confluent-kafka turns a fatal error into a SystemError if a delivery callback runs after it in the same call.
 PRODUCER_ERRORS = (KafkaException, SystemError)
@@ -33,7 +42,7 @@ def read_journals(paths):
         for line in path.read_text().split("\n")[:-1]:
             match json.loads(line):
                 case ["begin", name, planned]:
-                    transactions[name] = Transaction(name, writes=[Write(**fields) for fields in planned])
+                    transactions[name] = Transaction(name, writes=[Write(**f) for f in planned], producer=path.stem)
                     writes |= {write.value: write for write in transactions[name].writes}
                 case ["acknowledged", value, offset]:
                     writes[value].offset = offset
@@ -47,6 +56,8 @@ def read_journals(paths):
 class Client:
     def __init__(self, address, name, journal):
         self.settings = {"bootstrap.servers": address, "client.id": name, **LIBRDKAFKA_SETTINGS}
+        if "," in address:
+            self.settings |= FAILOVER_SETTINGS
         self.name = name
         self.journal = journal
         self.random = random.Random(f"{SEED} {name}")
@@ -126,6 +137,34 @@ class Writer(Client):
             )
 
 
+class Appender(Client):
+    """Keeps several requests in flight, and retries each of them until it is acknowledged."""
+
+    def on_delivery(self, error, message):
+        super().on_delivery(error, message)
+        if not error:
+            self.note("outcome", message.value().decode(), Outcome.COMMITTED.value)
+
+    def run(self):
+        settings = {
+            "enable.idempotence": True,
+            "message.timeout.ms": 0,
+            "linger.ms": 0,
+            "queue.buffering.max.messages": 0,
+        }
+        self.producer = Producer({**self.settings, **settings})
+        while not self.stopping:
+            for _ in range(self.random.randint(1, 8)):
+                name = f"{self.name}-{uuid.uuid4().hex[:12]}"
+                write = Write(PLAIN_TOPIC, self.random.randrange(PLAIN_PARTITIONS), "key", name)
+                self.note("begin", name, [vars(write)])
+                self.note("outcome", name, Outcome.UNKNOWN.value)
+                self.producer.produce(write.topic, write.value, write.key, write.partition, self.on_delivery)
+            time.sleep(self.random.choice([0.001, 0.1]))
+            self.producer.poll(0)
+        self.producer.flush()
+
+
 def generation_of(group_metadata):
     magic, generation = struct.unpack_from("=7si", group_metadata)
     assert magic == b"CGMDv2:", "librdkafka has changed how it serializes group metadata"
@@ -188,7 +227,7 @@ class Copier(Client):
 
 def main(role, address, name, journal_path, *protocol):
     with open(journal_path, "ab", buffering=0) as journal:
-        client = {"writer": Writer, "copier": Copier}[role](address, name, journal, *protocol)
+        client = {"writer": Writer, "copier": Copier, "appender": Appender}[role](address, name, journal, *protocol)
         signal.signal(signal.SIGTERM, lambda *_: setattr(client, "stopping", True))
         client.run()
         os._exit(0)  # The producer has nothing left to send, and its destructor may wait for the broker.

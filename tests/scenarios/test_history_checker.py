@@ -32,6 +32,7 @@ class Example:
         self.final = self.records("a", "b", "c", "new", "a1", "b1", "c1", "z")
         self.offsets = [{}, {("events", 0): 2}, {("events", 0): 2}, {("events", 0): 6}]
         self.compacted = {"latest"}
+        self.send_in_order("aborted copy", "copy", "last copy")
 
     def records(self, *values):
         return [record_of(self.writes[value]) for value in values]
@@ -42,6 +43,11 @@ class Example:
     def commit_after_all(self, name):
         self.transactions[name].outcome = Outcome.COMMITTED
         self.final = sorted(self.final + [record_of(write) for write in self.transactions[name].writes])
+
+    def send_in_order(self, *names):
+        for name in names:
+            self.transactions[name] = self.transactions.pop(name)
+            self.transactions[name].producer = "producer"
 
     def change_last_record(self, **fields):
         self.final[-1] = self.final[-1]._replace(**fields)
@@ -79,6 +85,9 @@ SPOILED = {
         "writes changed their order": lambda e: e.transactions["first"].writes.reverse(),
         "the group's offset fell": lambda e: e.offsets.append({("events", 0): 5}),
         "the group's offset vanished": lambda e: e.offsets.append({}),
+    },
+    Anomaly.REORDERED: {
+        "a later transaction came first": lambda e: e.send_in_order("last copy", "copy"),
     },
     Anomaly.ALTERED_RECORD: {
         "a record that nobody wrote": lambda e: e.final.append(Record("other", 0, 1, "key", "stranger")),
