@@ -128,10 +128,11 @@ function(cordwood_library folder)
   endif()
 endfunction()
 
-# cordwood_test(<name> SOURCES ... DEPS ... [LABELS ...] [TIMEOUT seconds]): a GoogleTest program. ctest runs it in shards,
-# one for every eight source files, because starting a sanitized process for each case takes longer than most cases do.
+# cordwood_test(<name> SOURCES ... DEPS ... [LABELS ...] [TIMEOUT seconds] [SHARDS count]): a GoogleTest program. ctest runs it
+# in shards, by default one for every eight source files, because starting a sanitized process for each case takes longer than
+# most cases do.
 function(cordwood_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
+  cmake_parse_arguments(ARG "" "TIMEOUT;SHARDS" "SOURCES;DEPS;LABELS" ${ARGN})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 600)  # a guard against hanging on any machine, not a measure of speed
   endif()
@@ -149,6 +150,9 @@ function(cordwood_test name)
   cordwood_use_precompiled_header(${name} test)
   list(LENGTH ARG_SOURCES count)
   math(EXPR shards "(${count} + 7) / 8")
+  if(ARG_SHARDS)
+    set(shards ${ARG_SHARDS})
+  endif()
   foreach(shard RANGE 1 ${shards})
     math(EXPR index "${shard} - 1")
     add_test(NAME ${name}.${shard} COMMAND ${name} --gtest_brief=1)

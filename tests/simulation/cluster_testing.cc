@@ -3,12 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <exception>
 #include <iostream>
-
-#include "broker/local_connection.h"
-#include "record/batch.h"
 
 namespace cordwood::protocol {
 void PrintTo(ErrorCode code, std::ostream* out) {
@@ -21,34 +17,7 @@ namespace {
 
 constexpr std::size_t kPrintedJournalEntries = 150;
 
-class ConsoleLogger final : public Logger {
- public:
-  void write(Severity /*severity*/, std::string_view line) override { std::cerr << line << '\n'; }
-};
-
 }  // namespace
-
-void print_journal_on_request(Journal& journal) {
-  static ConsoleLogger console;
-  if (std::getenv("CORDWOOD_SIMULATION_LOG") != nullptr) journal.copy_to(console);
-}
-
-ByteVector read_whole_log(const storage::PartitionLog& log) {
-  ByteVector all;
-  for (Offset offset = log.log_start_offset(); offset < log.log_end_offset();) {
-    const storage::ReadResult read = value_or_throw(log.read(
-        {.from = offset, .max_bytes = {1 * MiB}, .at_least_one_batch = true, .limit = storage::ReadLimit::log_end}));
-    if (read.range.size.value == 0) break;
-    const ByteVector bytes = value_or_throw(flatten_payload({.pieces = {read.range}}));
-    for (BytesView rest = bytes; !rest.empty();) {
-      const record::BatchView batch = value_or_throw(record::BatchView::parse(rest));
-      offset = next(batch.last_offset());
-      rest = rest.subspan(batch.bytes().size());
-    }
-    all.insert(all.end(), bytes.begin(), bytes.end());
-  }
-  return all;
-}
 
 protocol::ErrorCode error_of(const Pending<protocol::ProduceResponse>& produce) {
   return produce.get()->responses.at(0).partition_responses.at(0).error_code;
@@ -133,7 +102,7 @@ void TestCluster::wait_for_metadata() {
 
 std::shared_ptr<Partition> TestCluster::replica(int node, const TopicPartition& partition) {
   const Machine& member = machine(node);
-  if (member.broker() == nullptr || member.state() == MachineState::starting) return nullptr;
+  if (member.broker() == nullptr || !member.has_become_ready()) return nullptr;
   return member.broker()->partitions().find(partition);
 }
 

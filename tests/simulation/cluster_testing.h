@@ -25,6 +25,7 @@
 #include "broker/simulation/client.h"
 #include "broker/simulation/cluster.h"
 #include "broker/simulation/requests.h"
+#include "inspection_testing.h"
 #include "protocol/error_code.h"
 
 namespace cordwood::protocol {
@@ -176,11 +177,5 @@ class TestCluster {
 
 // Waits for the response, and returns the error code of its first partition.
 protocol::ErrorCode error_of(const Pending<protocol::ProduceResponse>& produce);
-
-// Prints the journal's entries as they are written, if CORDWOOD_SIMULATION_LOG is set.
-void print_journal_on_request(Journal& journal);
-
-// All batches of a log, from its log start to its log end.
-ByteVector read_whole_log(const storage::PartitionLog& log);
 
 }  // namespace cordwood::broker::simulation

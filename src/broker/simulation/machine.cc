@@ -64,6 +64,7 @@ protocol::NodeAddress Machine::address() const {
 void Machine::start() {
   CHECK(state_ == MachineState::stopped, "{} is stopped before it starts", name_);
   journal_.note("start " + name_);
+  ++starts_;
   failure_.reset();
   state_ = MachineState::starting;
   network_.links().set_powered(id(), true);
@@ -122,6 +123,7 @@ void Machine::on_ready(const Result<void>& ready) {
     return shut_down();
   }
   state_ = MachineState::running;
+  has_become_ready_ = true;
   running_->listener->set_serving(true);
 }
 
@@ -201,6 +203,7 @@ void Machine::destroy_process() {
   running_->files.before_each_call(nullptr);
   running_.reset();
   disk_ = std::move(disk_at_halt_);
+  has_become_ready_ = false;
   state_ = MachineState::stopped;
 }
 

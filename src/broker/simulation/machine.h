@@ -48,6 +48,9 @@ class Machine {
   const std::string& name() const { return name_; }  // "broker1" or "controller"
   protocol::NodeAddress address() const;
   MachineState state() const { return state_; }
+  // Whether the present process has reached the state `running`.
+  bool has_become_ready() const { return has_become_ready_; }
+  std::int64_t starts() const { return starts_; }
   // Why the last process did not start, or ended by itself or with an error.
   const std::optional<Error>& failure() const { return failure_; }
 
@@ -110,6 +113,8 @@ class Machine {
   std::unique_ptr<io::MemFileSystem> disk_at_halt_;
   std::unique_ptr<Running> running_;
   MachineState state_ = MachineState::stopped;
+  bool has_become_ready_ = false;
+  std::int64_t starts_ = 0;
   std::optional<Error> failure_;
 };
 

@@ -1,0 +1,41 @@
+#include "inspection_testing.h"
+
+#include <cstdlib>
+#include <iostream>
+
+#include "broker/local_connection.h"
+#include "record/batch.h"
+
+namespace cordwood::broker::simulation {
+namespace {
+
+class ConsoleLogger final : public Logger {
+ public:
+  void write(Severity /*severity*/, std::string_view line) override { std::cerr << line << '\n'; }
+};
+
+}  // namespace
+
+void print_journal_on_request(Journal& journal) {
+  static ConsoleLogger console;
+  if (std::getenv("CORDWOOD_SIMULATION_LOG") != nullptr) journal.copy_to(console);
+}
+
+ByteVector read_whole_log(const storage::PartitionLog& log) {
+  ByteVector all;
+  for (Offset offset = log.log_start_offset(); offset < log.log_end_offset();) {
+    const storage::ReadResult read = log.read(
+        {.from = offset, .max_bytes = {1 * MiB}, .at_least_one_batch = true, .limit = storage::ReadLimit::log_end}).value();
+    if (read.range.size.value == 0) break;
+    const ByteVector bytes = flatten_payload({.pieces = {read.range}}).value();
+    for (BytesView rest = bytes; !rest.empty();) {
+      const record::BatchView batch = record::BatchView::parse(rest).value();
+      offset = next(batch.last_offset());
+      rest = rest.subspan(batch.bytes().size());
+    }
+    all.insert(all.end(), bytes.begin(), bytes.end());
+  }
+  return all;
+}
+
+}  // namespace cordwood::broker::simulation

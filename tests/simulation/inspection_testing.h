@@ -1,0 +1,16 @@
+// Views into a simulated cluster that cluster_test and simulation_test share.
+#pragma once
+
+#include "base/bytes.h"
+#include "broker/simulation/journal.h"
+#include "storage/log/partition_log.h"
+
+namespace cordwood::broker::simulation {
+
+// Prints the journal's entries as they are written, if CORDWOOD_SIMULATION_LOG is set.
+void print_journal_on_request(Journal& journal);
+
+// All batches of a log, from its log start to its log end.
+ByteVector read_whole_log(const storage::PartitionLog& log);
+
+}  // namespace cordwood::broker::simulation

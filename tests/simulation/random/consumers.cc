@@ -1,0 +1,135 @@
+#include <algorithm>
+#include <set>
+
+#include "protocol/messages/offset_commit.h"
+#include "protocol/messages/offset_fetch.h"
+#include "workload.h"
+
+namespace cordwood::broker::simulation::randomized {
+namespace {
+
+class Consumer final : public Actor {
+ public:
+  Consumer(World& world, const TopicPartition& partition, Isolation isolation)
+      : Actor(world, fmt::format("{}-reader-{}", isolation == Isolation::read_committed ? "committed" : "uncommitted",
+                                 partition.partition)),
+        partition_(partition),
+        isolation_(isolation) {}
+
+  void start() override {
+    const NodeId node = world_.one_in(3) ? world_.any_broker() : leader(partition_);
+    if (isolation_ == Isolation::read_committed && !is_finishing_ && world_.one_in(4)) {
+      const Offset start = std::min(position_, world_.history.requested_log_start(partition_));
+      position_ = {world_.between(start.value, position_.value)};
+    }
+    protocol::FetchRequest request = fetch_request(partition_, position_, isolation_);
+    request.min_bytes = 1;
+    request.max_wait_ms = is_finishing_ ? 0 : 400;
+    send<protocol::FetchResponse>(node, request, kFetchVersion,
+                                  [this, node](const auto* response) { completed(node, response); });
+  }
+
+ private:
+  void completed(NodeId node, const protocol::FetchResponse* response) {
+    const ErrorCode error =
+        response == nullptr ? ErrorCode::NETWORK_EXCEPTION : response->responses.at(0).partitions.at(0).error_code;
+    if (error == ErrorCode::OFFSET_OUT_OF_RANGE) {
+      // The records have been deleted, or the replica lags.
+      position_ = std::max(position_, world_.history.requested_log_start(partition_));
+    } else if (error != ErrorCode::NONE) {
+      expect_retriable(error, "Fetch");
+    }
+    if (error != ErrorCode::NONE) return retry(error, [this] { start(); });
+
+    const Offset from = position_;
+    position_ = world_.history.fetched(partition_, node, from, isolation_, response->responses[0].partitions[0]);
+    if (position_ > from && node != world_.cluster.image()->partition(partition_)->leader) {
+      ++world_.coverage["reads from followers"];
+    }
+    if (is_finishing_ && position_ < world_.history.committed_end(partition_)) return retry(error, [this] { start(); });
+    pause_or_stop(500, [this] { start(); });
+  }
+
+  TopicPartition partition_;
+  Isolation isolation_;
+  Offset position_;
+};
+
+class OffsetCommitter final : public Actor {
+ public:
+  explicit OffsetCommitter(World& world) : Actor(world, "committer") {}
+
+  void start() override {
+    protocol::OffsetCommitRequest request{.group_id = name()};
+    auto& topic = request.topics.emplace_back();
+    topic.name = world_.data[0].topic;
+    topic.partitions.emplace_back().committed_offset = ++last_sent_;
+    send<protocol::OffsetCommitResponse>(leader(world_.offsets), request, 9, [this](const auto* response) {
+      if (response == nullptr) {
+        lost_commits_.insert(last_sent_);
+        return retry(ErrorCode::NETWORK_EXCEPTION, [this] { read_back(); });
+      }
+      if (const ErrorCode error = response->topics.at(0).partitions.at(0).error_code; error != ErrorCode::NONE) {
+        expect_retriable(error, "OffsetCommit");
+        return retry(error, [this] { read_back(); });
+      }
+      ++world_.coverage["offset commits"];
+      raise_floor(last_sent_);
+      world_.after(is_finishing_ ? 0 : world_.between(0, 600), [this] { read_back(); });
+    });
+  }
+
+ private:
+  std::int32_t leader_epoch_on(NodeId node) {
+    const std::shared_ptr<Partition> replica = world_.replica(node, world_.offsets);
+    return replica == nullptr ? -1 : replica->leadership().leader_epoch;
+  }
+
+  void raise_floor(std::int64_t offset) {
+    floor_ = offset;
+    floor_epoch_ = std::max(floor_epoch_, world_.cluster.image()->partition(world_.offsets)->leader_epoch);
+    for (const NodeId node : world_.cluster.brokers()) floor_epoch_ = std::max(floor_epoch_, leader_epoch_on(node));
+  }
+
+  void read_back() {
+    protocol::OffsetFetchRequest request{.group_id = name()};
+    request.topics.emplace().push_back({world_.data[0].topic, {0}});
+    const NodeId node = leader(world_.offsets);
+    // As in Kafka, a coordinator that does not know yet that it has been replaced serves old offsets.
+    const bool is_current = leader_epoch_on(node) >= floor_epoch_;
+    send<protocol::OffsetFetchResponse>(node, request, 7, [this, node, is_current](const auto* response) {
+      ErrorCode error = response == nullptr ? ErrorCode::NETWORK_EXCEPTION : response->error_code;
+      if (error == ErrorCode::NONE) error = response->topics.at(0).partitions.at(0).error_code;
+      if (error != ErrorCode::NONE) {
+        expect_retriable(error, "OffsetFetch");
+        return retry(error, [this] { read_back(); });
+      }
+      if (is_current) check(node, response->topics[0].partitions[0].committed_offset);
+      if (floor_ < last_sent_) return start();
+      pause_or_stop(100, [this] { start(); });
+    });
+  }
+
+  void check(NodeId node, std::int64_t offset) {
+    if (offset > last_sent_ || (offset < floor_ && !lost_commits_.contains(offset))) {
+      world_.history.violated(Invariant::offsets_never_go_back,
+                              fmt::format("broker {} returned the offset {} after {}", node, offset, floor_));
+    }
+    if (offset > floor_) raise_floor(offset);
+  }
+
+  std::int64_t last_sent_ = 0;
+  std::int64_t floor_ = -1;              // the highest offset that was acknowledged or read
+  std::int32_t floor_epoch_ = 0;         // no leader epoch was higher at that time
+  std::set<std::int64_t> lost_commits_;  // Their connections failed, so they may arrive after later commits.
+};
+
+}  // namespace
+
+std::unique_ptr<Actor> consumer(World& world, const TopicPartition& partition, Isolation isolation) {
+  return std::make_unique<Consumer>(world, partition, isolation);
+}
+
+std::unique_ptr<Actor> offset_committer(World& world) { return std::make_unique<OffsetCommitter>(world); }
+
+}  // namespace cordwood::broker::simulation::randomized

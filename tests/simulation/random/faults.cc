@@ -1,0 +1,358 @@
+#include "faults.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/messages/alter_partition_reassignments.h"
+#include "protocol/messages/delete_records.h"
+#include "protocol/messages/elect_leaders.h"
+
+namespace cordwood::broker::simulation::randomized {
+
+FaultInjector::FaultInjector(World& world)
+    : world_(world),
+      cluster_(world.cluster),
+      admin_(world.cluster, "admin", {1'000}),
+      removable_replica_(world.any_broker()) {
+  const Kind all[] = {
+      {"kills", 3, &FaultInjector::kill_broker},
+      {"kills of all brokers", 1, &FaultInjector::kill_all_brokers},
+      {"power cuts", 4, &FaultInjector::cut_broker_power},
+      {"wiped disks", 3, &FaultInjector::wipe_broker},
+      {"controlled restarts", 3, &FaultInjector::restart_broker},
+      {"controller restarts", 2, &FaultInjector::restart_controller},
+      {"freezes", 3, &FaultInjector::freeze},
+      {"stalled threads", 3, &FaultInjector::stall_thread},
+      {"isolated brokers", 4, &FaultInjector::isolate_broker},
+      {"cut off followers", 3, &FaultInjector::cut_off_followers},
+      {"cut links", 3, &FaultInjector::cut_one_link},
+      {"slow links", 3, &FaultInjector::slow_down_link},
+      {"reset connections", 2, &FaultInjector::reset_connections},
+      {"periods of lost responses", 2, &FaultInjector::lose_responses},
+      {"reassignments", 3, &FaultInjector::reassign},
+      {"preferred elections", 4, &FaultInjector::elect_preferred_leaders},
+      {"record deletions", 5, &FaultInjector::delete_records},
+  };
+  while (kinds_.empty()) {
+    for (const Kind& kind : all) {
+      if (!world_.one_in(3)) kinds_.insert(kinds_.end(), static_cast<std::size_t>(kind.weight), kind);
+    }
+  }
+  for (const NodeId node : cluster_.brokers()) outages_[node] = {};
+  outages_[kController] = {};
+}
+
+void FaultInjector::start() {
+  if (world_.one_in(2)) {
+    const Stalls stalls{.one_in = static_cast<std::uint64_t>(world_.between(10, 100)),
+                        .max_duration = {world_.between(2, 60)}};
+    for (const auto& [node, outage] : outages_) cluster_.machine(node).set_stalls(stalls);
+  }
+  cluster_.links().intercept([this](const Message& message) {
+    const bool is_lost = message.is_response && cluster_.scheduler().elapsed() < loses_responses_until_ && world_.one_in(4);
+    if (!is_lost) return Fate::deliver;
+    return world_.one_in(4) ? Fate::swallow : Fate::reset;
+  });
+  world_.after(world_.between(50, 300), [this] { inject_next(); });
+}
+
+void FaultInjector::inject_next() {
+  if (is_healed_) return;
+  constexpr int kAttempts = 5;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    const Kind kind = world_.any_of(kinds_);
+    if (!(this->*kind.inject)()) continue;
+    ++world_.coverage[kind.name];
+    break;
+  }
+  world_.after(world_.one_in(4) ? world_.between(0, 20) : world_.between(100, 600), [this] { inject_next(); });
+}
+
+void FaultInjector::heal() {
+  is_healed_ = true;
+  cluster_.journal().note("heal everything");
+  cluster_.links().heal();
+  loses_responses_until_ = {0};
+  for (const auto& [node, outage] : outages_) {
+    cluster_.machine(node).thaw();
+    cluster_.machine(node).set_stalls({});
+  }
+}
+
+void FaultInjector::supervise() {
+  const DurationMs now = cluster_.scheduler().elapsed();
+  for (auto& [node, outage] : outages_) {
+    Machine& machine = cluster_.machine(node);
+    if (machine.failure()) {
+      return world_.history.violated(Invariant::errors_are_expected,
+                                     fmt::format("{} failed: {}", machine.name(), machine.failure()->message()));
+    }
+    if (outage.suspicion != Suspicion::none && is_back_in_sync(node)) outage.suspicion = Suspicion::none;
+    if (machine.state() != MachineState::stopped) continue;
+    if (!outage.restart_at) {
+      outage.restart_at = now + DurationMs{outage.downtime_ms};
+      if (outage.while_stopped) outage.while_stopped();
+    }
+    if (now < *outage.restart_at && !is_healed_) continue;
+    outage = {.suspicion = outage.suspicion};
+    machine.start();
+  }
+}
+
+// Usually a leader, because faults matter most there.
+NodeId FaultInjector::victim() {
+  const std::optional<NodeId> leader = cluster_.image()->partition(world_.any_of(world_.partitions))->leader;
+  return leader && !world_.one_in(3) ? *leader : world_.any_broker();
+}
+
+NodeId FaultInjector::other_node(NodeId node) {
+  std::vector<NodeId> others = cluster_.brokers();
+  others.insert(others.end(), {kController, kClients});
+  std::erase(others, node);
+  return world_.any_of(others);
+}
+
+// On both sides of the session timeout and of replica.lag.time.max.ms.
+std::int64_t FaultInjector::duration_ms() { return world_.one_in(3) ? world_.between(0, 400) : world_.between(400, 1'800); }
+
+bool FaultInjector::is_up(NodeId node) {
+  return !outages_[node].is_pending && cluster_.machine(node).state() != MachineState::stopped;
+}
+
+bool FaultInjector::has_suspect(Suspicion at_least, std::optional<NodeId> except) const {
+  return std::ranges::any_of(
+      outages_, [&](const auto& entry) { return entry.first != except && entry.second.suspicion >= at_least; });
+}
+
+bool FaultInjector::is_back_in_sync(NodeId node) {
+  const Machine& machine = cluster_.machine(node);
+  if (!is_up(node) || machine.state() != MachineState::running) return false;
+  const std::shared_ptr<const metadata::Image> image = cluster_.image();
+  if (image->brokers.at(node).epoch != machine.broker()->broker_epoch()) return false;
+  return std::ranges::all_of(world_.partitions, [&](const TopicPartition& partition) {
+    const metadata::PartitionState& state = *image->partition(partition);
+    // A sole member may have been elected as the last known leader, and then has the only complete copy.
+    return state.isr.size() > 1 && std::ranges::count(state.isr, node) == std::ranges::count(state.replicas, node);
+  });
+}
+
+void FaultInjector::begin_outage(NodeId node, Suspicion suspicion, std::function<void()> while_stopped) {
+  Outage& outage = outages_[node];
+  outage = {.suspicion = std::max(outage.suspicion, suspicion),
+            .is_pending = true,
+            .downtime_ms = duration_ms() / 2,
+            .while_stopped = std::move(while_stopped)};
+}
+
+void FaultInjector::crash(NodeId node, Crash kind) {
+  Machine& machine = cluster_.machine(node);
+  if (world_.one_in(2)) return machine.crash(kind);
+  machine.crash_at_disk_write(world_.between(1, 12), kind);
+  world_.after(300, [&machine, kind, starts = machine.starts()] {
+    if (machine.starts() == starts && machine.state() != MachineState::stopped) machine.crash(kind);
+  });
+}
+
+bool FaultInjector::kill_broker() {
+  const NodeId node = victim();
+  if (!is_up(node) || has_suspect(Suspicion::lost_data, node)) return false;
+  begin_outage(node, Suspicion::unclean);
+  crash(node, Crash::process);
+  return true;
+}
+
+bool FaultInjector::kill_all_brokers() {
+  if (has_suspect(Suspicion::lost_data)) return false;
+  for (const NodeId node : cluster_.brokers()) {
+    if (!is_up(node)) continue;
+    begin_outage(node, Suspicion::unclean);
+    crash(node, Crash::process);
+  }
+  return true;
+}
+
+bool FaultInjector::cut_broker_power() {
+  const NodeId node = victim();
+  if (!is_up(node) || has_suspect(Suspicion::unclean, node)) return false;
+  begin_outage(node, Suspicion::lost_data);
+  crash(node, Crash::power_cut);
+  return true;
+}
+
+bool FaultInjector::wipe_broker() {
+  const NodeId node = victim();
+  if (!is_up(node) || has_suspect(Suspicion::unclean, node)) return false;
+  Machine& machine = cluster_.machine(node);
+  begin_outage(node, Suspicion::lost_data, [&machine] { machine.wipe(); });
+  if (world_.one_in(2)) {
+    machine.stop();
+  } else {
+    machine.crash();
+  }
+  return true;
+}
+
+// A clean stop leaves nothing unsynced, so the power cut after it does not make the broker suspect.
+bool FaultInjector::restart_broker() {
+  const NodeId node = victim();
+  Machine& machine = cluster_.machine(node);
+  if (!is_up(node) || machine.state() != MachineState::running) return false;
+  begin_outage(node, Suspicion::none, [&machine] { machine.crash(Crash::power_cut); });
+  machine.stop();
+  return true;
+}
+
+// The controller syncs before it responds, so it may lose power at any time.
+bool FaultInjector::restart_controller() {
+  if (!is_up(kController)) return false;
+  begin_outage(kController, Suspicion::none);
+  if (world_.one_in(4)) {
+    cluster_.machine(kController).stop();
+  } else {
+    crash(kController, world_.one_in(2) ? Crash::process : Crash::power_cut);
+  }
+  return true;
+}
+
+bool FaultInjector::freeze() {
+  Machine& machine = cluster_.machine(world_.one_in(5) ? kController : victim());
+  if (machine.state() == MachineState::stopped || machine.is_frozen()) return false;
+  machine.freeze();
+  world_.after(duration_ms(), [&machine] { machine.thaw(); });
+  return true;
+}
+
+bool FaultInjector::stall_thread() {
+  Machine& machine = cluster_.machine(victim());
+  const auto [thread, name] = world_.any_of<std::pair<Thread, const char*>>({{Thread::event_loop, "event loop"},
+                                                                            {Thread::timers, "timers"},
+                                                                            {Thread::io, "I/O pool"},
+                                                                            {Thread::background, "background work"}});
+  const DurationMs duration{duration_ms()};
+  cluster_.journal().note(fmt::format("stall the {} of {} for {} ms", name, machine.name(), duration));
+  machine.stall(thread, duration);
+  return true;
+}
+
+void FaultInjector::cut_link(NodeId from, NodeId to, LinkState state, std::int64_t for_ms) {
+  ++cuts_[{from, to}];
+  cluster_.links().set_state(from, to, state);
+  world_.after(for_ms, [this, from, to] {
+    if (--cuts_[{from, to}] == 0) cluster_.links().set_state(from, to, LinkState::up);
+  });
+}
+
+bool FaultInjector::isolate_broker() {
+  const NodeId node = victim();
+  const LinkState state = world_.one_in(3) ? LinkState::rejecting : LinkState::black_hole;
+  const std::int64_t duration = duration_ms();
+  cluster_.journal().note(fmt::format("isolate broker{} for {} ms", node, duration));
+  for (const auto& [other, outage] : outages_) {
+    if (other == node) continue;
+    cut_link(node, other, state, duration);
+    cut_link(other, node, state, duration);
+  }
+  return true;
+}
+
+// The leader still reaches the controller, so it shrinks the ISR.
+bool FaultInjector::cut_off_followers() {
+  const NodeId node = victim();
+  const std::int64_t duration = duration_ms();
+  cluster_.journal().note(fmt::format("cut broker{} off from the other brokers for {} ms", node, duration));
+  for (const NodeId other : cluster_.brokers()) {
+    if (other != node) cut_link(node, other, LinkState::black_hole, duration);
+  }
+  return true;
+}
+
+bool FaultInjector::cut_one_link() {
+  NodeId from = victim();
+  NodeId to = other_node(from);
+  if (world_.one_in(2)) std::swap(from, to);
+  const std::int64_t duration = duration_ms();
+  cluster_.journal().note(fmt::format("cut the link from {} to {} for {} ms", from, to, duration));
+  cut_link(from, to, world_.one_in(3) ? LinkState::rejecting : LinkState::black_hole, duration);
+  return true;
+}
+
+bool FaultInjector::slow_down_link() {
+  NodeId from = victim();
+  NodeId to = other_node(from);
+  if (world_.one_in(2)) std::swap(from, to);
+  const DurationMs delay{world_.between(20, 500)};
+  const std::int64_t duration = duration_ms();
+  cluster_.journal().note(fmt::format("delay the link from {} to {} by up to {} ms for {} ms", from, to, delay, duration));
+  cluster_.links().set_delay(from, to, {.max = to_ns(delay)});
+  world_.after(duration, [this, from, to] { cluster_.links().set_delay(from, to, {}); });
+  return true;
+}
+
+bool FaultInjector::reset_connections() {
+  const NodeId node = victim();
+  const NodeId other = other_node(node);
+  cluster_.journal().note(fmt::format("reset the connections between {} and {}", node, other));
+  cluster_.network().reset_connections(node, other);
+  return true;
+}
+
+bool FaultInjector::lose_responses() {
+  const DurationMs duration{duration_ms() / 2};
+  cluster_.journal().note(fmt::format("lose responses for {} ms", duration));
+  loses_responses_until_ = cluster_.scheduler().elapsed() + duration;
+  return true;
+}
+
+// The outcome does not matter: the invariants must hold whether or not the request takes effect.
+template <class Response, class Request>
+void FaultInjector::administer(NodeId node, const Request& request) {
+  admin_.disconnect(node);
+  admin_.send<Response>(node, request, Request::kMaxVersion, [](const auto& /*outcome*/) {});
+}
+
+// One run always removes the same broker. Swapping one replica for another may complete with a single copy in sync.
+bool FaultInjector::reassign() {
+  const TopicPartition partition = world_.any_of(world_.partitions);
+  std::vector<std::int32_t> replicas;
+  const bool shrinks = world_.one_in(2);
+  for (const NodeId node : cluster_.brokers()) {
+    if (shrinks && node == removable_replica_) continue;
+    replicas.insert(replicas.begin() + world_.between(0, std::ssize(replicas)), node.value);
+  }
+  cluster_.journal().note(fmt::format("reassign {} to {}", partition.to_string(), replicas));
+  protocol::AlterPartitionReassignmentsRequest request;
+  request.topics.push_back({partition.topic, {{partition.partition.value, replicas}}});
+  administer<protocol::AlterPartitionReassignmentsResponse>(world_.any_broker(), request);
+  return true;
+}
+
+bool FaultInjector::elect_preferred_leaders() {
+  const std::shared_ptr<const metadata::Image> image = cluster_.image();
+  const bool is_needed = std::ranges::any_of(world_.partitions, [&](const TopicPartition& partition) {
+    return image->partition(partition)->leader != image->partition(partition)->replicas.front();
+  });
+  if (!is_needed) return false;
+  cluster_.journal().note("elect the preferred leaders");
+  administer<protocol::ElectLeadersResponse>(world_.any_broker(),
+                                             protocol::ElectLeadersRequest{.topic_partitions = std::nullopt});
+  return true;
+}
+
+bool FaultInjector::delete_records() {
+  const TopicPartition partition = world_.any_of(world_.data);
+  const Offset start = world_.history.requested_log_start(partition);
+  const Offset limit = world_.history.deletable_end(partition);
+  const std::optional<NodeId> leader = cluster_.image()->partition(partition)->leader;
+  if (limit <= start || !leader) return false;
+  const Offset offset{world_.between(start.value + 1, limit.value)};
+  world_.history.deletion_requested(partition, offset);
+  cluster_.journal().note(fmt::format("delete the records of {} below {}", partition.to_string(), offset));
+  protocol::DeleteRecordsRequest request{.timeout_ms = 500};
+  request.topics.push_back({partition.topic, {{partition.partition.value, offset.value}}});
+  administer<protocol::DeleteRecordsResponse>(*leader, request);
+  return true;
+}
+
+}  // namespace cordwood::broker::simulation::randomized

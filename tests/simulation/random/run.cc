@@ -1,0 +1,235 @@
+#include "run.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "../inspection_testing.h"
+#include "base/random.h"
+#include "faults.h"
+#include "monitor.h"
+#include "protocol/messages/find_coordinator.h"
+#include "protocol/messages/offset_fetch.h"
+#include "workload.h"
+
+namespace cordwood::broker::simulation::randomized {
+namespace {
+
+constexpr DurationMs kShortFaultPeriod{3'000};
+constexpr DurationMs kLongFaultPeriod{12'000};
+// Many times the longest timeout in the settings.
+constexpr DurationMs kRecoveryTimeout{30'000};
+constexpr DurationMs kInspectionInterval{25};
+constexpr std::size_t kMaxReportedEvents = 120;
+
+bool runs_cleaner(std::uint64_t seed) { return seed % 4 == 3; }
+
+// Timeouts are about a tenth of Kafka's, so that a few seconds hold many elections.
+Settings settings_for(std::uint64_t seed) {
+  SeededRandom random(seed);
+  Settings settings = {
+      {"min.insync.replicas", "2"},
+      {"broker.heartbeat.interval.ms", "200"},
+      {"broker.session.timeout.ms", "600"},
+      {"request.timeout.ms", "700"},
+      {"controller.quorum.request.timeout.ms", "500"},
+      {"controller.quorum.fetch.timeout.ms", "1000"},
+      {"controller.quorum.retry.backoff.ms", "100"},
+      {"replica.lag.time.max.ms", "500"},
+      {"replica.fetch.wait.max.ms", "300"},
+      {"replica.fetch.backoff.ms", "100"},
+      {"replica.socket.timeout.ms", "600"},
+      {"replica.high.watermark.checkpoint.interval.ms", "1000"},
+      {"offsets.commit.timeout.ms", "500"},
+      {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "500"},
+      {"log.index.size.max.bytes", "1024"},
+      {"log.index.interval.bytes", "512"},
+      {"log.initial.task.delay.ms", "500"},
+      {"log.retention.check.interval.ms", "1500"},
+      {"log.flush.offset.checkpoint.interval.ms", "1500"},
+      {"log.flush.start.offset.checkpoint.interval.ms", "1500"},
+      {"log.segment.delete.delay.ms", "300"},
+      {"log.cleaner.dedupe.buffer.size", "1048576"},
+      {"log.cleaner.backoff.ms", runs_cleaner(seed) ? "700" : "86400000"},
+      {"log.cleaner.min.cleanable.ratio", "0.01"},
+  };
+  if (runs_cleaner(seed)) settings.emplace_back("log.roll.ms", "1000");
+  if (random.below(3) == 0) settings.emplace_back("replica.fetch.max.bytes", "600");
+  if (random.below(3) == 0) settings.emplace_back("num.replica.fetchers", "2");
+  if (random.below(3) == 0) settings.emplace_back("metadata.log.max.record.bytes.between.snapshots", "1500");
+  return settings;
+}
+
+class Run {
+ public:
+  Run(std::uint64_t seed, PlantedBug bug)
+      : seed_(seed),
+        bug_(bug),
+        cluster_(SimulatedCluster::create({.seed = seed, .settings = settings_for(seed)}).value()) {
+    print_journal_on_request(cluster_->journal());
+  }
+
+  RunResult execute() {
+    if (const Result<void> formed = form_cluster(); !formed) {
+      world_.history.violated(Invariant::errors_are_expected, formed.error().message());
+    } else {
+      monitor_.emplace(world_);
+      apply_load_and_faults();
+      if (recover()) check_history();
+    }
+    count_log_lines();
+    const std::optional<Violation>& violation = world_.history.violation();
+    return {violation, violation ? report(*violation) : "", world_.coverage, cluster_->scheduler().digest()};
+  }
+
+ private:
+  Result<void> form_cluster() {
+    TRY(cluster_->start_all());
+    TopicConfigs configs = {{"internal.segment.bytes", std::to_string(world_.between(800, 6'000))}};
+    if (world_.one_in(8)) configs["flush.messages"] = std::to_string(world_.between(1, 5));
+    TRY(client_.create_topic(world_.data[0].topic, {{1, 2, 3}, {2, 3, 1}}, configs));
+    // The first FindCoordinator of each type creates its internal topic.
+    for (const std::int8_t key_type : std::initializer_list<std::int8_t>{0, 1}) {
+      const protocol::FindCoordinatorRequest request{.key = "any", .key_type = key_type};
+      TRY(client_.call<protocol::FindCoordinatorResponse>(NodeId{1}, request, 3));
+    }
+    const auto has_all_replicas = [this](NodeId node) {
+      return world_.replica(node, world_.offsets) != nullptr && world_.replica(node, world_.transactions) != nullptr;
+    };
+    const auto is_formed = [&] { return std::ranges::all_of(cluster_->brokers(), has_all_replicas); };
+    if (cluster_->scheduler().run_until(is_formed, kRecoveryTimeout)) return {};
+    return Error{Errc::io, "the internal topics were not created"};
+  }
+
+  void apply_load_and_faults() {
+    for (const TopicPartition& partition : world_.data) {
+      writers_.push_back(idempotent_producer(world_, partition));
+      readers_.push_back(consumer(world_, partition, Isolation::read_uncommitted));
+      readers_.push_back(consumer(world_, partition, Isolation::read_committed));
+    }
+    writers_.push_back(careless_producer(world_));
+    writers_.push_back(offset_committer(world_));
+    const bool is_long = seed_ >= kFirstLongSeed;
+    const bool prefers_v1 = world_.one_in(3);
+    if (is_long || prefers_v1) add_transactional_producer("transactional-v1", TransactionVersion::v1);
+    if (is_long || !prefers_v1) add_transactional_producer("transactional-v2", TransactionVersion::v2);
+    for (const auto& actor : writers_) actor->start();
+    for (const auto& actor : readers_) actor->start();
+    plant(world_, bug_);
+    faults_.start();
+    run_until([] { return false; }, is_long ? kLongFaultPeriod : kShortFaultPeriod);
+  }
+
+  void add_transactional_producer(const std::string& name, TransactionVersion version) {
+    writers_.push_back(transactional_producer(world_, name, version));
+    group_offsets_[name] = -1;
+  }
+
+  // Ends early at a violation.
+  bool run_until(const std::function<bool()>& condition, DurationMs timeout) {
+    for (DurationMs waited{0}; waited < timeout && !world_.history.violation(); waited += kInspectionInterval) {
+      if (condition()) return true;
+      cluster_->scheduler().run_for(kInspectionInterval);
+      monitor_->inspect();
+      faults_.supervise();
+    }
+    return false;
+  }
+
+  bool recover() {
+    if (world_.history.violation()) return false;
+    faults_.heal();
+    return finish(writers_) && settle() && finish(readers_) && read_group_offsets() && settle();
+  }
+
+  bool finish(const std::vector<std::unique_ptr<Actor>>& actors) {
+    for (const auto& actor : actors) actor->finish();
+    if (run_until([&] { return std::ranges::all_of(actors, &Actor::is_done); }, kRecoveryTimeout)) return true;
+    for (const auto& actor : actors) {
+      if (actor->is_done()) continue;
+      world_.history.violated(Invariant::cluster_recovers, fmt::format("{} makes no progress; its last error was {}",
+                                                                       actor->name(), name_of(actor->last_error())));
+    }
+    return false;
+  }
+
+  bool settle() {
+    const auto is_running = [this](NodeId node) { return cluster_->machine(node).state() == MachineState::running; };
+    const auto is_settled = [&] {
+      return is_running(kController) && std::ranges::all_of(cluster_->brokers(), is_running) && monitor_->is_settled();
+    };
+    if (run_until(is_settled, kRecoveryTimeout)) return true;
+    world_.history.violated(Invariant::cluster_recovers, "a node is down, a replica lags, or a transaction stays open");
+    return false;
+  }
+
+  bool read_group_offsets() {
+    for (auto& entry : group_offsets_) {
+      protocol::OffsetFetchRequest request{.group_id = entry.first, .require_stable = true};
+      request.topics.emplace().push_back({world_.data[0].topic, {0}});
+      const auto has_read = [&] {
+        const NodeId node = cluster_->image()->partition(world_.offsets)->leader.value_or(NodeId{1});
+        const auto reply = client_.call<protocol::OffsetFetchResponse>(node, request, 7);
+        if (!reply || reply->message.error_code != ErrorCode::NONE) return false;
+        const auto& result = reply->message.topics.at(0).partitions.at(0);
+        entry.second = result.committed_offset;
+        return result.error_code == ErrorCode::NONE;
+      };
+      if (run_until(has_read, kRecoveryTimeout)) continue;
+      world_.history.violated(Invariant::cluster_recovers, fmt::format("the offset of {} stays unstable", entry.first));
+      return false;
+    }
+    return true;
+  }
+
+  void check_history() {
+    monitor_->compare_replicas(runs_cleaner(seed_));
+    const History::Totals totals = world_.history.check(group_offsets_);
+    world_.coverage["acknowledged batches"] = totals.acknowledged;
+    world_.coverage["committed transactions"] = totals.committed_transactions;
+    world_.coverage["aborted transactions"] = totals.aborted_transactions;
+  }
+
+  void count_log_lines() {
+    for (const Journal::Entry& entry : cluster_->journal().entries()) {
+      if (entry.text.contains("truncated the log")) ++world_.coverage["truncations"];
+      if (entry.text.contains(" before: ")) ++world_.coverage["crashes at a disk write"];
+    }
+  }
+
+  std::string report(const Violation& violation) {
+    std::vector<std::string> events;
+    for (const Journal::Entry& entry : cluster_->journal().entries()) {
+      const bool is_event = !entry.severity || entry.severity == Severity::error || entry.text.contains("truncated");
+      if (is_event) events.push_back(entry.to_string());
+    }
+    std::string text = fmt::format("Seed {} violates \"{}\" at {} ms: {}\n", seed_, to_string(violation.invariant),
+                                   cluster_->scheduler().elapsed(), violation.detail);
+    for (std::size_t i = events.size() - std::min(events.size(), kMaxReportedEvents); i < events.size(); ++i) {
+      text += events[i] + "\n";
+    }
+    if (monitor_) text += monitor_->describe_replicas();
+    return text + fmt::format(
+                      "Repeat it with all logs: CORDWOOD_SIMULATION_SEEDS={} CORDWOOD_SIMULATION_LOG=1 simulation_test "
+                      "--gtest_filter='*ChosenSeeds'\n",
+                      seed_);
+  }
+
+  std::uint64_t seed_;
+  PlantedBug bug_;
+  std::unique_ptr<SimulatedCluster> cluster_;
+  World world_{*cluster_};
+  SimulatedClient client_{*cluster_, "checker", {2'000}};
+  FaultInjector faults_{world_};
+  std::optional<Monitor> monitor_;
+  std::vector<std::unique_ptr<Actor>> writers_;
+  std::vector<std::unique_ptr<Actor>> readers_;
+  std::map<std::string, std::int64_t> group_offsets_;
+};
+
+}  // namespace
+
+RunResult run_seed(std::uint64_t seed, PlantedBug bug) { return Run(seed, bug).execute(); }
+
+}  // namespace cordwood::broker::simulation::randomized

@@ -1,0 +1,103 @@
+// The randomized simulation; see docs/internals/simulation.md.
+#include <fmt/ranges.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <iostream>
+#include <string>
+
+#include "run.h"
+
+namespace cordwood::broker::simulation::randomized::simulation_test {
+namespace {
+
+constexpr std::uint64_t kParts = 4;
+constexpr std::uint64_t kShortSeedsPerPart = 50;
+constexpr std::uint64_t kLongSeedsPerPart = 2'500;
+constexpr int kMaxReportedFailures = 5;
+
+// Runs the seeds from `first` to `last` inclusive.
+void run_seeds(std::uint64_t first, std::uint64_t last, Coverage& coverage) {
+  int failures = 0;
+  for (std::uint64_t seed = first; seed <= last && failures < kMaxReportedFailures; ++seed) {
+    // Before the run, because a failed CHECK ends the process.
+    std::cerr << "seed " << seed << '\r';
+    const RunResult result = run_seed(seed);
+    for (const auto& [event, count] : result.coverage) coverage[event] += count;
+    if (!result.violation) continue;
+    ++failures;
+    ADD_FAILURE() << result.report;
+  }
+  std::cerr << fmt::format("seeds {} to {}: {}\n", first, last, coverage);
+}
+
+class RandomFaults : public testing::TestWithParam<std::uint64_t> {};
+
+TEST_P(RandomFaults, KeepEveryInvariant) {
+  Coverage coverage;
+  const std::uint64_t first = 1 + GetParam() * kShortSeedsPerPart;
+  run_seeds(first, first + kShortSeedsPerPart - 1, coverage);
+  for (const char* event :
+       {"acknowledged batches", "committed transactions", "aborted transactions", "offset commits",
+        "reads from followers", "truncations", "elections", "elections from the ELR", "ISR shrinks", "ISR expansions",
+        "removed replicas", "record deletions", "kills", "power cuts", "wiped disks", "crashes at a disk write",
+        "controlled restarts", "controller restarts", "freezes", "isolated brokers", "slow links"}) {
+    EXPECT_GT(coverage[event], 0) << event;
+  }
+  if (std::getenv("CORDWOOD_LONG") == nullptr) return;
+  const std::uint64_t first_long = kFirstLongSeed + GetParam() * kLongSeedsPerPart;
+  run_seeds(first_long, first_long + kLongSeedsPerPart - 1, coverage);
+}
+
+INSTANTIATE_TEST_SUITE_P(Part, RandomFaults, testing::Range<std::uint64_t>(0, kParts));
+
+TEST(Simulation, ChosenSeeds) {
+  const char* chosen = std::getenv("CORDWOOD_SIMULATION_SEEDS");
+  if (chosen == nullptr) GTEST_SKIP() << "set CORDWOOD_SIMULATION_SEEDS to a seed, or to a range such as 1000-1999";
+  const std::string range = chosen;
+  Coverage coverage;
+  run_seeds(std::stoull(range), std::stoull(range.substr(range.find('-') + 1)), coverage);
+}
+
+TEST(Simulation, TheSameSeedGivesTheSameHistory) {
+  const std::uint64_t first = run_seed(3).digest;
+  EXPECT_NE(run_seed(4).digest, first);
+  EXPECT_EQ(run_seed(3).digest, first);
+}
+
+// The first violation among the seeds that RandomFaults passes without the bug.
+std::optional<Invariant> first_violation(PlantedBug bug) {
+  for (std::uint64_t seed = 1; seed <= kParts * kShortSeedsPerPart; ++seed) {
+    const RunResult result = run_seed(seed, bug);
+    if (!result.violation) continue;
+    std::cerr << result.report.substr(0, result.report.find('\n') + 1);
+    return result.violation->invariant;
+  }
+  return std::nullopt;
+}
+
+// Any invariant that means lost or changed records. A cluster that merely fails to recover does not count.
+auto finds_damage() {
+  return testing::Optional(testing::AnyOf(Invariant::acknowledged_is_kept, Invariant::visible_is_final,
+                                          Invariant::candidates_are_complete, Invariant::replicas_are_identical));
+}
+
+TEST(PlantedBugs, TruncationThatIgnoresEpochsIsFound) {
+  EXPECT_THAT(first_violation(PlantedBug::truncation_ignores_epochs), finds_damage());
+}
+
+TEST(PlantedBugs, TruncationThatGoesTooFarIsFound) {
+  EXPECT_THAT(first_violation(PlantedBug::truncation_goes_too_far), finds_damage());
+}
+
+TEST(PlantedBugs, AHighWatermarkThatIgnoresAFollowerIsFound) {
+  EXPECT_THAT(first_violation(PlantedBug::high_watermark_ignores_a_follower), finds_damage());
+}
+
+TEST(PlantedBugs, AHighWatermarkThatIgnoresMinIsrIsFound) {
+  EXPECT_THAT(first_violation(PlantedBug::high_watermark_ignores_min_isr), finds_damage());
+}
+
+}  // namespace
+}  // namespace cordwood::broker::simulation::randomized::simulation_test

@@ -1,0 +1,52 @@
+// What the parts of one run share.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <iterator>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "broker/metadata/topic_name.h"
+#include "broker/simulation/cluster.h"
+#include "history.h"
+
+namespace cordwood::broker::simulation::randomized {
+
+// How often each kind of event has happened.
+using Coverage = std::map<std::string, std::int64_t>;
+
+struct World {
+  SimulatedCluster& cluster;
+  History history;
+  Coverage coverage;
+  const std::vector<TopicPartition> data = {{"events", PartitionId{0}}, {"events", PartitionId{1}}};
+  const TopicPartition offsets{std::string(metadata::kConsumerOffsets), PartitionId{0}};
+  const TopicPartition transactions{std::string(metadata::kTransactionState), PartitionId{0}};
+  const std::vector<TopicPartition> partitions = {data[0], data[1], offsets, transactions};
+
+  // Both bounds are inclusive.
+  std::int64_t between(std::int64_t low, std::int64_t high) {
+    const auto count = static_cast<std::uint64_t>(high - low + 1);
+    return low + static_cast<std::int64_t>(cluster.scheduler().random().below(count));
+  }
+  bool one_in(std::int64_t count) { return between(1, count) == 1; }
+  template <class T>
+  T any_of(const std::vector<T>& choices) {
+    return choices[static_cast<std::size_t>(between(0, std::ssize(choices) - 1))];
+  }
+  NodeId any_broker() { return any_of(cluster.brokers()); }
+
+  void after(std::int64_t delay_ms, std::function<void()> function) {
+    cluster.client_loop().schedule(cluster.scheduler().monotonic() + to_ns({delay_ms}), std::move(function));
+  }
+  // Null unless the broker has become ready and has this replica.
+  std::shared_ptr<Partition> replica(NodeId node, const TopicPartition& partition) {
+    const Machine& machine = cluster.machine(node);
+    if (machine.broker() == nullptr || !machine.has_become_ready()) return nullptr;
+    return machine.broker()->partitions().find(partition);
+  }
+};
+
+}  // namespace cordwood::broker::simulation::randomized
