@@ -37,7 +37,8 @@ void Actor::retry(ErrorCode error, std::function<void()> again) {
 void Actor::expect_retriable(ErrorCode error, const char* request) {
   const bool means_damage = error == ErrorCode::CORRUPT_MESSAGE;
   if (protocol::is_retriable(error) && !means_damage) return;
-  world_.history.violated(Invariant::errors_are_expected, fmt::format("{} of {} got {}", request, name_, name_of(error)));
+  world_.history.violated(Invariant::errors_are_expected,
+                          fmt::format("{} of {} got {}", request, name_, name_of(error)));
 }
 
 void Actor::pause_or_stop(std::int64_t max_pause_ms, std::function<void()> then) {

@@ -130,6 +130,8 @@ std::unique_ptr<Actor> consumer(World& world, const TopicPartition& partition, I
   return std::make_unique<Consumer>(world, partition, isolation);
 }
 
-std::unique_ptr<Actor> offset_committer(World& world) { return std::make_unique<OffsetCommitter>(world); }
+std::unique_ptr<Actor> offset_committer(World& world) {
+  return std::make_unique<OffsetCommitter>(world);
+}
 
 }  // namespace cordwood::broker::simulation::randomized

@@ -51,7 +51,8 @@ void FaultInjector::start() {
     for (const auto& [node, outage] : outages_) cluster_.machine(node).set_stalls(stalls);
   }
   cluster_.links().intercept([this](const Message& message) {
-    const bool is_lost = message.is_response && cluster_.scheduler().elapsed() < loses_responses_until_ && world_.one_in(4);
+    const bool is_lost =
+        message.is_response && cluster_.scheduler().elapsed() < loses_responses_until_ && world_.one_in(4);
     if (!is_lost) return Fate::deliver;
     return world_.one_in(4) ? Fate::swallow : Fate::reset;
   });
@@ -115,7 +116,9 @@ NodeId FaultInjector::other_node(NodeId node) {
 }
 
 // On both sides of the session timeout and of replica.lag.time.max.ms.
-std::int64_t FaultInjector::duration_ms() { return world_.one_in(3) ? world_.between(0, 400) : world_.between(400, 1'800); }
+std::int64_t FaultInjector::duration_ms() {
+  return world_.one_in(3) ? world_.between(0, 400) : world_.between(400, 1'800);
+}
 
 bool FaultInjector::is_up(NodeId node) {
   return !outages_[node].is_pending && cluster_.machine(node).state() != MachineState::stopped;
@@ -227,9 +230,9 @@ bool FaultInjector::freeze() {
 bool FaultInjector::stall_thread() {
   Machine& machine = cluster_.machine(victim());
   const auto [thread, name] = world_.any_of<std::pair<Thread, const char*>>({{Thread::event_loop, "event loop"},
-                                                                            {Thread::timers, "timers"},
-                                                                            {Thread::io, "I/O pool"},
-                                                                            {Thread::background, "background work"}});
+                                                                             {Thread::timers, "timers"},
+                                                                             {Thread::io, "I/O pool"},
+                                                                             {Thread::background, "background work"}});
   const DurationMs duration{duration_ms()};
   cluster_.journal().note(fmt::format("stall the {} of {} for {} ms", name, machine.name(), duration));
   machine.stall(thread, duration);
@@ -284,7 +287,8 @@ bool FaultInjector::slow_down_link() {
   if (world_.one_in(2)) std::swap(from, to);
   const DurationMs delay{world_.between(20, 500)};
   const std::int64_t duration = duration_ms();
-  cluster_.journal().note(fmt::format("delay the link from {} to {} by up to {} ms for {} ms", from, to, delay, duration));
+  cluster_.journal().note(
+      fmt::format("delay the link from {} to {} by up to {} ms for {} ms", from, to, delay, duration));
   cluster_.links().set_delay(from, to, {.max = to_ns(delay)});
   world_.after(duration, [this, from, to] { cluster_.links().set_delay(from, to, {}); });
   return true;

@@ -25,16 +25,26 @@ WriteId write_id_of(const record::BatchView& batch) {
 
 const char* to_string(Invariant invariant) {
   switch (invariant) {
-    case Invariant::acknowledged_is_kept: return "nothing acknowledged is lost";
-    case Invariant::written_once_and_in_order: return "nothing is duplicated or reordered";
-    case Invariant::visible_is_final: return "nothing visible changes later";
-    case Invariant::only_committed_is_read: return "read_committed consumers get exactly the committed records";
-    case Invariant::transactions_are_atomic: return "transactions are atomic";
-    case Invariant::offsets_never_go_back: return "committed offsets do not go back";
-    case Invariant::candidates_are_complete: return "the ISR and the ELR hold all committed records";
-    case Invariant::replicas_are_identical: return "replicas end up identical";
-    case Invariant::errors_are_expected: return "no node fails, and clients get no unexpected error";
-    case Invariant::cluster_recovers: return "the cluster recovers once the faults end";
+    case Invariant::acknowledged_is_kept:
+      return "nothing acknowledged is lost";
+    case Invariant::written_once_and_in_order:
+      return "nothing is duplicated or reordered";
+    case Invariant::visible_is_final:
+      return "nothing visible changes later";
+    case Invariant::only_committed_is_read:
+      return "read_committed consumers get exactly the committed records";
+    case Invariant::transactions_are_atomic:
+      return "transactions are atomic";
+    case Invariant::offsets_never_go_back:
+      return "committed offsets do not go back";
+    case Invariant::candidates_are_complete:
+      return "the ISR and the ELR hold all committed records";
+    case Invariant::replicas_are_identical:
+      return "replicas end up identical";
+    case Invariant::errors_are_expected:
+      return "no node fails, and clients get no unexpected error";
+    case Invariant::cluster_recovers:
+      return "the cluster recovers once the faults end";
   }
   return "unknown";
 }
@@ -77,8 +87,8 @@ Offset History::fetched(const TopicPartition& partition, NodeId broker, Offset f
   const Offset end = observed(partition, broker, from, response.records ? response.records->bytes : BytesView());
   if (end == from || violation_) return from;
   if (end > high_watermark) {
-    violated(Invariant::visible_is_final, fmt::format("broker {} served {} up to {} with a high watermark of {}", broker,
-                                                      partition.to_string(), end, high_watermark));
+    violated(Invariant::visible_is_final, fmt::format("broker {} served {} up to {} with a high watermark of {}",
+                                                      broker, partition.to_string(), end, high_watermark));
   }
   if (isolation == Isolation::read_committed) {
     CommittedRead read{.broker = broker, .from = from, .end = end, .high_watermark = high_watermark};
@@ -215,7 +225,8 @@ void History::check_transactions(const Placements& placements, const std::map<st
                            transaction.writes, transaction.producer, transaction.is_commit_requested,
                            transaction.is_commit_acknowledged));
     }
-    if (is_committed && transaction.commits_offset) expected_offsets[transaction.producer] = static_cast<std::int64_t>(id);
+    if (is_committed && transaction.commits_offset)
+      expected_offsets[transaction.producer] = static_cast<std::int64_t>(id);
     if (written > 0) ++(is_committed ? totals.committed_transactions : totals.aborted_transactions);
   }
   for (const auto& [group, offset] : group_offsets) {
@@ -237,8 +248,9 @@ void History::check_committed_reads(const TopicPartition& partition, const Place
   }
   for (const CommittedRead& read : partitions_[partition].committed_reads) {
     const auto report = [&](const std::string& problem) {
-      violated(Invariant::only_committed_is_read, fmt::format("a fetch of {} from {} to {} on broker {} {}",
-                                                              partition.to_string(), read.from, read.end, read.broker, problem));
+      violated(Invariant::only_committed_is_read,
+               fmt::format("a fetch of {} from {} to {} on broker {} {}", partition.to_string(), read.from, read.end,
+                           read.broker, problem));
     };
     std::vector<Offset> expected;
     for (auto entry = records.lower_bound(read.from); entry != records.end() && entry->first < read.end; ++entry) {

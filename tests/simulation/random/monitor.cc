@@ -22,8 +22,9 @@ void Monitor::note_change(const TopicPartition& partition, const metadata::Parti
                           const metadata::PartitionState& after) {
   if (after.partition_epoch == before.partition_epoch) return;
   world_.cluster.journal().note(fmt::format("{}: leader {} in epoch {}, replicas {}, ISR {}, ELR {}",
-                                            partition.to_string(), after.leader.value_or(NodeId{-1}), after.leader_epoch,
-                                            after.replicas, after.isr, after.eligible_leader_replicas));
+                                            partition.to_string(), after.leader.value_or(NodeId{-1}),
+                                            after.leader_epoch, after.replicas, after.isr,
+                                            after.eligible_leader_replicas));
   const bool is_election = after.leader && after.leader != before.leader;
   Coverage& coverage = world_.coverage;
   coverage["elections"] += is_election ? 1 : 0;
@@ -58,7 +59,8 @@ bool Monitor::is_settled() {
   return std::ranges::all_of(world_.partitions, [&](const TopicPartition& partition) {
     const metadata::PartitionState& state = *image->partition(partition);
     const std::shared_ptr<Partition> leader = state.leader ? world_.replica(*state.leader, partition) : nullptr;
-    if (leader == nullptr || state.isr.size() != state.replicas.size() || !state.removing_replicas.empty()) return false;
+    if (leader == nullptr || state.isr.size() != state.replicas.size() || !state.removing_replicas.empty())
+      return false;
     const Offset end = leader->log()->log_end_offset();
     return std::ranges::all_of(state.replicas, [&](NodeId node) {
       const std::shared_ptr<Partition> replica = world_.replica(node, partition);

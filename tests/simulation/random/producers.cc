@@ -20,7 +20,8 @@ class IdempotentProducer final : public Actor {
             expect_retriable(error, "InitProducerId");
             return retry(error, [this] { start(); });
           }
-          next_ = {.producer_id = response->producer_id, .producer_epoch = response->producer_epoch, .base_sequence = 0};
+          next_ = {
+              .producer_id = response->producer_id, .producer_epoch = response->producer_epoch, .base_sequence = 0};
           write_burst();
         });
   }
@@ -40,7 +41,8 @@ class IdempotentProducer final : public Actor {
     const NodeId node = leader(partition_);
     for (const Batch& batch : unacknowledged_) {
       send<protocol::ProduceResponse>(node, produce_request(partition_, batch.bytes, Acks::all, kProduceTimeout),
-                                      kProduceVersion, [this, node](const auto* response) { completed(node, response); });
+                                      kProduceVersion,
+                                      [this, node](const auto* response) { completed(node, response); });
     }
   }
 
@@ -52,7 +54,8 @@ class IdempotentProducer final : public Actor {
       return retry(error, [this] { send_unacknowledged(); });
     }
     const Batch& batch = unacknowledged_.front();
-    world_.history.acknowledged(batch.write, {response->responses[0].partition_responses[0].base_offset}, batch.records);
+    world_.history.acknowledged(batch.write, {response->responses[0].partition_responses[0].base_offset},
+                                batch.records);
     unacknowledged_.pop_front();
     if (unacknowledged_.empty()) pause_or_stop(400, [this] { write_burst(); });
   }
@@ -85,6 +88,8 @@ std::unique_ptr<Actor> idempotent_producer(World& world, const TopicPartition& p
   return std::make_unique<IdempotentProducer>(world, partition);
 }
 
-std::unique_ptr<Actor> careless_producer(World& world) { return std::make_unique<CarelessProducer>(world); }
+std::unique_ptr<Actor> careless_producer(World& world) {
+  return std::make_unique<CarelessProducer>(world);
+}
 
 }  // namespace cordwood::broker::simulation::randomized

@@ -23,7 +23,9 @@ constexpr DurationMs kRecoveryTimeout{30'000};
 constexpr DurationMs kInspectionInterval{25};
 constexpr std::size_t kMaxReportedEvents = 120;
 
-bool runs_cleaner(std::uint64_t seed) { return seed % 4 == 3; }
+bool runs_cleaner(std::uint64_t seed) {
+  return seed % 4 == 3;
+}
 
 // Timeouts are about a tenth of Kafka's, so that a few seconds hold many elections.
 Settings settings_for(std::uint64_t seed) {
@@ -230,6 +232,8 @@ class Run {
 
 }  // namespace
 
-RunResult run_seed(std::uint64_t seed, PlantedBug bug) { return Run(seed, bug).execute(); }
+RunResult run_seed(std::uint64_t seed, PlantedBug bug) {
+  return Run(seed, bug).execute();
+}
 
 }  // namespace cordwood::broker::simulation::randomized

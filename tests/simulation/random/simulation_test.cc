@@ -38,11 +38,27 @@ TEST_P(RandomFaults, KeepEveryInvariant) {
   Coverage coverage;
   const std::uint64_t first = 1 + GetParam() * kShortSeedsPerPart;
   run_seeds(first, first + kShortSeedsPerPart - 1, coverage);
-  for (const char* event :
-       {"acknowledged batches", "committed transactions", "aborted transactions", "offset commits",
-        "reads from followers", "truncations", "elections", "elections from the ELR", "ISR shrinks", "ISR expansions",
-        "removed replicas", "record deletions", "kills", "power cuts", "wiped disks", "crashes at a disk write",
-        "controlled restarts", "controller restarts", "freezes", "isolated brokers", "slow links"}) {
+  for (const char* event : {"acknowledged batches",
+                            "committed transactions",
+                            "aborted transactions",
+                            "offset commits",
+                            "reads from followers",
+                            "truncations",
+                            "elections",
+                            "elections from the ELR",
+                            "ISR shrinks",
+                            "ISR expansions",
+                            "removed replicas",
+                            "record deletions",
+                            "kills",
+                            "power cuts",
+                            "wiped disks",
+                            "crashes at a disk write",
+                            "controlled restarts",
+                            "controller restarts",
+                            "freezes",
+                            "isolated brokers",
+                            "slow links"}) {
     EXPECT_GT(coverage[event], 0) << event;
   }
   if (std::getenv("CORDWOOD_LONG") == nullptr) return;

@@ -43,23 +43,31 @@ class TransactionalProducer final : public Actor {
 
   void completed(const char* request_name, ErrorCode error) {
     switch (error) {
-      case ErrorCode::NONE: steps_.pop_front(); return run_step();
+      case ErrorCode::NONE:
+        steps_.pop_front();
+        return run_step();
       // The coordinator has aborted the transaction after its timeout, or after a delayed InitProducerId.
       case ErrorCode::PRODUCER_FENCED:
       case ErrorCode::INVALID_PRODUCER_EPOCH:
       case ErrorCode::INVALID_TXN_STATE:
-      case ErrorCode::TRANSACTION_ABORTABLE: ++world_.coverage["fenced producers"]; return retry(error, [this] { start(); });
-      default: expect_retriable(error, request_name); retry(error, [this] { run_step(); });
+      case ErrorCode::TRANSACTION_ABORTABLE:
+        ++world_.coverage["fenced producers"];
+        return retry(error, [this] { start(); });
+      default:
+        expect_retriable(error, request_name);
+        retry(error, [this] { run_step(); });
     }
   }
 
   void init_producer_id() {
     const protocol::InitProducerIdRequest message{.transactional_id = name(),
                                                   .transaction_timeout_ms = kTransactionTimeoutMs};
-    request<protocol::InitProducerIdResponse>(world_.transactions, message, is_v2_ ? 5 : 4, [this](const auto& response) {
-      if (response.error_code == ErrorCode::NONE) set_epoch(response.producer_id, response.producer_epoch);
-      return response.error_code;
-    });
+    request<protocol::InitProducerIdResponse>(world_.transactions, message, is_v2_ ? 5 : 4,
+                                              [this](const auto& response) {
+                                                if (response.error_code == ErrorCode::NONE)
+                                                  set_epoch(response.producer_id, response.producer_epoch);
+                                                return response.error_code;
+                                              });
   }
 
   void set_epoch(std::int64_t producer_id, std::int16_t epoch) {
@@ -113,12 +121,13 @@ class TransactionalProducer final : public Actor {
     steps_.emplace_back([this, partition, batch = std::move(batch)] {
       protocol::ProduceRequest message = produce_request(partition, batch.bytes, Acks::all, kProduceTimeout);
       message.transactional_id = name();
-      request<protocol::ProduceResponse>(
-          partition, message, is_v2_ ? 12 : 11, [this, write = batch.write, records = batch.records](const auto& response) {
-            const auto& result = response.responses.at(0).partition_responses.at(0);
-            if (result.error_code == ErrorCode::NONE) world_.history.acknowledged(write, {result.base_offset}, records);
-            return result.error_code;
-          });
+      request<protocol::ProduceResponse>(partition, message, is_v2_ ? 12 : 11,
+                                         [this, write = batch.write, records = batch.records](const auto& response) {
+                                           const auto& result = response.responses.at(0).partition_responses.at(0);
+                                           if (result.error_code == ErrorCode::NONE)
+                                             world_.history.acknowledged(write, {result.base_offset}, records);
+                                           return result.error_code;
+                                         });
     });
   }
 
@@ -150,12 +159,13 @@ class TransactionalProducer final : public Actor {
     world_.history.transaction(transaction_).is_commit_requested = commits;
     const protocol::EndTxnRequest message{
         .transactional_id = name(), .producer_id = producer_id_, .producer_epoch = epoch_, .committed = commits};
-    request<protocol::EndTxnResponse>(world_.transactions, message, is_v2_ ? 5 : 4, [this, commits](const auto& response) {
-      if (response.error_code != ErrorCode::NONE) return response.error_code;
-      world_.history.transaction(transaction_).is_commit_acknowledged = commits;
-      if (is_v2_) set_epoch(response.producer_id, response.producer_epoch);
-      return ErrorCode::NONE;
-    });
+    request<protocol::EndTxnResponse>(world_.transactions, message, is_v2_ ? 5 : 4,
+                                      [this, commits](const auto& response) {
+                                        if (response.error_code != ErrorCode::NONE) return response.error_code;
+                                        world_.history.transaction(transaction_).is_commit_acknowledged = commits;
+                                        if (is_v2_) set_epoch(response.producer_id, response.producer_epoch);
+                                        return ErrorCode::NONE;
+                                      });
   }
 
   bool is_v2_;
