@@ -135,7 +135,7 @@ def test_writes_are_rejected_below_the_minimum_isr(start_cluster):
     cluster.stop_broker(3)
     cluster.stop_broker(3)
     with wire.Connection(cluster.port) as connection:
-        code, _ = wire.produce(connection, "orders", 0, wire.batch([wire.record(0, None, b"v")]), acks=-1)
+        code, _ = wire.produce(connection, "orders", 0, wire.batch([(None, b"v")]), acks=-1)
     assert code == 19  # NOT_ENOUGH_REPLICAS
     with pytest.raises(ValueError, match="the ids are 1 to 3"):
         cluster.stop_broker(4)
