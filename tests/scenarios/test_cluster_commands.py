@@ -3,6 +3,7 @@
 import json
 import re
 import subprocess
+from pathlib import Path
 
 import harness
 import pytest
@@ -102,10 +103,26 @@ def test_a_throttled_reassignment_and_a_preferred_election(cluster, run, tmp_pat
     assert consume(run, "moved", 2, "--partition", 0) == ["a", "b"]
 
 
+def remote_ports(pid):
+    """Returns the ports that a process has IPv4 connections to."""
+    descriptors = {path.resolve().name for path in Path(f"/proc/{pid}/fd").iterdir()}
+    rows = [line.split() for line in Path(f"/proc/{pid}/net/tcp").read_text().splitlines()[1:]]
+    return {int(row[2].split(":")[1], 16) for row in rows if f"socket:[{row[9]}]" in descriptors}
+
+
 def test_a_consumer_reads_from_the_follower_in_its_rack(cluster, run):
     cluster.create_topic("racked", replicas=[1, 2, 3])
-    run("console-producer", "--topic", "racked", input="a\nb\n")
-    assert consume(run, "racked", 2, "--partition", 0, "--command-property", "client.rack=rack3") == ["a", "b"]
+    run("console-producer", "--topic", "racked", input="a\n")
+    command = [harness.binary(), "console-consumer", "--bootstrap-server", cluster.brokers[1].address]
+    command += ["--topic", "racked", "--partition", "0", "--offset", "0", "--command-property", "client.rack=rack3"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as consumer:
+        try:
+            assert consumer.stdout.readline() == "a\n"
+            cluster.wait_for(lambda: cluster.brokers[3].port in remote_ports(consumer.pid), "a connection to broker 3")
+            run("console-producer", "--topic", "racked", input="b\n")
+            assert consumer.stdout.readline() == "b\n"
+        finally:
+            consumer.kill()
 
 
 @pytest.mark.parametrize("victim", [1, 2, 3])
@@ -123,10 +140,8 @@ def test_clients_outlive_their_bootstrap_broker_leader_and_coordinator(cluster, 
             assert consumer.stdout.readline() == "before\n"
             cluster.brokers[victim].kill()
             # The other brokers still name the dead one as the leader.
-            assert (
-                cordwood("get-offsets", "--bootstrap-server", cluster.bootstrap_servers, "--topic", topic).stdout
-                == f"{topic}:0:1\n"
-            )
+            offsets = cordwood("get-offsets", "--bootstrap-server", cluster.bootstrap_servers, "--topic", topic)
+            assert offsets.stdout == f"{topic}:0:1\n"
             producer.communicate("after\n", timeout=120)
             assert consumer.communicate(timeout=120)[0] in ("after\n", "before\n")
             assert (producer.returncode, consumer.returncode) == (0, 0)
