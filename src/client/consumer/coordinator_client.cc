@@ -60,10 +60,14 @@ ErrorCode offset_commit_error(const protocol::OffsetCommitResponse& response) {
 }  // namespace
 
 Outcome<Link*> CoordinatorClient::link(MonotonicNs deadline) {
+  // If the coordinator is also the only bootstrap server, its successor can be found only through the other brokers.
+  if (!knows_brokers_) TRY(cluster_.metadata(std::vector<std::string>(), "findCoordinator", deadline));
+  knows_brokers_ = true;
   return cluster_.coordinator(CoordinatorType::group, group_id_, "findCoordinator", deadline);
 }
 
 void CoordinatorClient::forget() {
+  knows_brokers_ = false;
   cluster_.forget_coordinator(CoordinatorType::group, group_id_);
 }
 

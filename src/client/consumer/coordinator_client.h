@@ -53,6 +53,7 @@ class CoordinatorClient {
 
   Cluster cluster_;
   std::string group_id_;
+  bool knows_brokers_ = false;
 };
 
 }  // namespace cordwood::client
