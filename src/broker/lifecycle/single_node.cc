@@ -7,6 +7,7 @@
 
 #include "broker/configs/cluster_settings.h"
 #include "broker/groups/coordinator.h"
+#include "broker/metadata/controller/sole_voter.h"
 #include "broker/metadata/log/start_reserve.h"
 #include "broker/transactions/coordinator.h"
 #include "broker/transactions/producer_ids_in_use.h"
@@ -15,21 +16,12 @@ namespace cordwood::broker {
 namespace {
 
 metadata::ControllerOptions embedded_controller_options(const Config& config) {
-  metadata::ControllerOptions options;
-  options.node_id = config.node_id;
-  options.metadata_dir = configured_metadata_dir(config);
-  options.cluster_id = config.cluster_id;
+  metadata::ControllerOptions options = metadata::metadata_log_options(config);
   for (const ListenerAddress& listener : configs::effective_advertised_listeners(config)) {
     options.listeners.push_back(endpoint_of(listener));
   }
   options.controller_listener = endpoint_of(config.controller_listener);
   options.rack = config.rack;
-  options.broker_defaults = config.given;
-  options.snapshot_after_bytes = config.metadata_log_max_record_bytes_between_snapshots;
-  options.snapshot_after_ms = config.metadata_log_max_snapshot_interval_ms;
-  options.log.segment_bytes = config.metadata_log_segment_bytes;
-  options.log.segment_ms = config.metadata_log_segment_ms;
-  options.log.retention = {config.metadata_max_retention_bytes, config.metadata_max_retention_ms};
   return options;
 }
 

@@ -189,9 +189,13 @@ bool is_observers_copy(const metadata::LoadedMetadata& loaded, NodeId us) {
   return !controllers.empty() && std::ranges::count(controllers, us) == 0;
 }
 
-void check_controller_was_handed_over(const metadata::LoadedMetadata& loaded, NodeId us, Findings& findings) {
+void check_controller_was_handed_over(const metadata::LoadedMetadata& loaded, const storage::MetaProperties& meta,
+                                      Findings& findings) {
+  const NodeId us = meta.node_id;
   const std::vector<metadata::Voter>& voters = loaded.image.voters;
   if (!loaded.has_records || voters.size() != 1 || voters.front().id != us) return;
+  // A new disk may hold the beginning of a log in which this node was once the voter.
+  if (voters.front().directory_id != meta.directory_id) return;
   findings.push_back(
       {Impact::stops_broker, "own_controller", loaded.directory,
        fmt::format("{}: node {} is the only controller of this metadata log, so no other controller knows its topics",

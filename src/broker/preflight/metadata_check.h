@@ -26,7 +26,8 @@ bool is_observers_copy(const metadata::LoadedMetadata& loaded, NodeId us);
 
 // For a cluster member. Rejects the directory of a single node that is still its own controller: no other controller
 // knows its topics, so they would all be set aside as stray.
-void check_controller_was_handed_over(const metadata::LoadedMetadata& loaded, NodeId us, Findings& findings);
+void check_controller_was_handed_over(const metadata::LoadedMetadata& loaded, const storage::MetaProperties& meta,
+                                      Findings& findings);
 
 // For a cluster member. Replaces the advice of each finding about a corrupt metadata log, which is only a copy.
 void advise_fetching_metadata_again(const io::Path& metadata_dir, Findings& findings);

@@ -42,7 +42,7 @@ Report examine(io::FileSystem& fs, const Config& config) {
   report.is_member_directory = loaded && metadata_dir.meta && is_observers_copy(*loaded, metadata_dir.meta->node_id);
   if (config.is_cluster_member) {
     // The local copy of the metadata may be out of date, so ClusterWatch checks the cluster's.
-    if (loaded && is_ours) check_controller_was_handed_over(*loaded, config.node_id, findings);
+    if (loaded && is_ours && metadata_dir.meta) check_controller_was_handed_over(*loaded, *metadata_dir.meta, findings);
     advise_fetching_metadata_again(metadata_dir.path, findings);
   } else if (loaded) {
     check_features(*loaded, findings);
