@@ -142,7 +142,8 @@ TEST_F(LeaderTest, AnIsolatedLeaderAcknowledgesNothingAndThenNamesItsSuccessor) 
   EXPECT_EQ(response->responses.at(0).partition_responses.at(0).current_leader.leader_id, 2);
   EXPECT_EQ(response->node_endpoints.at(0).node_id, 2);
   cluster_.wait_until_in_sync(orders_);
-  EXPECT_EQ(cluster_.fetch(1, orders_).values(), (Values{"first", "second"}));
+  EXPECT_EQ(cluster_.consume(orders_), (Values{"first", "second"}));
+  EXPECT_EQ(cluster_.log_bytes(1, orders_), cluster_.log_bytes(2, orders_));
 }
 
 TEST_F(LeaderTest, ADuplicateWaitsForItsFirstAppend) {
