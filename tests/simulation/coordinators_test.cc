@@ -350,7 +350,9 @@ TEST_P(ClusterTransactionsTest, TransactionsSpanAllBrokersWithoutWaitingForATime
 
 TEST_P(ClusterTransactionsTest, ALeaderRejectsWhatTheRemoteCoordinatorDoesNotKnow) {
   Producer fenced = init("id");
-  if (!GetParam()) EXPECT_EQ(produce_without_adding(fenced, 1, "not added"), ErrorCode::INVALID_TXN_STATE);
+  if (!GetParam()) {
+    EXPECT_EQ(produce_without_adding(fenced, 1, "not added"), ErrorCode::INVALID_TXN_STATE);
+  }
   init("id");
   EXPECT_EQ(produce_without_adding(fenced, 1, "fenced"), ErrorCode::INVALID_PRODUCER_EPOCH);
   cluster.machine(1).crash();
