@@ -34,7 +34,6 @@ constexpr std::int64_t kMaxTimestamp = -3;
 constexpr std::int64_t kEarliestLocal = -4;
 constexpr std::int64_t kLatestTiered = -5;
 constexpr std::int64_t kEarliestPendingUpload = -6;
-// Any other replica id than a consumer's sees up to the log end.
 constexpr std::int32_t kConsumerReplicaId = -1;
 constexpr std::int32_t kDebuggingReplicaId = -2;  // any replica serves it
 constexpr std::int16_t kOffsetNotAvailableFrom = 5;
@@ -170,6 +169,9 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
     }
   }
 
+  // As in Kafka, any id but a consumer's does. A single node has no followers, and shows nobody unflushed records.
+  bool sees_log_end() const { return broker_.is_cluster_member() && request_.replica_id != kConsumerReplicaId; }
+
   ErrorCode check_role(const Partition& partition, const ListOffsetsRequest::Partition& asked) const {
     return request_.replica_id == kDebuggingReplicaId ? partition.check_replica(asked.current_leader_epoch)
                                                       : partition.check_leader(asked.current_leader_epoch);
@@ -178,13 +180,13 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
   // A new leader's high watermark can be below one that its predecessor has shown to clients (KIP-207).
   ErrorCode check_high_watermark(const Partition& partition) const {
     const Offset epoch_start = partition.leadership().epoch_start_offset;
-    if (request_.replica_id != kConsumerReplicaId || partition.log()->high_watermark() >= epoch_start) return ErrorCode::NONE;
+    if (sees_log_end() || partition.log()->high_watermark() >= epoch_start) return ErrorCode::NONE;
     return exchange_.version() >= kOffsetNotAvailableFrom ? ErrorCode::OFFSET_NOT_AVAILABLE : ErrorCode::LEADER_NOT_AVAILABLE;
   }
 
   Offset visible_end(const Partition& partition) const {
     const storage::PartitionLog& log = *partition.log();
-    if (request_.replica_id != kConsumerReplicaId) return log.log_end_offset();
+    if (sees_log_end()) return log.log_end_offset();
     return request_.isolation_level == 1 ? log.last_stable_offset() : log.high_watermark();
   }
 
