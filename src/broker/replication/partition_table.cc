@@ -90,6 +90,7 @@ void PartitionTable::follow(const metadata::Image& before, const std::shared_ptr
         continue;
       }
       if (is_known && old->second == state) continue;
+      close_gap(*partition, state);
       if (Result<void> applied = partition->apply(state); !applied) {
         logger_.error("{}: {}", partition->name().to_string(), applied.error().message());
       }
@@ -167,6 +168,10 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
   if (lost && is_new == IsNew::no && !can_be_refilled(state)) warnings_.report_lost_log(name, *lost);
   if (!can_be_refilled(state)) warnings_.check_open_transactions(**log);
   auto partition = std::make_shared<Partition>(name, topic.id, this_node_, *log);
+  if (const std::optional<Offset> gap = (*log)->recovery().unflushed_gap; gap && deployment_ == Deployment::cluster_member) {
+    gaps_[name] = *gap;
+  }
+  close_gap(*partition, state);
   if (Result<void> applied = partition->apply(state); !applied) {
     logger_.error("{}: {}", name.to_string(), applied.error().message());
   }
@@ -177,7 +182,25 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
   by_id_.emplace(ById{topic.id, id}, partition);
 }
 
+// Leader epochs do not reveal records that are missing in the middle of a log. Those after the gap are given up only
+// when there is a leader to fetch them from.
+void PartitionTable::close_gap(const Partition& partition, const metadata::PartitionState& state) {
+  if (gaps_.empty() || !state.leader) return;
+  const auto gap = gaps_.extract(partition.name());
+  if (!gap || !can_be_refilled(state)) return;
+  const storage::PartitionLog& log = *partition.log();
+  const Offset old_end = log.log_end_offset();
+  if (const Result<void> truncated = logs_.truncate_to(partition.name(), gap.mapped()); !truncated) {
+    return logs_.mark_offline(io::Path(io::parent_of(log.directory())), truncated.error());
+  }
+  logger_.info(
+      "{}: truncated the log from offset {} to {} to follow broker {} in epoch {}: the unclean shutdown may have lost "
+      "the records after that offset",
+      partition.name().to_string(), old_end, log.log_end_offset(), *state.leader, state.leader_epoch);
+}
+
 void PartitionTable::remove(const std::shared_ptr<Partition>& partition) {
+  gaps_.erase(partition->name());
   {
     std::unique_lock lock(mu_);
     auto named = by_name_.find({partition->name().topic, partition->name().partition});

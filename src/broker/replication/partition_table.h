@@ -87,6 +87,8 @@ class PartitionTable {
   bool can_be_refilled(const metadata::PartitionState& state) const;
   // Returns whether a partition that is not new and has no log must stay without one, and keeps withheld_ up to date.
   bool withhold(const metadata::TopicState& topic, PartitionId id, const metadata::PartitionState& state);
+  // Call this before `state` is applied.
+  void close_gap(const Partition& partition, const metadata::PartitionState& state);
   void remove(const std::shared_ptr<Partition>& partition);
   void remove_log(const TopicPartition& partition);
   void set_loading(const TopicPartition& partition, bool loading);
@@ -102,6 +104,7 @@ class PartitionTable {
   PartitionWarnings warnings_{logger_};
   std::map<TopicPartition, IsNew> failed_creations_;
   Withheld withheld_;
+  std::map<TopicPartition, Offset> gaps_;  // see RecoveryReport::unflushed_gap; until the partition has a leader
   mutable std::shared_mutex mu_;
   // Each key's text points into its Partition's name.
   std::unordered_map<ByName, std::shared_ptr<Partition>, Hash> by_name_;

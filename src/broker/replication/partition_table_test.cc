@@ -53,6 +53,28 @@ TEST_F(MemberPartitionTable, ADeletedPartitionDirectoryIsNotReplacedForALeader) 
   EXPECT_TRUE(serves()) << "the operator has given up the records";
 }
 
+TEST_F(MemberPartitionTable, AGapThatAPowerCutLeftIsFetchedAgainButALeaderKeepsWhatFollowsIt) {
+  for (const int next_leader : {2, 1}) {
+    set_partition(0, led_by(1, 10 - 2 * next_leader));
+    start();
+    const Offset gap = log().log_end_offset();
+    for (int i = 0; i < 2; ++i) {
+      storage::testing_support::append(log(), {}, storage::AppendOrigin::client, LeaderEpoch{10 - 2 * next_leader});
+      log().roll().value();
+    }
+    storage::testing_support::put(*world.fs, fmt::format("/d/t-0/{:020}.log", gap.value), "");
+    set_partition(0, led_by(std::nullopt, 10 - 2 * next_leader));
+    start();
+    EXPECT_EQ(log().log_end_offset(), gap + OffsetDelta{2});
+    set_partition(0, led_by(next_leader, 11 - 2 * next_leader));
+    publish();
+    EXPECT_EQ(log().log_end_offset(), next_leader == 2 ? gap : gap + OffsetDelta{2});
+  }
+  set_partition(0, led_by(2, 10));
+  publish();
+  EXPECT_EQ(log().log_end_offset(), Offset{2}) << "after it has led";
+}
+
 TEST_F(MemberPartitionTable, ALeaderThatNeverHadTheLogCreatesIt) {
   set_partition(0, on_directory(kUnassignedDirectory, led_by(1, 1)));
   start();

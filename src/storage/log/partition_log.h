@@ -96,6 +96,9 @@ struct RecoveryReport {
   std::vector<std::string> rebuilt_files;
   std::vector<RecoveryVerdict> verdicts;  // what was wrong, in the order in which it was found
   ByteCount bytes_checked;                // in the segments that were recovered
+  // The first offset above the recovery point at which one segment ends before the next one begins. A power cut can take
+  // whole batches from the end of a segment and leave the next one; compaction leaves such gaps too.
+  std::optional<Offset> unflushed_gap;
 };
 
 // Who carries out the flush that an append makes due (flush.messages): the append itself, waiting for the disk, or its

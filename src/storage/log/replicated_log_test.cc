@@ -211,6 +211,10 @@ TEST(ReplicatedLogPowerCut, LeavesAPrefixOfTheOldOrTheNewLogWithTheRightEpochs) 
   for (std::size_t seed = 0; seed < cuts.size(); ++seed) {
     SCOPED_TRACE(seed);
     const Manager after({cuts[seed].disk.get(), &world.clock, &world.random, &world.logger});
+    if (const std::optional<Offset> gap = after.log->recovery().unflushed_gap) {
+      EXPECT_TRUE(cuts[seed].is_after_truncation) << "only unflushed appends can leave a gap";
+      after.logs->truncate_to({"t", {0}}, *gap).value();
+    }
     const std::vector<record::BatchHeader> headers = read_all(*after.log, Offset{0});
     ASSERT_GE(headers.size(), 3u);
     for (std::size_t i = 0; i < headers.size(); ++i) {

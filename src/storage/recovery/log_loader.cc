@@ -292,6 +292,11 @@ class Loader {
       const ByteCount size = log.segments[i]->size();
       const ByteCount cut = TRY(recover(log, *log.segments[i], std::span(log.segments).subspan(i + 1)));
       if (options_.watch != nullptr) options_.watch->checked(size);
+      if (cut == ByteCount{0} && i + 1 < log.segments.size() && !report_.unflushed_gap) {
+        const Offset end = TRY(log.segments[i]->find_end()).next_offset;
+        const Offset next_base = log.segments[i + 1]->base_offset();
+        if (end >= options_.recovery_point_checkpoint && end < next_base) report_.unflushed_gap = end;
+      }
       if (cut == ByteCount{0}) continue;
       if (i + 1 < log.segments.size()) {
         environment_.logger->warn("{}: removing the {} segment{} after the truncation point at offset {}", directory_,
