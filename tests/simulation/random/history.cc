@@ -91,9 +91,14 @@ Offset History::fetched(const TopicPartition& partition, NodeId broker, Offset f
                                                       broker, partition.to_string(), end, high_watermark));
   }
   if (isolation == Isolation::read_committed) {
-    CommittedRead read{.broker = broker, .from = from, .end = end, .high_watermark = high_watermark};
+    CommittedRead read{.broker = broker, .from = from, .end = end};
     for (const FetchedRecord& delivered : read_fetched_records(response, from).value().records) {
       read.delivered.push_back(delivered.offset);
+      const WriteId id = std::stoul(delivered.value);
+      const std::optional<TransactionId> owner = writes_.at(id).transaction;
+      if (!owner || transaction(*owner).is_commit_requested) continue;
+      violated(Invariant::only_committed_is_read,
+               fmt::format("broker {} delivered {} before any request to commit it", broker, describe(id)));
     }
     history.committed_reads.push_back(std::move(read));
   }
@@ -247,18 +252,14 @@ void History::check_committed_reads(const TopicPartition& partition, const Place
     }
   }
   for (const CommittedRead& read : partitions_[partition].committed_reads) {
-    const auto report = [&](const std::string& problem) {
-      violated(Invariant::only_committed_is_read,
-               fmt::format("a fetch of {} from {} to {} on broker {} {}", partition.to_string(), read.from, read.end,
-                           read.broker, problem));
-    };
     std::vector<Offset> expected;
     for (auto entry = records.lower_bound(read.from); entry != records.end() && entry->first < read.end; ++entry) {
-      const Placement& placed = *entry->second;
-      if (placed.is_visible) expected.push_back(entry->first);
-      if (placed.marker >= read.high_watermark) report(fmt::format("returned {} in an open transaction", entry->first));
+      if (entry->second->is_visible) expected.push_back(entry->first);
     }
-    if (read.delivered != expected) report(fmt::format("delivered {} instead of {}", read.delivered, expected));
+    if (read.delivered == expected) continue;
+    violated(Invariant::only_committed_is_read,
+             fmt::format("a fetch of {} from {} to {} on broker {} delivered {} instead of {}", partition.to_string(),
+                         read.from, read.end, read.broker, read.delivered, expected));
   }
 }
 

@@ -96,7 +96,6 @@ class History {
     NodeId broker;
     Offset from;
     Offset end;
-    Offset high_watermark;
     std::vector<Offset> delivered;
   };
   struct PartitionHistory {
