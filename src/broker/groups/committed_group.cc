@@ -7,7 +7,7 @@ namespace cordwood::broker::groups {
 
 CommittedGroup::CommittedGroup(const GroupStore& store, const std::string& id)
     : classic_(store.find(id)), consumer_(store.consumer_groups().find(id)) {
-  const auto* inverses = store.uncommitted_changes().find(id);
+  const auto* inverses = store.hidden_changes().find(id);
   if (inverses == nullptr) return;
   if (consumer_ != nullptr) rewound_ = *consumer_;
   for (auto inverse = inverses->rbegin(); inverse != inverses->rend(); ++inverse) {

@@ -1,6 +1,7 @@
 // One group without the writes that the high watermark has not passed, which a failover could take back.
 //
 // The members of a classic group are soft state, as in Kafka, so only its creation and deletion are hidden.
+// A single node hides nothing (GroupStore::hide_uncommitted_changes()).
 // Thread safety: none. It is valid until the store changes.
 #pragma once
 

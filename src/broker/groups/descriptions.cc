@@ -68,7 +68,7 @@ void list_groups(const GroupStore& store, const protocol::ListGroupsRequest& req
   const auto add_consumer = [&](const std::string& id, const consumer::Group& group) {
     add(id, "consumer", group.state_name(), "consumer");
   };
-  const auto& changing = store.uncommitted_changes().all();
+  const auto& changing = store.hidden_changes().all();
   for (const auto& [id, group] : store.groups()) {
     if (!changing.contains(id)) add_classic(id, group);
   }

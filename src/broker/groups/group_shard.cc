@@ -35,7 +35,10 @@ void GroupShard::end_transaction(std::int64_t producer_id, TxnResult result, coo
 
 void GroupShard::on_loaded(Operation& operation) {
   store.finish_replay(environment_->clock.now());
-  if (environment_->is_cluster_member) store.set_aside_unserved_groups();
+  if (environment_->is_cluster_member) {
+    store.hide_uncommitted_changes();
+    store.set_aside_unserved_groups();
+  }
   classic.start_sessions(operation);
   consumer.start_sessions(operation);
   if (environment_->is_cluster_member) {

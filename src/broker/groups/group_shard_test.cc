@@ -479,6 +479,8 @@ std::vector<std::string> listed_groups(const GroupStore& store) {
 }
 
 TEST_F(ShardTest, AGroupIsListedFromItsCommittedCreationToItsCommittedDeletion) {
+  environment->is_cluster_member = true;
+  reload();
   replicate(log->end());
   commit("g", 1);
   EXPECT_THAT(read(listed_groups), IsEmpty());
@@ -490,6 +492,8 @@ TEST_F(ShardTest, AGroupIsListedFromItsCommittedCreationToItsCommittedDeletion) 
 }
 
 TEST_F(ShardTest, ReadersSeeTheCommittedEpochOfAConsumerGroup) {
+  environment->is_cluster_member = true;
+  reload();
   const auto write_epoch = [&](std::int32_t epoch) {
     run("g", [&](GroupShard& groups, Operation& operation) {
       operation.write(groups.store, consumer::Record{"g", consumer::GroupEpochChange{consumer::GroupEpoch{epoch}}});

@@ -137,6 +137,11 @@ void GroupStore::finish_replay(TimestampMs now) {
   }
 }
 
+const coordinator::UncommittedChanges<GroupStore::Inverse>& GroupStore::hidden_changes() const {
+  static const coordinator::UncommittedChanges<Inverse> kNone{};
+  return hides_uncommitted_ ? uncommitted_ : kNone;
+}
+
 void GroupStore::set_aside_unserved_groups() {
   for (const auto& [id, type] : preserved_.all()) {
     const Group* classic = find(id);

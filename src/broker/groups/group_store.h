@@ -85,8 +85,10 @@ class GroupStore final : public coordinator::Replayable {
 
   // Takes back one change of a group: a classic group as it was before (null if there was none), or a record.
   using Inverse = std::variant<std::shared_ptr<Group>, consumer::Record>;
-  // For CommittedGroup. All other methods include the writes that the high watermark has not passed.
-  const coordinator::UncommittedChanges<Inverse>& uncommitted_changes() const { return uncommitted_; }
+  // The changes that CommittedGroup hides. All other methods include the writes that the high watermark has not passed.
+  const coordinator::UncommittedChanges<Inverse>& hidden_changes() const;
+  // For a cluster, where a failover can take such writes back. A single node shows them at once.
+  void hide_uncommitted_changes() { hides_uncommitted_ = true; }
 
   bool has_group(const std::string& id) const { return groups_.contains(id) || consumer_groups_.find(id) != nullptr; }
   // The partitions for which the group has a committed or a pending offset.
@@ -103,6 +105,7 @@ class GroupStore final : public coordinator::Replayable {
   PreservedGroups preserved_;
   UnservedGroups set_aside_;
   coordinator::UncommittedChanges<Inverse> uncommitted_;
+  bool hides_uncommitted_ = false;
   std::vector<Group> undone_groups_;
   std::int16_t offset_value_version_ = 3;
 };

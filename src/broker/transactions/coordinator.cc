@@ -120,7 +120,8 @@ std::expected<TransactionView, ErrorCode> Coordinator::view(std::string_view tra
   if (transactional_id.empty()) return std::unexpected(ErrorCode::INVALID_REQUEST);
   std::optional<TransactionView> found;
   const ErrorCode error = runtime_->read(transactional_id, [&](const TransactionShard& shard) {
-    const Transaction* transaction = shard.store().find_committed(transactional_id);
+    const TransactionStore& store = shard.store();
+    const Transaction* transaction = remote_ ? store.find_committed(transactional_id) : store.find(transactional_id);
     if (transaction != nullptr) found = shard.view_of(std::string(transactional_id), *transaction);
   });
   if (error != ErrorCode::NONE) return std::unexpected(error);
@@ -131,9 +132,11 @@ std::expected<TransactionView, ErrorCode> Coordinator::view(std::string_view tra
 std::vector<TransactionView> Coordinator::view_if(const std::function<bool(const Transaction&)>& is_wanted) const {
   std::vector<TransactionView> views;
   runtime_->read_all([&](const TransactionShard& shard) {
-    shard.store().for_each_committed([&](const std::string& id, const Transaction& transaction) {
+    const auto add = [&](const std::string& id, const Transaction& transaction) {
       if (is_wanted(transaction)) views.push_back(shard.view_of(id, transaction));
-    });
+    };
+    if (remote_) return shard.store().for_each_committed(add);
+    for (const auto& [id, transaction] : shard.store().all()) add(id, transaction);
   });
   std::ranges::sort(views, {}, &TransactionView::transactional_id);
   return views;

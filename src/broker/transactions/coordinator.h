@@ -56,7 +56,7 @@ class Coordinator final : public VerificationChannel {
   // A cluster member sends the request on if another broker coordinates the id.
   void verify(VerificationRequest request, Done done) override;
 
-  // The views leave out the changes whose records are not committed yet.
+  // The views of a single node include changes whose records are not committed yet. Those of a cluster member do not.
   //
   // Fails with INVALID_REQUEST, TRANSACTIONAL_ID_NOT_FOUND, NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS.
   std::expected<TransactionView, protocol::ErrorCode> view(std::string_view transactional_id) const;
