@@ -2,7 +2,9 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <set>
 
+#include "broker/handlers/partition_lookup.h"
 #include "broker/metadata/features.h"
 #include "broker/preflight/cluster_watch.h"
 #include "cluster_testing.h"
@@ -303,6 +305,19 @@ TEST(MemberSession, BrokersHandOutDistinctProducerIds) {
     ids.insert(response->producer_id);
   }
   EXPECT_THAT(ids, ElementsAre(0, 1, 1000));
+}
+
+TEST(MemberDirectories, APartitionWhoseLogIsBeingCreatedIsNoStorageError) {
+  TestCluster cluster({.brokers = 1});
+  std::vector<ErrorCode> errors;
+  cluster.machine(1).disk_faults().before_each_call([&](io::FileCall call, const std::string& path) {
+    if (call == io::FileCall::create && path.contains("t-0"))
+      errors.push_back(locate(cluster.broker(1), "t", {0}).error);
+  });
+  cluster.create_topic("t", {{1}});
+  cluster.machine(1).disk_faults().before_each_call(nullptr);
+  EXPECT_THAT(errors,
+              testing::AllOf(testing::Not(testing::IsEmpty()), testing::Each(ErrorCode::NOT_LEADER_OR_FOLLOWER)));
 }
 
 TEST(MemberDirectories, AFailedDirectoryCostsOnlyItsOwnLeaderships) {

@@ -28,9 +28,9 @@ Result<std::string> agreed_cluster_id(const std::vector<storage::LogDirectory>& 
   const auto unformatted = std::ranges::find_if(directories, [](const auto& directory) { return !directory.meta; });
   if (configured || unformatted == directories.end()) return *cluster_id;
   return Error{Errc::invalid,
-               fmt::format("No `meta.properties` found in {0}. If a volume belongs there, mount it. If the directory "
-                           "is new, run `cordwood storage format --ignore-formatted -t {1} -c <server.properties>`, or "
-                           "start the broker with the environment variable CLUSTER_ID={1}{2}",
+               fmt::format("No `meta.properties` found in {}. If a volume belongs there, mount it. If the directory "
+                           "is new, run `cordwood storage format --ignore-formatted -t {} -c <server.properties>`, or "
+                           "set CLUSTER_ID if the broker is configured through environment variables{}",
                            unformatted->path, cluster_id.value_or("<cluster id>"),
                            cluster_id ? "" : ". The cluster id is in the meta.properties of each controller")};
 }
