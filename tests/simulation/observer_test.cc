@@ -7,6 +7,7 @@
 #include "broker/metadata/log/metadata_log.h"
 #include "broker/metadata/observer/metadata_observer.h"
 #include "broker/metadata/observer/remote_controller_channel.h"
+#include "cluster_testing.h"
 #include "io/faulty_file_system.h"
 #include "io/memory_file_system.h"
 #include "scripted_quorum.h"
@@ -324,6 +325,24 @@ TEST_F(ObserverTest, RecoversFromAPowerCutAtAnyPoint) {
     cut_power(round);
     fatal_.clear();
   }
+}
+
+TEST(ObserverInCluster, AMemberStartsWithAHoleInItsMetadataLog) {
+  simulation::TestCluster cluster;
+  const TopicPartition partition = cluster.create_topic("t", {{1}});
+  cluster.produce(partition, {"kept"});
+  cluster.machine(1).crash();
+  io::FileSystem& disk = cluster.machine(1).disk();
+  std::size_t damaged = 0;
+  for (const io::DirectoryEntry& entry : *disk.list(kLogDirectory)) {
+    if (!entry.name.ends_with(".log")) continue;
+    const std::shared_ptr<io::File> file = *disk.open(io::join(kLogDirectory, entry.name), io::OpenMode::read_write);
+    if (file->write_at(FilePosition{0}, ByteVector(record::kHeaderSize))) ++damaged;
+  }
+  ASSERT_EQ(damaged, 1);
+  cluster.start(1);
+  EXPECT_EQ(cluster.journal().count("Fetching the metadata log from the controller again"), 1);
+  EXPECT_THAT(cluster.consume(partition), ElementsAre("kept"));
 }
 
 }  // namespace

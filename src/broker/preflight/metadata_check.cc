@@ -205,12 +205,21 @@ void check_controller_was_handed_over(const metadata::LoadedMetadata& loaded, co
        Errc::invalid});
 }
 
-void advise_fetching_metadata_again(const io::Path& metadata_dir, Findings& findings) {
+void advise_fetching_metadata_again(io::FileSystem& fs, const io::Path& metadata_dir, NodeId us, Findings& findings) {
   const io::Path log = io::join(metadata_dir, kMetadataPartition);
+  const Result<std::optional<metadata::QuorumState>> state = metadata::read_quorum_state(fs, log);
+  // The log of the quorum's last known leader may be the only one.
+  const bool is_a_copy = !state || !*state || (*state)->leader != us;
   for (Finding& finding : findings) {
     if (finding.kind != "metadata_log" || finding.code != Errc::corrupt || finding.path != log) continue;
-    finding.way_out =
-        fmt::format("Move {} out of {}. The broker then fetches the metadata from its controller.", log, metadata_dir);
+    if (is_a_copy) {
+      finding.impact = Impact::warning;
+      finding.cause = fmt::format("{} is corrupt or incomplete, which a power cut can cause", log);
+      finding.way_out = "The broker fetches the metadata from its controller again.";
+    } else {
+      finding.way_out = fmt::format("Move {} out of {}. The broker then fetches the metadata from its controller.", log,
+                                    metadata_dir);
+    }
   }
 }
 

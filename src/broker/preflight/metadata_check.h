@@ -29,7 +29,8 @@ bool is_observers_copy(const metadata::LoadedMetadata& loaded, NodeId us);
 void check_controller_was_handed_over(const metadata::LoadedMetadata& loaded, const storage::MetaProperties& meta,
                                       Findings& findings);
 
-// For a cluster member. Replaces the advice of each finding about a corrupt metadata log, which is only a copy.
-void advise_fetching_metadata_again(const io::Path& metadata_dir, Findings& findings);
+// A member does not sync its copy of the metadata log, and replaces a corrupt one by itself. That finding becomes a
+// warning, unless this node last led the quorum.
+void advise_fetching_metadata_again(io::FileSystem& fs, const io::Path& metadata_dir, NodeId us, Findings& findings);
 
 }  // namespace cordwood::broker::preflight

@@ -43,7 +43,7 @@ Report examine(io::FileSystem& fs, const Config& config) {
   if (config.is_cluster_member) {
     // The local copy of the metadata may be out of date, so ClusterWatch checks the cluster's.
     if (loaded && is_ours && metadata_dir.meta) check_controller_was_handed_over(*loaded, *metadata_dir.meta, findings);
-    advise_fetching_metadata_again(metadata_dir.path, findings);
+    advise_fetching_metadata_again(fs, metadata_dir.path, config.node_id, findings);
   } else if (loaded) {
     check_features(*loaded, findings);
     if (is_ours && metadata_dir.meta) check_sole_node(*loaded, *metadata_dir.meta, findings);
