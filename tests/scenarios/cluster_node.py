@@ -1,6 +1,7 @@
 """One process of a test cluster: a broker or controller that keeps its id, address and directory across restarts."""
 
 import base64
+import os
 import re
 import shutil
 import signal
@@ -15,7 +16,7 @@ import harness
 
 Settings = Mapping[str, object]
 # Only a failing test waits this long.
-TIMEOUT_SECONDS = 180
+TIMEOUT_SECONDS = int(os.environ.get("CORDWOOD_TIMEOUT_SECONDS", "180"))
 SMALL_JVM = [*harness.JAVA, "-Xmx384m", "-XX:-UsePerfData"]
 KAFKA_LOGGING = [
     "-Dorg.slf4j.simpleLogger.defaultLogLevel=info",
