@@ -137,9 +137,13 @@ void ControllerSession::advance() {
   for (const std::function<void()>& done : std::exchange(hand_over_waiters_, {})) done();
 }
 
-// A request that gets no response must leave time for another before the session expires.
+// A request that gets no response must leave time for another before the session expires, and must not
+// outlast the time limit of a registration.
 DurationMs ControllerSession::request_timeout() const {
-  return std::max(DurationMs{broker_.config().broker_session_timeout_ms.value / 3}, kMinSessionRequestTimeout);
+  const Config& config = broker_.config();
+  const DurationMs shortest = std::min({DurationMs{config.broker_session_timeout_ms.value / 3},
+                                        config.initial_broker_registration_timeout_ms, config.request_timeout_ms});
+  return std::max(shortest, kMinSessionRequestTimeout);
 }
 
 void ControllerSession::send(const Membership::Registration& registration) {
