@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/handlers/request_limits.h"
+#include "broker/handlers/topic_view.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/controller/cluster/broker_requests.h"
 #include "broker/metadata/controller/cluster/config_changes.h"
@@ -233,6 +234,9 @@ void serve(const Services& services, const Image& /*image*/, Exchange exchange,
   protocol::DescribeClusterResponse response{.endpoint_type = request.endpoint_type,
                                              .cluster_id = services.log.cluster_id(),
                                              .controller_id = config.node_id.value};
+  if (request.include_cluster_authorized_operations) {
+    response.cluster_authorized_operations = cluster_operations(exchange);
+  }
   response.brokers.push_back({config.node_id.value, config.controller_listener.host, config.controller_listener.port});
   exchange.answer(response);
 }

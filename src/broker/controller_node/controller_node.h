@@ -59,7 +59,7 @@ class ControllerNode {
   // has failed or shut down.
   void expire_session(NodeId broker, std::function<void()> done = {});
 
-  // Closes the metadata log and unlocks the directory. Waiting and later requests get their connection closed.
+  // Responds to waiting requests, closes the metadata log and unlocks the directory. Later requests get no response.
   // Call it on the executor, or while no other thread runs the executor. Idempotent.
   Result<void> shut_down();
 

@@ -256,7 +256,7 @@ TEST_F(ControllerNodeTest, AFetchWaitsOnlyIfThereIsNoNews) {
       call<protocol::DescribeQuorumResponse>(protocol::DescribeQuorumRequest{{{std::string(kClusterMetadata), {{0}}}}});
   EXPECT_EQ(quorum.topics.at(0).partitions.at(0).observers.at(0).log_end_offset, end());
   ASSERT_TRUE(node->shut_down());
-  EXPECT_TRUE(at_shutdown->is_closed);
+  EXPECT_TRUE(at_shutdown->bytes);
   EXPECT_TRUE(send(frame_of(request))->is_closed);
 }
 

@@ -184,7 +184,7 @@ Decided<protocol::UnregisterBrokerResponse> decide_unregistration(const Config& 
   Draft draft(config, image);
   leave_all_partitions(draft, at->first);
   draft.add(UnregisterBrokerRecord{request.broker_id, at->second.epoch});
-  return {draft.take(), {}};
+  return {draft.take(), {.error_message = ""}};
 }
 
 }  // namespace cordwood::broker::metadata::cluster
