@@ -41,6 +41,9 @@ script_test(lint.new_code COMMAND tests/with_clients.sh tools/lint_new_code.py -
 
 script_test(dev.machines COMMAND ${Python3_EXECUTABLE} tests/dev_script.py LABELS quick)
 
+script_test(simulation.mutants COMMAND ${Python3_EXECUTABLE} tests/simulation/mutants/run_mutants.py
+            --build ${CMAKE_BINARY_DIR} LABELS full sampled TIMEOUT 3600)
+
 add_subdirectory(differential)
 add_subdirectory(e2e)
 

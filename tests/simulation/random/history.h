@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <ostream>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,9 @@ enum class Invariant : std::uint8_t {
   cluster_recovers,
 };
 const char* to_string(Invariant invariant);
+inline void PrintTo(Invariant invariant, std::ostream* out) {
+  *out << to_string(invariant);
+}
 
 struct Violation {
   Invariant invariant = Invariant::cluster_recovers;

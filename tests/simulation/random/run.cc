@@ -53,7 +53,9 @@ Settings settings_for(std::uint64_t seed) {
       {"log.flush.start.offset.checkpoint.interval.ms", "1500"},
       {"log.segment.delete.delay.ms", "300"},
       {"log.cleaner.dedupe.buffer.size", "1048576"},
-      {"log.cleaner.backoff.ms", runs_cleaner(seed) ? "700" : "86400000"},
+      {"log.cleaner.backoff.ms", "700"},
+      {"log.cleaner.min.compaction.lag.ms", runs_cleaner(seed) ? "0" : "86400000"},
+      {"internal.metadata.log.segment.bytes", "16384"},
       {"log.cleaner.min.cleanable.ratio", "0.01"},
   };
   if (runs_cleaner(seed)) settings.emplace_back("log.roll.ms", "1000");

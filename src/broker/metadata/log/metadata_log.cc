@@ -18,6 +18,7 @@ constexpr std::size_t kMostRecordsPerBatch = 10'000;
 storage::LogConfig metadata_log_config(const MetadataLogSettings& settings) {
   storage::LogConfig config;
   config.segment_bytes = settings.segment_bytes;
+  config.segment_index_bytes = std::min(config.segment_index_bytes, std::max(settings.segment_bytes, ByteCount{KiB}));
   config.segment_ms = settings.segment_ms;
   config.max_message_bytes = {8 * MiB};
   config.retention_ms = {-1};

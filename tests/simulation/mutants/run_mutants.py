@@ -1,0 +1,112 @@
+#!/usr/bin/env python3
+"""Checks that the randomized simulation finds the bug in each patch of this folder.
+
+For each patch, it compiles the affected translation unit from a patched copy, and links simulation_test with that
+object in front of the libraries. It changes neither the sources nor the build directory. Without CORDWOOD_LONG=1 it
+only checks that the patches still apply.
+"""
+
+import argparse
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+SEEDS = "1-200"
+# A mutant that only keeps the cluster from recovering would prove little about the safety checks.
+LIVENESS = "the cluster recovers"
+
+
+def apply_patch(patch, root):
+    """Returns the file that a patch of one hunk changes, and its new text. Line numbers are ignored."""
+    head, hunk = re.split(r"^@@.*\n", patch.read_text(), flags=re.MULTILINE)
+    source = root / re.search(r"^\+\+\+ b/(.*)", head, re.MULTILINE)[1]
+    lines = hunk.splitlines(keepends=True)
+    before = "".join(line[1:] for line in lines if line[0] != "+")
+    after = "".join(line[1:] for line in lines if line[0] != "-")
+    text = source.read_text()
+    if text.count(before) != 1:
+        sys.exit(f"{patch} does not apply to {source}; write the same bug for the present code")
+    return source, text.replace(before, after)
+
+
+def with_output(command, output):
+    """Redirects a compiler command, and drops the dependency file that it would write."""
+    arguments = shlex.split(command)
+    arguments[arguments.index("-o") + 1] = str(output)
+    return [argument for argument in arguments if "--dependency-file" not in argument]
+
+
+def compile_mutant(build, source, text, scratch):
+    mutant = scratch / source.name
+    mutant.write_text(text)
+    for entry in json.loads((build / "compile_commands.json").read_text()):
+        unit = Path(entry["file"])
+        if unit == source:
+            replacement = mutant
+        elif "Unity" in unit.parts and f'"{source}"' in unit.read_text():
+            replacement = scratch / unit.name
+            replacement.write_text(unit.read_text().replace(str(source), str(mutant)))
+        else:
+            continue
+        command = with_output(entry["command"], scratch / "mutant.o")
+        command[command.index(str(unit))] = str(replacement)
+        subprocess.run([*command, "-Wno-error"], cwd=entry["directory"], check=True)
+        return scratch / "mutant.o"
+    sys.exit(f"{build}/compile_commands.json has no command for {source}")
+
+
+def link_mutant(build, mutant_object, scratch):
+    commands = subprocess.check_output(["ninja", "-C", build, "-t", "commands", "-s", "simulation_test"], text=True)
+    link = next(part for part in commands.split("&&") if " -o " in part)
+    command = with_output(link, scratch / "simulation_test")
+    command.insert(command.index("-o"), str(mutant_object))
+    subprocess.run(command, cwd=build, check=True)
+    return scratch / "simulation_test"
+
+
+def find_violation(program):
+    """Returns the first line of the first report about safety, or None."""
+    environment = {**os.environ, "CORDWOOD_SIMULATION_SEEDS": SEEDS}
+    with subprocess.Popen(
+        [program, "--gtest_filter=*ChosenSeeds"],
+        env=environment,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        text=True,
+    ) as process:
+        found = next((line.strip() for line in process.stdout if " violates " in line and LIVENESS not in line), None)
+        process.kill()
+    return found
+
+
+def source_root(build):
+    cache = (build / "CMakeCache.txt").read_text()
+    return Path(re.search(r"^cordwood_SOURCE_DIR:STATIC=(.*)", cache, re.MULTILINE | re.IGNORECASE)[1])
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--build", type=Path, required=True, help="a Ninja build directory with simulation_test")
+    build = parser.parse_args().build.resolve()
+    missed = 0
+    for patch in sorted(HERE.glob("*.patch")):
+        source, text = apply_patch(patch, source_root(build))
+        if not os.environ.get("CORDWOOD_LONG"):
+            print(f"{patch.stem}: applies")
+            continue
+        with tempfile.TemporaryDirectory() as directory:
+            scratch = Path(directory)
+            found = find_violation(link_mutant(build, compile_mutant(build, source, text, scratch), scratch))
+        print(f"{patch.stem}: {found or f'NOT FOUND by seeds {SEEDS}'}", flush=True)
+        missed += found is None
+    return 1 if missed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
