@@ -323,14 +323,15 @@ class Cluster:
             if topic in skipped:
                 continue
             directories = {broker: self.brokers[broker].data / f"{topic}-{index}" for broker in partition.replicas}
-            if difference := cluster_replicas.first_difference(directories, is_compacted=topic in compacted):
+            is_compacted = topic in compacted or topic.startswith("__")
+            if difference := cluster_replicas.first_difference(directories, is_compacted=is_compacted):
                 differences.append(f"{topic}-{index}: {difference}")
         return differences
 
     def assert_identical_replicas(self, compacted: Collection[str] = (), skipped: Collection[str] = ()) -> None:
         """Waits until all replicas, also of internal topics, hold the same batches. Stop the producers first.
 
-        `compacted` names the topics that the log cleaner has worked on, and `skipped` those that are not compared.
+        `compacted` names the compacted topics other than the internal ones, and `skipped` those that are not compared.
         """
         self.wait_for(
             lambda: not self.replica_differences(compacted, skipped),

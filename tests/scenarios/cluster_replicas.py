@@ -8,6 +8,8 @@ from pathlib import Path
 import wire
 from log_client import CONTROL, TRANSACTIONAL, Batch, Record
 
+DELETE_HORIZON = 0x40
+
 
 def segments_of(directory: Path) -> list[Path]:
     if segments := sorted(directory.glob("*.log")):
@@ -30,6 +32,14 @@ class Replica:
         segments = segments_of(directory)
         self.batches = [batch for segment in segments for batch in batches_of(segment)]
         self.last_segment_offset = int(segments[-1].stem)
+
+    def whole_batches(self) -> dict[int, Batch]:
+        """Returns the batches that the cleaner has not changed, by base offset."""
+        return {
+            batch.base_offset: batch
+            for batch in self.batches
+            if batch.count == batch.last_offset - batch.base_offset + 1 and not batch.attributes & DELETE_HORIZON
+        }
 
     def committed_state(self) -> dict[bytes | None, Record]:
         """Returns the latest committed record of each key, which compaction must not change."""
@@ -57,7 +67,8 @@ def first_difference(directories: Mapping[int, Path], *, is_compacted: bool = Fa
     """Returns None if the partition directories, given by broker id, hold the same batches byte for byte.
 
     Segment boundaries may differ. Each replica of a compacted topic is cleaned at its own pace, so such replicas must
-    have the same committed state, and the same batches in the part that no cleaner can have reached.
+    have the same committed state, the same batches in the part that no cleaner can have reached, and the same bytes
+    wherever both still have a whole batch.
     """
     try:
         replicas = {broker: Replica(directory) for broker, directory in directories.items()}
@@ -67,7 +78,9 @@ def first_difference(directories: Mapping[int, Path], *, is_compacted: bool = Fa
     (first_id, first), *others = replicas.items()
     for other_id, other in others:
         ours, theirs = ([batch for batch in r.batches if batch.base_offset >= start] for r in (first, other))
-        for one, another in zip_longest(ours, theirs):
+        whole = other.whole_batches()
+        in_both = [(batch, whole[offset]) for offset, batch in first.whole_batches().items() if offset in whole]
+        for one, another in [*in_both, *zip_longest(ours, theirs)]:
             if one is None or another is None or one.data != another.data:
                 return f"broker {first_id} has {describe(one)} where broker {other_id} has {describe(another)}"
         if is_compacted and first.committed_state() != other.committed_state():

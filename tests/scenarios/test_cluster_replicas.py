@@ -25,6 +25,7 @@ def write_log(directory, values, *, roll_at=(), cleaned=()):
         ({"values": b"ab"}, False, "where broker 2 has the end of the log"),
         ({"values": b"abc", "cleaned": [0]}, False, "broker 1 has offsets 0-0"),
         ({"values": b"abc", "cleaned": [0]}, True, None),
+        ({"values": b"xbc"}, True, "where broker 2 has offsets 0-0"),
         ({"values": b"abx"}, True, "where broker 2 has offsets 2-2"),
     ],
 )
