@@ -81,7 +81,9 @@ Result<void> ClusterMember::start(Broker::StartOptions options) {
   observer_->add_listener([this](const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
     on_image(before, after);
   });
-  control_loop_->post([this] { session_->start(); });
+  control_loop_->post([this] {
+    if (!has_failed_) session_->start();
+  });
   return {};
 }
 
@@ -200,10 +202,9 @@ bool ClusterMember::end_start(const Result<void>& outcome) {
 
 void ClusterMember::fail(const Error& why) {
   if (is_stopping_ || has_failed_.exchange(true)) return;
-  // A broker that follows the metadata no more must not keep its leaderships.
-  control_loop_->post([this] {
-    if (session_) session_->hand_over([] {});
-  });
+  // A broker that has stopped following the metadata must not keep its leaderships.
+  // Before the first registration it has none, and the session may not exist yet.
+  if (broker_epoch_ >= 0) control_loop_->post([this] { session_->hand_over([] {}); });
   if (!end_start(why)) Role::fail(why);
 }
 
