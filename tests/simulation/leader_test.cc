@@ -230,6 +230,15 @@ TEST_F(LeaderTest, AnIdlePartitionKeepsItsFollowersAndReplicatesAtOnce) {
   EXPECT_EQ(cluster_.broker(1).isr_manager().counters().shrinks, 0U);
 }
 
+TEST_F(LeaderTest, TheLagOfAFollowerDoesNotCountFromWhenItsPartitionBecameIdle) {
+  cluster_.run_for({20'000});
+  cut_off(3);
+  cluster_.produce(orders_, {"second"}, Acks::leader);
+  cluster_.run_for({2'500});
+  EXPECT_EQ(cluster_.isr(orders_), (Ids{1, 2, 3}));
+  wait_for_isr({1, 2});
+}
+
 TEST_F(LeaderTest, FetchesThatDoNotCountAsAPosition) {
   cut_off(3);
   cluster_.produce(orders_, {"second"}, Acks::leader);

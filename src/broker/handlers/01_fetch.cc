@@ -485,7 +485,10 @@ void handle_fetch(Broker& broker, Exchange exchange) {
     response.error_code = plan.error;
     return exchange.answer(response);
   }
-  if (params.reader.is_follower()) record_follower_positions(broker, params.reader, plan.partitions);
+  if (params.reader.is_follower()) {
+    record_follower_positions(broker, params.reader, plan.partitions);
+    record_follower_positions(broker, params.reader, std::exchange(plan.still_idle, {}));
+  }
   std::make_shared<DelayedFetch>(broker, std::move(exchange), std::move(plan), std::move(params))->start();
 }
 

@@ -98,7 +98,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   std::unordered_map<FetchKey, std::list<Known>::iterator, FetchKeyHash> index GUARDED_BY(mu);
   std::size_t bytes GUARDED_BY(mu) = 0;  // estimated
   std::list<Known> idle GUARDED_BY(mu);  // not in `partitions`
-  MonotonicNs all_planned_at GUARDED_BY(mu);
+  MonotonicNs idle_listed_at GUARDED_BY(mu);
   std::vector<FetchPartition> resumed GUARDED_BY(mu);  // since the last plan
   std::function<void()> on_resumed GUARDED_BY(mu);
 
@@ -134,6 +134,22 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
     idle.splice(idle.end(), partitions, place);
     // The waiter does not report a change that came before it.
     if (!has_nothing_new(*place, *partition, follower)) resume(place);
+  }
+
+  // Once in `max_idle`, lists the idle partitions. It resumes those that have changed without a wake-up, as by retention.
+  void review_idle(const IdleFollower& follower, MonotonicNs now, std::vector<FetchPartition>& still_idle) REQUIRES(mu) {
+    if (!idle.empty() && now - idle_listed_at < follower.max_idle) return;
+    idle_listed_at = now;
+    still_idle.reserve(idle.size());
+    for (auto next = idle.begin(); next != idle.end();) {
+      const auto place = next++;
+      const std::shared_ptr<Partition> partition = place->watched.lock();
+      if (partition && has_nothing_new(*place, *partition, follower.id)) {
+        still_idle.push_back(place->asked);
+      } else {
+        resume(place);
+      }
+    }
   }
 
   // Returns whether the partition was idle.
@@ -216,11 +232,11 @@ FetchPlan FetchSessionCache::begin(Request request) {
     for (FetchPartition& partition : request.partitions) session->add(std::move(partition));
     for (const FetchKey& key : request.forgotten) session->forget(key);
     session->expected_epoch = epoch_after(session->expected_epoch);
-    const MonotonicNs now = request.follower ? clock_.monotonic() : MonotonicNs();
-    if (!request.follower || now - session->all_planned_at >= request.follower->max_idle) {
+    if (request.follower) {
+      session->review_idle(*request.follower, clock_.monotonic(), plan.still_idle);
+    } else {
       while (!session->idle.empty()) session->resume(session->idle.begin());
     }
-    if (session->idle.empty()) session->all_planned_at = now;
     session->resumed.clear();
     session->on_resumed = {};
     count = session->index.size();

@@ -82,7 +82,7 @@ struct FetchVerdict {
 // The follower of a session whose partitions may become idle.
 struct IdleFollower {
   NodeId id;
-  DurationNs max_idle;  // after this time, a plan holds all partitions again
+  DurationNs max_idle;  // how often a plan lists the idle partitions
 };
 
 class FetchSession;
@@ -100,6 +100,8 @@ struct FetchPlan {
   bool privileged = false;                 // a follower's
   std::optional<IdleFollower> follower;    // incremental only
   bool has_idle = false;                   // the session has partitions that the plan leaves out
+  // Those partitions, once in IdleFollower::max_idle. They are not read, but the follower's positions in them count.
+  std::vector<FetchPartition> still_idle;
 };
 
 class FetchSessionCache {

@@ -164,7 +164,7 @@ TEST_F(IdlePartitionTest, IsLeftOutUntilAnAppendWakesTheWaitingFetch) {
   EXPECT_EQ(begin().partitions.size(), 1U) << "the follower does not have the record yet";
 }
 
-TEST_F(IdlePartitionTest, ReturnsWhenItIsNamedOrHasBeenIdleForLongOrGetsANewEpoch) {
+TEST_F(IdlePartitionTest, ReturnsWhenItIsNamedOrGetsANewEpoch) {
   const auto planned = [&](std::vector<FetchPartition> named = {}) {
     const FetchPlan plan = begin(std::move(named));
     finish(plan);
@@ -172,12 +172,21 @@ TEST_F(IdlePartitionTest, ReturnsWhenItIsNamedOrHasBeenIdleForLongOrGetsANewEpoc
   };
   EXPECT_EQ(planned({asked_}), 1U);
   EXPECT_EQ(planned(), 0U);
-  world_.clock.advance({1000});
-  EXPECT_EQ(planned(), 1U);
-  EXPECT_EQ(planned(), 0U);
   elect(kUs, 1);
   EXPECT_EQ(planned(), 1U);
   EXPECT_EQ(planned(), 1U) << "the new epoch has no position yet";
+}
+
+TEST_F(IdlePartitionTest, IsListedFromTimeToTimeAndReturnsIfItHasChangedSilently) {
+  EXPECT_EQ(begin().still_idle.size(), 0U);
+  world_.clock.advance({1000});
+  EXPECT_EQ(begin().still_idle.size(), 1U);
+  EXPECT_EQ(begin().still_idle.size(), 0U);
+  partition_->log()->truncate_fully_and_start_at({5}).value();
+  world_.clock.advance({1000});
+  const FetchPlan plan = begin();
+  EXPECT_EQ(plan.still_idle.size(), 0U);
+  EXPECT_EQ(plan.partitions.size(), 1U);
 }
 
 }  // namespace
