@@ -261,6 +261,7 @@ class Repair {
     }
     progress.clear();
     for (auto& [name, state] : checkpoints) TRY(mend_checkpoint(place, name, state));
+    if (has_lost_ && is_log_dir && is_member_directory(fs_, place.log_dir, data.config)) TRY(note_loss_in_cluster(place));
     if (quarantine_root_) {
       const auto report = TRY(fs_.open(io::join(*quarantine_root_, kReport), io::OpenMode::truncate));
       TRY(report->write_at(FilePosition{0}, as_bytes(report_)));
@@ -268,6 +269,16 @@ class Repair {
       TRY(fs_.sync_directory(*quarantine_root_));
     }
     return {};
+  }
+
+  // A follower does not notice records that are missing before its log end, so it would rejoin the ISR without them.
+  Result<void> note_loss_in_cluster(const Place& place) {
+    session_.err.print("cordwood repair: {} belongs to a cluster. If another broker leads a partition that loses records "
+                       "here, move that partition's directory away before you start this broker. The broker then "
+                       "copies all of it from the leader\n", place.log_dir);
+    // Without its epoch, the controller stops counting on this broker to have every committed record (KIP-966).
+    if (is_dry_ || !TRY(storage::read_clean_shutdown(fs_, place.log_dir))) return {};
+    return storage::write_clean_shutdown(fs_, place.log_dir, {});
   }
 
   Result<CheckpointState> read_checkpoint(const io::Path& path) {

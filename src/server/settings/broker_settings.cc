@@ -165,6 +165,8 @@ void apply_port(std::uint16_t port, SettingList& settings) {
 }
 
 bool has_effect(const Setting& setting) {
+  // Clients have this setting too, and it acts only together with the other settings of a cluster member.
+  if (setting.key == "request.timeout.ms") return false;
   const broker::configs::BrokerKey* key = broker::configs::find_broker_key(setting.key);
   return key != nullptr && key->effect != broker::configs::Effect::ignored;
 }

@@ -33,7 +33,8 @@ bool is_meant_for_another_program(const broker::Setting& setting) {
   const broker::configs::BrokerKey* key = broker::configs::find_broker_key(setting.key);
   if (key == nullptr || setting.value.contains("${")) return false;
   if (broker::configs::read_config_value(*key, setting.value)) return false;
-  constexpr std::string_view kAlsoClientKeys[] = {"compression.type", "connections.max.idle.ms", "fetch.max.bytes"};
+  constexpr std::string_view kAlsoClientKeys[] = {"compression.type", "connections.max.idle.ms", "fetch.max.bytes",
+                                                  "request.timeout.ms"};
   return key->effect == broker::configs::Effect::ignored || std::ranges::count(kAlsoClientKeys, setting.key) > 0;
 }
 
