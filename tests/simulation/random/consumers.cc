@@ -74,29 +74,17 @@ class OffsetCommitter final : public Actor {
         return retry(error, [this] { read_back(); });
       }
       ++world_.coverage["offset commits"];
-      raise_floor(last_sent_);
+      floor_ = last_sent_;
       world_.after(is_finishing_ ? 0 : world_.between(0, 600), [this] { read_back(); });
     });
   }
 
  private:
-  std::int32_t leader_epoch_on(NodeId node) {
-    const std::shared_ptr<Partition> replica = world_.replica(node, world_.offsets);
-    return replica == nullptr ? -1 : replica->leadership().leader_epoch;
-  }
-
-  void raise_floor(std::int64_t offset) {
-    floor_ = offset;
-    floor_epoch_ = std::max(floor_epoch_, world_.cluster.image()->partition(world_.offsets)->leader_epoch);
-    for (const NodeId node : world_.cluster.brokers()) floor_epoch_ = std::max(floor_epoch_, leader_epoch_on(node));
-  }
-
   void read_back() {
     protocol::OffsetFetchRequest request{.group_id = name()};
     request.topics.emplace().push_back({world_.data[0].topic, {0}});
     const NodeId node = leader(world_.offsets);
-    // As in Kafka, a coordinator that does not know yet that it has been replaced serves old offsets.
-    const bool is_current = leader_epoch_on(node) >= floor_epoch_;
+    const bool is_current = !world_.is_stale(node, world_.offsets);
     send<protocol::OffsetFetchResponse>(node, request, 7, [this, node, is_current](const auto* response) {
       ErrorCode error = response == nullptr ? ErrorCode::NETWORK_EXCEPTION : response->error_code;
       if (error == ErrorCode::NONE) error = response->topics.at(0).partitions.at(0).error_code;
@@ -115,12 +103,11 @@ class OffsetCommitter final : public Actor {
       world_.history.violated(Invariant::offsets_never_go_back,
                               fmt::format("broker {} returned the offset {} after {}", node, offset, floor_));
     }
-    if (offset > floor_) raise_floor(offset);
+    floor_ = std::max(floor_, offset);
   }
 
   std::int64_t last_sent_ = 0;
   std::int64_t floor_ = -1;              // the highest offset that was acknowledged or read
-  std::int32_t floor_epoch_ = 0;         // no leader epoch was higher at that time
   std::set<std::int64_t> lost_commits_;  // Their connections failed, so they may arrive after later commits.
 };
 

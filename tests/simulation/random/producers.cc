@@ -39,6 +39,7 @@ class IdempotentProducer final : public Actor {
 
   void send_unacknowledged() {
     const NodeId node = leader(partition_);
+    is_leader_stale_ = world_.is_stale(node, partition_);
     for (const Batch& batch : unacknowledged_) {
       send<protocol::ProduceResponse>(node, produce_request(partition_, batch.bytes, Acks::all, kProduceTimeout),
                                       kProduceVersion,
@@ -49,7 +50,7 @@ class IdempotentProducer final : public Actor {
   // Responses come in order and the first error drops the rest, so each is for the oldest batch.
   void completed(NodeId node, const protocol::ProduceResponse* response) {
     if (const ErrorCode error = produce_error(response); error != ErrorCode::NONE) {
-      expect_retriable(error, "Produce");
+      if (!is_leader_stale_ || error != ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER) expect_retriable(error, "Produce");
       client_.disconnect(node);
       return retry(error, [this] { send_unacknowledged(); });
     }
@@ -63,6 +64,7 @@ class IdempotentProducer final : public Actor {
   TopicPartition partition_;
   record::BatchOptions next_;
   std::deque<Batch> unacknowledged_;
+  bool is_leader_stale_ = false;  // It may lack batches that its successor has acknowledged.
 };
 
 class CarelessProducer final : public Actor {

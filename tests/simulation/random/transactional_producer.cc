@@ -35,9 +35,15 @@ class TransactionalProducer final : public Actor {
   template <class Response, class Request>
   void request(const TopicPartition& leader_of, const Request& message, std::int16_t version,
                std::function<ErrorCode(const Response&)> handle) {
-    send<Response>(leader(leader_of), message, version, [this, handle = std::move(handle)](const Response* response) {
+    const NodeId node = leader(leader_of);
+    const bool is_stale = world_.is_stale(node, leader_of);
+    send<Response>(node, message, version, [this, is_stale, handle = std::move(handle)](const Response* response) {
       if (response == nullptr) has_lost_request_ = true;
-      completed(Request::kName, response == nullptr ? ErrorCode::NETWORK_EXCEPTION : handle(*response));
+      const ErrorCode error = response == nullptr ? ErrorCode::NETWORK_EXCEPTION : handle(*response);
+      // A replaced leader lacks the batches and producer ids that its successor has acknowledged.
+      const bool is_outdated = is_stale && (error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER ||
+                                            error == ErrorCode::INVALID_PRODUCER_ID_MAPPING);
+      completed(Request::kName, is_outdated ? ErrorCode::NOT_LEADER_OR_FOLLOWER : error);
     });
   }
 

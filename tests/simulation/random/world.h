@@ -1,6 +1,7 @@
 // What the parts of one run share.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <iterator>
@@ -46,6 +47,17 @@ struct World {
     const Machine& machine = cluster.machine(node);
     if (machine.broker() == nullptr || !machine.has_become_ready()) return nullptr;
     return machine.broker()->partitions().find(partition);
+  }
+  // Whether another node knows of a later leader epoch than this broker does. As in Kafka, a leader that has not
+  // learned of its successor still serves clients from its old state.
+  bool is_stale(NodeId node, const TopicPartition& partition) {
+    const auto epoch_on = [&](NodeId broker) {
+      const std::shared_ptr<Partition> found = replica(broker, partition);
+      return found == nullptr ? -1 : found->leadership().leader_epoch;
+    };
+    std::int32_t latest = cluster.image()->partition(partition)->leader_epoch;
+    for (const NodeId broker : cluster.brokers()) latest = std::max(latest, epoch_on(broker));
+    return epoch_on(node) < latest;
   }
 };
 
