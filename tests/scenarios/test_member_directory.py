@@ -1,0 +1,62 @@
+"""The offline tools on the directory of a cluster member, whose controller they must not need."""
+
+import json
+import shutil
+
+import pytest
+from broker_process import BrokerProcess
+
+NO_INSPECTOR = ["--port", "0", "--override", "cordwood.inspector.listener="]
+
+
+@pytest.fixture(scope="module")
+def stopped_member(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("member")
+    with BrokerProcess(folder, "--brokers", "1", "--topic", "orders", "--log-format", "json", *NO_INSPECTOR) as cluster:
+        for value in ("first", "second", "third"):
+            cluster.tool("console-producer", "--topic", "orders", stdin=value + "\n")
+        cluster.stop()
+    return folder / "cordwood-cluster/broker-1"
+
+
+@pytest.fixture
+def data(stopped_member, tmp_path):
+    return shutil.copytree(stopped_member, tmp_path / "data")
+
+
+def clean_shutdown_epoch(data):
+    return json.loads((data / ".kafka_cleanshutdown").read_text())["brokerEpoch"]
+
+
+def test_reading_tools_work_and_change_nothing(data, cordwood, fingerprint):
+    before = fingerprint(data)
+    assert "no corruption found" in cordwood("verify", data).stdout
+    explained = cordwood("explain", "start", data).stdout
+    assert "the broker would join cluster" in explained
+    assert "orders-0: log start 0, log end 3" in explained
+    metadata = next((data / "__cluster_metadata-0").glob("*.log"))
+    assert "REGISTER_BROKER_RECORD" in cordwood("dump-log", "--cluster-metadata-decoder", "--files", metadata).stdout
+    cordwood("backup", data, "backup")
+    cordwood("restore", "backup", "restored")
+    assert "no corruption found" in cordwood("verify", "restored").stdout
+    assert fingerprint(data) == before
+
+
+def test_a_single_node_and_import_reject_it(data, stopped_member, cordwood, fingerprint):
+    before = fingerprint(data)
+    for arguments in (["--data-dir", data, *NO_INSPECTOR], ["import", data, stopped_member / "orders-0"]):
+        done = cordwood(*arguments, check=False)
+        assert done.returncode != 0
+        assert "node 1 cannot run it alone" in done.stderr
+    assert fingerprint(data) == before
+
+
+def test_a_repair_that_loses_records_withdraws_the_clean_shutdown_epoch(data, cordwood):
+    cordwood("repair", data)
+    assert clean_shutdown_epoch(data) >= 0
+    segment = data / "orders-0/00000000000000000000.log"
+    segment.write_bytes(segment.read_bytes().replace(b"second", b"broken"))
+    repaired = cordwood("repair", data, check=False)
+    assert repaired.returncode == 1
+    assert "copies all of it from the leader" in repaired.stderr
+    assert clean_shutdown_epoch(data) == -1
