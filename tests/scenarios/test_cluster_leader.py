@@ -1,4 +1,4 @@
-"""A Cordwood leader and a Kafka leader give the same responses while their follower, of the other product, is frozen."""
+"""Cordwood and Kafka give the same responses as followers, and as leaders whose follower is frozen."""
 
 import struct
 
@@ -12,6 +12,7 @@ pytestmark = [pytest.mark.kafka, pytest.mark.long, pytest.mark.timeout(900)]
 PRODUCE, FETCH, LIST_OFFSETS, DELETE_RECORDS, DESCRIBE_PRODUCERS = 0, 1, 2, 21, 61
 CONSUMER, DEBUGGER, STRANGER = -1, -2, 9
 REQUEST_TIMED_OUT = 7
+RACK_VERSION = 11
 # A frozen follower has to stay unfenced and in the ISR.
 PATIENT = {"broker.session.timeout.ms": 600_000, "replica.lag.time.max.ms": 600_000}
 
@@ -35,15 +36,14 @@ def produce(connection, topic, sequence, timeout_ms):
     return after_partition_index(connection.call(PRODUCE, 7, body), 0).numbers("hqqq")
 
 
-def fetch(connection, topic, offset, replica=CONSUMER, epoch=-1, version=11):
+def fetch(connection, topic, offset, replica=CONSUMER, epoch=-1, version=RACK_VERSION):
     """Error code, high watermark, last stable offset, log start offset and the size of the records."""
     body = struct.pack(">iiiibii", replica, 0, 1, 1 << 20, 0, 0, -1)
     body += one_partition(topic, struct.pack(">iqqi", epoch, offset, -1, 1 << 20)) + array([])
-    reader = after_partition_index(
-        connection.call(FETCH, version, body + (wire.string("") if version >= 11 else b"")), 10
-    )
+    body += wire.string("") if version >= RACK_VERSION else b""
+    reader = after_partition_index(connection.call(FETCH, version, body), 10)
     offsets = reader.numbers("hqqq")
-    reader.take(8 if version >= 11 else 4)
+    reader.take(8 if version >= RACK_VERSION else 4)
     return (*offsets, reader.number("i"))
 
 

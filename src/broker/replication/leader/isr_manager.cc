@@ -25,16 +25,17 @@ using protocol::AlterPartitionRequest;
 using protocol::AlterPartitionResponse;
 using protocol::ErrorCode;
 
-namespace {
-
-constexpr DurationMs kAlterPartitionBackoff{50};
-
+// Not file-local, because closures of IsrManager::State hold these types.
 using IsrKey = std::pair<Uuid, PartitionId>;
 struct SentProposal {
   std::shared_ptr<Partition> partition;
   IsrProposal proposal;
 };
 using SentProposals = std::map<IsrKey, SentProposal>;
+
+namespace {
+
+constexpr DurationMs kAlterPartitionBackoff{50};
 
 // Fills the fields of both versions. The encoder takes those of the version that is negotiated.
 AlterPartitionRequest make_alter_partition(const SentProposals& proposals, NodeId leader, std::int64_t broker_epoch) {
