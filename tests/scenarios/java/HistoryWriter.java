@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -26,16 +27,32 @@ public class HistoryWriter {
 
   public static void main(String[] args) throws Exception {
     journal = new FileOutputStream(args[2], true);
-    sun.misc.Signal.handle(new sun.misc.Signal("TERM"), signal -> stopping = true);
+    var finished = new CompletableFuture<Integer>();
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+      stopping = true;
+      Runtime.getRuntime().halt(finished.join());
+    }));
+    try {
+      run(args[0], args[1]);
+      finished.complete(0);
+    } catch (RuntimeException | InterruptedException error) {
+      error.printStackTrace();
+    } finally {
+      finished.complete(1);
+    }
+    System.exit(finished.join());
+  }
+
+  private static void run(String addresses, String id) throws InterruptedException {
     Map<String, Object> settings = Map.of(
-        "bootstrap.servers", args[0], "transactional.id", args[1], "transaction.timeout.ms", 10000,
+        "bootstrap.servers", addresses, "transactional.id", id, "transaction.timeout.ms", 10000,
         "request.timeout.ms", 4000, "delivery.timeout.ms", 10000, "metadata.max.age.ms", 1000, "linger.ms", 0,
         "retry.backoff.ms", 20, "retry.backoff.max.ms", 200, "reconnect.backoff.max.ms", 200);
     while (!stopping) {
       var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
       try {
         retry(producer::initTransactions);
-        while (!stopping) transact(producer, args[1] + "-" + UUID.randomUUID());
+        while (!stopping) transact(producer, id + "-" + UUID.randomUUID());
       } catch (KafkaException | IllegalStateException error) {
         // The next producer ends the open transaction.
         note("[\"error\", \"java: %s\"]", error.getClass().getSimpleName());
