@@ -20,10 +20,16 @@ const ends = {
   compaction: ['4 of 9 kept', '902 before, 400 after', 'cleo'],
   crash_and_recovery: ['The log end offset is still 12', '0 bytes were truncated'],
   a_transaction: ['0, 1, 2, 4, 5, 6', '0, 1, 2, 6', 'producer 8 from offset 4'],
+  leader_failover: [
+    'orders-0 on broker 2 (leader in epoch 1)',
+    'anna, bert, emil, finn, dora',
+    'the failover lost cleo (acks=1)',
+    'broker 1: high watermark 4 → 5',
+  ],
 };
 
 const demos = (await ask('/api/v1/demos'))?.rows ?? [];
-expect('there are ten demos', demos.length === 10, String(demos.length));
+expect('there are eleven demos', demos.length === 11, String(demos.length));
 for (const name of Object.keys(ends))
   expect(
     `${name} is there`,

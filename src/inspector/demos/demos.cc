@@ -26,6 +26,7 @@ constexpr DemoScript kDemoScripts[] = {
     {"compaction", demos::compaction},
     {"crash_and_recovery", demos::crash_and_recovery},
     {"a_transaction", demos::a_transaction},
+    {"leader_failover", demos::leader_failover},
 };
 
 }  // namespace

@@ -18,5 +18,6 @@ Result<api::Demo> keys_and_partitions();
 Result<api::Demo> compaction();
 Result<api::Demo> crash_and_recovery();
 Result<api::Demo> a_transaction();
+Result<api::Demo> leader_failover();
 
 }  // namespace cordwood::inspector::demos

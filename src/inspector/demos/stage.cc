@@ -91,6 +91,7 @@ Result<BatchesOfFile> read_batches(BytesView bytes, Offset base, const std::vect
     batch.last = header.last_offset().value;
     batch.codec = record::to_string(record::codec_from_bits(header.codec_bits()).value_or(record::Codec::none));
     batch.producer_id = header.producer_id;
+    batch.leader_epoch = header.partition_leader_epoch;
     if (header.has_delete_horizon()) batch.delete_horizon_ms = header.base_timestamp.value;
     const bool is_aborted = header.is_transactional() && !header.is_control() &&
                             std::any_of(aborted.begin(), aborted.end(), [&](const storage::AbortedEntry& entry) {

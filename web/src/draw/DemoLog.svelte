@@ -165,6 +165,15 @@
               {@const fresh = !one.gone && change.newBatches.has(key)}
               {@const changed = !one.gone && change.changedBatches.has(key)}
               <g class:fresh opacity={state === 'deleted' ? 0.45 : 1}>
+                {#if log.replica !== null}
+                  <text
+                    x={batch.x + 2}
+                    y={top - 7}
+                    class="entry"
+                    data-from="The leader of epoch {batch.batch.leader_epoch} appended this batch."
+                    >epoch {batch.batch.leader_epoch}</text
+                  >
+                {/if}
                 {#if batch.records.length === 0}
                   <rect
                     x={batch.x + 0.5}

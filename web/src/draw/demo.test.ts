@@ -56,6 +56,14 @@ describe('changes', () => {
       'log end 6 → 7',
     ]);
   });
+  it('tell the replicas of one partition apart', () => {
+    const on = (broker: number, log: DemoLog): DemoLog => ({ ...log, replica: { broker, says: 'follower' } });
+    const before = { ...at(roll, 3), logs: [on(1, logOf(4)), on(2, logOf(3))] };
+    const change = changesOf(before, { ...before, logs: [on(1, logOf(4)), on(2, logOf(4))] });
+    expect([...change.newBatches]).toEqual(['orders-0 on broker 2/6/6']);
+    expect(change.lines).toContain('broker 2: 1 record added');
+    expect(change.lines.filter((line) => line.startsWith('broker 1'))).toEqual([]);
+  });
   it('are what went', () => {
     const change = changesOf(at(deleted, 0), at(deleted, 1));
     expect(change.lines).toContain('segment 0 was removed');

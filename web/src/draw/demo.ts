@@ -158,12 +158,14 @@ export interface Change {
   lines: string[];
 }
 
+/** Unique within a step: "orders-0", or "orders-0 on broker 2" for a replica. */
+export const logName = (log: DemoLog): string =>
+  `${log.topic}-${log.partition}${log.replica === null ? '' : ` on broker ${log.replica.broker}`}`;
 export const batchKey = (log: DemoLog, segment: DemoSegment, batch: DemoBatch): string =>
-  `${log.topic}-${log.partition}/${segment.base}/${batch.base}`;
-export const segmentKey = (log: DemoLog, segment: DemoSegment): string =>
-  `${log.topic}-${log.partition}/${segment.base}`;
+  `${logName(log)}/${segment.base}/${batch.base}`;
+export const segmentKey = (log: DemoLog, segment: DemoSegment): string => `${logName(log)}/${segment.base}`;
 export const sameLog = (list: readonly DemoLog[], log: DemoLog): DemoLog | null =>
-  list.find((one) => one.topic === log.topic && one.partition === log.partition) ?? null;
+  list.find((one) => logName(one) === logName(log)) ?? null;
 
 const plural = (n: number, one: string, many = `${one}s`): string => `${n} ${n === 1 ? one : many}`;
 
@@ -172,7 +174,7 @@ export function changesOf(before: DemoStep | null, now: DemoStep): Change {
   if (before === null) return change;
   const several = now.logs.length > 1;
   for (const log of now.logs) {
-    const name = several ? `${log.topic}-${log.partition}: ` : '';
+    const name = several ? `${log.replica === null ? logName(log) : `broker ${log.replica.broker}`}: ` : '';
     const old = sameLog(before.logs, log);
     if (old === null) {
       change.lines.push(`partition ${log.topic}-${log.partition} is new`);

@@ -4,7 +4,7 @@
   import From from '../../components/common/From.svelte';
   import Problem from '../../components/common/Problem.svelte';
   import Sentence from '../../components/common/Sentence.svelte';
-  import { changesOf, readingMs, sameLog, scaleFor, sourceOf } from '../../draw/demo';
+  import { changesOf, logName, readingMs, sameLog, scaleFor, sourceOf } from '../../draw/demo';
   import DemoLog from '../../draw/DemoLog.svelte';
   import Legend from '../../draw/Legend.svelte';
   import LookupDrawing from '../../draw/LookupDrawing.svelte';
@@ -115,6 +115,10 @@
 
   const logsOf = (one: api.DemoStep): { log: api.DemoLog; number: number }[] =>
     one.logs.map((log, number) => ({ log, number }));
+  function noteOn(log: api.DemoLog): string {
+    if (!log.open) return ' (files on disk; the broker is down)';
+    return log.replica === null ? '' : ` (${log.replica.says})`;
+  }
   const clockText = $derived(
     step === null || demo === null ? '' : `${Math.round((step.clock_ms - demo.starts_ms) / 1000)} s`,
   );
@@ -186,11 +190,11 @@
             <p class="mono does">{step.does}</p>
             <Sentence text={step.says} />
           </div>
-          {#each logsOf(step) as { log, number } (`${log.topic}-${log.partition}`)}
+          {#each logsOf(step) as { log, number } (logName(log))}
             {@const source = sources[at]?.[number]}
             {#if source !== undefined}
               <div class="log">
-                <h3>{log.topic}-{log.partition}{log.open ? '' : ' (files on disk; the broker is down)'}</h3>
+                <h3>{logName(log)}{noteOn(log)}</h3>
                 <DemoLog
                   {log}
                   {source}
@@ -199,8 +203,7 @@
                   {change}
                   groups={step.groups.filter((one) => one.topic === log.topic && one.partition === log.partition)}
                   lookup={log === lookedIn ? step.lookup : null}
-                  label="Log of {log.topic}-{log.partition}: offsets {log.log_start} to {log.log_end}, {log.segments
-                    .length} segments"
+                  label="Log of {logName(log)}: offsets {log.log_start} to {log.log_end}, {log.segments.length} segments"
                 />
               </div>
             {/if}

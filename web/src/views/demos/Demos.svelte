@@ -17,7 +17,7 @@
 <div class="view">
   <div class="view-head"><h1>Demos</h1></div>
   <Sentence
-    text="These demos show how Kafka stores data, one step at a time. Each runs Cordwood's real storage engine on an in-memory disk with a simulated clock, so your own data is not affected."
+    text="These demos show how Kafka stores and replicates data, one step at a time. Each runs Cordwood's real code on an in-memory disk with a simulated clock, so your own data is not affected."
   />
   {#if answer.error !== null}<Problem
       error={answer.error}
