@@ -203,7 +203,8 @@
                   {change}
                   groups={step.groups.filter((one) => one.topic === log.topic && one.partition === log.partition)}
                   lookup={log === lookedIn ? step.lookup : null}
-                  label="Log of {logName(log)}: offsets {log.log_start} to {log.log_end}, {log.segments.length} segments"
+                  label="Log of {logName(log)}: offsets {log.log_start} to {log.log_end}, {log.segments
+                    .length} segments"
                 />
               </div>
             {/if}
