@@ -1460,6 +1460,8 @@ export interface DemoBatch {
   delete_horizon_ms: number | null;
   /** its records */
   records: DemoRecord[];
+  /** the epoch of the leader that appended it */
+  leader_epoch: number;
 }
 
 export interface DemoIndexEntry {
@@ -1494,6 +1496,13 @@ export interface DemoSegment {
   files: string[];
 }
 
+export interface DemoReplica {
+  /** the broker that holds the replica */
+  broker: number;
+  /** its role as that broker sees it, such as "leader in epoch 0" */
+  says: string;
+}
+
 export interface DemoLog {
   /** the topic's name */
   topic: string;
@@ -1517,6 +1526,8 @@ export interface DemoLog {
   verdicts: SegmentVerdict[];
   /** the files that belong to no segment */
   other_files: string[];
+  /** which replica this log is; null in a demo with one broker */
+  replica: DemoReplica | null;
 }
 
 export interface DemoGroup {
