@@ -88,7 +88,7 @@ constexpr cli::OptionSpec kStopOptions[] = {
     {.name = "node-id", .argument = "ID", .help = "stop only the broker with this node.id"},
     {.name = "process-role",
      .argument = "ROLES",
-     .help = "stop only brokers with exactly these process.roles; Cordwood's are always broker,controller"},
+     .help = "stop only brokers with exactly these process.roles: broker for a cluster member, broker,controller for a single node"},
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Grammar kStopGrammar{.habit = cli::Habit::own, .options = kStopOptions};

@@ -1,6 +1,7 @@
 """The broker as a process: signals, kafka-server-stop and its log."""
 
 import signal
+import socket
 import struct
 import subprocess
 
@@ -79,6 +80,36 @@ def test_server_stop_signals_only_the_selected_brokers(arguments, code, stopped,
     assert done.returncode == code, done.stdout + done.stderr
     logs = {node: (tmp_path / f"{node}.log").read_text() for node in "123"}
     assert " ".join(node for node, log in logs.items() if "SIGHUP: stopping" not in log) == stopped, logs
+
+
+# Node 1 is a single node, and node 2 a cluster member that waits for its controller.
+STOP_BY_ROLE_SCRIPT = r"""
+[ $$ = 1 ] || exit 99
+cordwood=$1
+env --default-signal=HUP "$cordwood" broker single.properties >1.log 2>&1 & pid1=$!
+env --default-signal=HUP "$cordwood" broker member.properties >2.log 2>&1 & pid2=$!
+until grep -qs 'ready in' 1.log && grep -qs 'joining cluster' 2.log; do sleep 0.02; done
+"$cordwood" server-stop --process-role="$2"
+eval wait \$pid$3
+kill -HUP $pid1 $pid2 2>/dev/null; wait
+"""
+
+
+@pytest.mark.parametrize(("roles", "stopped"), [("broker", "2"), ("broker,controller", "1")])
+def test_server_stop_tells_a_member_from_a_single_node(roles, stopped, tmp_path):
+    if subprocess.run([*OWN_PID_NAMESPACE, "true"], capture_output=True, check=False).returncode != 0:
+        pytest.skip("cannot create a PID namespace")
+    with socket.create_server(("127.0.0.1", 0)) as silent_controller:
+        (tmp_path / "single.properties").write_text(SETTINGS + "log.dirs=data1\n")
+        (tmp_path / "member.properties").write_text(
+            f"{SETTINGS}log.dirs=data2\nnode.id=2\nprocess.roles=broker\ncontroller.listener.names=CONTROLLER\n"
+            f"controller.quorum.bootstrap.servers=127.0.0.1:{silent_controller.getsockname()[1]}\n"
+        )
+        (tmp_path / "data2").mkdir()
+        (tmp_path / "data2/meta.properties").write_text("version=1\nnode.id=2\ncluster.id=5L6g3nShT-eMCtK--X86sw\n")
+        command = [*OWN_PID_NAMESPACE, "sh", "-c", STOP_BY_ROLE_SCRIPT, "sh", harness.binary(), roles, stopped]
+        subprocess.run(command, cwd=tmp_path, capture_output=True, timeout=120, check=True)
+    assert [node for node in "12" if "SIGTERM" in (tmp_path / f"{node}.log").read_text()] == [stopped]
 
 
 def test_a_client_cannot_forge_a_log_line(broker, wait_until):
