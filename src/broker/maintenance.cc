@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/broker.h"
+#include "broker/replication_health.h"
 
 namespace cordwood::broker {
 namespace {
@@ -16,6 +17,11 @@ std::invoke_result_t<Work, storage::PartitionLog&> maintain_log(Broker& broker, 
   if (partition == nullptr) {
     if (broker.partitions().is_loading(name.topic, name.partition)) {
       return Error{Errc::closed, "its log is still being recovered"};
+    }
+    const auto image = broker.image();
+    const metadata::PartitionState* state = image->partition(name);
+    if (broker.is_cluster_member() && state != nullptr && !is_replica(*state, broker.config().node_id)) {
+      return Error{Errc::not_found, fmt::format("this broker has no replica of {}", name.to_string())};
     }
     return Error{Errc::not_found, fmt::format("partition {} does not exist", name.to_string())};
   }

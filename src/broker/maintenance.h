@@ -1,6 +1,7 @@
 // The changes that an operator may make to a partition's log without a Kafka request. The inspector reads a broker
 // through View, and changes it only through this class or as an ordinary client.
 //
+// In a cluster, these change only this broker's replica, whether it leads or follows.
 // Every method waits for the disk. It fails with Errc::not_found for an unknown partition, and with Errc::closed while
 // the log is being recovered. After an I/O error the log directory is offline.
 // Thread safety: safe for all threads except event loops. The broker must outlive this object.

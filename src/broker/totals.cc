@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "base/types.h"
+#include "broker/config.h"
+#include "broker/replication_health.h"
 
 namespace cordwood::broker {
 namespace {
@@ -13,6 +15,14 @@ namespace {
 void add_log_to_totals(const storage::PartitionLog& log, TopicTotals& topic) {
   topic.records += (log.log_end_offset() - log.log_start_offset()).value;
   topic.size_bytes += log.size().value;
+}
+
+// A follower is available while its log is online and its partition has a leader.
+bool is_available(const View& view, const metadata::Image& image, const Partition& partition) {
+  if (!view.config().is_cluster_member) return partition.leadership().is_leader;
+  const metadata::PartitionState* state = image.partition(partition.name());
+  return state != nullptr && state->leader && is_replica(*state, view.config().node_id) &&
+         partition.check_replica(-1) == protocol::ErrorCode::NONE;
 }
 
 // log.dirs may spell a directory as "/data/", while parent_of() returns "/data".
@@ -52,6 +62,12 @@ std::vector<TopicTotals> topic_totals(const View& view) {
     const auto partitions = static_cast<std::int64_t>(state->partitions.size());
     // Each partition counts as a problem until it is found to be healthy.
     topics.push_back({.name = name, .topic_id = state->id, .partitions = partitions, .problems = partitions});
+    if (!view.config().is_cluster_member) continue;
+    for (const auto& [id, partition] : state->partitions) {
+      if (is_replica(partition, view.config().node_id)) continue;
+      ++topics.back().remote_partitions;
+      if (partition.leader) --topics.back().problems;
+    }
   }
   for (const auto& partition : view.partitions()) {
     const auto found = index_by_name.find(partition->name().topic);
@@ -63,7 +79,7 @@ std::vector<TopicTotals> topic_totals(const View& view) {
     topic.records_in += traffic.records_in;
     topic.bytes_in += traffic.bytes_in;
     topic.bytes_out += traffic.bytes_out;
-    if (partition->leadership().is_leader && !has_lost_records(*log)) --topic.problems;
+    if (is_available(view, *image, *partition) && !has_lost_records(*log)) --topic.problems;
   }
   topics.push_back({.name = std::string(kClusterMetadata), .topic_id = kMetadataTopicId, .partitions = 1});
   add_log_to_totals(*view.metadata_log(), topics.back());

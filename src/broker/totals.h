@@ -24,6 +24,8 @@ struct TopicTotals {
   std::uint64_t records_in = 0;
   std::uint64_t bytes_in = 0;
   std::uint64_t bytes_out = 0;
+  // The partitions of a cluster that have no replica on this broker. They are problems only while they have no leader.
+  std::int64_t remote_partitions = 0;
 };
 
 struct DirectoryTotals {

@@ -9,6 +9,10 @@
 #include "broker/groups/coordinator.h"
 #include "broker/groups/group_shard.h"
 #include "broker/handlers/api_table.h"
+#include "broker/metadata/observer/active_controller.h"
+#include "broker/metadata/observer/metadata_observer.h"
+#include "broker/replication/follower/replica_fetchers.h"
+#include "broker/replication/leader/isr_manager.h"
 #include "broker/transactions/coordinator.h"
 
 namespace cordwood::broker {
@@ -91,6 +95,30 @@ transactions::TransactionCounts View::transaction_counts() const {
 
 CoordinatorStatus View::transaction_coordinator_status() const {
   return status_of_shards(broker_.transactions().shards());
+}
+
+IsrChanges View::isr_changes() const {
+  if (!broker_.is_cluster_member()) return {};
+  const IsrManager::Counters counters = broker_.isr_manager().counters();
+  return {counters.shrinks, counters.expands, counters.failed_updates};
+}
+
+FollowerTotals View::follower_totals() const {
+  return broker_.is_cluster_member() ? broker_.replica_fetchers().totals() : FollowerTotals();
+}
+
+std::vector<FollowerStatus> View::followers() const {
+  return broker_.is_cluster_member() ? broker_.replica_fetchers().status().partitions : std::vector<FollowerStatus>();
+}
+
+QuorumStatus View::quorum() const {
+  metadata::MetadataSource& source = broker_.metadata_source();
+  auto* observer = dynamic_cast<metadata::MetadataObserver*>(&source);
+  if (observer == nullptr) {
+    return {.leader = config().node_id, .epoch = source.epoch(), .applied_offset = image()->next_offset.value - 1};
+  }
+  auto [leader, address, problem] = observer->active_controller().status();
+  return {leader, std::move(address), source.epoch(), std::move(problem), observer->applied_offset(), observer->applied_timestamp()};
 }
 
 std::optional<storage::CleanerStatus> View::cleaner_status(const TopicPartition& partition) const {

@@ -18,6 +18,7 @@
 #include "base/types.h"
 #include "broker/configs/config_entry.h"
 #include "broker/metadata/image.h"
+#include "broker/replication/follower/follower_status.h"
 #include "broker/replication/partition.h"
 #include "broker/transactions/transaction_view.h"
 #include "storage/cleaner/log_cleaner.h"
@@ -97,6 +98,23 @@ struct CoordinatorStatus {
   DurationNs total_load_time{0};
 };
 
+// The changes of ISRs that this broker has proposed as a leader since it started.
+struct IsrChanges {
+  std::uint64_t shrinks = 0;
+  std::uint64_t expands = 0;
+  std::uint64_t failed = 0;
+};
+
+// The active controller, and how far this broker has followed its log. A single node is its own controller.
+struct QuorumStatus {
+  std::optional<NodeId> leader;
+  std::string address;  // "HOST:PORT"; empty for a single node
+  std::int32_t epoch = 0;
+  std::string problem;                           // why the controller cannot be reached; empty while it responds
+  std::int64_t applied_offset = -1;              // of the last applied metadata record
+  std::optional<TimestampMs> applied_timestamp;  // of that record; absent for a single node
+};
+
 class View {
  public:
   explicit View(Broker& broker) : broker_(broker) {}
@@ -129,6 +147,12 @@ class View {
   std::optional<transactions::TransactionView> transaction(std::string_view transactional_id) const;
   transactions::TransactionCounts transaction_counts() const;
   CoordinatorStatus transaction_coordinator_status() const;
+
+  // On a single node, the first three are zero or empty.
+  IsrChanges isr_changes() const;
+  FollowerTotals follower_totals() const;
+  std::vector<FollowerStatus> followers() const;  // sorted by partition
+  QuorumStatus quorum() const;
 
   // What the cleaner says of a log, and up to where it is clean.
   std::optional<storage::CleanerStatus> cleaner_status(const TopicPartition& partition) const;

@@ -20,6 +20,7 @@ namespace {
 
 constexpr DurationMs kRequestTimeout{5'000};
 constexpr DurationMs kActionTimeout{10'000};
+constexpr DurationMs kMetadataPoll{5};
 
 class QuietListener final : public client::ProducerListener {
  public:
@@ -53,6 +54,39 @@ Result<void> check_not_internal(const std::string& topic) {
 Result<std::int32_t> checked_partition_count(std::int64_t partitions) {
   if (partitions < 1 || partitions > 100'000) return Error{Errc::invalid, "partitions: must be 1 to 100000"};
   return static_cast<std::int32_t>(partitions);
+}
+
+// The log start offset and the high watermark of each partition.
+using ReadableRanges = std::map<client::GroupPartition, std::pair<std::int64_t, std::int64_t>>;
+
+Result<ReadableRanges> local_ranges(const broker::View& view, const std::vector<TopicPartition>& partitions) {
+  ReadableRanges ranges;
+  for (const TopicPartition& name : partitions) {
+    const auto partition = view.find(name);
+    if (partition == nullptr) return Error{Errc::closed, fmt::format("{} is not online", name.to_string())};
+    const std::int64_t start = partition->log()->log_start_offset().value;
+    ranges[{name.topic, name.partition.value}] = {start, partition->log()->high_watermark().value};
+  }
+  return ranges;
+}
+
+Result<ReadableRanges> ranges_at_leaders(client::Groups& groups, const std::vector<TopicPartition>& partitions, MonotonicNs deadline) {
+  const auto list_offsets = [&](std::int64_t timestamp) {
+    std::map<client::GroupPartition, std::int64_t> wanted;
+    for (const TopicPartition& name : partitions) wanted[{name.topic, name.partition.value}] = timestamp;
+    return groups.offsets_at(wanted, deadline);
+  };
+  const auto starts = list_offsets(client::kEarliestTimestamp);
+  if (!starts) return error_of(starts.error());
+  const auto ends = list_offsets(client::kLatestTimestamp);
+  if (!ends) return error_of(ends.error());
+  ReadableRanges ranges;
+  for (const auto& [partition, start] : *starts) {
+    const client::FoundOffset end = ends->at(partition);
+    if (!start || !end) return Error{Errc::closed, fmt::format("the leader of {} returned no offset", partition.to_string())};
+    ranges[partition] = {*start, std::max(*start, *end)};
+  }
+  return ranges;
 }
 
 }  // namespace
@@ -146,12 +180,21 @@ Result<api::Done> Actions::create_topic(const api::NewTopic& body) {
   TRY(check_not_internal(body.name));
   client::NewTopic topic{.name = body.name};
   if (body.partitions) topic.partitions = TRY(checked_partition_count(*body.partitions));
+  if (body.replication_factor) {
+    if (*body.replication_factor < 1 || *body.replication_factor > INT16_MAX) {
+      return Error{Errc::invalid, "replication_factor: must be 1 to 32767"};
+    }
+    topic.replication_factor = static_cast<std::int16_t>(*body.replication_factor);
+  }
   for (const api::SettingChange& setting : body.settings) {
     if (setting.value) topic.configs.emplace_back(setting.name, *setting.value);
   }
   QuietListener listener;
   client::Cluster cluster(TRY(cluster_options()), clock_, listener);
   if (const auto created = client::create_topic(cluster, topic); !created) return error_of(created.error());
+  // A cluster member learns of the topic a moment after the controller has responded, and the page opens it at once.
+  const MonotonicNs deadline = clock_.monotonic() + to_ns(kRequestTimeout);
+  while (view_.image()->topic(body.name) == nullptr && clock_.monotonic() < deadline && pause(kMetadataPoll)) {}
   return api::Done{.says = fmt::format("Created the topic '{}'.", body.name)};
 }
 
@@ -184,11 +227,10 @@ Result<api::SettingsPreview> Actions::preview_settings(Source& source, const api
   return preview_topic_settings(view_, source, clock_, query.topic, body);
 }
 
-Result<api::Done> Actions::reset_offsets(const api::ResetOffsetsQuery& query, const api::OffsetReset& body) {
-  const auto group = view_.group(query.group);
-  if (!group) return Error{Errc::not_found, fmt::format("there is no group '{}'", query.group)};
-  if (group->member_count > 0) {
-    return Error{Errc::locked, fmt::format("the group has active members ({}); stop them before you reset its offsets", group->member_count)};
+Result<api::Done> Actions::reset_offsets(Source& source, const api::ResetOffsetsQuery& query, const api::OffsetReset& body) {
+  const GroupFacts group = TRY(source.group(query.group));
+  if (group.member_count > 0) {
+    return Error{Errc::locked, fmt::format("the group has active members ({}); stop them before you reset its offsets", group.member_count)};
   }
   const auto topic = view_.image()->topic(body.topic);
   if (!topic) return Error{Errc::not_found, fmt::format("there is no topic '{}'", body.topic)};
@@ -200,23 +242,25 @@ Result<api::Done> Actions::reset_offsets(const api::ResetOffsetsQuery& query, co
     if (error != std::errc() || stop != end || number < 0) return Error{Errc::invalid, "to: must be 'earliest', 'latest' or an offset"};
     wanted = number;
   }
-  std::map<client::GroupPartition, std::int64_t> offsets;
-  std::string said;
+  std::vector<TopicPartition> partitions;
   for (const auto& [id, state] : topic->partitions) {
-    if (body.partition && *body.partition != id.value) continue;
-    const auto partition = view_.find({body.topic, id});
-    if (partition == nullptr) return Error{Errc::closed, fmt::format("{}-{} is not online", body.topic, id)};
-    const std::int64_t start = partition->log()->log_start_offset().value;
-    const std::int64_t end = partition->log()->high_watermark().value;
-    const std::int64_t offset = wanted ? std::clamp(*wanted, start, end) : body.to == "earliest" ? start : end;
-    offsets[{body.topic, id.value}] = offset;
-    if (offsets.size() <= 10) said += fmt::format("{}{}-{} to {}", said.empty() ? "" : ", ", body.topic, id, offset);
+    if (!body.partition || *body.partition == id.value) partitions.push_back({body.topic, id});
   }
-  if (offsets.empty()) return Error{Errc::invalid, fmt::format("partition: {} has no such partition", body.topic)};
-  if (offsets.size() > 10) said += fmt::format(" and {} more", offsets.size() - 10);
+  if (partitions.empty()) return Error{Errc::invalid, fmt::format("partition: {} has no such partition", body.topic)};
   QuietListener listener;
   client::Cluster cluster(TRY(cluster_options()), clock_, listener);
   client::Groups groups(cluster, [](const std::string&, std::string_view) {});
+  const ReadableRanges ranges = TRY(view_.config().is_cluster_member ? ranges_at_leaders(groups, partitions, cluster.deadline())
+                                                                     : local_ranges(view_, partitions));
+  std::map<client::GroupPartition, std::int64_t> offsets;
+  std::string said;
+  for (const auto& [partition, range] : ranges) {
+    const auto [start, end] = range;
+    const std::int64_t offset = wanted ? std::clamp(*wanted, start, end) : body.to == "earliest" ? start : end;
+    offsets[partition] = offset;
+    if (offsets.size() <= 10) said += fmt::format("{}{}-{} to {}", said.empty() ? "" : ", ", body.topic, partition.partition, offset);
+  }
+  if (offsets.size() > 10) said += fmt::format(" and {} more", offsets.size() - 10);
   const auto committed = groups.commit(query.group, offsets, cluster.deadline());
   if (!committed) return error_of(committed.error());
   api::Done done;
@@ -258,8 +302,17 @@ Result<api::Done> Actions::compact(const TopicPartition& partition) {
 Result<api::Done> Actions::maintain(const api::MaintainQuery& query, const api::Maintenance& body) {
   if (query.partition < 0 || query.partition > INT32_MAX) return Error{Errc::invalid, "partition: must be 0 or more"};
   const TopicPartition name{query.topic, PartitionId{static_cast<std::int32_t>(query.partition)}};
+  api::Done done = TRY(maintain_replica(name, body.kind));
+  const auto partition = view_.find(name);
+  if (partition != nullptr && partition->leadership().replica_count > 1) {
+    done.says += fmt::format(" This applies only to the replica on broker {}.", view_.config().node_id.value);
+  }
+  return done;
+}
+
+Result<api::Done> Actions::maintain_replica(const TopicPartition& name, api::MaintenanceKind kind) {
   api::Done done;
-  switch (body.kind) {
+  switch (kind) {
     case api::MaintenanceKind::roll: {
       const std::optional<Offset> base_offset = TRY(maintenance_.roll(name));
       done.says = base_offset ? fmt::format("Started a new active segment at offset {}.", *base_offset)

@@ -28,7 +28,7 @@ class Actions {
   // Errors: not_found; invalid for what the controller refuses.
   Result<api::Done> add_partitions(const api::AddPartitionsQuery& query, const api::PartitionCount& body);
   // Errors: not_found; locked while the group has members; invalid.
-  Result<api::Done> reset_offsets(const api::ResetOffsetsQuery& query, const api::OffsetReset& body);
+  Result<api::Done> reset_offsets(Source& source, const api::ResetOffsetsQuery& query, const api::OffsetReset& body);
   // Errors: not_found; closed while the log loads; invalid for a compaction of a log that is not compacted; locked while the cleaner is
   // at it; io.
   Result<api::Done> maintain(const api::MaintainQuery& query, const api::Maintenance& body);
@@ -49,6 +49,7 @@ class Actions {
   bool pause(DurationMs wait);
   Result<api::Done> retain(const TopicPartition& partition);
   Result<api::Done> compact(const TopicPartition& partition);
+  Result<api::Done> maintain_replica(const TopicPartition& name, api::MaintenanceKind kind);
 
   const broker::View view_;
   const broker::Maintenance maintenance_;

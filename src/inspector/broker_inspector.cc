@@ -18,7 +18,7 @@ bool is_loopback_listener(const broker::ListenerAddress& listener) { return node
 // A base class of BrokerInspector, so that it is constructed before the Service that refers to it.
 struct LiveParts {
   LiveParts(const node::ServiceContext& context, const Clock& clock, Random& random)
-      : view(context.view), source(view, clock, context.started), actions(view, context.maintenance, clock, random),
+      : view(context.view), source(view, clock, context.started, context.cluster), actions(view, context.maintenance, clock, random),
         rate_history(view, clock) {}
 
   broker::View view;
@@ -33,7 +33,7 @@ class BrokerInspector final : private LiveParts, public Service {
       : LiveParts(context, clock, random),
         Service({.source = source, .actions = context.rules.actions ? &actions : nullptr, .metrics = context.metrics,
                  .files = view.files(), .clock = clock, .version = context.version,
-                 .measurements = {.rates = &rate_history, .storage = context.storage}},
+                 .measurements = {.rates = &rate_history, .storage = context.storage}, .peers = source.peers()},
                 context.rules),
         clock_(clock),
         sampler_(clock, "rate-history") {

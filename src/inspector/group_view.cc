@@ -33,6 +33,12 @@ api::GroupOffset view_offset(const GroupCommit& commit, const PartitionBounds& b
   view.committed = commit.offset.value;
   view.metadata = commit.metadata;
   view.committed_ms = commit.committed_at.value;
+  if (bounds.is_remote) {
+    view.standing = api::OffsetStanding::remote;
+    view.says = "This broker has no in-sync replica of the partition. `kafka-consumer-groups --describe` shows the lag.";
+    view.earliest = view.latest = view.none = "depends on offsets that only other brokers know";
+    return view;
+  }
   if (!bounds.log_start || !bounds.log_end) {
     view.standing = api::OffsetStanding::unknown;
     view.says = "This partition does not exist here. It may have been deleted.";

@@ -7,6 +7,9 @@
 #include <numeric>
 
 #include "base/text/strings.h"
+#include "broker/metadata/topic_name.h"
+#include "inspector/cluster/cluster_view.h"
+#include "inspector/cluster/replication_view.h"
 #include "inspector/group_view.h"
 #include "inspector/paging.h"
 #include "inspector/sources/group_facts.h"
@@ -34,6 +37,11 @@ std::vector<std::size_t> matching(const std::vector<Item>& items, const std::opt
   return found;
 }
 
+std::optional<std::int64_t> group_coordinator(const Placement& placement, const std::string& group) {
+  const std::optional<NodeId> coordinator = placement.coordinator_of(broker::metadata::kConsumerOffsets, group);
+  return coordinator ? std::optional<std::int64_t>(coordinator->value) : std::nullopt;
+}
+
 // The positions of groups as the list and the page of one group show them. Of a partition that several groups read, the verdicts
 // of retention are made once.
 class Positions {
@@ -41,7 +49,7 @@ class Positions {
   Positions(Source& source, TimestampMs now) : source_(source), now_(now) {}
 
   api::GroupOffset view(const GroupCommit& commit) {
-    const PartitionBounds bounds = source_.bounds(commit.partition);
+    const PartitionBounds bounds = source_.consumer_bounds(commit.partition);
     const bool lags = bounds.log_end && commit.offset < *bounds.log_end;
     return view_offset(commit, bounds, lags ? verdicts_of(commit.partition) : unknown_, now_);
   }
@@ -62,9 +70,10 @@ class Positions {
 
 }  // namespace
 
-SourceHandlers::SourceHandlers(Source& source, Actions* actions, const Clock& clock, std::string version, Measurements measurements)
+SourceHandlers::SourceHandlers(Source& source, Actions* actions, const Clock& clock, std::string version, Measurements measurements,
+                               ClusterAccess cluster)
     : source_(source), actions_(actions), clock_(clock), version_(std::move(version)), maps_(std::make_unique<SegmentMaps>(clock)),
-      checks_(std::make_unique<PartitionChecks>()), measurements_(std::move(measurements)), scans_(source, clock) {}
+      checks_(std::make_unique<PartitionChecks>()), measurements_(std::move(measurements)), cluster_(cluster), scans_(source, clock) {}
 
 SourceHandlers::~SourceHandlers() = default;
 
@@ -78,7 +87,26 @@ Result<api::About> SourceHandlers::about(const api::AboutQuery&) {
   about.version = version_;
   about.actions = actions_ != nullptr;
   about.now_ms = clock_.now().value;
+  about.in_cluster = cluster_.peers.cluster != nullptr || source_.placement().in_cluster;
+  about.local_cluster = cluster_.peers.cluster != nullptr;
   return about;
+}
+
+Result<api::Cluster> SourceHandlers::cluster(const api::ClusterQuery& query) {
+  const Page page = TRY(page_of(query.from, query.limit));
+  api::Cluster shown = view_cluster(source_.placement(), cluster_.peers, page);
+  shown.can_control = cluster_.can_control;
+  return shown;
+}
+
+Result<api::Replication> SourceHandlers::replication(const api::ReplicationQuery& query) {
+  if (query.partition < 0 || query.partition > INT32_MAX) return Error{Errc::invalid, "partition: must be 0 or more"};
+  return view_replication(source_, cluster_.peers, {query.topic, PartitionId{static_cast<std::int32_t>(query.partition)}}, clock_);
+}
+
+Result<api::Done> SourceHandlers::control_broker(const api::ControlBrokerQuery& query, const api::BrokerControl& body) {
+  if (cluster_.peers.cluster != nullptr && !cluster_.can_control) return refused();
+  return request_broker_action(cluster_.peers, query.broker, body.action);
 }
 
 Result<api::TopicPage> SourceHandlers::topics(const api::TopicsQuery& query) {
@@ -111,13 +139,18 @@ Result<api::TopicPage> SourceHandlers::topics(const api::TopicsQuery& query) {
     row.records_per_second = facts.records_per_second;
     row.bytes_per_second = facts.bytes_per_second;
     row.problems = facts.problems;
+    row.remote_partitions = facts.remote_partitions;
   }
   const std::size_t next = page.from + answer.rows.size();
   if (!answer.rows.empty() && next < found.size()) answer.next = static_cast<std::int64_t>(next);
   return answer;
 }
 
-Result<api::Topic> SourceHandlers::topic(const api::TopicQuery& query) { return source_.topic(query.topic); }
+Result<api::Topic> SourceHandlers::topic(const api::TopicQuery& query) {
+  api::Topic shown = TRY(source_.topic(query.topic));
+  if (source_.placement().in_cluster) add_follower_lag(cluster_.peers, shown);
+  return shown;
+}
 
 Result<api::Partition> SourceHandlers::partition(const api::PartitionQuery& query) {
   const PartitionAt at = TRY(find(query.topic, query.partition));
@@ -168,7 +201,14 @@ Result<api::CompactionPreview> SourceHandlers::compaction_keys(const api::Compac
 
 Result<api::Life> SourceHandlers::life(const api::LifeQuery& query) {
   const PartitionAt at = TRY(find(query.topic, query.partition));
-  return view_life(at, query, clock_.now());
+  api::Life shown = TRY(view_life(at, query, clock_.now()));
+  if (at.replicas.size() < 2) return shown;
+  const auto watermark = std::ranges::find(shown.steps, api::LifeStage::high_watermark, &api::LifeStep::stage);
+  const Result<api::Replication> replicas = view_replication(source_, cluster_.peers, at.partition, clock_);
+  if (!replicas || watermark == shown.steps.end()) return shown;
+  const Commit commit = watermark->done ? Commit::known : Commit::pending;
+  shown.steps.insert(watermark, replication_step(*replicas, source_.placement().self, Offset{query.offset}, commit));
+  return shown;
 }
 
 Result<api::GroupPage> SourceHandlers::groups(const api::GroupsQuery& query) {
@@ -180,7 +220,9 @@ Result<api::GroupPage> SourceHandlers::groups(const api::GroupsQuery& query) {
   }
   const std::vector<std::size_t> found = matching(all, query.search);
   const TimestampMs now = clock_.now();
+  const Placement placement = source_.placement();
   api::GroupPage answer;
+  answer.warnings = source_.group_warnings();
   answer.total = static_cast<std::int64_t>(found.size());
   Positions positions(source_, now);
   for (std::size_t i = page.from; i < found.size() && answer.rows.size() < page.limit; ++i) {
@@ -198,8 +240,10 @@ Result<api::GroupPage> SourceHandlers::groups(const api::GroupsQuery& query) {
       const api::GroupOffset offset = positions.view(commit);
       if (offset.lag) lag = lag.value_or(0) + *offset.lag;
       if (offset.warned) ++row.warnings;
+      if (offset.standing == api::OffsetStanding::remote) ++row.remote_partitions;
     }
     row.lag = lag;
+    row.coordinator = group_coordinator(placement, facts.name);
   }
   const std::size_t next = page.from + answer.rows.size();
   if (!answer.rows.empty() && next < found.size()) answer.next = static_cast<std::int64_t>(next);
@@ -218,6 +262,7 @@ Result<api::Group> SourceHandlers::group(const api::GroupQuery& query) {
   group.generation = facts.generation;
   group.assignment_epoch = facts.assignment_epoch;
   group.leader = facts.leader;
+  group.coordinator = group_coordinator(source_.placement(), facts.name);
   group.pending_offsets = view_pending_offsets(source_, facts.pending_offsets);
   std::map<TopicPartition, std::string> readers;
   for (const GroupMember& member : facts.members) {
@@ -250,7 +295,13 @@ Result<api::TransactionPage> SourceHandlers::transactions(const api::Transaction
 }
 
 Result<api::Transaction> SourceHandlers::transaction(const api::TransactionQuery& query) {
-  return view_transaction(source_, query.id, clock_.now());
+  Result<api::Transaction> shown = view_transaction(source_, query.id, clock_.now());
+  if (shown || cluster_.peers.cluster != nullptr) return shown;
+  const Placement placement = source_.placement();
+  const std::optional<NodeId> coordinator = placement.coordinator_of(broker::metadata::kTransactionState, query.id);
+  if (!coordinator || *coordinator == placement.self) return shown;
+  return Error{Errc::not_found,
+               fmt::format("broker {} coordinates the transactional id '{}'; see its inspector", coordinator->value, query.id)};
 }
 
 Result<api::Done> SourceHandlers::produce(const api::ProduceQuery& query, const api::ProduceBody& body) {
@@ -265,7 +316,7 @@ Result<api::Done> SourceHandlers::add_partitions(const api::AddPartitionsQuery& 
 
 Result<api::Done> SourceHandlers::reset_offsets(const api::ResetOffsetsQuery& query, const api::OffsetReset& body) {
   if (actions_ == nullptr) return refused();
-  return actions_->reset_offsets(query, body);
+  return actions_->reset_offsets(source_, query, body);
 }
 
 Result<api::Done> SourceHandlers::maintain(const api::MaintainQuery& query, const api::Maintenance& body) {

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "inspector/actions.h"
 #include "inspector/api.h"
+#include "inspector/cluster/peers.h"
 #include "inspector/demos/demos.h"
 #include "inspector/rate_history.h"
 #include "inspector/search/scan_cursors.h"
@@ -25,14 +26,23 @@ struct Measurements {
   std::function<node::StorageUsage()> storage;
 };
 
+struct ClusterAccess {
+  Peers peers;
+  bool can_control = false;  // whether brokers may be stopped and started
+};
+
 // Threads: any, several at once.
 class SourceHandlers final : public api::Handlers {
  public:
   // `actions` is null where nothing may be changed. All must outlive it.
-  SourceHandlers(Source& source, Actions* actions, const Clock& clock, std::string version, Measurements measurements = {});
+  SourceHandlers(Source& source, Actions* actions, const Clock& clock, std::string version, Measurements measurements = {},
+                 ClusterAccess cluster = {});
   ~SourceHandlers() override;
 
   Result<api::About> about(const api::AboutQuery& query) override;
+  Result<api::Cluster> cluster(const api::ClusterQuery& query) override;
+  Result<api::Replication> replication(const api::ReplicationQuery& query) override;
+  Result<api::Done> control_broker(const api::ControlBrokerQuery& query, const api::BrokerControl& body) override;
   Result<api::TopicPage> topics(const api::TopicsQuery& query) override;
   Result<api::Topic> topic(const api::TopicQuery& query) override;
   Result<api::Partition> partition(const api::PartitionQuery& query) override;
@@ -76,6 +86,7 @@ class SourceHandlers final : public api::Handlers {
   std::unique_ptr<PartitionChecks> checks_;
   Demos demos_;
   const Measurements measurements_;
+  const ClusterAccess cluster_;
   ScanCursors scans_;
 };
 

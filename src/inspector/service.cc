@@ -66,7 +66,7 @@ std::string query_without_token(const net::Target& target) {
 constexpr std::string_view kNoPage =
     "This build of Cordwood has no web page (CORDWOOD_PAGE=OFF). The JSON API is available:\n\n"
     "  /api/v1/about    /api/v1/topics    /api/v1/groups    /api/v1/events    /api/v1/demos\n"
-    "  /api/v1/transactions               /api/v1/open-transactions\n"
+    "  /api/v1/transactions               /api/v1/open-transactions           /api/v1/cluster\n"
     "  /metrics         /ready            /live\n\n"
     "docs/inspector-api.md describes them.\n";
 
@@ -102,7 +102,9 @@ HttpAnswer problem_answer(int status, const std::string& error) {
 
 Service::Service(ServiceParts parts, GuardRules rules)
     : MonitoringService(std::move(rules), metrics_of(parts)), parts_(std::move(parts)),
-      handlers_(parts_.source, parts_.actions, parts_.clock, parts_.version, parts_.measurements), ticker_(parts_.source, parts_.clock) {}
+      handlers_(parts_.source, parts_.actions, parts_.clock, parts_.version, parts_.measurements,
+                {parts_.peers, parts_.peers.cluster != nullptr && this->rules().actions}),
+      ticker_(parts_.source, parts_.clock) {}
 
 HttpAnswer Service::error_answer(int status, const std::string& message) const { return problem_answer(status, message); }
 

@@ -28,6 +28,7 @@ struct ServiceParts {
   const Clock& clock;
   std::string version;
   Measurements measurements = {};
+  Peers peers = {};
 };
 
 class Service : public node::MonitoringService {

@@ -91,6 +91,7 @@ Result<api::SettingsPreview> preview_topic_settings(const broker::View& view, So
   for (const PartitionId partition : shape.partitions) {
     const Result<PartitionAt> at = source.partition_files({topic, partition});
     if (!at || !add_retention_loss(*at, proposed, now, preview)) {
+      if (preview.compaction) preview.compaction->complete = false;
       ++preview.unchecked_partitions;
       continue;
     }

@@ -31,7 +31,7 @@ class KnownProducers {
  public:
   // Each item has a `producer_id`.
   template <class Items>
-  KnownProducers(Source& source, const Items& items) {
+  KnownProducers(Source& source, const Items& items) : placement_(source.placement()) {
     std::set<ProducerId> wanted;
     for (const auto& item : items) wanted.insert(item.producer_id);
     if (wanted.empty()) return;
@@ -53,12 +53,20 @@ class KnownProducers {
   api::TransactionStanding standing_of(const broker::OpenTransaction& open) const {
     const TransactionView* known = find(open.producer_id);
     if (known != nullptr && known->transaction.contains(open.partition)) return api::TransactionStanding::coordinated;
-    return warnings_.empty() ? api::TransactionStanding::hanging : api::TransactionStanding::unknown;
+    return why_unsure(open.partition) ? api::TransactionStanding::unknown : api::TransactionStanding::hanging;
   }
 
-  const std::vector<std::string>& warnings() const { return warnings_; }
+  // Returns why a transaction in `partition` that no known coordinator has open may still end, if there is a reason.
+  std::optional<std::string> why_unsure(const TopicPartition& partition) const {
+    if (!warnings_.empty()) return warnings_.front();
+    const std::optional<NodeId> leader = placement_.leader_of(partition);
+    if (!placement_.in_cluster || leader == placement_.self) return std::nullopt;
+    if (!leader) return "the partition has no leader";
+    return fmt::format("this replica may not have fetched the marker yet; see the leader, broker {}", leader->value);
+  }
 
  private:
+  Placement placement_;
   std::map<ProducerId, TransactionView> by_producer_;
   std::vector<std::string> warnings_;
 };
@@ -88,10 +96,12 @@ std::string explain_effect(const broker::OpenTransaction& open) {
          "or anything after it.";
 }
 
-std::string explain_standing(api::TransactionStanding standing, const KnownProducers& known, ProducerId producer) {
-  const TransactionView* view = known.find(producer);
+std::string explain_standing(api::TransactionStanding standing, const KnownProducers& known,
+                             const broker::OpenTransaction& open) {
+  const TransactionView* view = known.find(open.producer_id);
   if (standing == api::TransactionStanding::unknown) {
-    return fmt::format("It is not known whether a coordinator will end it, because {}.", known.warnings().front());
+    return fmt::format("It is not known whether a coordinator will end it, because {}.",
+                       known.why_unsure(open.partition).value_or(""));
   }
   if (standing == api::TransactionStanding::hanging) {
     return fmt::format("It is hanging: {}, so no timeout will end it.",
@@ -122,7 +132,7 @@ api::OpenTransaction open_transaction_row(const broker::OpenTransaction& open, c
       row.started_ms = view->transaction.started_at->value;
     }
   }
-  row.says = explain_effect(open) + " " + explain_standing(row.standing, known, open.producer_id);
+  row.says = explain_effect(open) + " " + explain_standing(row.standing, known, open);
   return row;
 }
 
@@ -141,7 +151,7 @@ std::vector<api::OpenTransaction> open_transaction_rows(const std::vector<broker
   return rows;
 }
 
-api::TransactionRow transaction_row(const TransactionView& view, TimestampMs now) {
+api::TransactionRow transaction_row(const TransactionView& view, const Placement& placement, TimestampMs now) {
   const broker::transactions::Transaction& transaction = view.transaction;
   api::TransactionRow row;
   row.id = view.transactional_id;
@@ -156,6 +166,9 @@ api::TransactionRow transaction_row(const TransactionView& view, TimestampMs now
   }
   row.updated_ms = transaction.updated_at.value;
   row.partitions = std::ssize(transaction.partitions);
+  if (const auto coordinator = placement.coordinator_of(broker::metadata::kTransactionState, row.id)) {
+    row.coordinator = coordinator->value;
+  }
   return row;
 }
 
@@ -223,10 +236,12 @@ api::TransactionPage view_transactions(Source& source, std::string_view search, 
   std::stable_sort(ids.begin(), first_idle,
                    [](const auto& a, const auto& b) { return a.transaction.started_at < b.transaction.started_at; });
 
+  const Placement placement = source.placement();
   api::TransactionPage result;
   result.total = std::ssize(ids);
   result.open = first_idle - ids.begin();
-  for (std::size_t i = page.from; i < page.end(ids.size()); ++i) result.rows.push_back(transaction_row(ids[i], now));
+  for (std::size_t i = page.from; i < page.end(ids.size()); ++i)
+    result.rows.push_back(transaction_row(ids[i], placement, now));
   result.next = page.next(ids.size());
   result.warnings = std::move(found.warnings);
   return result;
@@ -243,7 +258,7 @@ Result<api::Transaction> view_transaction(Source& source, const std::string& id,
   sort_by_urgency(open, known);
 
   api::Transaction result;
-  result.summary = transaction_row(*view, now);
+  result.summary = transaction_row(*view, source.placement(), now);
   result.says = explain_state(view->transaction.state, result.summary);
   result.partitions = group_by_topic(view->transaction.partitions);
   result.open = open_transaction_rows(open, known, {0, kMaxOpenPerId});

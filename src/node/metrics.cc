@@ -13,6 +13,7 @@
 #include "base/metrics/registry.h"
 #include "base/metrics/text_writer.h"
 #include "node/coordinator_metrics.h"
+#include "node/replication_metrics.h"
 #include "node/storage_metrics.h"
 
 namespace cordwood::node {
@@ -81,7 +82,6 @@ struct PartitionNumbers {
   TopicPartition name;
   std::string labels;
   std::shared_ptr<storage::PartitionLog> log;
-  broker::Partition::Leadership role;
 };
 
 template <class Number>
@@ -96,44 +96,8 @@ std::size_t add_broker(TextWriter& text, const broker::View& view) {
   const auto all = view.partitions();
   std::vector<PartitionNumbers> partitions;
   partitions.reserve(all.size());
-  std::int64_t led = 0;
-  std::int64_t under_replicated = 0;
-  std::int64_t under_min_isr = 0;
-  for (const auto& partition : all) {
-    const broker::Partition::Leadership role = partition->leadership();
-    if (role.is_leader) ++led;
-    if (role.is_leader && role.isr_size < role.replica_count) ++under_replicated;
-    if (role.is_leader && !partition->has_enough_replicas(partition->log()->config().min_insync_replicas)) ++under_min_isr;
-    partitions.push_back({partition->name(), {}, partition->log(), role});
-  }
-  text.family("kafka_server_replicamanager_partitioncount", "gauge", "Partitions on this broker.");
-  text.sample("", partitions.size());
-  text.family("kafka_server_replicamanager_leadercount", "gauge", "Partitions that this broker leads.");
-  text.sample("", led);
-  text.family("kafka_server_replicamanager_underreplicatedpartitions", "gauge", "Leader partitions with a replica that is not in sync.");
-  text.sample("", under_replicated);
-  text.family("kafka_server_replicamanager_underminisrpartitioncount", "gauge", "Leader partitions with fewer in-sync replicas than min.insync.replicas.");
-  text.sample("", under_min_isr);
-  text.family("kafka_server_replicamanager_offlinereplicacount", "gauge", "Replicas on log directories that have failed.");
+  for (const auto& partition : all) partitions.push_back({partition->name(), {}, partition->log()});
   const auto directories = view.directories();
-  const auto image = view.image();
-  std::int64_t known = 0;
-  for (const auto& [name, topic] : image->topics) known += static_cast<std::int64_t>(topic->partitions.size());
-  text.sample("", std::max<std::int64_t>(known - static_cast<std::int64_t>(partitions.size()), 0) +
-                      std::ranges::count_if(all, [](const auto& one) { return one->check_leader(-1) == protocol::ErrorCode::KAFKA_STORAGE_ERROR; }));
-  text.family("kafka_controller_kafkacontroller_activecontrollercount", "gauge", "1 on the broker that is the active controller.");
-  text.sample("", 1);
-  text.family("kafka_controller_kafkacontroller_offlinepartitionscount", "gauge", "Partitions without a leader.");
-  // Counted in the image, because a partition whose log directory is missing is not in the partition table.
-  std::int64_t offline = 0;
-  for (const auto& [name, topic] : image->topics) {
-    offline += std::ranges::count_if(topic->partitions, [](const auto& entry) { return !entry.second.leader; });
-  }
-  text.sample("", offline);
-  text.family("kafka_controller_kafkacontroller_globaltopiccount", "gauge", "Topics in the cluster.");
-  text.sample("", image->topics.size());
-  text.family("kafka_controller_kafkacontroller_globalpartitioncount", "gauge", "Partitions in the cluster.");
-  text.sample("", known);
   text.family("kafka_log_logmanager_offlinelogdirectorycount", "gauge", "Log directories that have failed.");
   text.sample("", std::ranges::count_if(directories, [](const auto& one) { return one.offline.has_value(); }));
   text.family("kafka_coordinator_group_groupmetadatamanager_numgroups", "gauge", "Groups of all types.");
@@ -153,8 +117,6 @@ std::size_t add_broker(TextWriter& text, const broker::View& view) {
                     [](const PartitionNumbers& one) { return one.log->log_end_offset().value; });
   add_of_partitions(text, partitions, "kafka_log_log_numlogsegments", "Segments in the partition's log.",
                     [](const PartitionNumbers& one) { return one.log->segments().size(); });
-  add_of_partitions(text, partitions, "kafka_cluster_partition_underreplicated", "1 if a replica of the partition is not in sync, otherwise 0.",
-                    [](const PartitionNumbers& one) { return one.role.isr_size < one.role.replica_count ? 1 : 0; });
   return left_out;
 }
 
@@ -228,6 +190,7 @@ std::string broker_metrics_text(const broker::View& view, std::span<const Direct
   start_left_out_family(text);
   text.sample(R"(of="partitions")", partitions_left_out);
   text.sample(R"(of="topics")", topics_left_out);
+  write_replication_metrics(text, view, clock.now());
   write_coordinator_metrics(text, view, clock.now());
   view.metrics_registry().write(text);
   return text.take();

@@ -88,6 +88,15 @@ void TopicScan::move_ends(Source& source, api::MatchPage& page) {
   }
 }
 
+void TopicScan::warn_of_remote_partitions(Source& source, api::MatchPage& page) {
+  const Placement here = source.placement();
+  for (Position& position : positions_) {
+    if (std::exchange(position.is_visited, true)) continue;
+    const TopicPartition name{topic_, position.partition};
+    if (here.is_remote(name)) add_scan_warning(page, name, "skipped: " + here.where_to_look(name));
+  }
+}
+
 std::int64_t TopicScan::skip_backlog(std::int64_t limit) {
   const auto backlog_of = [](const Position* position) { return (position->end - position->next).value; };
   std::vector<Position*> behind;
@@ -144,6 +153,7 @@ Result<api::MatchPage> TopicScan::advance(Source& source, const Clock& clock, st
   api::MatchPage page;
   if (kind_ == Kind::follow) {
     add_new_partitions(source, *shape);
+    warn_of_remote_partitions(source, page);
     move_ends(source, page);
     if (query_.matches_everything()) page.skipped_offsets = skip_backlog(static_cast<std::int64_t>(limit));
   }

@@ -110,6 +110,11 @@ struct DirectorySource::Look {
   MonotonicNs taken;
   TopicTable table;
 
+  // A directory is a cluster member's if its metadata knows another broker.
+  Placement placement() const {
+    const auto is_other = [&](const auto& entry) { return entry.first != data.config.node_id; };
+    return {data.image, data.config.node_id, std::ranges::any_of(data.image->brokers, is_other)};
+  }
   const PartitionOnDisk* find(const TopicPartition& partition) const {
     const auto [first, last] = std::ranges::equal_range(data.partitions, partition, {}, &PartitionOnDisk::partition);
     const PartitionOnDisk* found = nullptr;
@@ -263,7 +268,14 @@ Result<std::shared_ptr<const DirectorySource::Look>> DirectorySource::look_now(c
   }
   // What the metadata knows and no directory holds.
   std::vector<TopicFacts> missing;
+  const Placement here = look->placement();
   for (const auto& [name, topic] : image.topics) {
+    std::int64_t remote = 0;
+    for (const auto& [id, state] : topic->partitions) {
+      if (!here.is_remote(state)) continue;
+      const PartitionOnDisk* stray = look->find({name, id});
+      if (stray == nullptr || stray->kind == Kind::deleted) ++remote;
+    }
     const TopicFacts* known = look->table.find(name);
     if (known == nullptr) {
       TopicFacts& added = missing.emplace_back();
@@ -271,9 +283,13 @@ Result<std::shared_ptr<const DirectorySource::Look>> DirectorySource::look_now(c
       added.topic_id = topic->id;
       added.internal = has_internal_name(name);
       added.partitions = added.problems = static_cast<std::int64_t>(topic->partitions.size());
+      added.remote_partitions = remote;
+      added.problems -= remote;
     } else if (known->partitions < static_cast<std::int64_t>(topic->partitions.size())) {
       auto& changed = look->table.topics[static_cast<std::size_t>(known - look->table.topics.data())];
       changed.problems += static_cast<std::int64_t>(topic->partitions.size()) - changed.partitions;
+      changed.remote_partitions = remote;
+      changed.problems = std::max<std::int64_t>(changed.problems - remote, 0);
       changed.partitions = static_cast<std::int64_t>(topic->partitions.size());
     }
   }
@@ -363,6 +379,8 @@ api::About DirectorySource::about() {
   return about;
 }
 
+Placement DirectorySource::placement() { return look()->placement(); }
+
 std::shared_ptr<const TopicTable> DirectorySource::topics() {
   auto look = this->look();
   const TopicTable* table = &look->table;
@@ -386,12 +404,6 @@ Result<api::Topic> DirectorySource::topic(const std::string& name) {
   if (facts->topic_id) topic.topic_id = facts->topic_id->to_string();
   if (name != kClusterMetadata) topic.settings = settings_of(look->data.config, image, name);
   const auto known = image.topic(name);
-  const auto add_replicas = [](api::PartitionRow& row, const broker::metadata::PartitionState& state) {
-    if (state.leader) row.leader = state.leader->value;
-    row.leader_epoch = state.leader_epoch;
-    for (const NodeId node : state.replicas) row.replicas.push_back(node.value);
-    for (const NodeId node : state.isr) row.isr.push_back(node.value);
-  };
   std::set<PartitionId> here;
   const auto by_topic = std::ranges::equal_range(look->data.partitions, name, {},
                                                  [](const PartitionOnDisk& one) -> const std::string& { return one.partition.topic; });
@@ -410,16 +422,16 @@ Result<api::Topic> DirectorySource::topic(const std::string& name) {
     if (row.state == api::PartitionState::stray) row.problem = "the partition is not in the cluster metadata";
     if (partition.kind != Kind::current) continue;
     here.insert(partition.partition.partition);
-    if (const auto* state = image.partition(partition.partition)) add_replicas(row, *state);
+    if (const auto* state = image.partition(partition.partition)) set_replicas(row, *state);
   }
   if (known) {
     for (const auto& [id, state] : known->partitions) {
       if (here.contains(id)) continue;
       api::PartitionRow& row = topic.partitions.emplace_back();
       row.partition = id.value;
-      row.state = api::PartitionState::missing;
-      row.problem = "the partition is in none of these directories";
-      add_replicas(row, state);
+      set_replicas(row, state);
+      row.state = look->placement().is_remote(state) ? api::PartitionState::remote : api::PartitionState::missing;
+      if (row.state == api::PartitionState::missing) row.problem = "the partition is in none of these directories";
     }
   }
   std::ranges::stable_sort(topic.partitions, {}, &api::PartitionRow::partition);
@@ -488,6 +500,9 @@ Result<PartitionAt> DirectorySource::partition(const TopicPartition& name) {
   const auto look = this->look();
   const PartitionOnDisk* on_disk = look->find(name);
   if (on_disk == nullptr) {
+    if (const Placement here = look->placement(); here.is_remote(name)) {
+      return Error{Errc::not_found, fmt::format("{}: {}", name.to_string(), here.where_to_look(name))};
+    }
     const bool is_known = look->data.image->partition(name) != nullptr;
     return Error{Errc::not_found, is_known ? fmt::format("{} is in none of these directories", name.to_string())
                                            : fmt::format("there is no partition {}", name.to_string())};
@@ -550,7 +565,10 @@ Result<TopicShape> DirectorySource::shape(const std::string& name) {
 Result<PartitionAt> DirectorySource::partition_files(const TopicPartition& name) {
   const auto look = this->look();
   const PartitionOnDisk* on_disk = look->find(name);
-  if (on_disk == nullptr) return Error{Errc::not_found, "the partition is in none of these directories"};
+  if (on_disk == nullptr) {
+    const Placement here = look->placement();
+    return Error{Errc::not_found, here.is_remote(name) ? here.where_to_look(name) : "the partition is in none of these directories"};
+  }
   const std::shared_ptr<io::FileSystem> ended = with_swap_ended(*look, *on_disk);
   PartitionAt at;
   at.partition = name;
@@ -621,6 +639,11 @@ std::shared_ptr<const DirectoryGroups> DirectorySource::groups_of(const std::sha
 }
 
 Result<std::vector<GroupFacts>> DirectorySource::groups() { return groups_of(look())->groups; }
+
+std::vector<std::string> DirectorySource::group_warnings() {
+  if (!placement().in_cluster) return {};
+  return {"these are the groups in this broker's replicas of __consumer_offsets, which may be incomplete or out of date"};
+}
 
 Result<GroupFacts> DirectorySource::group(const std::string& name) {
   const auto groups = groups_of(look());

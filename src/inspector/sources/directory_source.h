@@ -31,6 +31,7 @@ class DirectorySource final : public Source {
 
   api::Mode mode() const override { return api::Mode::directory; }
   api::About about() override;
+  Placement placement() override;
   std::shared_ptr<const TopicTable> topics() override;
   std::string cleanup_policy(const std::string& topic) override;
   Result<api::Topic> topic(const std::string& name) override;
@@ -41,6 +42,7 @@ class DirectorySource final : public Source {
   PartitionBounds bounds(const TopicPartition& partition) override;
   std::vector<storage::RetentionVerdict> retention(const TopicPartition& partition, TimestampMs now) override;
   Result<std::vector<GroupFacts>> groups() override;
+  std::vector<std::string> group_warnings() override;
   Result<GroupFacts> group(const std::string& name) override;
   TransactionalIds transactional_ids(const TransactionFilter& is_wanted) override;
   std::optional<broker::transactions::TransactionView> transaction(const std::string& id) override;

@@ -25,7 +25,12 @@ std::optional<std::string> why_coordinator_state_is_incomplete(const offline::Da
     return "there is no metadata log to show that all partitions of __transaction_state are here";
   }
   const auto topic = data.image->topic(std::string(broker::metadata::kTransactionState));
-  if (topic == nullptr || present >= topic->partitions.size()) return std::nullopt;
+  if (topic == nullptr) return std::nullopt;
+  if (present >= topic->partitions.size()) {
+    const auto is_replicated = [](const auto& entry) { return entry.second.replicas.size() > 1; };
+    if (std::ranges::none_of(topic->partitions, is_replicated)) return std::nullopt;
+    return "other brokers have replicas of __transaction_state, so this copy may be out of date";
+  }
   return fmt::format("only {} of the {} partitions of __transaction_state are here", present, topic->partitions.size());
 }
 

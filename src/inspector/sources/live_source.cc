@@ -8,6 +8,8 @@
 #include "broker/config.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/replication_health.h"
+#include "inspector/cluster/coordinator_coverage.h"
 #include "inspector/sources/group_facts.h"
 #include "inspector/sources/settings_text.h"
 
@@ -35,6 +37,17 @@ std::string bootstrap_address_of(const broker::Config& config) {
   }
   if (address.host == "0.0.0.0" || address.host == "::") address.host.clear();
   return address.host.contains(':') ? fmt::format("[{}]:{}", address.host, address.port) : fmt::format("{}:{}", address.host, address.port);
+}
+
+PartitionBounds bounds_of_log(const storage::PartitionLog& log) {
+  return {log.log_start_offset(), log.high_watermark(), log.last_stable_offset()};
+}
+
+// Sorts by name. While a coordinator moves, two brokers may list the same group or transactional id.
+template <class Item, class Name>
+void keep_one_of_each(std::vector<Item>& items, Name name) {
+  std::ranges::stable_sort(items, {}, name);
+  items.erase(std::ranges::unique(items, {}, name).begin(), items.end());
 }
 
 RateMeter::Counts counts_of(const broker::Partition& partition) {
@@ -76,8 +89,10 @@ std::optional<RateMeter::Rate> RateMeter::rate_of(const void* what, const Counts
               static_cast<double>(counts.bytes - before.bytes) / seconds};
 }
 
-LiveSource::LiveSource(const broker::View& view, const Clock& clock, TimestampMs started)
-    : view_(view), clock_(clock), started_(started) {}
+LiveSource::LiveSource(const broker::View& view, const Clock& clock, TimestampMs started, node::ClusterControl* cluster)
+    : view_(view), clock_(clock), started_(started), peers_{&view, cluster, &view.config()} {}
+
+Placement LiveSource::placement() { return {view_.image(), view_.config().node_id, view_.config().is_cluster_member}; }
 
 api::About LiveSource::about() {
   api::About about;
@@ -124,6 +139,7 @@ std::shared_ptr<const TopicTable> LiveSource::topics() {
   const auto partitions = view_.partitions();
   auto table = std::make_shared<TopicTable>();
   table->taken = now;
+  peers_.look_at_all([&](const broker::View& view) { table->groups += static_cast<std::int64_t>(view.group_count()); });
   for (broker::TopicTotals& totals : broker::topic_totals(view_)) {
     const bool internal = has_internal_name(totals.name);
     table->topics.push_back({std::move(totals), internal});
@@ -145,7 +161,6 @@ std::shared_ptr<const TopicTable> LiveSource::topics() {
     sample.emplace(partition.get(), counts);
   }
   meter_.add(now, std::move(sample));
-  table->groups = static_cast<std::int64_t>(view_.group_count());
   table_ = table;
   table_image_ = image;
   return table;
@@ -172,7 +187,8 @@ api::PartitionState LiveSource::state_of(const TopicPartition& name, const broke
 Result<api::Topic> LiveSource::topic(const std::string& name) {
   if (name == kClusterMetadata) return metadata_topic();
   topics();  // so that there is something to compare with when rates are wanted
-  const auto image = view_.image();
+  const Placement here = placement();
+  const auto& image = here.image;
   const auto state = image->topic(name);
   if (!state) return Error{Errc::not_found, fmt::format("there is no topic '{}'", name)};
   api::Topic topic;
@@ -186,10 +202,12 @@ Result<api::Topic> LiveSource::topic(const std::string& name) {
     const auto partition = view_.find(partition_name);
     row.partition = id.value;
     row.state = state_of(partition_name, partition.get());
-    if (replicated.leader) row.leader = replicated.leader->value;
-    row.leader_epoch = replicated.leader_epoch;
-    for (const NodeId node : replicated.replicas) row.replicas.push_back(node.value);
-    for (const NodeId node : replicated.isr) row.isr.push_back(node.value);
+    set_replicas(row, replicated);
+    if (here.in_cluster && !replicated.leader) row.problem = "it has no leader, so clients can neither write nor read";
+    if (here.is_remote(replicated)) {
+      row.state = api::PartitionState::remote;
+      continue;
+    }
     if (partition == nullptr) {
       row.problem = row.state == api::PartitionState::loading ? "the log is still being recovered" : "this broker has no log for it";
       continue;
@@ -211,7 +229,7 @@ Result<api::Topic> LiveSource::topic(const std::string& name) {
   return topic;
 }
 
-// It is read and written by the controller alone: this broker leads it.
+// The active controller leads it. A cluster member has a copy, but is no replica, and the quorum has no ISR.
 api::Topic LiveSource::metadata_topic() const {
   const auto log = view_.metadata_log();
   api::Topic topic;
@@ -221,8 +239,8 @@ api::Topic LiveSource::metadata_topic() const {
   api::PartitionRow& row = topic.partitions.emplace_back();
   row.state = api::PartitionState::online;
   row.directory = log->directory();
-  row.leader = view_.config().node_id.value;
-  row.replicas = row.isr = {view_.config().node_id.value};
+  if (const std::optional<NodeId> leader = view_.quorum().leader) row.leader = leader->value;
+  if (!view_.config().is_cluster_member) row.replicas = row.isr = {view_.config().node_id.value};
   row.log_start = log->log_start_offset().value;
   row.high_watermark = log->high_watermark().value;
   row.log_end = log->log_end_offset().value;
@@ -241,18 +259,20 @@ PartitionAt LiveSource::metadata_partition() const {
   at.directory = at.log->directory();
   at.log_directory = io::Path(io::parent_of(at.directory));
   at.config = at.log->config();
-  at.leader = view_.config().node_id.value;
-  at.replicas = at.isr = {view_.config().node_id.value};
+  if (const std::optional<NodeId> leader = view_.quorum().leader) at.leader = leader->value;
+  if (!view_.config().is_cluster_member) at.replicas = at.isr = {view_.config().node_id.value};
   at.retention_check_interval = view_.config().log_retention_check_interval_ms;
   return at;
 }
 
 Result<PartitionAt> LiveSource::partition(const TopicPartition& name) {
   if (is_metadata(name)) return metadata_partition();
-  const auto image = view_.image();
+  const Placement here = placement();
+  const auto& image = here.image;
   const auto topic = image->topic(name.topic);
   const broker::metadata::PartitionState* state = image->partition(name);
   if (!topic || state == nullptr) return Error{Errc::not_found, fmt::format("there is no partition {}", name.to_string())};
+  if (here.is_remote(*state)) return Error{Errc::not_found, fmt::format("{}: {}", name.to_string(), here.where_to_look(name))};
   const auto partition = view_.find(name);
   PartitionAt at;
   at.partition = name;
@@ -277,9 +297,12 @@ Result<PartitionAt> LiveSource::partition(const TopicPartition& name) {
   for (const NodeId node : state->replicas) at.replicas.push_back(node.value);
   for (const NodeId node : state->isr) at.isr.push_back(node.value);
   at.topic_partitions = static_cast<std::int32_t>(topic->partitions.size());
-  for (broker::CommittedView& committed : view_.committed_in(name)) {
-    at.groups.push_back({std::move(committed.group), committed.committed, committed.committed_at});
-  }
+  peers_.look_at_all([&](const broker::View& view) {
+    for (broker::CommittedView& committed : view.committed_in(name)) {
+      at.groups.push_back({std::move(committed.group), committed.committed, committed.committed_at});
+    }
+  });
+  if (peers_.cluster != nullptr) keep_one_of_each(at.groups, &CommittedAt::group);
   at.settings = settings_of(view_.config(), *image, name.topic);
   at.retention_check_interval = view_.config().log_retention_check_interval_ms;
   return at;
@@ -296,6 +319,7 @@ Result<TopicShape> LiveSource::shape(const std::string& name) {
 
 Result<PartitionAt> LiveSource::partition_files(const TopicPartition& name) {
   if (is_metadata(name)) return metadata_partition();
+  if (const Placement here = placement(); here.is_remote(name)) return Error{Errc::not_found, here.where_to_look(name)};
   const auto topic = view_.image()->topic(name.topic);
   PartitionAt at;
   at.log = log(name);
@@ -318,7 +342,22 @@ std::shared_ptr<const storage::PartitionLog> LiveSource::log(const TopicPartitio
 PartitionBounds LiveSource::bounds(const TopicPartition& name) {
   const auto log = this->log(name);
   if (log == nullptr) return {};
-  return {log->log_start_offset(), log->high_watermark(), log->last_stable_offset()};
+  return bounds_of_log(*log);
+}
+
+PartitionBounds LiveSource::consumer_bounds(const TopicPartition& name) {
+  PartitionBounds at_leader;
+  if (const std::optional<NodeId> leader = peers_.cluster == nullptr ? std::nullopt : placement().leader_of(name)) {
+    peers_.look_at(*leader, [&](const broker::View& view) {
+      if (const auto partition = view.find(name)) at_leader = bounds_of_log(*partition->log());
+    });
+  }
+  if (at_leader.log_end) return at_leader;
+  // The high watermark of a replica that is not in sync may be far behind the leader's.
+  const Placement here = placement();
+  const broker::metadata::PartitionState* state = here.image->partition(name);
+  const bool is_stale = here.in_cluster && state != nullptr && !broker::is_in_sync(*state, here.self);
+  return is_stale ? PartitionBounds{.is_remote = true} : bounds(name);
 }
 
 std::vector<storage::RetentionVerdict> LiveSource::retention(const TopicPartition& name, TimestampMs now) {
@@ -353,34 +392,52 @@ std::optional<api::PartitionTick> LiveSource::partition_tick(const TopicPartitio
 }
 
 Result<std::vector<GroupFacts>> LiveSource::groups() {
-  const auto image = view_.image();
   std::vector<GroupFacts> groups;
-  for (broker::GroupView& view : view_.groups()) groups.push_back(group_facts(std::move(view), *image, view_.config()));
-  std::ranges::sort(groups, {}, &GroupFacts::name);
+  peers_.look_at_all([&](const broker::View& view) {
+    const auto image = view.image();
+    for (broker::GroupView& group : view.groups()) groups.push_back(group_facts(std::move(group), *image, view.config()));
+  });
+  keep_one_of_each(groups, &GroupFacts::name);
   return groups;
 }
 
+std::vector<std::string> LiveSource::group_warnings() {
+  return coordinator_gaps(placement(), peers_, Coordinated::groups);
+}
+
 Result<GroupFacts> LiveSource::group(const std::string& name) {
-  std::optional<broker::GroupView> view = view_.group(name);
-  if (!view) return Error{Errc::not_found, fmt::format("there is no group '{}'", name)};
-  return group_facts(std::move(*view), *view_.image(), view_.config());
+  std::optional<GroupFacts> found;
+  peers_.look_at_all([&](const broker::View& view) {
+    if (auto group = found ? std::nullopt : view.group(name)) found = group_facts(std::move(*group), *view.image(), view.config());
+  });
+  if (found) return *std::move(found);
+  const Placement here = placement();
+  const std::optional<NodeId> coordinator = here.coordinator_of(broker::metadata::kConsumerOffsets, name);
+  if (coordinator && *coordinator != here.self && peers_.cluster == nullptr) {
+    return Error{Errc::not_found, fmt::format("broker {} coordinates the group id '{}'; see its inspector", coordinator->value, name)};
+  }
+  return Error{Errc::not_found, fmt::format("there is no group '{}'", name)};
 }
 
 TransactionalIds LiveSource::transactional_ids(const TransactionFilter& is_wanted) {
   TransactionalIds found;
-  // This comes first: a partition that finishes loading later may be missing from the ids.
-  const auto topic = view_.image()->topic(std::string(broker::metadata::kTransactionState));
-  const std::size_t loaded = view_.transaction_coordinator_status().active;
-  if (topic != nullptr && loaded < topic->partitions.size()) {
-    found.warnings.push_back(fmt::format("only {} of the {} partitions of __transaction_state are loaded here", loaded,
-                                         topic->partitions.size()));
-  }
-  found.ids = view_.transactions_if(is_wanted);
+  // Checked before and after: a partition that is loaded or unloaded in between may be missing from the ids.
+  const Placement before = placement();
+  found.warnings = coordinator_gaps(before, peers_, Coordinated::transactions);
+  peers_.look_at_all([&](const broker::View& view) {
+    std::ranges::move(view.transactions_if(is_wanted), std::back_inserter(found.ids));
+  });
+  if (found.warnings.empty()) found.warnings = coordinator_gaps(before, peers_, Coordinated::transactions);
+  if (peers_.cluster != nullptr) keep_one_of_each(found.ids, &broker::transactions::TransactionView::transactional_id);
   return found;
 }
 
 std::optional<broker::transactions::TransactionView> LiveSource::transaction(const std::string& id) {
-  return view_.transaction(id);
+  std::optional<broker::transactions::TransactionView> found;
+  peers_.look_at_all([&](const broker::View& view) {
+    if (!found) found = view.transaction(id);
+  });
+  return found;
 }
 
 OpenTransactions LiveSource::open_transactions() {

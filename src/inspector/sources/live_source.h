@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "broker/view.h"
+#include "inspector/cluster/peers.h"
 #include "inspector/sources/source.h"
 
 namespace cordwood::inspector {
@@ -41,11 +42,15 @@ class RateMeter {
 
 class LiveSource : public Source {
  public:
-  // All must outlive it. `started`: when the broker did.
-  LiveSource(const broker::View& view, const Clock& clock, TimestampMs started);
+  // All must outlive it. `started`: when the broker did. With a `cluster`, groups and transactional ids are those of all
+  // its running brokers.
+  LiveSource(const broker::View& view, const Clock& clock, TimestampMs started, node::ClusterControl* cluster = nullptr);
+
+  const Peers& peers() const { return peers_; }
 
   api::Mode mode() const override { return api::Mode::broker; }
   api::About about() override;
+  Placement placement() override;
   std::shared_ptr<const TopicTable> topics() override;
   std::string cleanup_policy(const std::string& topic) override;
   Result<api::Topic> topic(const std::string& name) override;
@@ -54,8 +59,10 @@ class LiveSource : public Source {
   Result<PartitionAt> partition_files(const TopicPartition& partition) override;
   std::shared_ptr<const storage::PartitionLog> log(const TopicPartition& partition) override;
   PartitionBounds bounds(const TopicPartition& partition) override;
+  PartitionBounds consumer_bounds(const TopicPartition& partition) override;
   std::vector<storage::RetentionVerdict> retention(const TopicPartition& partition, TimestampMs now) override;
   Result<std::vector<GroupFacts>> groups() override;
+  std::vector<std::string> group_warnings() override;
   Result<GroupFacts> group(const std::string& name) override;
   TransactionalIds transactional_ids(const TransactionFilter& is_wanted) override;
   std::optional<broker::transactions::TransactionView> transaction(const std::string& id) override;
@@ -72,6 +79,7 @@ class LiveSource : public Source {
   const broker::View& view_;
   const Clock& clock_;
   const TimestampMs started_;
+  const Peers peers_;
   Mutex mu_;
   RateMeter meter_ GUARDED_BY(mu_);
   std::shared_ptr<const TopicTable> table_ GUARDED_BY(mu_);

@@ -18,6 +18,7 @@
 #include "broker/totals.h"
 #include "broker/transactions/transaction_view.h"
 #include "inspector/api.h"
+#include "inspector/cluster/placement.h"
 #include "inspector/sources/partition_at.h"
 #include "storage/log/retention.h"
 
@@ -90,6 +91,7 @@ struct PartitionBounds {
   std::optional<Offset> log_start;
   std::optional<Offset> log_end;
   std::optional<Offset> last_stable;  // only a running broker knows it
+  bool is_remote = false;             // the partition exists, but only other brokers know its offsets
 };
 
 struct TopicShape {
@@ -107,6 +109,7 @@ class Source {
   virtual api::Mode mode() const = 0;
   // All but version, actions and the time.
   virtual api::About about() = 0;
+  virtual Placement placement() = 0;
   // Not older than half a second, or of a directory what is said about its refreshing.
   virtual std::shared_ptr<const TopicTable> topics() = 0;
   virtual std::string cleanup_policy(const std::string& topic) = 0;
@@ -121,9 +124,17 @@ class Source {
   // Its log alone. Null: there is none, or it cannot be opened. Of a directory it may have to be opened for that.
   virtual std::shared_ptr<const storage::PartitionLog> log(const TopicPartition& partition) = 0;
   virtual PartitionBounds bounds(const TopicPartition& partition) = 0;
+  // The same as consumers see it: in a cluster, the leader's if that is known.
+  virtual PartitionBounds consumer_bounds(const TopicPartition& partition) {
+    PartitionBounds local = bounds(partition);
+    local.is_remote = !local.log_end && placement().is_remote(partition);
+    return local;
+  }
   // What retention makes of its segments, oldest first; nothing where that is not known. No log is opened for it.
   virtual std::vector<storage::RetentionVerdict> retention(const TopicPartition& partition, TimestampMs now) = 0;
   virtual Result<std::vector<GroupFacts>> groups() = 0;
+  // Why groups() may lack some of the cluster's groups.
+  virtual std::vector<std::string> group_warnings() { return {}; }
   // Errors: not_found.
   virtual Result<GroupFacts> group(const std::string& name) = 0;
   virtual TransactionalIds transactional_ids(const TransactionFilter& is_wanted) = 0;

@@ -287,8 +287,11 @@ Result<api::Life> view_life(const PartitionAt& at, const api::LifeQuery& query, 
   const std::string log = storage::segment_file_name(found.segment.base, storage::kLogSuffix);
   api::LifeStep& append =
       steps.add(api::LifeStage::append, true,
-                fmt::format("The broker assigned offset {} and appended the batch to {} at position {}.", query.offset,
-                            log, found.batch.position),
+                at.replicas.size() > 1
+                    ? fmt::format("The leader of epoch {} assigned offset {}. This replica has the batch in {} at position {}.",
+                                  found.batch.leader_epoch, query.offset, log, found.batch.position)
+                    : fmt::format("The broker assigned offset {} and appended the batch to {} at position {}.", query.offset,
+                                  log, found.batch.position),
                 found.header && found.header->timestamp_type() == record::TimestampType::log_append_time
                     ? known_time(found.header->max_timestamp)
                     : std::nullopt);

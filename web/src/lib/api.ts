@@ -38,6 +38,10 @@ export interface About {
   started_ms: number | null;
   /** data that cannot be shown, with the reason */
   warnings: string[];
+  /** whether the broker, or the directory, is one of a cluster's */
+  in_cluster: boolean;
+  /** whether this process runs the whole cluster (`--brokers`); in directory mode, the broker is stopped */
+  local_cluster: boolean;
 }
 
 export interface LogDir {
@@ -65,6 +69,171 @@ export interface LogDir {
   clean: boolean | null;
   /** the error that took the directory offline */
   offline: string | null;
+}
+
+export type BrokerState =
+  | 'running' // the controller lets it lead partitions
+  | 'fenced' // it is starting, has stopped, or has missed its heartbeats
+  | 'shutting_down' // it is handing its leaderships over
+  | 'starting' // with `--brokers`: it is starting
+  | 'stopped'; // with `--brokers`: it is not running
+
+export interface BrokerRow {
+  /** its node.id */
+  id: number;
+  /** HOST:PORT of its first advertised listener */
+  address: string | null;
+  /** its broker.rack */
+  rack: string | null;
+  /** the current state */
+  state: BrokerState;
+  /** the partitions that it leads */
+  leaders: number;
+  /** the replicas that it holds */
+  replicas: number;
+  /** those among them that are not in their ISR */
+  out_of_sync: number;
+  /** the largest lag of the replicas that it fetches; null unless it runs in this process */
+  max_lag: Long | null;
+  /** how often it has shrunk an ISR since it started; null unless it runs in this process */
+  isr_shrinks: number | null;
+  /** how often it has expanded one */
+  isr_expands: number | null;
+  /** with `--brokers`, the address of its own inspector */
+  inspector_url: string | null;
+  /** with `--brokers`, why it stopped by itself, or why its last start or stop failed */
+  failure: string | null;
+}
+
+export interface ActiveController {
+  /** its node.id; null if it is not known */
+  id: number | null;
+  /** HOST:PORT; null for a single node, and if it is not known */
+  address: string | null;
+  /** the leader epoch of the quorum */
+  epoch: number;
+  /** whether it runs in this process */
+  embedded: boolean;
+  /** why this broker cannot reach it */
+  problem: string | null;
+}
+
+/** A partition that is offline, under-replicated or being reassigned. */
+export interface ClusterPartition {
+  /** the topic's name */
+  topic: string;
+  /** the partition number */
+  partition: number;
+  /** the leader's node id; null if the partition is offline */
+  leader: number | null;
+  /** the node ids of the replicas */
+  replicas: number[];
+  /** the node ids of the in-sync replicas */
+  isr: number[];
+  /** the eligible leader replicas (ELR) */
+  eligible: number[];
+  /** the replicas that a reassignment is adding */
+  adding: number[];
+  /** the replicas that it will remove */
+  removing: number[];
+  /** whether it has a leader and fewer in-sync replicas than its replication factor */
+  under_replicated: boolean;
+  /** whether it has a leader and too few in-sync replicas for acks=all */
+  under_min_isr: boolean;
+}
+
+export interface Cluster {
+  /** the registered brokers, by id */
+  brokers: BrokerRow[];
+  /** the active controller */
+  controller: ActiveController;
+  /** the number of partitions in the cluster */
+  partitions: number;
+  /** those without a leader */
+  offline: number;
+  /** those with a leader and fewer in-sync replicas than their replication factor */
+  under_replicated: number;
+  /** those with a leader and too few in-sync replicas for acks=all */
+  under_min_isr: number;
+  /** those that are being reassigned */
+  reassigning: number;
+  /** those that are offline, under-replicated or being reassigned */
+  total: number;
+  /** the requested page of them, the most urgent first */
+  rows: ClusterPartition[];
+  /** the `from` of the next page; null on the last page */
+  next: number | null;
+  /** whether brokers can be stopped and started here */
+  can_control: boolean;
+}
+
+/** The removal of records that the leader does not have from the end of a follower's log. */
+export interface Truncation {
+  /** when it happened */
+  at_ms: number;
+  /** the log end offset before */
+  old_end: Long;
+  /** the log end offset afterwards */
+  new_end: Long;
+}
+
+export type ReplicaSource =
+  | 'log' // the replica's own log
+  | 'leader' // the replica's last fetch, as the leader recorded it
+  | 'unknown'; // this broker knows nothing about its offsets
+
+export interface Replica {
+  /** the node id */
+  broker: number;
+  /** whether it leads */
+  is_leader: boolean;
+  /** whether it is in the ISR */
+  in_sync: boolean;
+  /** whether it is an eligible leader replica (ELR) */
+  eligible: boolean;
+  /** whether a reassignment is adding it */
+  adding: boolean;
+  /** whether a reassignment will remove it */
+  removing: boolean;
+  /** whether its broker is fenced or not registered */
+  fenced: boolean;
+  /** where its offsets come from */
+  source: ReplicaSource;
+  /** its log start offset */
+  log_start: Long | null;
+  /** its log end offset */
+  log_end: Long | null;
+  /** the offsets from its log end to the leader's log end, or to the leader's high watermark if only that is known */
+  lag: Long | null;
+  /** when it last fetched; only the leader knows */
+  last_fetch_ms: number | null;
+  /** when it last had all of the leader's records; only the leader knows */
+  caught_up_ms: number | null;
+  /** fetching, throttled, retrying or failed; only the follower knows */
+  fetcher: string | null;
+  /** why it is retrying or has failed */
+  problem: string | null;
+  /** its last truncation in this leader epoch; only the follower knows */
+  truncation: Truncation | null;
+  /** with `--brokers`, the address of its broker's inspector */
+  inspector_url: string | null;
+}
+
+export interface Replication {
+  /** the leader's node id */
+  leader: number | null;
+  /** the leader epoch */
+  leader_epoch: number;
+  /** the leader's if that is known, otherwise that of this broker's replica */
+  high_watermark: Long | null;
+  /** min.insync.replicas, at most the number of replicas */
+  min_insync_replicas: number;
+  /** in the order of the assignment, so the preferred leader is first */
+  replicas: Replica[];
+  /** the partition's health */
+  says: string;
+  /** what this broker cannot know, and where to look */
+  limits: string | null;
 }
 
 /** A log directory and the file system that holds it. */
@@ -161,6 +330,8 @@ export interface TopicRow {
   bytes_per_second: number | null;
   /** partitions that are offline, loading, missing or known to be corrupt */
   problems: number;
+  /** partitions that have no replica here, and are left out of the records and the size */
+  remote_partitions: number;
 }
 
 export interface Setting {
@@ -196,7 +367,8 @@ export type PartitionState =
   | 'missing' // it is in the metadata but in no log directory
   | 'stray' // it is in a log directory but not in the metadata
   | 'future' // it is a copy that is being moved to this directory
-  | 'deleted'; // it is about to be deleted
+  | 'deleted' // it is about to be deleted
+  | 'remote'; // all its replicas are on other brokers
 
 export interface PartitionRow {
   /** the partition number */
@@ -229,6 +401,12 @@ export interface PartitionRow {
   bytes_per_second: number | null;
   /** what is wrong with it, if anything */
   problem: string | null;
+  /** the eligible leader replicas (ELR) */
+  eligible: number[];
+  /** the replicas that a reassignment is adding */
+  adding: number[];
+  /** the largest known lag of a follower: of any if the leader runs in this process, otherwise of this broker */
+  follower_lag: Long | null;
 }
 
 export type FileKind =
@@ -917,6 +1095,7 @@ export type LifeStage =
   | 'append' // the broker appends the batch
   | 'index' // the batch is indexed
   | 'durable' // the batch is fsynced
+  | 'replicate' // the followers fetch it; only in a partition with several replicas
   | 'high_watermark' // the high watermark passes the record
   | 'read' // a group reads it; there is one step per group
   | 'end'; // retention or compaction removes it
@@ -973,6 +1152,10 @@ export interface GroupRow {
   lag: Long | null;
   /** the partitions in which retention has deleted unread records, or soon will */
   warnings: number;
+  /** the partitions that `lag` leaves out because only other brokers know their offsets */
+  remote_partitions: number;
+  /** in a cluster, the broker that coordinates the group */
+  coordinator: number | null;
 }
 
 export interface GroupPage {
@@ -982,6 +1165,8 @@ export interface GroupPage {
   rows: GroupRow[];
   /** the `from` of the next page; null on the last page */
   next: number | null;
+  /** reasons why the list may be incomplete */
+  warnings: string[];
 }
 
 export interface TopicPartitions {
@@ -1040,7 +1225,8 @@ export type OffsetStanding =
   | 'at_end' // the group has read everything
   | 'behind_start' // the next record to read has been deleted
   | 'beyond_end' // the offset is beyond the log end
-  | 'unknown'; // the partition does not exist
+  | 'unknown' // the partition does not exist
+  | 'remote'; // only other brokers know the partition's offsets
 
 export interface GroupOffset {
   /** the topic's name */
@@ -1116,6 +1302,8 @@ export interface Group {
   offsets: GroupOffset[];
   /** the offsets in open transactions */
   pending_offsets: PendingOffset[];
+  /** in a cluster, the broker that coordinates the group */
+  coordinator: number | null;
 }
 
 export type TransactionStanding =
@@ -1188,6 +1376,8 @@ export interface TransactionRow {
   updated_ms: number;
   /** the number of partitions in the transaction */
   partitions: number;
+  /** in a cluster, the broker that coordinates the id */
+  coordinator: number | null;
 }
 
 export interface TransactionPage {
@@ -1329,6 +1519,8 @@ export interface NewTopic {
   partitions: number | null;
   /** the settings that differ from the broker's defaults */
   settings: SettingChange[];
+  /** defaults to default.replication.factor */
+  replication_factor: number | null;
 }
 
 export interface TopicDeletion {
@@ -1410,6 +1602,16 @@ export type MaintenanceKind =
 export interface Maintenance {
   /** the task to run */
   kind: MaintenanceKind;
+}
+
+export type BrokerAction =
+  | 'start' // start it
+  | 'stop' // a controlled shutdown, which hands its leaderships over first
+  | 'kill'; // stop it as in a crash
+
+export interface BrokerControl {
+  /** what to do */
+  action: BrokerAction;
 }
 
 export interface DemoRow {
@@ -1582,6 +1784,28 @@ export interface Demo {
 /** Describes the broker or directory, and says whether actions are enabled. */
 export const about = (signal?: AbortSignal): Promise<About> =>
   get<About>('/api/v1/about', signal);
+
+export interface ClusterQuery {
+  /** the number of rows to skip */
+  from?: number;
+  /** the maximum number of rows, 1 to 500 (default 100) */
+  limit?: number;
+}
+
+/** Shows the brokers, the controller and the partitions that need attention. A directory shows them as its metadata log last recorded them. */
+export const cluster = (query: ClusterQuery = {}, signal?: AbortSignal): Promise<Cluster> =>
+  get<Cluster>(address('/api/v1/cluster', [], { ...query }), signal);
+
+export interface ReplicationQuery {
+  /** the topic's name */
+  topic: string;
+  /** the partition number */
+  partition: number;
+}
+
+/** Shows the replicas of a partition side by side, also if this broker has none of them. */
+export const replication = (query: ReplicationQuery, signal?: AbortSignal): Promise<Replication> =>
+  get<Replication>(address('/api/v1/topics/{topic}/partitions/{partition}/replicas', ['topic', 'partition'], { ...query }), signal);
 
 /** Shows how full each log directory is and which topics are largest. */
 export const storage = (signal?: AbortSignal): Promise<Storage> =>
@@ -1958,9 +2182,18 @@ export interface MaintainQuery {
   partition: number;
 }
 
-/** Runs a maintenance task on a partition immediately. */
+/** Runs a maintenance task on this broker's replica of a partition immediately. */
 export const maintain = (query: MaintainQuery, body: Maintenance): Promise<Done> =>
   post<Done>(address('/api/v1/topics/{topic}/partitions/{partition}/maintenance', ['topic', 'partition'], { ...query }), body);
+
+export interface ControlBrokerQuery {
+  /** the broker's node id */
+  broker: number;
+}
+
+/** With `--brokers`, begins to start, stop or kill a broker. /api/v1/cluster shows the outcome. The broker's inspector port closes briefly meanwhile. */
+export const controlBroker = (query: ControlBrokerQuery, body: BrokerControl): Promise<Done> =>
+  post<Done>(address('/api/v1/cluster/brokers/{broker}', ['broker'], { ...query }), body);
 
 /** Lists the guided demos. */
 export const demos = (signal?: AbortSignal): Promise<DemoList> =>

@@ -89,6 +89,7 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
     listeners_.push_back(std::move(listener));
   }
   std::int64_t applied_offset() const { return applied_offset_; }
+  TimestampMs applied_timestamp() const { return applied_timestamp_; }
   const ObserverOptions& options() const { return options_; }
   ActiveController& controller() { return controller_; }
 
@@ -143,6 +144,7 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
       for (const Listener& listener : listeners) listener(*before, after);
     }
     applied_offset_ = replica_->applied_end().value - 1;
+    applied_timestamp_ = replica_->applied_timestamp();
     if (after != before && options_.on_published) options_.on_published();
     return {};
   }
@@ -176,6 +178,7 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
   std::atomic<bool> stopped_ = false;
   std::atomic<bool> reported_fatal_ = false;
   std::atomic<std::int64_t> applied_offset_ = -1;
+  std::atomic<TimestampMs> applied_timestamp_ = TimestampMs{0};
 
   // The metadata thread holds it while it runs a task, so that stop() can wait for that task. It protects `replica_`.
   Mutex task_mu_;
@@ -216,6 +219,10 @@ void MetadataObserver::start() {
 Result<void> MetadataObserver::close() {
   const std::unique_ptr<MetadataReplica> replica = impl_->stop();
   return replica ? replica->log().close_cleanly() : Result<void>();
+}
+
+TimestampMs MetadataObserver::applied_timestamp() const {
+  return impl_->applied_timestamp();
 }
 
 std::int64_t MetadataObserver::applied_offset() const {

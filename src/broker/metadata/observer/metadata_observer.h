@@ -61,6 +61,8 @@ class MetadataObserver final : public MetadataSource {
   // The CurrentMetadataOffset of a heartbeat: the last record that all listeners have seen, or -1 before the first
   // image.
   std::int64_t applied_offset() const;
+  // The timestamp of that record.
+  TimestampMs applied_timestamp() const;
   // For RemoteControllerChannel.
   ActiveController& active_controller();
 

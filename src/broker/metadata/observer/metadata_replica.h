@@ -47,6 +47,8 @@ class MetadataReplica {
   bool has_caught_up() const { return has_caught_up_; }
   // The end of the records that image() reflects.
   Offset applied_end() const { return loader_.effective_offset(); }
+  // The timestamp of the last applied batch, or the time of open() before the first.
+  TimestampMs applied_timestamp() const { return last_timestamp_; }
   // Returns the same pointer as long as no record has changed the image.
   std::shared_ptr<const Image> image() { return loader_.image(); }
   ObserverLog& log() { return log_; }

@@ -222,7 +222,7 @@ bool QuorumFetcher::accept(const LeaderReport& report) {
   if (controller_.address() != target_ || controller_.epoch() != epoch_ || !controller_.problem().empty()) {
     logger_.info("The active controller is {}at {}, in epoch {}", leader_ ? fmt::format("node {} ", *leader_) : "",
                  target_.to_string(), epoch_);
-    controller_.set_found(target_, epoch_, connection_->versions());
+    controller_.set_found(target_, leader_, epoch_, connection_->versions());
   }
   return true;
 }
