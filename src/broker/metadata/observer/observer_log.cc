@@ -66,23 +66,26 @@ Result<ObserverLog> ObserverLog::open(const storage::LogEnvironment& environment
     contents.snapshot = std::move(snapshot->image);
   }
   const SnapshotId start = loaded.snapshot.value_or(SnapshotId());
-  if (const Result<void> read = read_log_after(fs, start, loaded, contents.batches); !read) {
-    if (read.error().code != Errc::corrupt) return read.error();
-    environment.logger->warn(
-        "Fetching the metadata log from the controller again, starting at offset {}. The local copy "
-        "cannot be used: {}",
-        start.end_offset, read.error().message());
-    contents.batches.clear();
-    loaded.walk = {};
-    TRY(remove_files_if(fs, loaded.directory, belongs_to_segments));
-    TRY(fs.sync_directory(loaded.directory));
-  }
   // Kafka would load an incomplete snapshot that is newer than the one in use.
   TRY(remove_files_if(fs, loaded.directory, [&](std::string_view name) {
     return name.ends_with(kPartialSnapshotSuffix) || parse_snapshot_file_name(name) > start;
   }));
-  loaded.image.next_offset = loaded.walk.has_files ? loaded.walk.end : start.end_offset;
-  return ObserverLog(environment, TRY(MetadataLog::open(environment, loaded, settings)));
+  const auto open_log = [&]() -> Result<ObserverLog> {
+    loaded.image.next_offset = loaded.walk.has_files ? loaded.walk.end : start.end_offset;
+    return ObserverLog(environment, TRY(MetadataLog::open(environment, loaded, settings)));
+  };
+  // Opening can fail after a good read: a power cut may take whole batches from a segment and leave the next one empty.
+  const Result<void> read = read_log_after(fs, start, loaded, contents.batches);
+  Result<ObserverLog> opened = read ? open_log() : Result<ObserverLog>(read.error());
+  if (opened || opened.error().code != Errc::corrupt) return opened;
+  environment.logger->warn(
+      "Fetching the metadata log from the controller again, starting at offset {}. The local copy cannot be used: {}",
+      start.end_offset, opened.error().message());
+  contents.batches.clear();
+  loaded.walk = {};
+  TRY(remove_files_if(fs, loaded.directory, belongs_to_segments));
+  TRY(fs.sync_directory(loaded.directory));
+  return open_log();
 }
 
 Result<void> ObserverLog::suspend_if_full(const Result<void>& written) {
