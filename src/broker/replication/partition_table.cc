@@ -30,6 +30,13 @@ bool is_reported_lost(const metadata::PartitionState& state, NodeId node) {
   return index < state.directories.size() && state.directories[index] == kLostDirectory;
 }
 
+// Whether the partition only lacks a leader because another replica with all committed records is not running.
+bool awaits_other_replica(const metadata::PartitionState& state, NodeId node) {
+  const auto is_other = [node](NodeId replica) { return replica != node; };
+  return !state.leader &&
+         (std::ranges::any_of(state.isr, is_other) || std::ranges::any_of(state.eligible_leader_replicas, is_other));
+}
+
 }  // namespace
 
 PartitionTable::PartitionTable(NodeId this_node, storage::LogManager& logs, ConfigOf config_of, Logger& logger)
@@ -85,6 +92,10 @@ void PartitionTable::follow(const metadata::Image& before, const std::shared_ptr
         if (was_ours && !logs_.is_loading(name) && !logs_.find(name) && !failed_creations_.contains(name)) {
           const std::optional<std::string> why = why_no_log(state);
           if (why && why == why_no_log(old->second)) continue;
+          if (withheld_.contains({id, partition_id}) && awaits_other_replica(old->second, this_node_) &&
+              !awaits_other_replica(state, this_node_) && !can_be_refilled(state)) {
+            warnings_.report_withheld_log(name);
+          }
         }
         add(*topic, partition_id, state, *after, was_ours ? IsNew::no : what_is_added);
         continue;
@@ -138,8 +149,14 @@ bool PartitionTable::withhold(const metadata::TopicState& topic, PartitionId id,
       (named && std::ranges::find(directories, *named, &storage::LogDirectory::id) == directories.end()) ||
       is_reported_lost(state, this_node_);
   if (!has_lost_disk && !logs_.take_lost_log(name)) return false;
+  if (!awaits_other_replica(state, this_node_)) {
+    warnings_.report_withheld_log(name);
+  } else if (withheld_.empty()) {
+    // This is usual when a whole cluster starts, and needs no action.
+    logger_.info("this broker has lost logs, such as that of {}, and copies each as soon as another replica leads it",
+                 name.to_string());
+  }
   withheld_.emplace(topic.id, id);
-  warnings_.report_withheld_log(name);
   return true;
 }
 

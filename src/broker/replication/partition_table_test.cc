@@ -25,9 +25,15 @@ TEST_F(MemberPartitionTable, AWipedReplicaIsRefilledFromTheLeader) {
 }
 
 TEST_F(MemberPartitionTable, AWipedReplicaNeverLeadsAndIsRefilledOnceAnotherDoes) {
-  set_partition(0, on_directory(kOldDisk, led_by(std::nullopt, 5)));
+  metadata::PartitionState leaderless = on_directory(kOldDisk, led_by(std::nullopt, 5));
+  leaderless.isr = {NodeId{2}};
+  set_partition(0, leaderless);
   start();
   EXPECT_EQ(table->withheld(), (PartitionTable::Withheld{{kTopicId, PartitionId{0}}}));
+  EXPECT_FALSE(world.logger.contains("t-0 is offline on this broker")) << "broker 2 will lead when it is back";
+  leaderless.isr.clear();
+  set_partition(0, leaderless);
+  publish();
   EXPECT_TRUE(world.logger.contains("t-0 is offline on this broker"));
   set_partition(0, on_directory(kLostDirectory, led_by(1, 6)));
   publish();
