@@ -81,9 +81,15 @@ std::vector<std::string> OpenedLogs::complaints() const {
 }
 
 Result<void> OpenedLogs::close() {
-  std::int64_t epoch = -1;
-  for (const storage::LogDirectory& directory : manager_->directories()) {
-    if (directory.clean_shutdown) epoch = std::max(epoch, directory.clean_shutdown->broker_epoch);
+  // With an epoch, a cluster's controller counts on the broker to have every committed record (KIP-966). So the epoch is
+  // kept only if all directories had it.
+  const auto epoch_of = [](const storage::LogDirectory& directory) -> std::int64_t {
+    return directory.clean_shutdown ? directory.clean_shutdown->broker_epoch : -1;
+  };
+  const std::vector<storage::LogDirectory>& directories = manager_->directories();
+  std::int64_t epoch = directories.empty() ? -1 : epoch_of(directories.front());
+  for (const storage::LogDirectory& directory : directories) {
+    if (epoch_of(directory) != epoch) epoch = -1;
   }
   const Result<void> closed = manager_->shut_down(epoch);
   manager_.reset();
