@@ -21,6 +21,7 @@ constexpr const char* kMaxConnectionsPerIpKey = "max.connections.per.ip";
 constexpr const char* kConnectionOverridesKey = "max.connections.per.ip.overrides";
 constexpr const char* kProducerIdExpirationKey = "producer.id.expiration.ms";
 constexpr const char* kPartitionVerificationKey = "transaction.partition.verification.enable";
+constexpr const char* kMinIsrKey = "min.insync.replicas";
 constexpr const char* kLogMoveRateKey = "replica.alter.log.dirs.io.max.bytes.per.second";
 
 // In order of precedence.
@@ -52,6 +53,28 @@ std::optional<std::string_view> reason_for_no_effect(const Config& config, const
     return "Cordwood reads it only from server.properties; set it there and restart";
   }
   return "Cordwood does not implement it";
+}
+
+// With eligible leader replicas, the controller stores a cluster-wide value when the cluster is created. It takes
+// precedence over the brokers' files, although no operator has set it. A single node caps the value at one replica.
+std::optional<std::string> overridden_min_isr_warning(const Config& config, const metadata::Image& before,
+                                                      const metadata::Image& after) {
+  const metadata::ConfigResource cluster{metadata::ResourceType::broker, ""};
+  const auto given = config.given.find(kMinIsrKey);
+  const metadata::ConfigValues& values = after.config(cluster);
+  const auto stored = values.find(kMinIsrKey);
+  if (!config.is_cluster_member || given == config.given.end() || stored == values.end() ||
+      before.config(cluster).contains(kMinIsrKey)) {
+    return std::nullopt;
+  }
+  const auto wanted = storage::parse_number<std::int64_t>(configs::trim(given->second));
+  const auto actual = storage::parse_number<std::int64_t>(configs::trim(stored->second));
+  if (!wanted || !actual || *wanted == *actual) return std::nullopt;
+  return fmt::format(
+      "{0}={1} has no effect, because the cluster-wide value {2} takes precedence. To change that value, run "
+      "`cordwood configs --bootstrap-server HOST:PORT --alter --entity-type brokers --entity-default --add-config "
+      "{0}={1}`",
+      kMinIsrKey, *wanted, *actual);
 }
 
 }  // namespace
@@ -116,6 +139,7 @@ std::vector<std::string> dynamic_setting_warnings(const Config& config, const me
       warnings.push_back(fmt::format("dynamic setting '{}' of {} has no effect: {}", name, scope, *reason));
     }
   }
+  if (auto warning = overridden_min_isr_warning(config, before, after)) warnings.push_back(*std::move(warning));
   return warnings;
 }
 
