@@ -40,6 +40,13 @@ bool is_separate_metadata_dir(io::FileSystem& fs, const io::Path& directory) {
          });
 }
 
+std::string local_cluster_advice(io::FileSystem& fs, const io::Path& directory) {
+  const io::Path first_broker = io::join(directory, "broker-1");
+  const Result<bool> exists = fs.exists(io::join(first_broker, storage::kMetaProperties));
+  if (!exists || !*exists) return "";
+  return ". It holds a cluster, so pass the folder of a broker, such as " + first_broker;
+}
+
 broker::Config config_for_directories(io::FileSystem& fs, std::span<const io::Path> directories,
                                       broker::Config settings) {
   const auto with_log = std::ranges::find_if(directories, [&](const io::Path& d) { return holds_metadata_log(fs, d); });

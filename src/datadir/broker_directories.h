@@ -2,6 +2,7 @@
 #pragma once
 
 #include <span>
+#include <string>
 #include <vector>
 
 #include "broker/config.h"
@@ -12,6 +13,10 @@ namespace cordwood::offline {
 // Returns true if `directory` looks like a metadata.log.dir outside of log.dirs: it holds the metadata log, but neither
 // partitions nor the checkpoint files that every start creates in a log directory.
 bool is_separate_metadata_dir(io::FileSystem& fs, const io::Path& directory);
+
+// For the error that `directory` is no log directory. If it holds the brokers of `cordwood --brokers N`, returns the
+// advice to append, and otherwise an empty string.
+std::string local_cluster_advice(io::FileSystem& fs, const io::Path& directory);
 
 // Returns `settings` with log_dirs, metadata_log_dir and node_id filled in from the directories of one broker.
 //

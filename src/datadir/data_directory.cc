@@ -247,7 +247,8 @@ Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view d
     TRY(reading.log_dir(path));
     if (!is_log_dir && !reading.has_segments_in(path)) {
       return Error{Errc::not_found,
-                   fmt::format("{} is not a log directory: it contains neither meta.properties nor a partition with a segment", path)};
+                   fmt::format("{} is not a log directory: it contains neither meta.properties nor a partition with a segment{}",
+                               path, local_cluster_advice(fs, path))};
     }
     if (TRY(fs.exists(io::join(path, kMetadataPartition)))) with_metadata.push_back(path);
   }

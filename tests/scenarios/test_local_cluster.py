@@ -181,3 +181,65 @@ def test_a_port_in_use_leaves_no_directory(tmp_path, cordwood):
     assert done.returncode == 1
     assert f"127.0.0.1:{port}" in done.stderr
     assert list(tmp_path.iterdir()) == []
+
+
+def test_a_changed_minimum_isr_is_reported_with_the_command_that_applies_it(tmp_path):
+    def start(minimum):
+        arguments = [*THREE_BROKERS[2:], "--brokers", "1", "--override", f"min.insync.replicas={minimum}"]
+        return BrokerProcess(tmp_path, *arguments)
+
+    with start(1) as cluster:
+        cluster.stop()
+    assert "has no effect" not in cluster.log
+    with start(2) as cluster:
+        command = re.search(r"min.insync.replicas=2 has no effect.*HOST:PORT (.*)`", cluster.log)
+        cluster.tool("configs", *command[1].split())
+        cluster.stop()
+    with start(2) as cluster:
+        cluster.stop()
+    assert "has no effect" not in cluster.log
+
+
+def test_a_disk_lost_while_the_cluster_was_down_is_refilled_without_errors(start_cluster, tmp_path, wait_until):
+    settings = {"min.insync.replicas": 2, "cordwood.inspector.listener": ""}
+    cluster = start_cluster({"orders": 1}, data_dir=tmp_path / "data", settings=settings)
+    produce(cluster, ["one"])
+    cluster.stop()
+    shutil.rmtree(cluster.data_dir / "broker-1")
+    cluster.start()
+    wait_until(lambda: b"one" in replica_bytes(cluster.data_dir, 1), "the copy")
+    assert "is offline on this broker" not in cluster.log
+
+
+def test_a_second_cluster_on_the_directory_gives_one_remedy(tmp_path, cordwood):
+    arguments = [*THREE_BROKERS[2:], "--brokers", "1"]
+    with BrokerProcess(tmp_path, *arguments) as cluster:
+        done = cordwood(*arguments, check=False)
+        cluster.stop()
+    assert done.returncode == 1
+    assert done.stderr.lower().count("stop that process") == 1
+    assert "--data-dir" in done.stderr
+
+
+def test_feature_updates_and_unregistration_pass_through_a_broker(start_cluster, cordwood, wait_until):
+    cluster = start_cluster(brokers=2, settings={"cordwood.inspector.listener": ""})
+    server = ["--bootstrap-server", cluster.addresses[1]]
+    cluster.stop_broker(2)
+
+    cordwood("features", *server, "upgrade", "--feature", "metadata.version=27")
+    wait_until(lambda: "FinalizedVersionLevel: 4.1-IV1" in cordwood("features", *server, "describe").stdout, "4.1")
+    rejected = cordwood("features", *server, "upgrade", "--feature", "group.version=9", check=False)
+    assert rejected.returncode != 0
+    assert "group.version" in rejected.stdout + rejected.stderr
+
+    def registered():
+        listed = cordwood("cluster", "list-endpoints", *server, "--include-fenced-brokers").stdout
+        return re.findall(r"^(\d+) ", listed, re.MULTILINE)
+
+    assert registered() == ["1", "2"]
+    cordwood("cluster", "unregister", *server, "--id", "2")
+    wait_until(lambda: registered() == ["1"], "the end of the registration")
+    again = cordwood("cluster", "unregister", *server, "--id", "2", check=False)
+    assert "Broker ID 2 is not currently registered" in again.stderr
+    cluster.start_broker(2)
+    assert registered() == ["1", "2"]

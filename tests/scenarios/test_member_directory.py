@@ -60,3 +60,22 @@ def test_a_repair_that_loses_records_withdraws_the_clean_shutdown_epoch(data, co
     assert repaired.returncode == 1
     assert "copies all of it from the leader" in repaired.stderr
     assert clean_shutdown_epoch(data) == -1
+
+
+def test_tools_on_the_whole_cluster_name_the_folder_of_a_broker(stopped_member, cordwood):
+    for tool in ("verify", "du", "repair"):
+        done = cordwood(tool, stopped_member.parent, check=False)
+        assert done.returncode != 0
+        assert f"pass the folder of a broker, such as {stopped_member}" in done.stderr
+
+
+def test_a_tool_keeps_the_clean_shutdown_epoch_only_if_all_directories_have_it(tmp_path, cordwood):
+    arguments = ["--brokers", "1", "--override", "log.dirs=a,b", "--topic", "orders:2", "--log-format", "json"]
+    with BrokerProcess(tmp_path, *arguments, *NO_INSPECTOR) as cluster:
+        cluster.stop()
+    first, second = tmp_path / "a/broker-1", tmp_path / "b/broker-1"
+    cordwood("roll", f"{first},{second}", "orders")
+    assert clean_shutdown_epoch(first) == clean_shutdown_epoch(second) >= 0
+    (second / ".kafka_cleanshutdown").unlink()
+    cordwood("roll", f"{first},{second}", "orders")
+    assert clean_shutdown_epoch(first) == clean_shutdown_epoch(second) == -1

@@ -11,6 +11,7 @@
 #include "base/parallel.h"
 #include "command/command.h"
 #include "command/help.h"
+#include "datadir/broker_directories.h"
 #include "datadir/data_directory.h"
 #include "offline/file_copy.h"
 #include "datadir/named_paths.h"
@@ -164,7 +165,8 @@ class Repair {
       if (is_directory && name && name->kind == storage::PartitionDirectoryName::Kind::current) place.partitions.push_back(io::join(path, entry.name));
     }
     if (place.partitions.empty() && !TRY(fs_.exists(io::join(path, storage::kMetaProperties)))) {
-      return Error{Errc::not_found, fmt::format("{} is not a log directory: it contains neither meta.properties nor a partition", path)};
+      return Error{Errc::not_found, fmt::format("{} is not a log directory: it contains neither meta.properties nor a partition{}",
+                                                path, local_cluster_advice(fs_, path))};
     }
     places_.push_back(std::move(place));
     return {};

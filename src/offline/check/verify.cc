@@ -10,6 +10,7 @@
 #include "base/cpus.h"
 #include "base/parallel.h"
 #include "command/help.h"
+#include "datadir/broker_directories.h"
 #include "datadir/data_directory.h"
 #include "offline/dump/java_text.h"
 #include "offline/check/missing_records.h"
@@ -207,7 +208,8 @@ class Verify {
     }
     const bool is_log_dir = std::ranges::any_of(*entries, [](const io::DirectoryEntry& entry) { return entry.name == storage::kMetaProperties; });
     if (!is_log_dir && std::ranges::none_of(*entries, [&](const io::DirectoryEntry& entry) { return is_partition_with_files(place, entry); })) {
-      return fail(place, Error{Errc::not_found, "not a log directory: it contains neither meta.properties nor a partition with log files"});
+      return fail(place, Error{Errc::not_found, "not a log directory: it contains neither meta.properties nor a partition with log files" +
+                                                    local_cluster_advice(session_.files, place)});
     }
     const DirectoryFacts facts = facts_of(place, Say::yes);
     log_dirs_.back().push_back(place);

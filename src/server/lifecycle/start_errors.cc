@@ -122,6 +122,12 @@ Result<void> check_data_directories(const broker::Config& config) {
 }
 
 Error explain_directory_error(const Error& error) {
+  // The errors about a metadata log directory come with a remedy, but metadata.log.dir is not what most users have set.
+  if (const std::size_t remedy = error.what.find(". Stop that process");
+      error.code == Errc::locked && remedy != std::string::npos) {
+    return {error.code, fmt::format("{}; stop that process, or {} (or metadata.log.dir, if it is set)",
+                                    error.what.substr(0, remedy), kOtherDirectory)};
+  }
   if (error.code == Errc::locked) return with_remedy(error, fmt::format("stop that process, or {}", kOtherDirectory));
   if (const std::optional<std::string> remedy = directory_remedy(error.sys_errno)) return with_remedy(error, *remedy);
   return error.sys_errno == ENOENT || error.sys_errno == EEXIST ? with_remedy(error, kOtherDirectory) : error;
