@@ -81,6 +81,75 @@ TEST_F(MemberPartitionTable, AGapThatAPowerCutLeftIsFetchedAgainButALeaderKeepsW
   EXPECT_EQ(log().log_end_offset(), Offset{2}) << "after it has led";
 }
 
+class PowerCutTable : public MemberPartitionTable {
+ protected:
+  // Three segments with one record each, and no leader.
+  PowerCutTable() {
+    set_partition(0, led_by(1, 5));
+    start();
+    for (int i = 0; i < 3; ++i) {
+      storage::testing_support::append(log(), {}, storage::AppendOrigin::client, LeaderEpoch{5});
+      log().roll().value();
+    }
+    set_partition(0, led_by(std::nullopt, 6));
+  }
+  static std::string segment(int base) { return fmt::format("/d/t-0/{:020}.log", base); }
+  void follow_broker_2() {
+    set_partition(0, led_by(2, 7));
+    publish();
+  }
+};
+
+TEST_F(PowerCutTable, AGapIsRememberedAcrossRestartsUntilThereIsALeader) {
+  storage::testing_support::put(*world.fs, segment(1), "");
+  start();
+  log().flush().value();
+  logs->write_checkpoints().value();
+  start();
+  logs->shut_down(101).value();
+  start();
+  EXPECT_EQ(log().log_end_offset(), Offset{3});
+  follow_broker_2();
+  EXPECT_EQ(log().log_end_offset(), Offset{1});
+  logs->shut_down(101).value();
+  start();
+  EXPECT_EQ(log().recovery().unflushed_gap, std::nullopt);
+}
+
+TEST_F(PowerCutTable, AnEmptiedFirstSegmentIsRememberedAcrossACleanRestart) {
+  storage::testing_support::put(*world.fs, segment(0), "");
+  start();
+  logs->shut_down(101).value();
+  start();
+  follow_broker_2();
+  EXPECT_EQ(log().log_end_offset(), Offset{0});
+}
+
+TEST_F(PowerCutTable, ALostFirstSegmentIsFetchedAgain) {
+  world.fs->remove_file(segment(0)).value();
+  start();
+  follow_broker_2();
+  EXPECT_EQ(log().log_start_offset(), Offset{0});
+  EXPECT_EQ(log().log_end_offset(), Offset{0});
+}
+
+TEST_F(PowerCutTable, ASegmentThatRetentionDeletedIsNotLost) {
+  log().set_high_watermark(Offset{3});
+  log().advance_log_start(Offset{1}).value();
+  ASSERT_EQ(log().apply_retention(world.clock.now()).value().size(), 1u);
+  start();
+  follow_broker_2();
+  EXPECT_EQ(log().log_end_offset(), Offset{3});
+}
+
+TEST_F(PowerCutTable, ALogThatRestartedAtTheLeadersStartHasLostNothing) {
+  logs->truncate_fully_and_start_at({"t", PartitionId{0}}, Offset{50}).value();
+  storage::testing_support::append(log(), {}, storage::AppendOrigin::client, LeaderEpoch{5});
+  start();
+  follow_broker_2();
+  EXPECT_EQ(log().log_end_offset(), Offset{51});
+}
+
 TEST_F(MemberPartitionTable, ALeaderThatNeverHadTheLogCreatesIt) {
   set_partition(0, on_directory(kUnassignedDirectory, led_by(1, 1)));
   start();

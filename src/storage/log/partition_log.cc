@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "storage/cleaner/cleanable.h"
@@ -16,14 +18,19 @@ namespace {
 
 bool has_findings(const RecoveryReport& report) {
   return report.segments_recovered > 0 || report.bytes_cut > ByteCount{0} || !report.removed_files.empty() ||
-         !report.rebuilt_files.empty() || !report.verdicts.empty();
+         !report.rebuilt_files.empty() || !report.verdicts.empty() || report.unflushed_gap.has_value();
 }
+
+constexpr Offset kNoOpenGap{INT64_MAX};
 
 }  // namespace
 
 struct PartitionLog::Impl : LogParts {
   using LogParts::LogParts;
   std::unique_ptr<const RecoveryReport> report;  // null if the load found nothing
+  // RecoveryReport::unflushed_gap, until this replica leads or has truncated the gap away. The checkpointed recovery
+  // point stays there, so that the next start finds the gap again.
+  std::atomic<Offset> open_gap{kNoOpenGap};
 };
 
 PartitionLog::PartitionLog() = default;
@@ -38,6 +45,7 @@ Result<std::shared_ptr<PartitionLog>> PartitionLog::open(LogEnvironment environm
   log->impl_ = std::make_unique<Impl>(std::move(environment), std::move(partition), std::move(directory), options,
                                       std::move(loaded));
   if (report != nullptr) *report = findings;
+  log->impl_->open_gap = findings.unflushed_gap.value_or(kNoOpenGap);
   if (has_findings(findings)) log->impl_->report = std::make_unique<const RecoveryReport>(std::move(findings));
   return log;
 }
@@ -121,6 +129,7 @@ std::optional<VerificationStart> PartitionLog::try_begin_verification(const Tran
   return begin_verification(write);
 }
 Result<void> PartitionLog::begin_leader_epoch(LeaderEpoch epoch) {
+  impl_->open_gap = kNoOpenGap;
   return impl_->appender.begin_leader_epoch(epoch);
 }
 Result<void> PartitionLog::roll() {
@@ -238,7 +247,9 @@ Offset PartitionLog::recovery_point() const {
   return impl_->durability.recovery_point();
 }
 Offset PartitionLog::recovery_point_to_checkpoint() const {
-  return impl_->flusher.recovery_point_to_checkpoint();
+  const Offset open_gap =
+      impl_->open_gap;  // first, because a truncation lowers the recovery point before it clears this
+  return std::min(open_gap, impl_->flusher.recovery_point_to_checkpoint());
 }
 
 // --- life cycle ---
@@ -277,7 +288,9 @@ Result<void> PartitionLog::truncate_to(Offset offset) {
   return impl_->truncator.truncate_to(offset);
 }
 Result<void> PartitionLog::truncate_as_follower(Offset offset) {
-  return impl_->truncator.truncate_as_follower(offset);
+  TRY(impl_->truncator.truncate_as_follower(offset));
+  if (offset <= impl_->open_gap.load()) impl_->open_gap = kNoOpenGap;
+  return {};
 }
 Result<void> PartitionLog::truncate_fully_and_start_at(Offset offset) {
   return impl_->truncator.truncate_fully_and_start_at(offset);

@@ -101,6 +101,7 @@ class Loader {
     if (inventory.partition_metadata) log.topic_id = TRY(topic_id());
 
     TRY(open_segments(log, inventory));
+    report_.unflushed_gap = clean() ? find_remembered_gap(log) : find_lost_first_segment(log);
     if (!clean()) TRY(recover_unflushed(log));
     TRY(find_log_end(log));
     // A log without a record has no epoch to lose.
@@ -279,6 +280,29 @@ class Loader {
     TRY(fs_.sync_directory(directory_));
     options_.watch->stopped_at(log.segments[checked]->base_offset());
     return {};
+  }
+
+  // A power cut can lose the name of a segment that was never flushed and keep that of the next. Retention saves the
+  // epochs with the new start, which tells the two apart even without checkpoints. Call this before epochs are rebuilt.
+  std::optional<Offset> find_lost_first_segment(const LoadedLog& log) const {
+    if (log.segments.empty()) return std::nullopt;
+    const Offset known_end = std::max(options_.recovery_point_checkpoint, options_.log_start_checkpoint);
+    const Offset first_base = log.segments.front()->base_offset();
+    const std::optional<EpochEntry> earliest = log.epochs.earliest();
+    if (first_base <= known_end || (earliest && earliest->start_offset >= first_base)) return std::nullopt;
+    return known_end;
+  }
+
+  // A clean shutdown checkpoints the log end as the recovery point, unless an earlier recovery has found a gap that is
+  // still open. A missing checkpoint reads as 0, so there only an empty segment that was not compacted counts.
+  std::optional<Offset> find_remembered_gap(const LoadedLog& log) const {
+    const Offset point = options_.recovery_point_checkpoint;
+    const std::size_t index = floor_segment(log.segments, point);
+    if (index + 1 >= log.segments.size()) return std::nullopt;
+    const Segment& segment = *log.segments[index];
+    if (point == Offset{0} && (!segment.empty() || options_.config.cleanup_compact)) return std::nullopt;
+    const Result<Segment::End> end = segment.find_end();
+    return end && end->next_offset == point ? std::optional(point) : std::nullopt;
   }
 
   Result<void> recover_unflushed(LoadedLog& log) {

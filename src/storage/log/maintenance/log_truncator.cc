@@ -70,7 +70,10 @@ Result<void> LogTruncator::remove_all(Offset new_start) {
   segments_.set_log_start(new_start);
   durability_.note_truncation(new_start);
   ledger_.publish_first_unstable();
-  return context_.fs().sync_directory(context_.directory());
+  TRY(context_.fs().sync_directory(context_.directory()));
+  // Otherwise a recovery would take the offsets before the new start for a lost segment.
+  durability_.note_deleted_below(new_start);
+  return {};
 }
 
 Result<std::size_t> LogTruncator::count_kept(Offset offset, Extent extent) const {
