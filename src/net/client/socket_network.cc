@@ -1,9 +1,11 @@
 #include "net/client/socket_network.h"
 
+#include <fmt/format.h>
 #include <pthread.h>
 
 #include <mutex>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -60,7 +62,12 @@ class SocketLoop final : public protocol::ClientLoop {
 }  // namespace
 
 Result<std::unique_ptr<protocol::ClientLoop>> SocketNetwork::start_loop(std::string_view name) {
-  return std::make_unique<SocketLoop>(TRY(EventLoop::open(clock_)), clock_, logger_, name);
+  std::unique_ptr<EventLoop> events = TRY(EventLoop::open(clock_));
+  try {
+    return std::make_unique<SocketLoop>(std::move(events), clock_, logger_, name);
+  } catch (const std::system_error& error) {
+    return Error{Errc::io, fmt::format("cannot start the thread {}: {}", name, error.what())};
+  }
 }
 
 }  // namespace cordwood::net

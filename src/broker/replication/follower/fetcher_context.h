@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "base/clock.h"
+#include "base/executor.h"
 #include "base/log.h"
 #include "broker/config.h"
 #include "broker/replication/leader/replication_quotas.h"
@@ -26,6 +27,7 @@ struct FetcherContext {
   ReplicationQuota& quota;
   std::function<std::int64_t()> broker_epoch;
   std::function<void(const storage::PartitionLog&, const Error&)> log_failed;  // see Broker::log_failed()
+  Executor& timers;  // must stop before the fetchers are destroyed
 };
 
 // Shared by all fetchers of a broker. See FollowerTotals.

@@ -41,10 +41,12 @@ class ScriptedNetwork final : public protocol::Network {
 
   explicit ScriptedNetwork(const Clock& clock) : executor(clock) {}
   Result<std::unique_ptr<protocol::ClientLoop>> start_loop(std::string_view /*name*/) override {
+    if (rejects_loops) return Error{Errc::io, "too many open files"};
     return std::unique_ptr<protocol::ClientLoop>(std::make_unique<Loop>(*this));
   }
 
   ManualExecutor executor;
+  bool rejects_loops = false;
   std::map<std::uint16_t, std::deque<Request>> outstanding;
 
  private:
@@ -116,9 +118,9 @@ class FollowerTest : public testing::Test {
         kUs, *logs, [](const metadata::Image&, const std::string&) { return storage::LogConfig(); }, world.logger,
         PartitionTable::Deployment::cluster_member);
     quota = std::make_unique<ReplicationQuota>("follower", config, world.clock);
-    fetchers = std::make_unique<ReplicaFetchers>(FetcherContext{config, world.clock, world.logger, network, *logs,
-                                                                *table, *quota, [] { return 101; },
-                                                                [](const storage::PartitionLog&, const Error&) {}});
+    fetchers = std::make_unique<ReplicaFetchers>(
+        FetcherContext{config, world.clock, world.logger, network, *logs, *table, *quota, [] { return 101; },
+                       [](const storage::PartitionLog&, const Error&) {}, network.executor});
     published = nullptr;
     publish();
   }

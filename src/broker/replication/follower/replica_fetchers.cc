@@ -17,28 +17,7 @@ class ReplicaFetchers::Impl {
 
   void on_image(const std::shared_ptr<const metadata::Image>& image) {
     MutexLock lock(mu_);
-    if (is_stopped_) return;
-    const std::shared_ptr<const metadata::Image> before = std::exchange(image_, image);
-    const bool was_shutting_down = std::exchange(is_shutting_down_, is_in_controlled_shutdown(*image));
-    const bool checks_all = std::exchange(has_unassigned_, false) || was_shutting_down != is_shutting_down_;
-    // Images share the topics that did not change.
-    for (const auto& [id, old] : before->topics_by_id) {
-      const std::shared_ptr<const metadata::TopicState> topic = image->topic(id);
-      if (topic == old) continue;
-      for (const auto& [partition, state] : old->partitions) {
-        if (!topic || !topic->partitions.contains(partition)) unassign({id, partition});
-      }
-    }
-    for (const auto& [id, topic] : image->topics_by_id) {
-      if (!checks_all && before->topic(id) == topic) continue;
-      for (const auto& [partition, state] : topic->partitions) follow(*topic, partition, state);
-    }
-    for (auto& [id, slot] : fetchers_) {
-      const ReplicaFetcher::Target target = target_of(*image, id.leader);
-      if (target == slot.pending.target && slot.pending.assigned.empty() && slot.pending.removed.empty()) continue;
-      slot.pending.target = target;
-      slot.fetcher->update(std::exchange(slot.pending, {.target = target}));
-    }
+    apply(image);
   }
 
   void stop() {
@@ -82,6 +61,31 @@ class ReplicaFetchers::Impl {
     FetcherId fetcher;
     LeaderEpoch leader_epoch;
   };
+
+  void apply(const std::shared_ptr<const metadata::Image>& image) REQUIRES(mu_) {
+    if (is_stopped_) return;
+    const std::shared_ptr<const metadata::Image> before = std::exchange(image_, image);
+    const bool was_shutting_down = std::exchange(is_shutting_down_, is_in_controlled_shutdown(*image));
+    const bool checks_all = std::exchange(has_unassigned_, false) || was_shutting_down != is_shutting_down_;
+    // Images share the topics that did not change.
+    for (const auto& [id, old] : before->topics_by_id) {
+      const std::shared_ptr<const metadata::TopicState> topic = image->topic(id);
+      if (topic == old) continue;
+      for (const auto& [partition, state] : old->partitions) {
+        if (!topic || !topic->partitions.contains(partition)) unassign({id, partition});
+      }
+    }
+    for (const auto& [id, topic] : image->topics_by_id) {
+      if (!checks_all && before->topic(id) == topic) continue;
+      for (const auto& [partition, state] : topic->partitions) follow(*topic, partition, state);
+    }
+    for (auto& [id, slot] : fetchers_) {
+      const ReplicaFetcher::Target target = target_of(*image, id.leader);
+      if (target == slot.pending.target && slot.pending.assigned.empty() && slot.pending.removed.empty()) continue;
+      slot.pending.target = target;
+      slot.fetcher->update(std::exchange(slot.pending, {.target = target}));
+    }
+  }
 
   bool is_in_controlled_shutdown(const metadata::Image& image) const {
     const auto us = image.brokers.find(context_.config.node_id);
@@ -137,14 +141,29 @@ class ReplicaFetchers::Impl {
     Result<std::unique_ptr<protocol::ClientLoop>> loop =
         context_.network.start_loop(fmt::format("fetcher-{}-{}", id.leader, id.index));
     if (!loop) {
-      context_.logger.error("cannot start fetching from broker {}: {}; retrying with the next metadata update",
-                            id.leader, loop.error().message());
+      if (!std::exchange(has_logged_start_failure_, true)) {
+        context_.logger.error("cannot start fetching from broker {}: {}; retrying", id.leader, loop.error().message());
+      }
       has_unassigned_ = true;
+      schedule_retry();
       return nullptr;
     }
+    has_logged_start_failure_ = false;
     Slot& slot = fetchers_[id];
     slot.fetcher = std::make_unique<ReplicaFetcher>(context_, counters_, id.leader, id.index, std::move(*loop));
     return &slot;
+  }
+
+  // A quiet cluster may never publish another image.
+  void schedule_retry() REQUIRES(mu_) {
+    if (std::exchange(is_retry_scheduled_, true)) return;
+    const DurationMs delay = std::max(context_.config.replica_fetch_backoff_ms, DurationMs{1});
+    context_.timers.schedule(context_.clock.monotonic() + to_ns(delay), [this] {
+      MutexLock lock(mu_);
+      is_retry_scheduled_ = false;
+      const std::shared_ptr<const metadata::Image> current = image_;
+      apply(current);
+    });
   }
 
   const FetcherContext context_;
@@ -156,6 +175,8 @@ class ReplicaFetchers::Impl {
   std::map<FetcherId, Slot> fetchers_ GUARDED_BY(mu_);
   bool is_shutting_down_ GUARDED_BY(mu_) = false;
   bool has_unassigned_ GUARDED_BY(mu_) = false;  // a fetcher could not be started
+  bool is_retry_scheduled_ GUARDED_BY(mu_) = false;
+  bool has_logged_start_failure_ GUARDED_BY(mu_) = false;
   bool is_stopped_ GUARDED_BY(mu_) = false;
 };
 
@@ -169,7 +190,8 @@ Result<std::unique_ptr<ReplicaFetchers>> ReplicaFetchers::start(Broker& broker) 
       .partitions = broker.partitions(),
       .quota = broker.replication_quotas().follower(),
       .broker_epoch = [&broker] { return broker.broker_epoch(); },
-      .log_failed = [&broker](const storage::PartitionLog& log, const Error& why) { broker.log_failed(log, why); }});
+      .log_failed = [&broker](const storage::PartitionLog& log, const Error& why) { broker.log_failed(log, why); },
+      .timers = broker.control_loop()});
 }
 
 ReplicaFetchers::ReplicaFetchers(FetcherContext context) : impl_(std::make_unique<Impl>(std::move(context))) {}

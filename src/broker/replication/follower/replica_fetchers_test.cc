@@ -355,5 +355,16 @@ TEST_F(ReplicaFetchersTest, ARemovedReplicaIsDeletedAndStartsEmptyWhenItReturns)
   EXPECT_EQ(named(), "0@0/-1");
 }
 
+TEST_F(ReplicaFetchersTest, AFetcherThatCannotStartIsRetriedWithoutANewImage) {
+  network.rejects_loops = true;
+  follow();
+  pass(config.replica_fetch_backoff_ms);
+  EXPECT_FALSE(has_request());
+  EXPECT_TRUE(world.logger.contains("cannot start fetching from broker 2: too many open files"));
+  network.rejects_loops = false;
+  pass(config.replica_fetch_backoff_ms);
+  EXPECT_TRUE(has_request());
+}
+
 }  // namespace
 }  // namespace cordwood::broker::replica_fetchers_test
