@@ -172,5 +172,75 @@ TEST_F(FollowerTest, ACrashAtAnyWriteOfATruncationLeavesAReplicaThatConverges) {
   }
 }
 
+class FollowerUpkeepTest : public testing::Test {
+ protected:
+  // Each record gets a segment of its own.
+  void put(const TopicPartition& partition, const std::string& key, const std::string& value) {
+    cluster_.run_for({1'100});
+    record::BatchBuilder builder(record::BatchOptions{});
+    builder.add(cluster_.broker(1).clock().now(), as_bytes(key), as_bytes(value));
+    const ByteVector batch = builder.build();
+    const int leader = cluster_.leader(partition);
+    ASSERT_EQ(
+        error_of(cluster_.send<protocol::ProduceResponse>(leader, produce_request(partition, batch), kProduceVersion)),
+        ErrorCode::NONE);
+  }
+  void wait_until_equal(const TopicPartition& partition) {
+    cluster_.wait_until_in_sync(partition);
+    cluster_.wait_until([&] {
+      const ByteVector expected = cluster_.log_bytes(1, partition);
+      return cluster_.log_bytes(2, partition) == expected && cluster_.log_bytes(3, partition) == expected;
+    });
+  }
+
+  TestCluster cluster_{{.settings = {{"log.roll.ms", "1000"},
+                                     {"log.initial.task.delay.ms", "0"},
+                                     {"log.retention.check.interval.ms", "500"},
+                                     {"log.cleaner.dedupe.buffer.size", "1048576"},
+                                     {"log.cleaner.backoff.ms", "500"},
+                                     {"log.cleaner.min.cleanable.ratio", "0.01"}}}};
+};
+
+TEST_F(FollowerUpkeepTest, FollowersDeleteExpiredSegmentsAndOneThatWasAwayRestartsAtTheLeadersStart) {
+  const TopicPartition events = cluster_.create_topic("events", {{1, 2, 3}}, {{"retention.ms", "20000"}});
+  put(events, "k", "old");
+  cluster_.stop(3);
+  put(events, "k", "missed");
+  cluster_.wait_until([&] {
+    return cluster_.log(1, events).first_segment_base() == Offset{2} &&
+           cluster_.log(2, events).first_segment_base() == Offset{2};
+  });
+  put(events, "k", "new");
+  cluster_.start(3);
+  wait_until_equal(events);
+  EXPECT_EQ(cluster_.log(3, events).first_segment_base(), Offset{2});
+  cluster_.stop(1);
+  cluster_.wait_for_metadata();
+  EXPECT_EQ(cluster_.consume(events), Values{"new"});
+}
+
+TEST_F(FollowerUpkeepTest, FollowersCompactTheirLogsAndOneThatWasAwayCopiesTheGaps) {
+  const TopicPartition table = cluster_.create_topic("table", {{1, 2, 3}}, {{"cleanup.policy", "compact"}});
+  put(table, "a", "a1");
+  cluster_.stop(3);
+  for (const std::string value : {"b1", "a2", "b2", "a3", "c1"}) put(table, value.substr(0, 1), value);
+  const Values latest{"b2", "a3", "c1"};
+  cluster_.run_for({5'000});
+  ASSERT_EQ(cluster_.consume(table), latest);
+  cluster_.start(3);
+  cluster_.wait_until_in_sync(table);
+  cluster_.run_for({10'000});
+  for (const int node : {1, 2, 3}) {
+    Values values;
+    for (Offset at{0}; at < Offset{6};) {
+      const SimulatedClient::Fetched fetched = cluster_.fetch(node, table, at);
+      ASSERT_GT(fetched.next_offset, at) << "broker " << node;
+      for (const FetchedRecord& record : fetched.records) values.push_back(record.value);
+      at = fetched.next_offset;
+    }
+    EXPECT_EQ(values, latest) << "broker " << node;
+  }
+}
+
 }  // namespace
 }  // namespace cordwood::broker::simulation::follower_test
