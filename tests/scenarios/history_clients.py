@@ -13,6 +13,7 @@ import random
 import signal
 import struct
 import sys
+import threading
 import time
 import uuid
 
@@ -31,6 +32,7 @@ FAILOVER_SETTINGS = {
     "metadata.max.age.ms": 900000,
 }
 ABORT_SHARE = 0.2
+STUCK_SECONDS = 8  # By then the transaction has timed out.
 # confluent-kafka turns a fatal error into a SystemError if a delivery callback runs after it in the same call.
 PRODUCER_ERRORS = (KafkaException, SystemError)
 
@@ -56,8 +58,13 @@ def read_journals(paths):
 class Client:
     def __init__(self, address, name, journal):
         self.settings = {"bootstrap.servers": address, "client.id": name, **LIBRDKAFKA_SETTINGS}
-        if "," in address:
+        self.is_in_cluster = "," in address
+        if self.is_in_cluster:
             self.settings |= FAILOVER_SETTINGS
+        if contexts := name.startswith("copier") and os.environ.get(
+            "CORDWOOD_CLIENT_DEBUG"
+        ):  # For example "eos,broker,protocol".
+            self.settings |= {"debug": contexts, "log_level": 7}
         self.name = name
         self.journal = journal
         self.random = random.Random(f"{SEED} {name}")
@@ -93,6 +100,24 @@ class Client:
         elif message.offset() is not None:
             self.note("acknowledged", message.value().decode(), message.offset())
 
+    @contextlib.contextmanager
+    def restart_if_stuck(self):
+        """librdkafka 2.16 can wait forever for a coordinator that has left the cluster. To the history, this is a kill."""
+
+        def restart():
+            self.note("error", "stuck in send_offsets_to_transaction")
+            if self.stopping:
+                os._exit(0)
+            os.execv(sys.executable, [sys.executable, *sys.argv])
+
+        watchdog = threading.Timer(STUCK_SECONDS, restart)
+        if self.is_in_cluster:
+            watchdog.start()
+        try:
+            yield
+        finally:
+            watchdog.cancel()
+
     def transact(self, writes, offsets=None):
         """Gives the writes their values and runs them as one transaction. Returns the Outcome."""
         name = f"{self.name}-{uuid.uuid4().hex[:12]}"
@@ -107,7 +132,8 @@ class Client:
                 if self.random.random() < 0.2:
                     self.producer.flush()
             if offsets:
-                self.retry(self.producer.send_offsets_to_transaction, *offsets)
+                with self.restart_if_stuck():
+                    self.retry(self.producer.send_offsets_to_transaction, *offsets)
             self.producer.flush()
             time.sleep(self.random.uniform(0, 0.01))  # Lets the transactions of different clients overlap.
             if self.random.random() >= ABORT_SHARE:
