@@ -197,9 +197,10 @@ Result<void> show_return(ClusterStage& stage, NodeId leader, const DemoWrite& wa
   TRY(stage.wait_for("the ISR to grow", [&] { return std::ranges::count(stage.state().isr, kOldLeader) > 0; }));
   TRY(stage.settle());
   TRY(stage.show("Back in sync", fmt::format("broker {} fetches again", kOldLeader),
-                 fmt::format("The follower copies the leader's records up to offset {}. The leader then asks the "
-                             "controller to add it to the ISR, which has {} replicas again. Broker {} remains the "
-                             "leader.",
+                 fmt::format("The follower copies the leader's records up to offset {}. After a truncation Cordwood "
+                             "starts a new segment, so the replicas have the same batches in different files. The "
+                             "leader asks the controller to add the follower to the ISR, which has {} replicas again. "
+                             "Broker {} remains the leader.",
                              follower.log_end_offset().value - 1, stage.state().isr.size(), leader)));
   return {};
 }
