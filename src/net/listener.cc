@@ -58,10 +58,15 @@ Result<std::unique_ptr<Listener>> Listener::bind(const ListenerOptions& options)
 Listener::Listener(ListenerOptions options, UniqueFd socket, std::uint16_t port)
     : options_(std::move(options)), socket_(std::move(socket)), port_(port) {}
 
+Result<void> Listener::listen() {
+  if (::listen(socket_.get(), kBacklog) != 0) return cannot_listen(options_, errno);
+  return {};
+}
+
 Result<void> Listener::start(EventLoop& loop, ConnectionLimits& limits, const Clock& clock, Logger& logger,
                              Accepted accepted) {
   CHECK(running_ == nullptr, "started twice");
-  if (::listen(socket_.get(), kBacklog) != 0) return cannot_listen(options_, errno);
+  TRY(listen());
   running_ = std::make_shared<Running>(Running{this, loop, limits, clock, LogThrottle(clock, logger),
                                                LogThrottle(clock, logger), std::move(accepted), 0, 0, false});
   auto watch = loop.watch(socket_.get(), EPOLLIN, *this);

@@ -41,6 +41,8 @@ class Listener final : public EventLoop::Handler {
   const std::string& host() const { return options_.host; }  // as configured
   std::uint16_t port() const { return port_; }               // the one that was bound
 
+  // Lets connections wait in the kernel's backlog until start(). Errors as for start().
+  Result<void> listen();
   // Listens, and calls `accepted` on `loop` for each connection that the limits admit. All arguments must outlive
   // stop(). Errors as bind(): another process may have been faster.
   Result<void> start(EventLoop& loop, ConnectionLimits& limits, const Clock& clock, Logger& logger, Accepted accepted);

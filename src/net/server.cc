@@ -37,6 +37,11 @@ Result<void> Server::bind() {
   return {};
 }
 
+Result<void> Server::queue_connections() {
+  for (auto& listener : listeners_) TRY(listener->listen());
+  return {};
+}
+
 Result<void> Server::start() {
   CHECK(loops_.empty(), "started twice");
   auto started = start_loops_and_listeners();

@@ -46,6 +46,9 @@ class Server {
   Result<void> bind();
   const std::vector<Bound>& bound() const { return bound_; }
 
+  // Optional, before start(): clients can connect from here on, and their requests wait for start().
+  Result<void> queue_connections();
+
   // Starts the loops and listens. On an error everything is stopped again.
   Result<void> start();
 

@@ -121,11 +121,13 @@ Result<void> Node::listen() {
   return {};
 }
 
-// Listening begins while the controller unfences the broker, so that it is there when others learn of it.
+// The ports open while the controller unfences the broker, so that it is there when others learn of it. Requests wait
+// until it is unfenced: a Metadata response from before would omit this broker, and librdkafka would forget its address.
 Result<void> Node::join_cluster(StartWaiter& waiter, const std::function<bool()>& stop_requested) {
   TRY(waiter.wait_until_recovered(stop_requested));
-  TRY(listen());
-  return waiter.wait_until_ready(stop_requested);
+  TRY(server_.queue_connections());
+  TRY(waiter.wait_until_ready(stop_requested));
+  return listen();
 }
 
 void Node::hand_over() {

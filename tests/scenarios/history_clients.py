@@ -30,6 +30,8 @@ FAILOVER_SETTINGS = {
     "socket.connection.setup.timeout.ms": 4000,
     "topic.metadata.refresh.interval.ms": 1000,
     "metadata.max.age.ms": 900000,
+    # librdkafka forgets fenced brokers, and all of them can be fenced at once.
+    "metadata.recovery.strategy": "rebootstrap",
 }
 ABORT_SHARE = 0.2
 STUCK_SECONDS = 8  # By then the transaction has timed out.
@@ -61,9 +63,7 @@ class Client:
         self.is_in_cluster = "," in address
         if self.is_in_cluster:
             self.settings |= FAILOVER_SETTINGS
-        if contexts := name.startswith("copier") and os.environ.get(
-            "CORDWOOD_CLIENT_DEBUG"
-        ):  # For example "eos,broker,protocol".
+        if contexts := os.environ.get("CORDWOOD_CLIENT_DEBUG"):  # For example "eos,broker,protocol".
             self.settings |= {"debug": contexts, "log_level": 7}
         self.name = name
         self.journal = journal
@@ -102,7 +102,7 @@ class Client:
 
     @contextlib.contextmanager
     def restart_if_stuck(self):
-        """librdkafka 2.16 can wait forever for a coordinator that has left the cluster. To the history, this is a kill."""
+        """librdkafka 2.16 waits forever if the coordinator has left the metadata. A restart is like a kill."""
 
         def restart():
             self.note("error", "stuck in send_offsets_to_transaction")

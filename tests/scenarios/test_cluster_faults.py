@@ -5,12 +5,14 @@ A mix such as "CCK" names the brokers' products. CORDWOOD_FAULT_ROUNDS repeats t
 
 import contextlib
 import os
+import time
 
 import pytest
 import wire
 from cluster import Cluster
 from cluster_load import FEW_CLIENTS, LOAD_SETTINGS, TOPICS, Load, products
 from cluster_network import NamespacesUnavailable, Network
+from cluster_node import TIMEOUT_SECONDS
 from history_clients import PLAIN_TOPIC
 
 pytestmark = [pytest.mark.kafka, pytest.mark.timeout(3600)]
@@ -63,6 +65,21 @@ def test_a_mixed_cluster_survives_a_kill_and_swaps_of_product(tmp_path):
             recover(cluster, load)
         load.check()
         cluster.stop()
+
+
+@pytest.mark.long
+def test_a_restarted_broker_lists_itself_in_its_first_response(tmp_path):
+    """Otherwise librdkafka would forget the address of the only broker."""
+    with Cluster(tmp_path, products("C")) as cluster:
+        broker = cluster.brokers[1]
+        broker.stop()
+        broker.launch()
+        deadline = time.monotonic() + TIMEOUT_SECONDS
+        first = None
+        while first is None and time.monotonic() < deadline:
+            with contextlib.suppress(ConnectionRefusedError):
+                first = cluster.metadata(1)
+        assert first.brokers == {1}
 
 
 def kill(cluster, load, broker):
