@@ -47,9 +47,14 @@ script_test(simulation.mutants COMMAND ${Python3_EXECUTABLE} tests/simulation/mu
 add_subdirectory(differential)
 add_subdirectory(e2e)
 
-# One entry for each pytest file, so that ctest runs them in parallel.
+# One entry for each pytest file, so that ctest runs them in parallel. A file that is marked `long` as a whole gets none,
+# because pytest fails when it selects no test. `./dev test long` runs those files.
 file(GLOB scenarios CONFIGURE_DEPENDS scenarios/test_*.py)
 foreach(file IN LISTS scenarios)
+  file(STRINGS ${file} marked_long REGEX "^pytestmark = .*pytest\\.mark\\.long")
+  if(marked_long)
+    continue()
+  endif()
   cmake_path(GET file STEM stem)
   string(REGEX REPLACE "^test_" "scenarios." name ${stem})
   script_test(${name} COMMAND tests/with_clients.sh -m pytest -q ${file} TIMEOUT 1500)
