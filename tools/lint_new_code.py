@@ -66,7 +66,7 @@ def tidy_batches(files: list[str]) -> dict[str, list[str]]:
         name = path.replace("/", "_")
         if path.startswith("src/"):
             name = TIDY_BATCH_OF.get(path.split("/")[1], "other") + ("_test" if is_test(path) else "")
-        elif path.startswith("tests/crash/"):
+        elif path.startswith(("tests/crash/", "tests/simulation/")):
             name = str(Path(path).parent).replace("/", "_")
         batches[name].append(path)
     return batches
