@@ -537,9 +537,9 @@ The first command returns a [TopicPage](#topicpage):
   "matching": 2,
   "rows": [
     {"name": "orders", "topic_id": "3v0cE1tXQ0m5cXo0bW9yZQ", "internal": false, "partitions": 3, "records": "1200", "size_bytes": 98304,
-     "cleanup_policy": "delete", "records_per_second": 12.5, "bytes_per_second": 1024, "problems": 0},
+     "cleanup_policy": "delete", "records_per_second": 12.5, "bytes_per_second": 1024, "problems": 0, "remote_partitions": 0},
     {"name": "__cluster_metadata", "topic_id": "AAAAAAAAAAAAAAAAAAAAAQ", "internal": true, "partitions": 1, "records": "14", "size_bytes": 1187,
-     "cleanup_policy": "none", "records_per_second": null, "bytes_per_second": null, "problems": 0}
+     "cleanup_policy": "none", "records_per_second": null, "bytes_per_second": null, "problems": 0, "remote_partitions": 0}
   ],
   "next": null
 }
@@ -564,7 +564,7 @@ An error response is a [Problem](#problem) with one of these status codes:
 | 400 | A parameter or the body is invalid, or the broker rejected the change. |
 | 401 | The token is missing or wrong. |
 | 403 | Actions are disabled, or the request came from another website. |
-| 404 | The topic, partition, record or group does not exist. |
+| 404 | The topic, partition, record or group does not exist, or only another broker has it. The message then names that broker. |
 | 409 | The request conflicts with the current state: a topic exists or is internal, a cursor has expired, or a file cannot be read. |
 | 413 | The request is too large. |
 | 503 | The broker is starting, or has too many connections or event streams. |

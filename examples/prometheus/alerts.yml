@@ -46,6 +46,47 @@ groups:
         annotations:
           summary: "{{ $labels.topic }} has partitions that are offline, loading, missing or corrupt."
 
+      - alert: CordwoodOfflinePartitions
+        expr: max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions have no leader. Start the brokers that hold their replicas."
+
+      - alert: CordwoodUnderMinIsr
+        expr: kafka_server_replicamanager_underminisrpartitioncount > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions on {{ $labels.instance }} reject writes with acks=all."
+
+      - alert: CordwoodUnderReplicated
+        expr: kafka_server_replicamanager_underreplicatedpartitions > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions on {{ $labels.instance }} have a replica that is not in sync."
+
+      - alert: CordwoodIsrFlapping
+        expr: changes(kafka_server_replicamanager_isrshrinks_total[30m]) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "Followers of {{ $labels.instance }} keep falling out of sync. Check their disks and the network."
+
+      - alert: CordwoodFollowerFailed
+        expr: kafka_server_replicafetchermanager_failedpartitionscount > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot replicate {{ $value }} partitions. Check the broker's log."
+
+      - alert: CordwoodControllerUnreachable
+        expr: cordwood_controller_reachable == 0 or cordwood_broker_fenced == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach the active controller, or has been fenced by it."
+
       - alert: CordwoodCoordinatorFailed
         expr: cordwood_coordinator_partitions{state="failed"} > 0
         for: 1m

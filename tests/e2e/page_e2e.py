@@ -9,6 +9,7 @@ long tasks (of processor time, so that a busy machine is no failure). Run it thr
   page_e2e.py shots DIR       pictures of each view instead, for `./dev shots`
 """
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -16,6 +17,8 @@ import struct
 import subprocess
 import sys
 import threading
+import time
+import urllib.request
 
 import coordinator_scene
 import harness
@@ -304,7 +307,60 @@ def on_broker_with_token(folder, chosen):
         look(["token"], inspector_address(broker), "token", chosen)
 
 
+@contextlib.contextmanager
+def three_brokers(folder):
+    """`cordwood --brokers 3` with the topic `orders`. Yields the bootstrap servers and the address of broker 1's inspector."""
+    command = [harness.binary(), "--brokers", "3", "--port", "0", "--log-format", "json", "--override", "cordwood.inspector.listener=127.0.0.1:0",
+               "--override", "cordwood.inspector.actions=true"]
+    with harness.Process(os.path.join(folder, "cluster.log")) as cluster:
+        ready = json.loads(cluster.launch(command, r'(\{.*"control_token".*\})\n', 120).group(1))
+        own("topics", "--bootstrap-server", ready["bootstrap_servers"], "--create", "--topic", "orders", "--replica-assignment", "2:1:3")
+        own("topics", "--bootstrap-server", ready["bootstrap_servers"], "--create", "--topic", "remote", "--replica-assignment", "2:3")
+        address = ready["brokers"][0]["inspector_url"].rstrip("/")
+        wait_for_json(f"{address}/api/v1/topics", lambda page: page["total"] == 3)
+        yield ready["bootstrap_servers"], address
+        check_equal(cluster.stop(), 0, "exit code of the cluster")
+
+
+def wait_for_json(url, is_wanted):
+    deadline = time.monotonic() + 120
+    while True:
+        with urllib.request.urlopen(url, timeout=60) as response:
+            found = json.load(response)
+        if is_wanted(found):
+            return
+        check(time.monotonic() < deadline, f"{url} still returns {found}")
+        time.sleep(0.05)
+
+
+def on_cluster(folder, chosen):
+    if chosen and "cluster" not in chosen:
+        return
+    with three_brokers(folder) as (_, address):
+        look(["cluster"], address, "cluster", chosen)
+
+
+def cluster_shots(folder, out):
+    """Broker 3 is killed after 900 records, and misses 300."""
+    with three_brokers(folder) as (servers, address):
+        replicas = f"{address}/api/v1/topics/orders/partitions/0/replicas"
+
+        def produce(count):
+            own("console-producer", "--bootstrap-server", servers, "--topic", "orders", "--reader-property", "parse.key=true",
+                stdin="order-1\tplaced\n" * count)
+
+        produce(900)
+        wait_for_json(replicas, lambda found: found["high_watermark"] == "900")
+        kill = urllib.request.Request(f"{address}/api/v1/cluster/brokers/3", b'{"action": "kill"}', {"Content-Type": "application/json"})
+        urllib.request.urlopen(kill, timeout=60).close()
+        wait_for_json(replicas, lambda found: not found["replicas"][2]["in_sync"])
+        produce(300)
+        print(node("shots", address, out, "cluster"))
+        print(node("shots", address, out, "replicas", "/topics/orders/0?tab=replicas"))
+
+
 def on_directories(folder, chosen):
+    on_cluster(folder, chosen)
     on_broker_with_token(folder, chosen)
     on_coordinators(folder, chosen)
     for make, what, scripts in [(lambda at: golden_copy(at, "golden"), "golden", ON_GOLDEN), (damaged_copy, "damaged", ON_DAMAGED),
@@ -327,6 +383,7 @@ def shots(folder, chosen):
         print(node("shots", inspect.start(), out, "damage", "/topics/flights/0?tab=map&segment=0"))
     with Inspect(folder, os.path.basename(golden_copy(folder, "kafka-data"))) as inspect:
         print(node("shots", inspect.start(), out, "transactions", "/topics/g-txn/0"))
+    cluster_shots(folder, out)
 
 
 def need_packages():

@@ -59,6 +59,7 @@ export async function newPage(browser, { size = kDesktop, theme = 'light', allow
   page.on('console', (message) => {
     if (message.type() !== 'error' && message.type() !== 'warning') return;
     if (expected.statuses.some((status) => message.text().includes(`status of ${status}`))) return;
+    if (expected.restarts && /Failed to load resource: net::ERR_/.test(message.text())) return;
     problems.push(`console: ${message.text()}`);
   });
   page.on('request', (request) => {
@@ -232,11 +233,12 @@ export async function script(name) {
     },
     async run(what, options, body) {
       const start = Date.now();
-      const { size = kDesktop, theme = 'light', allowed = [] } = options;
+      const { size = kDesktop, theme = 'light', allowed = [], restarts = false } = options;
       if (!kSelectedRuns.test(what)) return;
       if (!tabs.has(size.width)) tabs.set(size.width, await newPage(browser, options));
       const { page, context, problems, expected } = tabs.get(size.width);
       expected.statuses = allowed;
+      expected.restarts = restarts; // The run stops the inspector, so connections may fail.
       fully.set(page, theme === 'light');
       // Animations are drawn in software, which costs more than the checks. The long run keeps them.
       await page.emulateMedia({ colorScheme: theme, reducedMotion: kIsLong ? 'no-preference' : 'reduce' });

@@ -68,6 +68,7 @@ async function views() {
   const demos = (await ask('/api/v1/demos'))?.rows ?? [];
   if (demos.length > 0) all.push(['demos', '/demos']);
   for (const demo of demos) all.push([`demo-${demo.name}`, `/demos/${named(demo.name)}?step=${demo.steps}`]);
+  if (about.in_cluster) all.push(['cluster', '/cluster']);
   all.push(['storage', '/storage'], ['about', '/about']);
   return all.filter(([name]) => only === undefined || name === only);
 }
@@ -104,6 +105,7 @@ async function take({ page, problems }, name) {
       await page.getByRole('button', { name: 'Pause', exact: true }).click();
     }
     if (name === 'partition-batch') await page.locator('.fields tbody tr', { hasText: 'crc' }).focus();
+    if (name === 'replicas') await page.getByRole('list', { name: 'Replicas' }).waitFor();
     for (const [shape, how] of Object.entries(shapes)) {
       checks += 1;
       writeFileSync(join(out, `${name}-${shape}.png`), await picture(page, how));

@@ -1,6 +1,7 @@
 <script lang="ts">
-  import { onMount, tick } from 'svelte';
+  import { onMount, tick, untrack } from 'svelte';
   import { clock, subject } from './lib/about.svelte';
+  import { everyInCluster } from './lib/every.svelte';
   import { capital } from './lib/format';
   import { gradually } from './lib/gradually.svelte';
   import { follow, here } from './lib/navigation.svelte';
@@ -21,6 +22,7 @@
   import Transaction from './views/Transaction.svelte';
   import Transactions from './views/Transactions.svelte';
   import Unknown from './views/Unknown.svelte';
+  import Cluster from './views/cluster/Cluster.svelte';
   import Demo from './views/demos/Demo.svelte';
   import Demos from './views/demos/Demos.svelte';
   import Partition from './views/partition/Partition.svelte';
@@ -38,7 +40,11 @@
 
   $effect(() => {
     void session.round;
-    void subject.load();
+    untrack(() => void subject.load());
+  });
+  // A broker of a local cluster can stop and start behind the page.
+  everyInCluster(1000, () => {
+    if (subject.isLocalCluster) subject.refresh();
   });
 
   const route = $derived(here.route);
@@ -63,6 +69,8 @@
         return 'Demos';
       case 'demo':
         return `Demo ${at.name}`;
+      case 'cluster':
+        return 'Cluster';
       case 'storage':
         return 'Storage';
       case 'about':
@@ -140,6 +148,8 @@
     {#key route.name}
       <Demo name={route.name} query={route.query} />
     {/key}
+  {:else if route.view === 'cluster'}
+    <Cluster />
   {:else if route.view === 'storage'}
     <Storage />
   {:else if route.view === 'about'}

@@ -9,7 +9,6 @@
 
 #include "broker/config.h"
 #include "broker/replication_health.h"
-#include "node/cluster/cluster_layout.h"
 #include "protocol/client_connection.h"
 
 namespace cordwood::inspector {
@@ -57,7 +56,6 @@ api::ActiveController view_controller(const Placement& placement, const Peers& p
   api::ActiveController controller;
   controller.epoch = image.epoch;
   controller.embedded = peers.cluster != nullptr || (peers.own != nullptr && !placement.in_cluster);
-  if (peers.cluster != nullptr) controller.id = node::kLocalControllerId.value;
   std::optional<broker::QuorumStatus> quorum;
   peers.look_at_all([&](const broker::View& view) {
     if (!quorum) quorum = view.quorum();

@@ -16,14 +16,15 @@
   };
   const section = $derived(parents[route.view] ?? route.view);
 
-  const links = [
+  const links = $derived([
+    ...(subject.inCluster ? [{ id: 'cluster', href: '/cluster', title: 'Cluster' }] : []),
     { id: 'topics', href: '/topics', title: 'Topics' },
     { id: 'groups', href: '/groups', title: 'Groups' },
     { id: 'transactions', href: '/transactions', title: 'Transactions' },
     { id: 'storage', href: '/storage', title: 'Storage' },
     { id: 'demos', href: '/demos', title: 'Demos' },
     { id: 'about', href: '/about', title: 'About' },
-  ];
+  ]);
 
   const about = $derived(subject.value);
   const where = $derived(

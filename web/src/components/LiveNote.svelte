@@ -1,6 +1,7 @@
 <!-- Says when the numbers have stopped following, since when, and what is done about it. -->
 <script lang="ts">
   import { onMount } from 'svelte';
+  import { subject } from '../lib/about.svelte';
   import { live } from '../lib/live.svelte';
   import { duration, timeToSeconds } from '../lib/format';
   import Note from './common/Note.svelte';
@@ -21,7 +22,20 @@
 </script>
 
 <div class="place" role="status">
-  {#if live.state === 'lost'}
+  {#if subject.isRestarting}
+    <div class="note">
+      <Note kind="going">Broker {subject.value?.node_id} is stopping or starting. This page will reconnect.</Note>
+    </div>
+  {:else if subject.isLocalCluster && subject.error === null}
+    {#if !subject.isBroker}
+      <div class="note">
+        <Note kind="deleted">
+          Broker {subject.value?.node_id} is stopped, so its topics are read from its directories. See the
+          <a href="/cluster">cluster</a>.
+        </Note>
+      </div>
+    {/if}
+  {:else if live.state === 'lost'}
     <div class="note">
       <Note kind="damaged">
         The connection to the broker was lost.{live.reason === null ? '' : ` ${live.reason}`}{since}

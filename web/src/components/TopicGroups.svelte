@@ -1,8 +1,9 @@
 <!-- Which groups read a topic, and how far behind its end each is. -->
 <script lang="ts">
   import * as api from '../lib/api';
+  import { lagBound } from '../lib/cluster';
   import { every } from '../lib/every.svelte';
-  import { count, offset, plural } from '../lib/format';
+  import { capital, count, offset, plural } from '../lib/format';
   import { loader } from '../lib/loader.svelte';
   import { href } from '../lib/router';
   import Badge from './common/Badge.svelte';
@@ -76,7 +77,7 @@
         {#if id === 'name'}<a href={href(['groups', row.name])} tabindex="-1">{row.name}</a>
         {:else if id === 'state'}{row.state}
         {:else if id === 'partitions'}{count(row.partitions)}
-        {:else if id === 'lag'}{offset(row.lag)}
+        {:else if id === 'lag'}{lagBound(offset(row.lag), row.remote_partitions)}
         {:else if id === 'warned' && row.warnings > 0}<Badge
             kind="going"
             text={plural(row.warnings, 'partition')}
@@ -85,6 +86,7 @@
         {/if}
       {/snippet}
     </Table>
+    {#each loaded.value.warnings as gap (gap)}<p class="quiet">{capital(gap)}.</p>{/each}
     {#if more > 0}<p class="quiet">
         Only the first {count(kMost)} groups are listed; <a href="/groups">{count(more)} more</a> also {more === 1
           ? 'reads'

@@ -14,3 +14,16 @@ export function every(ms: number, again: () => void): void {
     };
   });
 }
+
+/** every() for the state of a cluster, which keeps changing while this broker of a local cluster is stopped. */
+export function everyInCluster(ms: number, again: () => void): void {
+  $effect(() => {
+    if (!subject.isBroker && !subject.isGrowing && !subject.isLocalCluster) return;
+    const timer = setInterval(() => {
+      if (!document.hidden && live.state !== 'paused') again();
+    }, ms);
+    return () => {
+      clearInterval(timer);
+    };
+  });
+}

@@ -62,6 +62,16 @@ class Live {
     this.#connect();
   }
 
+  /** Undoes start(), when the broker behind the page has been stopped. */
+  end(): void {
+    this.#wanted = false;
+    document.removeEventListener('visibilitychange', this.#visibility);
+    this.#stop();
+    this.state = 'off';
+    this.tick = null;
+    this.topics.clear();
+  }
+
   /** Watches a partition in detail, until what it returns is called. */
   watch(target: { topic: string; partition: number }): () => void {
     this.#aim({ topic: target.topic, partition: target.partition }, target.topic);

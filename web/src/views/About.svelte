@@ -15,7 +15,9 @@
       ? ''
       : about.mode === 'broker'
         ? `This inspector runs inside a broker. ${about.actions ? 'Actions are enabled, so you can change data from here.' : 'It is read-only. Set cordwood.inspector.actions=true to change data from here.'}`
-        : 'This inspector reads a data directory and never changes it. Files that a broker would repair at startup are shown unrepaired.',
+        : about.local_cluster
+          ? 'This broker is stopped. The inspector reads its directories and never changes them.'
+          : 'This inspector reads a data directory and never changes it. Files that a broker would repair at startup are shown unrepaired.',
   );
 </script>
 

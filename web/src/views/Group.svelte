@@ -1,6 +1,7 @@
 <script lang="ts">
   import * as api from '../lib/api';
   import { clock, subject } from '../lib/about.svelte';
+  import { lagBound } from '../lib/cluster';
   import { every } from '../lib/every.svelte';
   import { ago, count, duration, offset, plural, time, timeToSeconds } from '../lib/format';
   import type { Kind } from '../lib/grammar';
@@ -61,6 +62,8 @@
         return { kind: 'deleted', text: 'deleted' };
       case 'beyond_end':
         return { kind: 'damaged', text: 'beyond log end' };
+      case 'remote':
+        return { kind: null, text: 'on other brokers' };
       case 'unknown':
         return { kind: 'damaged', text: 'no partition' };
     }
@@ -144,7 +147,9 @@
   {#if loaded.error !== null}
     <Problem
       error={loaded.error}
-      title={loaded.error.status === 404 ? `There is no group named ${group}` : 'The group cannot be read'}
+      title={loaded.error.status === 404
+        ? `There is no group named ${group}${subject.inCluster ? ' here' : ''}`
+        : 'The group cannot be read'}
       stale={value !== null}
       retry={() => loaded.reload()}
     >
@@ -167,8 +172,18 @@
       </div>
       <div>
         <dt>lag</dt>
-        <dd><From of="log end minus committed offset, summed over the group’s partitions">{count(lag)}</From></dd>
+        <dd>
+          <From of="log end minus committed offset, summed over the group’s partitions"
+            >{lagBound(count(lag), rows.filter((row) => row.standing === 'remote').length)}</From
+          >
+        </dd>
       </div>
+      {#if value.coordinator !== null}<div>
+          <dt>coordinator</dt>
+          <dd>
+            <From of="the leader of the group’s partition of __consumer_offsets">broker {value.coordinator}</From>
+          </dd>
+        </div>{/if}
       <div>
         <dt>members</dt>
         <dd><From of="the group coordinator">{count(value.members.length)}</From></dd>

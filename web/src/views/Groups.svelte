@@ -2,13 +2,15 @@
   import { onMount, untrack } from 'svelte';
   import * as api from '../lib/api';
   import { subject } from '../lib/about.svelte';
+  import { lagBound } from '../lib/cluster';
   import { every } from '../lib/every.svelte';
-  import { count, offset, plural } from '../lib/format';
+  import { capital, count, offset, plural } from '../lib/format';
   import { setQuery } from '../lib/navigation.svelte';
   import { Paged } from '../lib/paged.svelte';
   import { href, type Query } from '../lib/router';
   import { session } from '../lib/session.svelte';
   import Badge from '../components/common/Badge.svelte';
+  import Note from '../components/common/Note.svelte';
   import Problem from '../components/common/Problem.svelte';
   import Search from '../components/common/Search.svelte';
   import Sentence from '../components/common/Sentence.svelte';
@@ -17,8 +19,10 @@
   const { query }: { query: Query } = $props();
 
   const search = $derived(query['search'] ?? '');
+  let gaps = $state.raw<readonly string[]>([]);
   const list = new Paged<api.GroupRow>(async (from, limit, signal) => {
     const page = await api.groups({ from, limit, ...(search === '' ? {} : { search }) }, signal);
+    gaps = page.warnings;
     return { rows: page.rows, total: page.total };
   });
   let before: string | null = null;
@@ -35,7 +39,7 @@
 
   const warned = $derived([...list.loaded()].filter((row) => row.warnings > 0).length);
 
-  const columns = [
+  const columns = $derived([
     { id: 'name', label: 'Group' },
     { id: 'state', label: 'State', width: '150px', narrow: '34%', from: 'the group coordinator' },
     {
@@ -53,6 +57,18 @@
       wide: true,
       from: 'the assignor that the members of a classic group agree on, or that the broker runs',
     },
+    ...(subject.inCluster
+      ? [
+          {
+            id: 'coordinator',
+            label: 'Coordinator',
+            width: '100px',
+            number: true,
+            wide: true,
+            from: 'the broker that leads the group’s partition of __consumer_offsets',
+          },
+        ]
+      : []),
     { id: 'members', label: 'Members', width: '84px', number: true, wide: true, from: 'the group coordinator' },
     {
       id: 'partitions',
@@ -77,7 +93,7 @@
       wide: true,
       from: 'partitions where retention has deleted unread records, or will within a tenth of retention.ms or retention.bytes',
     },
-  ];
+  ]);
 </script>
 
 <div class="view">
@@ -95,6 +111,7 @@
       />
     {/if}
   </div>
+  {#each gaps as gap (gap)}<Note kind="going">{capital(gap)}.</Note>{/each}
   <section class="section" aria-label="Groups">
     <div class="section-head">
       <Search
@@ -135,7 +152,8 @@
           {:else if id === 'assignor'}{row.assignor ?? ''}
           {:else if id === 'members'}{count(row.members)}
           {:else if id === 'partitions'}{count(row.partitions)}
-          {:else if id === 'lag'}{offset(row.lag)}
+          {:else if id === 'lag'}{lagBound(offset(row.lag), row.remote_partitions)}
+          {:else if id === 'coordinator'}{row.coordinator ?? 'none'}
           {:else if id === 'warnings' && row.warnings > 0}<Badge kind="going" text={count(row.warnings)} from="" />
           {/if}
         {/snippet}

@@ -54,6 +54,7 @@
     {#if storage !== null}
       <Sentence>
         The logs take {bytes(total)} in {plural(directories.length, 'log directory', 'log directories')}.
+        {subject.inCluster ? 'Only this broker’s replicas are counted.' : ''}
         {subject.isBroker ? '' : 'Growth is measured only by a running broker.'}
       </Sentence>
     {/if}

@@ -2,6 +2,7 @@
   import { onMount, untrack } from 'svelte';
   import * as api from '../lib/api';
   import { clock, subject } from '../lib/about.svelte';
+  import { brokerList, isUnderReplicated } from '../lib/cluster';
   import { keysChoosePartition } from '../lib/contents';
   import { every } from '../lib/every.svelte';
   import {
@@ -71,24 +72,30 @@
     ].map((one) => ({ ...one, href: href(['topics', topic], { tab: one.id }) })),
   );
   const isBroker = $derived(subject.isBroker);
+  const showsReplicas = $derived(subject.inCluster && topic !== '__cluster_metadata');
 
   type Row = api.PartitionRow;
   const order = $derived(query['order'] ?? 'partition');
   const recordsOf = (row: Row): bigint => (row.log_end === null ? 0n : minus(row.log_end, row.log_start));
+  const isHealthy = (row: Row): boolean =>
+    showsReplicas
+      ? (row.state === 'online' || row.state === 'remote') && row.problem === null && !isUnderReplicated(row)
+      : row.state === 'online';
   const rows = $derived.by(() => {
     const list = [...(value?.partitions ?? [])];
     const by: Record<string, (a: Row, b: Row) => number> = {
       records: (a, b) => Number(recordsOf(b) - recordsOf(a)),
       size: (a, b) => b.size_bytes - a.size_bytes,
       end: (a, b) => compareLongs(b.log_end ?? '-1', a.log_end ?? '-1'),
-      state: (a, b) => Number(a.state === 'online') - Number(b.state === 'online'),
+      state: (a, b) => Number(isHealthy(a)) - Number(isHealthy(b)),
     };
     const compare = by[order];
     return compare === undefined ? list : list.sort((a, b) => compare(a, b) || a.partition - b.partition);
   });
 
+  const local = $derived(rows.filter((row) => row.state !== 'remote'));
   const least = $derived(
-    rows.reduce<bigint | null>(
+    local.reduce<bigint | null>(
       (min, row) => (min === null || BigInt(row.log_start) < min ? BigInt(row.log_start) : min),
       null,
     ) ?? 0n,
@@ -99,7 +106,7 @@
   const records = $derived(rows.reduce((sum, row) => sum + recordsOf(row), 0n));
   const size = $derived(rows.reduce((sum, row) => sum + row.size_bytes, 0));
   const bad = $derived(
-    rows.filter((row) => row.problem !== null || (row.state !== 'online' && row.state !== 'future')),
+    rows.filter((row) => row.problem !== null || !['online', 'future', 'remote'].includes(row.state)),
   );
   const policy = $derived(value?.settings.find((setting) => setting.name === 'cleanup.policy'));
 
@@ -112,6 +119,7 @@
   function stateKind(state: api.PartitionState): Kind | null {
     switch (state) {
       case 'online':
+      case 'remote':
         return null;
       case 'loading':
       case 'future':
@@ -127,7 +135,8 @@
 
   const says = $derived.by(() => {
     if (value === null) return '';
-    const what = `${plural(rows.length, 'partition')} ${rows.length === 1 ? 'holds' : 'hold'} ${compacted ? 'at most ' : ''}${plural(records, 'record')} in ${bytes(size)}`;
+    const here = local.length < rows.length ? ' on this broker' : '';
+    const what = `${plural(local.length, 'partition')}${here} ${local.length === 1 ? 'holds' : 'hold'} ${compacted ? 'at most ' : ''}${plural(records, 'record')} in ${bytes(size)}`;
     const how =
       compacted && !deletes
         ? 'Compaction keeps the latest record of each key'
@@ -136,95 +145,120 @@
           : deletes
             ? 'Retention deletes old segments'
             : 'Retention deletes nothing';
-    return `${what}. ${how}.`;
+    const others = here === '' ? '' : ` Other brokers hold ${count(rows.length - local.length)} more.`;
+    return `${what}.${others} ${how}.`;
   });
 
-  const columns = $derived([
-    { id: 'partition', label: 'Partition', width: '84px', sorts: true },
+  const replicaColumns = [
+    { id: 'replicas', label: 'Replicas', width: '84px', wide: true, from: 'The preferred leader is first.' },
+    { id: 'isr', label: 'ISR', width: '84px', wide: true, from: 'The in-sync replicas.' },
+    { id: 'eligible', label: 'ELR', width: '56px', wide: true, from: 'The eligible leader replicas.' },
     {
-      id: 'state',
-      label: 'State',
-      width: '92px',
-      sorts: true,
-      from: 'Whether the partition is available.',
-    },
-    ...(isBroker
-      ? [
-          {
-            id: 'leader',
-            label: 'Leader',
-            width: '78px',
-            number: true,
-            wide: true,
-            from: 'The leader’s node id and the leader epoch.',
-          },
-        ]
-      : []),
-    {
-      id: 'start',
-      label: 'Log start',
-      width: '110px',
+      id: 'lag',
+      label: 'Follower lag',
+      width: '100px',
       number: true,
       wide: true,
-      from: 'The first offset that can be read.',
+      from: 'The largest known lag of a follower, in offsets. Only the leader knows that of every follower.',
     },
-    {
-      id: 'line',
-      label: 'Offsets',
-      wide: true,
-      from: 'The range from log start to log end. All partitions use the same scale.',
-    },
-    ...(isBroker
-      ? [
-          {
-            id: 'hw',
-            label: 'High watermark',
-            width: '118px',
-            number: true,
-            wide: true,
-            from: 'Consumers can read up to this offset.',
-          },
-        ]
-      : []),
-    {
-      id: 'end',
-      label: 'Log end',
-      width: '110px',
-      number: true,
-      sorts: true,
-      from: 'The offset that the next record will get.',
-    },
-    {
-      id: 'records',
-      label: 'Records',
-      width: '104px',
-      number: true,
-      sorts: true,
-      wide: true,
-      from: 'The log end minus the log start. A compacted partition may have fewer records.',
-    },
-    { id: 'size', label: 'Size', width: '88px', number: true, sorts: true, from: 'The size of its .log files.' },
-    {
-      id: 'segments',
-      label: 'Segments',
-      width: '78px',
-      number: true,
-      wide: true,
-      from: 'The number of its .log files.',
-    },
-    ...(isBroker
-      ? [
-          {
-            id: 'rate',
-            label: 'Bytes/s',
-            width: '92px',
-            number: true,
-            wide: true,
-            from: 'Bytes written over the last few seconds.',
-          },
-        ]
-      : []),
-  ]);
+  ];
+  // These make room for the columns above. The partition's own page has their numbers.
+  const kLeftOutInCluster = ['line', 'segments', 'records'];
+
+  const columns = $derived(
+    [
+      { id: 'partition', label: 'Partition', width: '84px', sorts: true },
+      {
+        id: 'state',
+        label: 'State',
+        width: showsReplicas ? '146px' : '92px',
+        ...(showsReplicas ? { narrow: '140px' } : {}),
+        sorts: true,
+        from: 'Whether the partition is available.',
+      },
+      ...(isBroker || showsReplicas
+        ? [
+            {
+              id: 'leader',
+              label: 'Leader',
+              width: '78px',
+              number: true,
+              wide: true,
+              from: 'The leader’s node id and the leader epoch.',
+            },
+          ]
+        : []),
+      ...(showsReplicas ? replicaColumns : []),
+      {
+        id: 'start',
+        label: 'Log start',
+        width: '110px',
+        number: true,
+        wide: true,
+        from: 'The first offset that can be read.',
+      },
+      {
+        id: 'line',
+        label: 'Offsets',
+        wide: true,
+        from: 'The range from log start to log end. All partitions use the same scale.',
+      },
+      ...(isBroker
+        ? [
+            {
+              id: 'hw',
+              label: 'High watermark',
+              width: '118px',
+              number: true,
+              wide: true,
+              from: 'Consumers can read up to this offset.',
+            },
+          ]
+        : []),
+      {
+        id: 'end',
+        label: 'Log end',
+        width: '110px',
+        number: true,
+        sorts: true,
+        from: 'The offset that the next record will get.',
+      },
+      {
+        id: 'records',
+        label: 'Records',
+        width: '104px',
+        number: true,
+        sorts: true,
+        wide: true,
+        from: 'The log end minus the log start. A compacted partition may have fewer records.',
+      },
+      { id: 'size', label: 'Size', width: '88px', number: true, sorts: true, from: 'The size of its .log files.' },
+      {
+        id: 'segments',
+        label: 'Segments',
+        width: '78px',
+        number: true,
+        wide: true,
+        from: 'The number of its .log files.',
+      },
+      ...(isBroker
+        ? [
+            {
+              id: 'rate',
+              label: 'Bytes/s',
+              width: '92px',
+              number: true,
+              wide: true,
+              from: 'Bytes written over the last few seconds.',
+            },
+          ]
+        : []),
+    ]
+      .filter((column) => !showsReplicas || !kLeftOutInCluster.includes(column.id))
+      .map((column) =>
+        showsReplicas && column.id === 'partition' ? { id: 'partition', label: 'Partition', sorts: true } : column,
+      ),
+  );
   // On a narrow window the one flexible column is the first.
 </script>
 
@@ -315,7 +349,9 @@
           <h2 id="partitions">Partitions</h2>
           <Sentence>
             {says}
-            <span class="of-bars">In the bars, deleted offsets are outlined and the coloured edge is the log end.</span>
+            {#if !showsReplicas}<span class="of-bars"
+                >In the bars, deleted offsets are outlined and the coloured edge is the log end.</span
+              >{/if}
           </Sentence>
         </div>
         {#each bad.slice(0, 5) as row, at (at)}
@@ -338,6 +374,7 @@
           onsort={(id) => setQuery({ order: id === 'partition' ? null : id })}
           cellFrom={(row: Row, id: string) => {
             if (id === 'partition') return row.directory;
+            if (row.state === 'remote' && id === 'state') return 'This broker has no replica of the partition.';
             if (id === 'size') return `${exactBytes(row.size_bytes)} in .log files.`;
             if (id === 'state' && row.problem !== null) return row.problem;
             if (id === 'leader')
@@ -350,12 +387,27 @@
             {#if id === 'partition'}<a href={href(['topics', topic, row.partition])} tabindex="-1">{row.partition}</a>
             {:else if id === 'state'}
               {@const kind = stateKind(row.state)}
-              {#if kind === null && row.problem === null}<span class="quiet">{row.state}</span>{:else}<Badge
+              {#if showsReplicas && kind === null && row.leader === null}<Badge
+                  kind="damaged"
+                  text="no leader"
+                  from=""
+                />
+              {:else if showsReplicas && kind === null && row.problem === null && isUnderReplicated(row)}<Badge
+                  kind="going"
+                  text="under-replicated"
+                  from=""
+                />
+              {:else if kind === null && row.problem === null}<span class="quiet">{row.state}</span>{:else}<Badge
                   kind={kind ?? 'damaged'}
                   text={kind === null ? 'corrupt' : row.state}
                   from=""
                 />{/if}
             {:else if id === 'leader'}{row.leader ?? kUnknown} / {row.leader_epoch ?? kUnknown}
+            {:else if id === 'replicas'}{brokerList(row.replicas)}
+            {:else if id === 'isr'}{brokerList(row.isr)}
+            {:else if id === 'eligible'}{row.eligible.join(', ')}
+            {:else if id === 'lag'}{offset(row.follower_lag)}
+            {:else if row.state === 'remote'}{kUnknown}
             {:else if id === 'start'}{offset(row.log_start)}
             {:else if id === 'line'}
               {#if row.log_end !== null}

@@ -65,7 +65,7 @@
     known = total;
   });
   every(3000, () => {
-    if (subject.isGrowing) list.refresh();
+    if (subject.isGrowing || subject.inCluster) list.refresh();
   });
   onMount(() => () => {
     list.stop();
@@ -157,7 +157,10 @@
     const partitions = (all ?? dirs).reduce((sum, one) => sum + one.partitions, 0);
     const size = (all ?? dirs).reduce((sum, one) => sum + one.size_bytes, 0);
     const where = dirs.length === 1 ? (dirs[0]?.path ?? '') : `${dirs.length} directories`;
-    const held = `${plural(topicsTotal ?? 0, 'topic')} with ${plural(partitions, 'partition')} ${topicsTotal === 1 ? 'holds' : 'hold'} ${bytes(size)} in ${where}.`;
+    const scope = subject.inCluster
+      ? ' Records and sizes are those of this broker’s replicas, and rates those of the partitions that it leads.'
+      : '';
+    const held = `${plural(topicsTotal ?? 0, 'topic')} with ${plural(partitions, 'partition')} ${topicsTotal === 1 ? 'holds' : 'hold'} ${bytes(size)} in ${where}.${scope}`;
     return search === ''
       ? held
       : `${count(list.total ?? 0)} of ${plural(topicsTotal ?? 0, 'topic')} ${list.total === 1 ? 'matches' : 'match'} “${search}”.`;
@@ -214,6 +217,8 @@
         onsort={sortBy}
         cellFrom={(row: api.TopicRow, id: string) => {
           if (id === 'size') return `${exactBytes(newest(row).size_bytes)} in .log files.`;
+          if (id === 'partitions' && row.remote_partitions > 0)
+            return `${plural(row.remote_partitions, 'partition is', 'partitions are')} only on other brokers.`;
           if (id === 'name') return row.topic_id === null ? row.name : `${row.name}\ntopic id ${row.topic_id}`;
           return undefined;
         }}
@@ -229,7 +234,9 @@
             <a href={href(['topics', row.name])} tabindex="-1">{row.name}</a>{#if row.internal}<span class="internal"
                 >internal</span
               >{/if}
-          {:else if id === 'partitions'}{count(now.partitions)}
+          {:else if id === 'partitions'}{row.remote_partitions > 0
+              ? `${count(now.partitions - row.remote_partitions)} of `
+              : ''}{count(now.partitions)}
           {:else if id === 'records'}{row.cleanup_policy.includes('compact') ? '≤ ' : ''}{count(now.records)}
           {:else if id === 'size'}
             <span class="sized"

@@ -1,5 +1,6 @@
 <!-- One transactional id: its coordinator's state, and the partitions in which its producer has records without a marker. -->
 <script lang="ts">
+  import { subject } from '../lib/about.svelte';
   import * as api from '../lib/api';
   import { every } from '../lib/every.svelte';
   import { count, duration, plural, timeToSeconds } from '../lib/format';
@@ -23,6 +24,15 @@
     { name: 'producer id', text: row.producer_id, from: 'InitProducerId' },
     { name: 'epoch', text: count(row.producer_epoch), from: 'producers with an older epoch are fenced' },
     { name: 'updated', text: timeToSeconds(row.updated_ms), from: 'the time of the last state change' },
+    ...(row.coordinator === null
+      ? []
+      : [
+          {
+            name: 'coordinator',
+            text: `broker ${row.coordinator}`,
+            from: 'the leader of the id’s partition of __transaction_state',
+          },
+        ]),
   ];
 </script>
 
@@ -35,7 +45,9 @@
   {#if loaded.error !== null}
     <Problem
       error={loaded.error}
-      title={loaded.error.status === 404 ? 'There is no such transactional id' : 'The transaction cannot be read'}
+      title={loaded.error.status === 404
+        ? `There is no such transactional id${subject.inCluster ? ' here' : ''}`
+        : 'The transaction cannot be read'}
       stale={value !== null}
       retry={() => loaded.reload()}
     />
@@ -61,6 +73,7 @@
     <section class="section" aria-labelledby="open">
       <div class="section-head">
         <h2 id="open">Records without a marker</h2>
+        {#if subject.inCluster}<Sentence text="Only this broker’s replicas are listed." />{/if}
         {#if value.open_total > value.open.length}
           <Sentence text="Showing the first {count(value.open.length)} of {plural(value.open_total, 'partition')}." />
         {/if}

@@ -2,7 +2,7 @@
 <script lang="ts">
   import { onMount, untrack } from 'svelte';
   import * as api from '../lib/api';
-  import { clock } from '../lib/about.svelte';
+  import { clock, subject } from '../lib/about.svelte';
   import { every } from '../lib/every.svelte';
   import { ago, capital, count, duration, plural } from '../lib/format';
   import { setQuery } from '../lib/navigation.svelte';
@@ -93,6 +93,7 @@
         <Sentence>
           {count(openPage.total)} open, {count(openPage.hanging)} hanging. The earliest open transaction in a partition holds
           back that partition’s last stable offset.
+          {subject.inCluster ? 'Only this broker’s replicas are listed.' : ''}
           {#if openPage.unchecked_partitions > 0}Still reading {plural(
               openPage.unchecked_partitions,
               'partition',

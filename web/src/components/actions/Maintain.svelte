@@ -1,5 +1,6 @@
 <!-- What the broker would do to a partition later, now. -->
 <script lang="ts">
+  import { subject } from '../../lib/about.svelte';
   import * as api from '../../lib/api';
   import Dialog from '../common/Dialog.svelte';
   import { Doing } from './doing.svelte';
@@ -68,6 +69,7 @@
       </label>
     {/each}
   </fieldset>
+  {#if subject.inCluster}<p class="quiet">This changes only the replica on broker {subject.value?.node_id}.</p>{/if}
   {#snippet result()}<Outcome {doing} />{/snippet}
 </Dialog>
 

@@ -1,6 +1,7 @@
 <!-- What a view cannot show, and why; beside it the rest stays. -->
 <script lang="ts">
   import type { Snippet } from 'svelte';
+  import { subject } from '../../lib/about.svelte';
   import type { ApiError } from '../../lib/http';
   import Sign from './Sign.svelte';
 
@@ -19,6 +20,8 @@
     children?: Snippet;
   } = $props();
 
+  // LiveNote explains the gap, and every view loads again when it has ended.
+  const isExpected = $derived(typeof error !== 'string' && subject.mayBeRestart(error));
   const status = $derived(typeof error === 'string' ? null : error.status);
   const says = $derived(typeof error === 'string' ? error : error.message);
   const heading = $derived(
@@ -35,15 +38,15 @@
   );
 </script>
 
-<div class="problem" role="alert">
-  <p class="title"><Sign kind="damaged" /> {heading}</p>
-  <p>{says}</p>
-  {#if children !== undefined}{@render children()}{/if}
-  {#if stale}
-    <p>{status === 404 ? 'The data below was loaded earlier.' : 'The data below may be out of date.'}</p>
-  {/if}
-  {#if retry !== undefined}<p><button type="button" onclick={retry}>Retry</button></p>{/if}
-</div>
+{#if !isExpected}<div class="problem" role="alert">
+    <p class="title"><Sign kind="damaged" /> {heading}</p>
+    <p>{says}</p>
+    {#if children !== undefined}{@render children()}{/if}
+    {#if stale}
+      <p>{status === 404 ? 'The data below was loaded earlier.' : 'The data below may be out of date.'}</p>
+    {/if}
+    {#if retry !== undefined}<p><button type="button" onclick={retry}>Retry</button></p>{/if}
+  </div>{/if}
 
 <style>
   .problem {

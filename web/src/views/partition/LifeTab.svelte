@@ -62,6 +62,7 @@
     append: 'The broker appends the batch',
     index: 'The index locates the batch',
     durable: 'The record is flushed to disk',
+    replicate: 'The followers fetch the batch',
     high_watermark: 'The high watermark passes the record',
     read: 'A group reads the record',
     end: 'The record is deleted',

@@ -1,4 +1,4 @@
-<!-- Inside a partition: its head, and one of nine looks at it. Each look has an address. -->
+<!-- Inside a partition: its head, and one of its tabs. Each tab has an address. -->
 <script lang="ts">
   import { onMount, untrack } from 'svelte';
   import Badge from '../../components/common/Badge.svelte';
@@ -24,6 +24,7 @@
   import MapTab from './MapTab.svelte';
   import Overview from './Overview.svelte';
   import RecordsTab from './RecordsTab.svelte';
+  import ReplicasTab from './ReplicasTab.svelte';
   import RetentionTab from './RetentionTab.svelte';
 
   interface Props {
@@ -87,8 +88,11 @@
     answer.refresh();
   });
 
-  const titles = [
+  // The controllers hold the replicas of the metadata log; a broker only has a copy.
+  const hasReplicas = $derived(subject.inCluster && topic !== '__cluster_metadata');
+  const allTitles = [
     ['', 'Overview'],
+    ['replicas', 'Replicas'],
     ['map', 'Segments'],
     ['batch', 'Batch'],
     ['index', 'Index'],
@@ -98,9 +102,13 @@
     ['compaction', 'Compaction'],
     ['life', 'Life of a record'],
   ] as const;
+  const titles = $derived(allTitles.filter(([id]) => id !== 'replicas' || hasReplicas));
   const now = $derived(titles.some(([id]) => id === tab) ? tab : '');
+  const hasNoLogHere = $derived(hasReplicas && answer.error?.status === 404);
   const passedOver = $derived([
-    ...(now === tab ? [] : [`There is no tab named “${tab}”, so the overview is shown.`]),
+    ...(now === tab || (tab === 'replicas' && subject.value === null)
+      ? []
+      : [`There is no tab named “${tab}”, so the overview is shown.`]),
     ...(shown === null || !arrived ? [] : staleIn(shown, now, query)),
   ]);
   // "The newest segment" is another one after each roll: the address names the one that is being looked at.
@@ -121,6 +129,7 @@
     stray: 'aborted',
     future: null,
     deleted: 'deleted',
+    remote: null,
   } as const;
 </script>
 
@@ -132,7 +141,7 @@
       <a href="/topics">Topics</a> / <a href={href(['topics', topic])}>{topic}</a> / {partition}
     </nav>
     <h1>{topic}-{partition}</h1>
-    {#if shown !== null}
+    {#if shown !== null && !hasNoLogHere}
       <Badge kind={kinds[shown.state]} text={shown.state} />
       <span class="quiet"
         ><From of="The directory that holds this partition's files."><span class="mono">{shown.directory}</span></From
@@ -147,10 +156,17 @@
       </div>
     {/if}
   </div>
-  {#if answer.error !== null}<Problem error={answer.error} stale={shown !== null} retry={() => answer.reload()} />{/if}
-  <Tabs label="Partition views" {tabs} {now} />
+  {#if hasNoLogHere}<Note kind="closed">{answer.error?.message}.</Note>{:else}
+    {#if answer.error !== null}<Problem
+        error={answer.error}
+        stale={shown !== null}
+        retry={() => answer.reload()}
+      />{/if}
+    <Tabs label="Partition views" {tabs} {now} />{/if}
   {#each passedOver as one (one)}<Note kind="closed">{one}</Note>{/each}
-  {#if shown === null || !arrived || body.made === 0}
+  {#if now === 'replicas' || hasNoLogHere}
+    <ReplicasTab {topic} {partition} />
+  {:else if shown === null || !arrived || body.made === 0}
     {#if answer.error === null}<p class="quiet">Loading…</p>{/if}
   {:else if now === ''}
     <Overview {shown} />
