@@ -46,11 +46,12 @@ void apply_connection_limits(const broker::ConnectionLimitSettings& settings, ne
 void follow_connection_limits(broker::Broker& broker, net::Server& server) {
   using broker::metadata::Image;
   apply_connection_limits(connection_limit_settings(broker.config(), *broker.image()), server, broker.logger());
-  broker.metadata_source().add_listener([&broker, &server](const Image& before, const std::shared_ptr<const Image>& after) {
-    const auto settings = connection_limit_settings(broker.config(), *after);
-    if (settings == connection_limit_settings(broker.config(), before)) return;
-    apply_connection_limits(settings, server, broker.logger());
-  });
+  broker.metadata_source().add_listener(
+      [&broker, &server](const Image& before, const std::shared_ptr<const Image>& after) {
+        const auto settings = connection_limit_settings(broker.config(), *after);
+        if (settings == connection_limit_settings(broker.config(), before)) return;
+        apply_connection_limits(settings, server, broker.logger());
+      });
 }
 
 }  // namespace cordwood::node

@@ -1,4 +1,4 @@
-"""A broker's copy of the metadata log, with Kafka's controllers: snapshots, failover, and Kafka on the same directory."""
+"""A broker's copy of the metadata log of Kafka's controllers: snapshots, failover, and Kafka on the same directory."""
 
 import pytest
 from cluster import CORDWOOD, KAFKA, Cluster

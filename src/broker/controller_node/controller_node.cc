@@ -85,8 +85,7 @@ class ControllerNode::Impl {
     repeat(DurationMs{unclean_interval.value().integer},
            [this] { committer_.write(metadata::cluster::decide_unclean_elections(config_, *log_->newest())); });
     if (config_.auto_leader_rebalance_enable) {
-      const std::int64_t seconds =
-          std::min(config_.leader_imbalance_check_interval_seconds, INT64_MAX / 1000);
+      const std::int64_t seconds = std::min(config_.leader_imbalance_check_interval_seconds, INT64_MAX / 1000);
       repeat(DurationMs{seconds * 1000},
              [this] { committer_.write(metadata::cluster::decide_leader_rebalance(config_, *log_->newest())); });
     }

@@ -111,8 +111,8 @@ AppendOutcome LocalShardLog::append(MutableBytesView batch, const AppendKind& ki
 std::optional<AppendOutcome> LocalShardLog::try_append(MutableBytesView batch, const AppendKind& kind) {
   if (const ErrorCode error = check_append({std::ssize(batch)}); error != ErrorCode::NONE) return AppendOutcome{error};
   const storage::TransactionRules rules = rules_of_append(kind);
-  const auto appended =
-      partition_->try_append_all(std::span(&batch, 1), storage::AppendOrigin::coordinator, std::span(&rules, 1), epoch_);
+  const auto appended = partition_->try_append_all(std::span(&batch, 1), storage::AppendOrigin::coordinator,
+                                                   std::span(&rules, 1), epoch_);
   if (!appended) return std::nullopt;
   return to_append_outcome(appended->front());
 }

@@ -1,7 +1,7 @@
 // Delivers the metadata images of the cluster to a broker.
 //
-// A single node gets them from its own Controller. A member of a cluster gets them from a MetadataObserver, which follows
-// the log of a controller quorum. Each has one thread, the metadata thread, which may wait for a disk.
+// A single node gets them from its own Controller. A member of a cluster gets them from a MetadataObserver, which
+// follows the log of a controller quorum. Each has one thread, the metadata thread, which may wait for a disk.
 //
 // Thread safety: safe for all threads.
 #pragma once
@@ -38,7 +38,8 @@ class MetadataSource {
 
   // Listeners run in the order in which they were added.
   virtual void add_listener(Listener listener) = 0;
-  // Runs `task` on the metadata thread, between two changes of the image. It may be dropped once the source has stopped.
+  // Runs `task` on the metadata thread, between two changes of the image. It may be dropped once the source has
+  // stopped.
   virtual void run_between_changes(std::function<void(const Image&)> task) = 0;
 };
 

@@ -81,7 +81,8 @@ void TrialStart::start(cli::Session& session, broker::Config config) {
   const storage::LogEnvironment environment{&overlay_, &clock_, &session.random, &logger_};
   const Result<void> started = [&]() -> Result<void> {
     if (config.is_cluster_member) {
-      return load_member_logs(environment, config, {.progress = options.progress, .stop_requested = options.stop_requested});
+      return load_member_logs(environment, config,
+                              {.progress = options.progress, .stop_requested = options.stop_requested});
     }
     broker_ = TRY(broker::Broker::start(environment, std::move(config), std::move(options)));
     return {};

@@ -1,6 +1,8 @@
 // The ControllerChannel of a cluster member. It sends requests to the controller that the MetadataObserver has found.
 //
-// It works as soon as the observer is open, and runs on the control loop alone, so a slow metadata thread cannot delay it.
+// It works as soon as the observer is open, and runs on the control loop alone, so a slow metadata thread cannot delay
+// it.
+//
 // Thread safety: safe for all threads. Stop the control loop before destroying the channel.
 #pragma once
 

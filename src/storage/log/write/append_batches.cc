@@ -70,8 +70,8 @@ ReplicatedBatches split_replicated_batches(BytesView bytes) {
       break;
     }
     const Offset previous = split.batches.empty() ? Offset{-1} : split.batches.back().info.last_offset;
-    is_ordered = previous < info->base_offset && info->base_offset <= info->last_offset &&
-                 info->last_offset < Offset{INT64_MAX};
+    is_ordered =
+        previous < info->base_offset && info->base_offset <= info->last_offset && info->last_offset < Offset{INT64_MAX};
     if (!is_ordered) break;
     BatchToAppend batch;
     batch.bytes = rest.first(static_cast<std::size_t>(info->size.value));

@@ -324,8 +324,7 @@ std::vector<BatchToAppend> LogAppender::gather(std::span<const MutableBytesView>
                                                AppendOrigin origin, std::span<const TransactionRules> rules) {
   Segment& active = segments_.active();
   // The first append to a segment creates its index files and fixes the timestamp from which it ages.
-  if (context_.lifecycle().is_closed() || segments_.must_roll() || active.empty() ||
-      !active.is_prepared_for_append()) {
+  if (context_.lifecycle().is_closed() || segments_.must_roll() || active.empty() || !active.is_prepared_for_append()) {
     return {};
   }
   const Result<RollCandidate> candidate = active.roll_candidate();
