@@ -56,9 +56,13 @@ class Inspector:
         return [replica[field] for replica in self.get(f"topics/{topic}/partitions/0/replicas").get("replicas", [])]
 
 
+def overrides(settings):
+    return [word for key, value in settings.items() for word in ("--override", f"{key}={value}")]
+
+
 def start(directory, **settings):
-    overrides = [word for key, value in {**SETTINGS, **settings}.items() for word in ("--override", f"{key}={value}")]
-    return BrokerProcess(directory, "--brokers", "3", "--port", "0", "--log-format", "json", *overrides)
+    arguments = ["--brokers", "3", "--port", "0", "--log-format", "json", *overrides({**SETTINGS, **settings})]
+    return BrokerProcess(directory, *arguments)
 
 
 def inspectors_of(cluster):
@@ -189,6 +193,63 @@ def test_partitions_groups_and_transactions_on_other_brokers(cluster, at, create
     wait_until(lambda: at[1].metric('cordwood_topic_problems{topic="spread"}') == 1, "the offline partition")
     assert [row["state"] for row in at[2].get("topics/spread")["partitions"]] == ["remote", "online"]
     assert at[2].get("topics?search=spread")["rows"][0]["problems"] == 0
+
+
+def test_a_broker_in_another_process_says_what_it_cannot_know(cluster, at, create, tmp_path, wait_until):
+    create("spread", "1")
+    reset = ["--group", "billing", "--topic", "spread", "--reset-offsets", "--to-earliest", "--execute"]
+    cluster.tool("consumer-groups", *reset)
+    producer = Producer({"bootstrap.servers": cluster.ready["bootstrap_servers"], "transactional.id": "pay"})
+    producer.init_transactions(120)
+    settings = {
+        "process.roles": "broker",
+        "node.id": 4,
+        "broker.rack": "east",
+        "listeners": "PLAINTEXT://127.0.0.1:0",
+        "log.dirs": tmp_path / "member",
+        "controller.listener.names": "CONTROLLER",
+        "controller.quorum.bootstrap.servers": at[1].get("cluster")["controller"]["address"],
+        "cordwood.inspector.listener": "127.0.0.1:0",
+        "cordwood.inspector.actions": "true",
+    }
+    environment = {"CLUSTER_ID": cluster.ready["cluster_id"]}
+    with BrokerProcess(tmp_path, "--log-format", "json", *overrides(settings), env=environment) as member:
+        far = Inspector(member.ready["inspector_url"])
+        create("orders", "4:1,1:4")
+        wait_until(
+            lambda: [row["state"] for row in far.get("topics/orders").get("partitions", [])] == ["online"] * 2, "logs"
+        )
+        producer.begin_transaction()
+        producer.produce("orders", "open", partition=0)
+        assert producer.flush(120) == 0
+
+        shown = far.get("cluster")
+        assert (shown["brokers"][3]["rack"], shown["can_control"]) == ("east", False)
+        assert (shown["controller"]["id"], shown["controller"]["embedded"]) == (100, False)
+        assert far.call("cluster/brokers/1", {"action": "stop"})[0] == 409
+        assert (far.replicas("source"), far.replicas("log_end")) == (["log", "leader"], ["1", "1"])
+        followed = far.get("topics/orders/partitions/1/replicas")
+        assert [replica["source"] for replica in followed["replicas"]] == ["unknown", "log"]
+        assert "See the inspector of broker 1" in followed["limits"]
+
+        groups = far.get("groups")
+        assert groups["rows"] == []
+        assert "have their coordinator on broker" in groups["warnings"][0]
+        assert "coordinates the group id" in far.call("groups/billing")[1]["error"]
+        assert "coordinates the transactional id" in far.call("transaction?id=pay")[1]["error"]
+        (transaction,) = far.get("open-transactions")["rows"]
+        assert transaction["standing"] == "unknown"
+        assert "kafka-transactions" in transaction["says"]
+        producer.commit_transaction(120)
+
+    # A reassignment to a broker that is down cannot finish.
+    plan = tmp_path / "plan.json"
+    plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "spread", "partition": 0, "replicas": [4]}]}))
+    cluster.tool("reassign-partitions", "--execute", "--reassignment-json-file", plan)
+    (moving,) = [row for row in at[1].get("cluster")["rows"] if row["topic"] == "spread"]
+    assert (moving["adding"], moving["removing"], moving["under_replicated"]) == ([4], [1], False)
+    wait_until(lambda: at[1].metric(REPLICA_MANAGER + "reassigningpartitions") == 1, "the reassignment")
+    assert at[1].metric('kafka_cluster_partition_underreplicated{topic="spread",partition="0"}') == 0
 
 
 def test_a_broker_whose_directory_is_unreadable_can_still_be_started(at, tmp_path, wait_until):

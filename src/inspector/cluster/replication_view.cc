@@ -35,15 +35,20 @@ api::Replica assigned_replica(const broker::metadata::Image& image, const broker
   return replica;
 }
 
-// Returns the replica's own high watermark.
-std::optional<Offset> add_own_report(const broker::View& view, const TopicPartition& name, api::Replica& replica) {
-  const auto partition = view.find(name);
-  if (partition == nullptr) return std::nullopt;
-  const storage::PartitionLog& log = *partition->log();
+// Returns the log's high watermark.
+Offset add_log_offsets(const storage::PartitionLog& log, api::Replica& replica) {
   const Offset high_watermark = log.high_watermark();
   replica.source = api::ReplicaSource::log;
   replica.log_start = log.log_start_offset().value;
   replica.log_end = log.log_end_offset().value;
+  return high_watermark;
+}
+
+// Returns the replica's own high watermark.
+std::optional<Offset> add_own_report(const broker::View& view, const TopicPartition& name, api::Replica& replica) {
+  const auto partition = view.find(name);
+  if (partition == nullptr) return std::nullopt;
+  const Offset high_watermark = add_log_offsets(*partition->log(), replica);
   if (replica.is_leader) return high_watermark;
   const std::vector<broker::FollowerStatus> followed = view.followers();
   const auto status = std::ranges::find(followed, name, &broker::FollowerStatus::partition);
@@ -145,11 +150,8 @@ Result<api::Replication> view_replication(Source& source, const Peers& peers, co
   for (api::Replica& replica : replication.replicas) {
     const NodeId node = node_of_replica(replica);
     if (node == placement.self && source.mode() == api::Mode::directory) {
-      if (const auto tick = source.partition_tick(partition)) {
-        replica.source = api::ReplicaSource::log;
-        replica.log_start = tick->log_start;
-        replica.log_end = tick->log_end;
-        high_watermark = std::max(high_watermark, std::optional(Offset{std::min(tick->high_watermark, tick->log_end)}));
+      if (const auto log = source.log(partition)) {
+        high_watermark = std::max(high_watermark, std::optional(add_log_offsets(*log, replica)));
       }
     } else if (!replica.is_leader) {
       peers.look_at(node, [&](const broker::View& view) {
