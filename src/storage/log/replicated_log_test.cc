@@ -163,7 +163,7 @@ TEST_F(ReplicatedLog, ATruncationDuringACopyRestartsTheCopy) {
 
 struct Manager {
   explicit Manager(LogEnvironment environment) {
-    logs = LogManager::open(environment, {.log_dirs = {"/d"}}).value();
+    logs = LogManager::open(std::move(environment), {.log_dirs = {"/d"}}).value();
     logs->load({.config_of = [](const std::string&) { return small_segments().config; }}).value();
     log = logs->get_or_create({"t", {0}}, Uuid{7, 7}, small_segments().config).value();
   }
