@@ -5,6 +5,7 @@ runs two programs of 3ac6aae.
 """
 
 import os
+import re
 import subprocess
 from pathlib import Path
 
@@ -29,9 +30,9 @@ def breaking_changes(released, current):
     """Declarations that are gone or changed, and pure virtual methods that a released class has gained."""
     classes = {line.removesuffix(": type") for line in released if line.endswith(": type")}
     new_pure = {line for line in current - released if line.endswith(" pure")}
-    return sorted(
-        released - current | {line for line in new_pure if line.split(": ")[0].rpartition("::")[0] in classes}
-    )
+    # A constructor may gain noexcept. Clang shows it on a defaulted constructor only once some header has needed it.
+    kept = current | {line.replace(" noexcept", "") for line in current if re.search(r"\b(\w+)::\1: ", line)}
+    return sorted(released - kept | {line for line in new_pure if line.split(": ")[0].rpartition("::")[0] in classes})
 
 
 @pytest.fixture(scope="module")
@@ -75,3 +76,10 @@ def test_the_comparison_finds_breaking_changes(tmp_path, changed, breaks):
 
     released = api_of("struct Log { int read(int a, int b = 0); };")
     assert bool(breaking_changes(released, api_of(changed))) == breaks
+
+
+def test_only_a_constructor_may_gain_noexcept():
+    plain = {"Log::Log: void () requires 0", "Log::read: void () requires 0"}
+    with_noexcept = {line.replace("()", "() noexcept") for line in plain}
+    assert breaking_changes(plain, with_noexcept) == ["Log::read: void () requires 0"]
+    assert breaking_changes(with_noexcept, plain) == sorted(with_noexcept)

@@ -54,6 +54,8 @@ class Controller final : public MetadataSource {
     std::function<void(const Result<std::shared_ptr<const Image>>&)> done;
   };
   using Decide = std::function<Decision(const Image&)>;
+  // The same type as MetadataSource::Listener.
+  using Listener = std::function<void(const Image& before, const std::shared_ptr<const Image>& after)>;
 
   // Formats when the directory is empty, replays snapshot and log, takes the next epoch. Registration comes with
   // start(). Errors: unsupported (a feature level or record above ours, named), invalid (member of a larger cluster, other
