@@ -164,9 +164,11 @@ class Repair {
       const bool is_directory = entry.kind == io::DirectoryEntry::Kind::directory || entry.kind == io::DirectoryEntry::Kind::symlink_to_directory;
       if (is_directory && name && name->kind == storage::PartitionDirectoryName::Kind::current) place.partitions.push_back(io::join(path, entry.name));
     }
-    if (place.partitions.empty() && !TRY(fs_.exists(io::join(path, storage::kMetaProperties)))) {
+    // The folders of a cluster's brokers are named like the partitions of a topic "broker".
+    const std::string advice = local_cluster_advice(fs_, path);
+    if ((place.partitions.empty() || !advice.empty()) && !TRY(fs_.exists(io::join(path, storage::kMetaProperties)))) {
       return Error{Errc::not_found, fmt::format("{} is not a log directory: it contains neither meta.properties nor a partition{}",
-                                                path, local_cluster_advice(fs_, path))};
+                                                path, advice)};
     }
     places_.push_back(std::move(place));
     return {};
