@@ -7,6 +7,7 @@ import urllib.request
 
 import pytest
 from broker_process import BrokerProcess
+from cluster_requests import Connection
 from confluent_kafka import Producer
 
 SETTINGS = {
@@ -171,7 +172,9 @@ def test_partitions_groups_and_transactions_on_other_brokers(cluster, at, create
     assert at[3].post("groups/billing/offsets", topic="spread", partition=1, to="latest")["offset"] == "1"
     assert at[3].get("groups/billing")["coordinator"] == at[3].replicas("broker", "__consumer_offsets")[0]
 
-    producer = Producer({"bootstrap.servers": cluster.ready["bootstrap_servers"], "transactional.id": "pay"})
+    producer = Producer(
+        {"bootstrap.servers": cluster.ready["bootstrap_servers"], "transactional.id": "pay", "log_level": 0}
+    )
     producer.init_transactions(120)
     producer.begin_transaction()
     for partition in (0, 1):
@@ -199,7 +202,9 @@ def test_a_broker_in_another_process_says_what_it_cannot_know(cluster, at, creat
     create("spread", "1")
     reset = ["--group", "billing", "--topic", "spread", "--reset-offsets", "--to-earliest", "--execute"]
     cluster.tool("consumer-groups", *reset)
-    producer = Producer({"bootstrap.servers": cluster.ready["bootstrap_servers"], "transactional.id": "pay"})
+    producer = Producer(
+        {"bootstrap.servers": cluster.ready["bootstrap_servers"], "transactional.id": "pay", "log_level": 0}
+    )
     producer.init_transactions(120)
     settings = {
         "process.roles": "broker",
@@ -243,9 +248,8 @@ def test_a_broker_in_another_process_says_what_it_cannot_know(cluster, at, creat
         producer.commit_transaction(120)
 
     # A reassignment to a broker that is down cannot finish.
-    plan = tmp_path / "plan.json"
-    plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "spread", "partition": 0, "replicas": [4]}]}))
-    cluster.tool("reassign-partitions", "--execute", "--reassignment-json-file", plan)
+    with Connection("127.0.0.1", int(cluster.ready["brokers"][0]["address"].rpartition(":")[2])) as connection:
+        assert connection.reassign({("spread", 0): [4]}) == 0
     (moving,) = [row for row in at[1].get("cluster")["rows"] if row["topic"] == "spread"]
     assert (moving["adding"], moving["removing"], moving["under_replicated"]) == ([4], [1], False)
     wait_until(lambda: at[1].metric(REPLICA_MANAGER + "reassigningpartitions") == 1, "the reassignment")

@@ -16,7 +16,7 @@ const replicas = async () => (await ask('/api/v1/topics/orders/partitions/0/repl
 
 await run('a broker stops, falls behind and starts', { allowed: [404, 503], restarts: true }, async (page) => {
   await produce('first');
-  await soon('all replicas have the record', async () => (await replicas()).every((one) => one.log_end === '1'));
+  await soon('all replicas have the record', async () => (await replicas()).filter((one) => one.log_end === '1').length === 3);
   await page.goto(`${base}/cluster`);
   await page.getByText('3 of 3 brokers are running').waitFor();
 
