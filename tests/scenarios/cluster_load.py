@@ -33,8 +33,10 @@ ROLLING = {"segment.ms": 4000, "segment.index.bytes": 4096}
 COMPACTING = {**ROLLING, "cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0.01}
 
 # Each client is a role of history_clients.py with its arguments, or java/HistoryWriter.java.
-FEW_CLIENTS = ["appender", "writer", "copier classic"]
-ALL_CLIENTS = ["appender", "writer", "java", "copier classic", "copier consumer"]
+ALL_CLIENTS = ["appender 5", "writer", "java", "copier classic", "copier consumer"]
+# A restarted broker, Kafka's too, may recognize only a producer's last batch as a duplicate. Use these clients where
+# a retry can reach the broker that was restarted instead of another replica.
+FEW_CLIENTS = ["appender 1", "writer", "copier classic"]
 
 
 def products(letters):

@@ -1,4 +1,4 @@
-"""The client processes of the history tests: history_clients.py ROLE ADDRESSES NAME JOURNAL [GROUP_PROTOCOL]
+"""The client processes of the history tests: history_clients.py ROLE ADDRESSES NAME JOURNAL [ARGUMENT]
 
 A writer writes random transactions to "events" and "latest". A copier is a member of the group "copiers" and copies
 "events" to "copies". Both abort some transactions on purpose. An appender is an idempotent producer that writes to
@@ -164,7 +164,11 @@ class Writer(Client):
 
 
 class Appender(Client):
-    """Keeps several requests in flight, and retries each of them until it is acknowledged."""
+    """Retries each request until it is acknowledged. Its argument is the number of requests in flight."""
+
+    def __init__(self, address, name, journal, max_in_flight):
+        super().__init__(address, name, journal)
+        self.settings["max.in.flight"] = int(max_in_flight)
 
     def on_delivery(self, error, message):
         super().on_delivery(error, message)
@@ -198,6 +202,8 @@ def generation_of(group_metadata):
 
 
 class Copier(Client):
+    """Its argument is the group protocol."""
+
     def __init__(self, address, name, journal, protocol):
         super().__init__(address, name, journal)
         self.consumer_settings = {
@@ -251,9 +257,9 @@ class Copier(Client):
         return outcome
 
 
-def main(role, address, name, journal_path, *protocol):
+def main(role, address, name, journal_path, *arguments):
     with open(journal_path, "ab", buffering=0) as journal:
-        client = {"writer": Writer, "copier": Copier, "appender": Appender}[role](address, name, journal, *protocol)
+        client = {"writer": Writer, "copier": Copier, "appender": Appender}[role](address, name, journal, *arguments)
         signal.signal(signal.SIGTERM, lambda *_: setattr(client, "stopping", True))
         client.run()
         os._exit(0)  # The producer has nothing left to send, and its destructor may wait for the broker.

@@ -10,7 +10,7 @@ import time
 import pytest
 import wire
 from cluster import Cluster
-from cluster_load import FEW_CLIENTS, LOAD_SETTINGS, TOPICS, Load, products
+from cluster_load import ALL_CLIENTS, FEW_CLIENTS, LOAD_SETTINGS, TOPICS, Load, products
 from cluster_network import NamespacesUnavailable, Network
 from cluster_node import TIMEOUT_SECONDS
 from history_clients import PLAIN_TOPIC
@@ -22,8 +22,8 @@ mixes = pytest.mark.parametrize("mix", ["CCC", "CCK"])
 
 
 @contextlib.contextmanager
-def loaded_cluster(folder, mix, **options):
-    with Cluster(folder, products(mix), settings=LOAD_SETTINGS, **options) as cluster, Load(cluster) as load:
+def loaded_cluster(folder, mix, clients=ALL_CLIENTS, **options):
+    with Cluster(folder, products(mix), settings=LOAD_SETTINGS, **options) as cluster, Load(cluster, clients) as load:
         yield cluster, load
         load.check()
         cluster.stop()
@@ -121,7 +121,7 @@ def test_each_broker_fails_in_turn(tmp_path, mix, fault):
 @pytest.mark.long
 @mixes
 def test_several_brokers_are_killed(tmp_path, mix):
-    with loaded_cluster(tmp_path, mix) as (cluster, load):
+    with loaded_cluster(tmp_path, mix, FEW_CLIENTS) as (cluster, load):
         for victims in [(2, 3), (1, 2, 3)] * ROUNDS:
             for broker_id in victims:
                 cluster.brokers[broker_id].kill()

@@ -10,7 +10,7 @@ from pathlib import Path
 import harness
 import pytest
 from cluster import Cluster
-from cluster_load import LOAD_SETTINGS, TOPICS, Load, products
+from cluster_load import FEW_CLIENTS, LOAD_SETTINGS, TOPICS, Load, products
 from cluster_node import SMALL_JVM, random_id, read_properties
 
 pytestmark = [pytest.mark.kafka, pytest.mark.long, pytest.mark.timeout(1800)]
@@ -169,7 +169,7 @@ def test_a_single_node_grows_into_a_cluster(operator_of):
     kept = ["log.dirs", "listeners", "cordwood.inspector.listener", *LOAD_SETTINGS]
     single.settings = {key: member_settings[key] for key in kept}
     single.start()
-    with Load(cluster, replicas=[single.id]) as load:
+    with Load(cluster, FEW_CLIENTS, replicas=[single.id]) as load:
         cluster.wait_for(load.group_offsets, "the first committed offsets")
         single.stop()
         hand_over_the_controller_role(operator, single)
