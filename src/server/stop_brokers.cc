@@ -91,7 +91,7 @@ Result<SettingList> settings_of_process(io::FileSystem& fs, const io::Path& proc
 
 // A broker whose settings cannot be read counts as having the default roles.
 Roles roles_of(const BrokerProcess& process, io::FileSystem& fs) {
-  const Roles combined{"broker", "controller"};
+  Roles combined{"broker", "controller"};
   const std::optional<Variables> variables = variables_of_process(process.directory);
   if (!variables) return combined;
   auto settings = settings_of_process(fs, process.directory, process.command_line, *variables, {"process.roles"});

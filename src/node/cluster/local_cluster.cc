@@ -23,7 +23,7 @@ std::future<Result<void>> outcome_of(const std::function<void(ClusterControl::Do
 
 }  // namespace
 
-LocalCluster::LocalCluster(storage::LogEnvironment environment, std::function<std::string(NodeId)> inspector_url)
+LocalCluster::LocalCluster(const storage::LogEnvironment& environment, std::function<std::string(NodeId)> inspector_url)
     : environment_(environment),
       inspector_url_(std::move(inspector_url)),
       controller_logger_(*environment.logger, "[controller] ") {}
@@ -34,8 +34,8 @@ LocalCluster::~LocalCluster() {
   }
 }
 
-Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(storage::LogEnvironment environment, broker::Config base,
-                                                         Options options) {
+Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(const storage::LogEnvironment& environment,
+                                                         broker::Config base, Options options) {
   TRY(check_cluster_layout(*environment.fs, base, options.brokers));
   base = with_cluster_defaults(std::move(base), options.brokers);
   // A trial, because the real settings depend on the controller.

@@ -30,7 +30,7 @@ class LocalCluster final : public ClusterControl {
 
   // Starts the controller and binds the brokers' ports. A port that is in use leaves the directories alone.
   // `environment` must outlive the cluster. Errors: those of check_cluster_layout(), Node::bind() and the controller.
-  static Result<std::unique_ptr<LocalCluster>> bind(storage::LogEnvironment environment, broker::Config base,
+  static Result<std::unique_ptr<LocalCluster>> bind(const storage::LogEnvironment& environment, broker::Config base,
                                                     Options options);
   // Calls stop() and logs its error.
   ~LocalCluster() override;
@@ -59,7 +59,7 @@ class LocalCluster final : public ClusterControl {
   bool look_at(NodeId id, const std::function<void(const broker::View&)>& look) const override;
 
  private:
-  LocalCluster(storage::LogEnvironment environment, std::function<std::string(NodeId)> inspector_url);
+  LocalCluster(const storage::LogEnvironment& environment, std::function<std::string(NodeId)> inspector_url);
   LocalMember* find(NodeId id) const;
   Result<void> for_all_members(const std::function<void(LocalMember&, Done)>& action);
 

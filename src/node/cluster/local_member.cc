@@ -20,7 +20,7 @@ Result<void> kill_node(Node& node) {
 
 }  // namespace
 
-LocalMember::LocalMember(storage::LogEnvironment environment, broker::Config config,
+LocalMember::LocalMember(const storage::LogEnvironment& environment, broker::Config config,
                          broker::Broker::StartOptions options, Hooks hooks)
     : logger_(*environment.logger, fmt::format("[broker {}] ", config.node_id.value)),
       environment_(environment),
@@ -41,8 +41,9 @@ LocalMember::~LocalMember() {
   node_.reset();
 }
 
-Result<std::unique_ptr<LocalMember>> LocalMember::bind(storage::LogEnvironment environment, broker::Config config,
-                                                       broker::Broker::StartOptions options, Hooks hooks) {
+Result<std::unique_ptr<LocalMember>> LocalMember::bind(const storage::LogEnvironment& environment,
+                                                       broker::Config config, broker::Broker::StartOptions options,
+                                                       Hooks hooks) {
   std::unique_ptr<LocalMember> member(
       new LocalMember(environment, std::move(config), std::move(options), std::move(hooks)));
   TRY(member->reserve_ports());

@@ -26,7 +26,7 @@ class LocalMember {
   };
 
   // Binds the listeners, and keeps their ports until it is destroyed. Touches no file. Errors: those of Node::bind().
-  static Result<std::unique_ptr<LocalMember>> bind(storage::LogEnvironment environment, broker::Config config,
+  static Result<std::unique_ptr<LocalMember>> bind(const storage::LogEnvironment& environment, broker::Config config,
                                                    broker::Broker::StartOptions options, Hooks hooks);
   ~LocalMember();
   LocalMember(const LocalMember&) = delete;
@@ -46,7 +46,7 @@ class LocalMember {
  private:
   using Stop = std::function<Result<void>(Node&)>;
 
-  LocalMember(storage::LogEnvironment environment, broker::Config config, broker::Broker::StartOptions options,
+  LocalMember(const storage::LogEnvironment& environment, broker::Config config, broker::Broker::StartOptions options,
               Hooks hooks);
   Result<void> reserve_ports();
   Result<void> start();

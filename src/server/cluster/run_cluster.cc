@@ -56,7 +56,7 @@ Result<int> serve_cluster(ProcessRun& process, const broker::Config& config, nod
 
 }  // namespace
 
-Result<int> run_cluster(ProcessRun& process, BrokerSettings settings) {
+Result<int> run_cluster(ProcessRun& process, const BrokerSettings& settings) {
   const broker::Config& config = settings.config;
   TRY(reject_backup_directories(process.disk(), config));
   TRY(check_data_directories(config));

@@ -8,6 +8,6 @@
 namespace cordwood::server {
 
 // Returns the exit code.
-Result<int> run_cluster(ProcessRun& process, BrokerSettings settings);
+Result<int> run_cluster(ProcessRun& process, const BrokerSettings& settings);
 
 }  // namespace cordwood::server
