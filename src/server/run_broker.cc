@@ -13,12 +13,12 @@
 #include "broker/config.h"
 #include "node/cluster/cluster_layout.h"
 #include "node/node.h"
-#include "server/cluster/run_cluster.h"
 #include "server/lifecycle/json_logger.h"
 #include "server/lifecycle/ready_line.h"
 #include "server/lifecycle/setting_warnings.h"
 #include "server/lifecycle/start_errors.h"
 #include "server/lifecycle/startup_topics.h"
+#include "server/cluster/run_cluster.h"
 #include "server/process.h"
 #include "server/process_run.h"
 #include "server/settings/broker_settings.h"
@@ -26,12 +26,10 @@
 namespace cordwood::server {
 namespace {
 
-// Whether a listener overlaps the inspector's default address, which is on loopback or, in a container, on all
-// interfaces. A bound socket does not reserve its port until it listens, so the inspector would otherwise take the port
-// from it.
+// Whether a listener overlaps the inspector's default address, which is on loopback or, in a container, on all interfaces.
+// A bound socket does not reserve its port until it listens, so the inspector would otherwise take the port from it.
 bool needs_default_inspector_port(const broker::Config& config) {
-  const auto inspector =
-      net::HttpAddress::parse(config.inspector_listener.value_or(node::HttpEndpoint::kDefaultListener));
+  const auto inspector = net::HttpAddress::parse(config.inspector_listener.value_or(node::HttpEndpoint::kDefaultListener));
   return inspector && std::ranges::any_of(config.listeners, [&](const broker::ListenerAddress& listener) {
            const std::string host = local_host_of(listener);
            const bool is_wildcard = host != listener.host;
@@ -99,8 +97,8 @@ class BrokerRun {
   // The listeners begin to listen at the end of the start, so a port can turn out to be taken even then.
   Error explain_start_error(const Error& error) const {
     if (error.sys_errno != EADDRINUSE) return explain_directory_error(error);
-    const bool is_conflict = std::ranges::any_of(
-        node_->config().listeners, [&](const auto& listener) { return inspector_port_ == listener.port; });
+    const bool is_conflict = std::ranges::any_of(node_->config().listeners,
+                                                 [&](const auto& listener) { return inspector_port_ == listener.port; });
     return is_conflict ? explain_port_conflict(error) : explain_listener_error(error);
   }
 
