@@ -74,7 +74,7 @@ void call_controller(ControllerChannel& channel, ControllerLane lane, Request re
                       .encode = [request = std::move(request)](
                                     std::int16_t version) { return protocol::encode_body(request, version); },
                       .on_response = on_response,
-                      .on_failure = [done](const Error& error) { done(error); }});
+                      .on_failure = [done = std::move(done)](const Error& error) { done(error); }});
 }
 
 }  // namespace cordwood::broker::metadata

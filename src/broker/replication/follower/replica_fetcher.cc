@@ -95,7 +95,7 @@ void ReplicaFetcher::advance() {
   }
   partitions_.prepare_request(now);
   if (std::vector<FollowerAssignment> lost = partitions_.out_of_range(); !lost.empty()) {
-    return find_leader_bounds(std::move(lost));
+    return find_leader_bounds(lost);
   }
   if (!session_.empty()) return fetch(now);
   if (const std::optional<MonotonicNs> resume = partitions_.next_resume()) set_timer(*resume, [this] { advance(); });
@@ -151,7 +151,7 @@ void ReplicaFetcher::on_fetched(const Result<protocol::Reply<protocol::FetchResp
 
 // --- ListOffsets ---
 
-void ReplicaFetcher::find_leader_bounds(std::vector<FollowerAssignment> partitions) {
+void ReplicaFetcher::find_leader_bounds(const std::vector<FollowerAssignment>& partitions) {
   constexpr std::int64_t kLatest = -1;  // the log end, for a replica
   constexpr std::int64_t kEarliest = -2;
   list_offsets(partitions, kLatest, [this, partitions](const Offsets& ends) {

@@ -58,7 +58,7 @@ class ReplicaFetcher {
   void on_fetched(const Result<protocol::Reply<protocol::FetchResponse>>& reply, bool was_full);
   void list_offsets(const std::vector<FollowerAssignment>& partitions, std::int64_t timestamp,
                     std::function<void(const Offsets&)> then);
-  void find_leader_bounds(std::vector<FollowerAssignment> partitions);
+  void find_leader_bounds(const std::vector<FollowerAssignment>& partitions);
   void apply_leader_bounds(const std::vector<FollowerAssignment>& partitions, const Offsets& ends,
                            const Offsets& starts);
 
