@@ -2,7 +2,7 @@
 // BASE is broker 1 of `cordwood --brokers 3`, with actions enabled. `orders-0` has the replicas 2,1,3 and `remote-0` has 2,3.
 import { script, settle, visit } from './browser.mjs';
 
-const { base, ask, post, run, look, lookEverywhere, expect, soon, end } = await script('cluster');
+const { base, ask, post, run, look, lookEverywhere, soon, end } = await script('cluster');
 
 const card = (page, id) => page.getByRole('listitem', { name: `Broker ${id}` });
 const replica = (page, id) =>
@@ -16,7 +16,10 @@ const replicas = async () => (await ask('/api/v1/topics/orders/partitions/0/repl
 
 await run('a broker stops, falls behind and starts', { allowed: [404, 503], restarts: true }, async (page) => {
   await produce('first');
-  await soon('all replicas have the record', async () => (await replicas()).filter((one) => one.log_end === '1').length === 3);
+  await soon(
+    'all replicas have the record',
+    async () => (await replicas()).filter((one) => one.log_end === '1').length === 3,
+  );
   await page.goto(`${base}/cluster`);
   await page.getByText('3 of 3 brokers are running').waitFor();
 

@@ -144,7 +144,14 @@
     {#if shown !== null && !hasNoLogHere}
       <Badge kind={kinds[shown.state]} text={shown.state} />
       {#if hasReplicas && subject.isBroker}
-        <Badge kind={null} text={shown.leader === subject.value?.node_id ? 'leader' : shown.leader === null ? 'no leader' : `follows broker ${shown.leader}`} />
+        <Badge
+          kind={null}
+          text={shown.leader === subject.value?.node_id
+            ? 'leader'
+            : shown.leader === null
+              ? 'no leader'
+              : `follows broker ${shown.leader}`}
+        />
       {/if}
       <span class="quiet"
         ><From of="The directory that holds this partition's files."><span class="mono">{shown.directory}</span></From
