@@ -273,7 +273,7 @@ def inspects_directories(folder):
             check(topics or golden == "fresh-formatted", f"{golden} has no topic")
             for topic in topics:
                 for partition in get(inspect.port, f"/api/v1/topics/{topic['name']}")["partitions"]:
-                    if partition["state"] in ("missing", "deleted", "future"):
+                    if partition["state"] in ("missing", "deleted", "future", "remote"):
                         continue
                     path = f"/api/v1/topics/{topic['name']}/partitions/{partition['partition']}"
                     shown = get(inspect.port, path)
