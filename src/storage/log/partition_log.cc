@@ -247,8 +247,8 @@ Offset PartitionLog::recovery_point() const {
   return impl_->durability.recovery_point();
 }
 Offset PartitionLog::recovery_point_to_checkpoint() const {
-  const Offset open_gap =
-      impl_->open_gap;  // first, because a truncation lowers the recovery point before it clears this
+  // Loaded first, because a truncation lowers the recovery point before it clears the gap.
+  const Offset open_gap = impl_->open_gap;
   return std::min(open_gap, impl_->flusher.recovery_point_to_checkpoint());
 }
 
