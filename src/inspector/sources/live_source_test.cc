@@ -257,11 +257,11 @@ TEST_F(LiveSourceTest, RefusesActionsOnWhatIsNotThere) {
   api::ProduceBody body;
   body.partition = 2;
   EXPECT_EQ(actions_.produce({.topic = "orders"}, body).error().code, Errc::invalid);
-  EXPECT_EQ(actions_.reset_offsets({.group = "nobody"}, {.topic = "orders", .partition = {}, .to = "earliest"}).error().code, Errc::not_found);
+  EXPECT_EQ(actions_.reset_offsets(source_, {.group = "nobody"}, {.topic = "orders", .partition = {}, .to = "earliest"}).error().code, Errc::not_found);
   commit("readers", "orders", 0);
-  EXPECT_EQ(actions_.reset_offsets({.group = "readers"}, {.topic = "orders", .partition = {}, .to = "sometime"}).error().code, Errc::invalid);
-  EXPECT_EQ(actions_.reset_offsets({.group = "readers"}, {.topic = "nothing", .partition = {}, .to = "0"}).error().code, Errc::not_found);
-  EXPECT_EQ(actions_.reset_offsets({.group = "readers"}, {.topic = "orders", .partition = 9, .to = "0"}).error().code, Errc::invalid);
+  EXPECT_EQ(actions_.reset_offsets(source_, {.group = "readers"}, {.topic = "orders", .partition = {}, .to = "sometime"}).error().code, Errc::invalid);
+  EXPECT_EQ(actions_.reset_offsets(source_, {.group = "readers"}, {.topic = "nothing", .partition = {}, .to = "0"}).error().code, Errc::not_found);
+  EXPECT_EQ(actions_.reset_offsets(source_, {.group = "readers"}, {.topic = "orders", .partition = 9, .to = "0"}).error().code, Errc::invalid);
   EXPECT_EQ(actions_.add_partitions({.topic = "orders"}, {.partitions = 0}).error().code, Errc::invalid);
 }
 
