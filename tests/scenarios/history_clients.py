@@ -108,7 +108,8 @@ class Client:
             self.note("error", "stuck in send_offsets_to_transaction")
             if self.stopping:
                 os._exit(0)
-            os.execv(sys.executable, [sys.executable, *sys.argv])
+            # This thread has not inherited the signal that ends the process with the test.
+            os.execvp("setpriv", ["setpriv", "--pdeathsig", "KILL", sys.executable, *sys.argv])
 
         watchdog = threading.Timer(STUCK_SECONDS, restart)
         if self.is_in_cluster:
