@@ -62,8 +62,8 @@ def compile_mutant(build, source, text, scratch):
 
 
 def link_mutant(build, mutant_object, scratch):
-    commands = subprocess.check_output(["ninja", "-C", build, "-t", "commands", "-s", "simulation_test"], text=True)
-    link = next(part for part in commands.split("&&") if " -o " in part)
+    commands = subprocess.check_output(["ninja", "-C", build, "-t", "commands", "simulation_test"], text=True)
+    link = next(part for part in commands.splitlines()[-1].split("&&") if " -o " in part)
     command = with_output(link, scratch / "simulation_test")
     command.insert(command.index("-o"), str(mutant_object))
     subprocess.run(command, cwd=build, check=True)
