@@ -69,6 +69,9 @@ class Load:
         with contextlib.ExitStack() as stack:
             self.reader = stack.enter_context(Reader(self, TOPICS))
             for role, *arguments in map(str.split, self.client_names):
+                if role == "copier" and self.copiers:
+                    # Kafka rejects a KIP-848 member with a fatal error while a classic group has no protocol yet.
+                    self.wait_for_commits(self.journals[-1:])
                 child = stack.enter_context(self.start_client(role, arguments))
                 (self.copiers if role == "copier" else self.producers).append(child)
             self.wait_for_progress()
@@ -108,6 +111,19 @@ class Load:
             return [key for key, end in ends.items() if self.reader.last_offsets.get(key, -1) < end]
 
         self.wait_for(lambda: not stalled(), lambda: f"new records in {stalled()}")
+
+    def wait_for_commits(self, journals):
+        """Waits until each of these clients has committed again. Otherwise one could stall while the others work."""
+
+        def commits(journal):
+            return journal.read_text().count(f'"{Outcome.COMMITTED.value}"')
+
+        before = {journal: commits(journal) for journal in journals}
+
+        def stalled():
+            return [journal.stem for journal in journals if commits(journal) == before[journal]]
+
+        self.wait_for(lambda: not stalled(), lambda: f"a commit by {stalled()}")
 
     def run_for(self, seconds=FAULT_SECONDS):
         deadline = time.monotonic() + seconds
@@ -153,9 +169,10 @@ class Load:
             assert child.stop(applications.TIMEOUT_SECONDS) in (0, -signal.SIGTERM), child.tail()
 
     def check(self):
-        """Stops the load. Fails if the history has an anomaly or if the replicas differ."""
+        """Stops the load. Fails if a client has stalled, the history has an anomaly or the replicas differ."""
         self.cluster.wait_for_full_isrs()
         self.wait_for_progress()
+        self.wait_for_commits(self.journals)
         self.stop_clients(self.producers)
         ends = {(record.topic, record.partition): record.offset + 1 for record in self.read("events")}
         self.wait_for(lambda: self.group_offsets() == ends, lambda: f"the offsets {ends}: {self.group_offsets()}")

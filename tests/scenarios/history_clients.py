@@ -237,6 +237,8 @@ class Copier(Client):
         while (message := consumer.poll(0 if self.batch else 0.1)) is not None:
             if message.error():
                 self.note_error("poll", message.error())
+                if self.is_in_cluster and message.error().code() == KafkaError._FATAL:
+                    raise KafkaException(message.error())  # This consumer would never receive another record.
             else:
                 self.batch.append(message)
             if len(self.batch) >= 40:

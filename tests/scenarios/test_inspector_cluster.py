@@ -50,6 +50,11 @@ class Inspector:
             lines = response.read().decode().splitlines()
         return float(dict(line.rsplit(" ", 1) for line in lines if not line.startswith("#"))[series])
 
+    def cluster_in_contact(self):
+        """Returns the cluster page, or None while the broker has lost its controller, as it does after a pause."""
+        shown = self.get("cluster")
+        return shown if shown and shown["controller"]["problem"] is None else None
+
     def states(self):
         return [broker["state"] for broker in self.get("cluster").get("brokers", [])]
 
@@ -102,7 +107,7 @@ def test_a_stopped_follower_falls_behind_and_catches_up(cluster, at, create, tmp
     at[2].post("topics/orders/settings", changes=[{"name": "min.insync.replicas", "value": "2"}])
     at[2].post("topics/orders/records", value="first")
     wait_until(lambda: at[3].replicas("log_end") == ["1"] * 3, "three equal logs")
-    shown = at[2].get("cluster")
+    shown = wait_until(at[2].cluster_in_contact, "the controller")
     assert [(row["leaders"], row["replicas"]) for row in shown["brokers"]] == [(1, 1), (0, 1), (0, 1)]
     assert [row["inspector_url"] for row in shown["brokers"]] == [inspector.url for inspector in at.values()]
     assert (shown["total"], shown["controller"]["id"], shown["controller"]["problem"]) == (0, 100, None)
@@ -110,9 +115,9 @@ def test_a_stopped_follower_falls_behind_and_catches_up(cluster, at, create, tmp
     assert at[2].metric('cordwood_topic_problems{topic="orders"}') == 0
     assert at[2].metric("kafka_controller_kafkacontroller_activecontrollercount") == 0
     assert at[2].metric("kafka_server_kafkaserver_brokerstate") == 3
-    assert at[2].metric("cordwood_controller_reachable") == 1
+    wait_until(lambda: at[2].metric("cordwood_controller_reachable") == 1, "the controller")
     wait_until(lambda: at[2].metric("kafka_server_brokertopicmetrics_replicationbytesin_total") > 0, "bytes in")
-    assert at[1].metric("kafka_server_brokertopicmetrics_replicationbytesout_total") > 0
+    wait_until(lambda: at[1].metric("kafka_server_brokertopicmetrics_replicationbytesout_total") > 0, "bytes out")
     assert (
         "only to the replica on broker 2" in at[2].post("topics/orders/partitions/0/maintenance", kind="roll")["says"]
     )
@@ -206,6 +211,7 @@ def test_a_broker_in_another_process_says_what_it_cannot_know(cluster, at, creat
         {"bootstrap.servers": cluster.ready["bootstrap_servers"], "transactional.id": "pay", "log_level": 0}
     )
     producer.init_transactions(120)
+    controller = wait_until(at[1].cluster_in_contact, "the controller")["controller"]
     settings = {
         "process.roles": "broker",
         "node.id": 4,
@@ -213,7 +219,7 @@ def test_a_broker_in_another_process_says_what_it_cannot_know(cluster, at, creat
         "listeners": "PLAINTEXT://127.0.0.1:0",
         "log.dirs": tmp_path / "member",
         "controller.listener.names": "CONTROLLER",
-        "controller.quorum.bootstrap.servers": at[1].get("cluster")["controller"]["address"],
+        "controller.quorum.bootstrap.servers": controller["address"],
         "cordwood.inspector.listener": "127.0.0.1:0",
         "cordwood.inspector.actions": "true",
     }
@@ -228,7 +234,7 @@ def test_a_broker_in_another_process_says_what_it_cannot_know(cluster, at, creat
         producer.produce("orders", "open", partition=0)
         assert producer.flush(120) == 0
 
-        shown = far.get("cluster")
+        shown = wait_until(far.cluster_in_contact, "the controller")
         assert (shown["brokers"][3]["rack"], shown["can_control"]) == ("east", False)
         assert (shown["controller"]["id"], shown["controller"]["embedded"]) == (100, False)
         assert far.call("cluster/brokers/1", {"action": "stop"})[0] == 409
