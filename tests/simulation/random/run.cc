@@ -82,7 +82,7 @@ class Run {
       apply_load_and_faults();
       if (recover()) check_history();
     }
-    count_log_lines();
+    read_log_lines();
     const std::optional<Violation>& violation = world_.history.violation();
     return {violation, violation ? report(*violation) : "", world_.coverage, cluster_->scheduler().digest()};
   }
@@ -195,9 +195,13 @@ class Run {
     world_.coverage["aborted transactions"] = totals.aborted_transactions;
   }
 
-  void count_log_lines() {
+  void read_log_lines() {
     for (const Journal::Entry& entry : cluster_->journal().entries()) {
       if (entry.text.contains("truncated the log")) ++world_.coverage["truncations"];
+      // The follower fetches such records again within a millisecond, so the monitor rarely sees that they were gone.
+      if (entry.text.contains("Committed records up to offset")) {
+        world_.history.violated(Invariant::visible_is_final, entry.to_string());
+      }
       if (entry.text.contains(" before: ")) ++world_.coverage["crashes at a disk write"];
     }
   }
