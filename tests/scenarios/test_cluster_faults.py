@@ -4,6 +4,7 @@ A mix such as "CCK" names the brokers' products. CORDWOOD_FAULT_ROUNDS repeats t
 """
 
 import contextlib
+import functools
 import os
 import time
 
@@ -18,6 +19,7 @@ from history_clients import PLAIN_TOPIC
 pytestmark = [pytest.mark.kafka, pytest.mark.timeout(3600)]
 ROUNDS = int(os.environ.get("CORDWOOD_FAULT_ROUNDS", "1"))
 CORDWOOD, KAFKA = products("CK")
+CRC_POSITION = 17  # A broker changes only the bytes before it.
 mixes = pytest.mark.parametrize("mix", ["CCC", "CCK"])
 
 
@@ -53,6 +55,43 @@ def recover(cluster, load):
     load.wait_for_progress()
 
 
+def test_records_survive_a_kill_and_swaps_of_product(tmp_path):
+    """Writes only between the faults, so the outcome does not depend on timing. The next test keeps a load running."""
+    written = []
+
+    def write_and_check():
+        cluster.wait_for_full_isrs()
+        for partition in range(3):
+            batch = wire.batch([(None, f"{partition}-{len(written)}".encode())], base_timestamp=int(time.time() * 1000))
+            written.append((partition, cluster.wait_for(functools.partial(append, partition, batch), "a write")))
+        for partition, (offset, batch) in written:
+            assert cluster.wait_for(functools.partial(read, partition, offset), "a read").endswith(batch[CRC_POSITION:])
+
+    def append(partition, batch):
+        with cluster.connect(cluster.leader("orders", partition).id) as leader:
+            error, offset = wire.produce(leader, "orders", partition, batch, acks=-1)
+        return (offset, batch) if error == 0 else None
+
+    def read(partition, offset):
+        with cluster.connect(cluster.leader("orders", partition).id) as leader:
+            return wire.fetch(leader, "orders", partition, offset, max_bytes=1)[2]
+
+    with Cluster(tmp_path, products("CCK")) as cluster:
+        cluster.create_topic("orders", partitions=3)
+        write_and_check()
+        cluster.brokers[1].kill()
+        write_and_check()
+        cluster.brokers[1].start()
+        for broker_id, product in [(3, CORDWOOD), (2, KAFKA)]:
+            cluster.wait_for_full_isrs()
+            cluster.brokers[broker_id].swap(product)
+            cluster.elect_preferred_leaders()
+            write_and_check()
+        cluster.assert_identical_replicas()
+        cluster.stop()
+
+
+@pytest.mark.long
 def test_a_mixed_cluster_survives_a_kill_and_swaps_of_product(tmp_path):
     with Cluster(tmp_path, products("CCK"), settings=LOAD_SETTINGS) as cluster, Load(cluster, FEW_CLIENTS) as load:
         cluster.brokers[1].kill()
