@@ -207,7 +207,7 @@ void PartitionTable::close_gap(const Partition& partition, const metadata::Parti
   if (!gap || !can_be_refilled(state)) return;
   const storage::PartitionLog& log = *partition.log();
   const Offset old_end = log.log_end_offset();
-  if (const Result<void> truncated = logs_.truncate_to(partition.name(), gap.mapped()); !truncated) {
+  if (const Result<void> truncated = logs_.truncate_as_follower(partition.name(), gap.mapped()); !truncated) {
     return logs_.mark_offline(io::Path(io::parent_of(log.directory())), truncated.error());
   }
   logger_.info(

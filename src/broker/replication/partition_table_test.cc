@@ -143,7 +143,7 @@ TEST_F(PowerCutTable, ASegmentThatRetentionDeletedIsNotLost) {
 }
 
 TEST_F(PowerCutTable, ALogThatRestartedAtTheLeadersStartHasLostNothing) {
-  logs->truncate_fully_and_start_at({"t", PartitionId{0}}, Offset{50}).value();
+  logs->restart_as_follower({"t", PartitionId{0}}, Offset{50}).value();
   storage::testing_support::append(log(), {}, storage::AppendOrigin::client, LeaderEpoch{5});
   start();
   follow_broker_2();

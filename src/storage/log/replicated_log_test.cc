@@ -200,7 +200,7 @@ TEST(ReplicatedLogPowerCut, LeavesAPrefixOfTheOldOrTheNewLogWithTheRightEpochs) 
   disk.before_each_call([&](io::FileCall call, const std::string&) {
     if (contains(io::FileCall::sync | io::FileCall::sync_directory | io::FileCall::rename, call)) cut_power();
   });
-  manager.logs->truncate_to({"t", {0}}, Offset{3}).value();
+  manager.logs->truncate_as_follower({"t", {0}}, Offset{3}).value();
   has_truncated = true;
   for (int offset = 3; offset < 10; ++offset) {
     replicate(*manager.log, {batch(offset, offset < 5 ? 1 : 3, 1, 300)});
@@ -213,7 +213,7 @@ TEST(ReplicatedLogPowerCut, LeavesAPrefixOfTheOldOrTheNewLogWithTheRightEpochs) 
     const Manager after({cuts[seed].disk.get(), &world.clock, &world.random, &world.logger});
     if (const std::optional<Offset> gap = after.log->recovery().unflushed_gap) {
       EXPECT_TRUE(cuts[seed].is_after_truncation) << "only unflushed appends can leave a gap";
-      after.logs->truncate_to({"t", {0}}, *gap).value();
+      after.logs->truncate_as_follower({"t", {0}}, *gap).value();
     }
     const std::vector<record::BatchHeader> headers = read_all(*after.log, Offset{0});
     ASSERT_GE(headers.size(), 3u);
@@ -235,7 +235,7 @@ TEST(ReplicatedLogFailure, AFailedTruncationTakesTheDirectoryOffline) {
   Manager manager(world.environment());
   fill_and_flush(manager);
   disk.arm({.counted = io::FileCall::truncate, .fail_at = 1});
-  EXPECT_FALSE(manager.logs->truncate_to({"t", {0}}, Offset{3}));
+  EXPECT_FALSE(manager.logs->truncate_as_follower({"t", {0}}, Offset{3}));
   EXPECT_TRUE(manager.logs->directories()[0].offline);
 }
 

@@ -3,21 +3,43 @@
 #include <fmt/format.h>
 
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "storage/segment/segment.h"
 
 namespace cordwood::storage {
 
 Result<void> CheckpointingTruncator::truncate_to(const TopicPartition& partition, Offset offset) {
-  return run(partition, [offset](PartitionLog& log) { return log.truncate_as_follower(offset); });
+  const RegisteredLog entry = TRY(find(partition));
+  const auto truncate = [&] { return entry.log->truncate_to(offset); };
+  // The cleaner never touches the active segment.
+  const std::vector<SegmentInfo> segments = entry.log->segments();
+  const bool cuts_closed_segment = !segments.empty() && offset < segments.back().base_offset;
+  TRY(cuts_closed_segment ? with_cleaner_paused(entry, truncate) : truncate());
+  return checkpoints_.write(entry.directory, CheckpointFiles::log_starts_and_recovery_points);
 }
 
 Result<void> CheckpointingTruncator::truncate_fully_and_start_at(const TopicPartition& partition, Offset offset) {
-  return run(partition, [offset](PartitionLog& log) { return log.truncate_fully_and_start_at(offset); });
+  const RegisteredLog entry = TRY(find(partition));
+  TRY(with_cleaner_paused(entry, [&] { return entry.log->truncate_fully_and_start_at(offset); }));
+  return checkpoints_.write(entry.directory, CheckpointFiles::log_starts_and_recovery_points);
 }
 
-Result<void> CheckpointingTruncator::run(const TopicPartition& partition,
-                                         const std::function<Result<void>(PartitionLog&)>& truncate) {
+Result<void> CheckpointingTruncator::truncate_as_follower(const TopicPartition& partition, Offset offset) {
+  return run_as_follower(partition, [offset](PartitionLog& log) { return log.truncate_as_follower(offset); });
+}
+
+Result<void> CheckpointingTruncator::restart_as_follower(const TopicPartition& partition, Offset offset) {
+  return run_as_follower(partition, [offset](PartitionLog& log) -> Result<void> {
+    TRY(log.truncate_fully_and_start_at(offset));
+    // This raises the recovery point. Otherwise a recovery would take the offsets before the start for a lost segment.
+    return log.flush();
+  });
+}
+
+Result<void> CheckpointingTruncator::run_as_follower(const TopicPartition& partition,
+                                                     const std::function<Result<void>(PartitionLog&)>& truncate) {
   const std::shared_ptr<PartitionLog> log = registry_.find(partition);
   if (!log) return Error{Errc::not_found, fmt::format("this broker has no log for {}", partition.to_string())};
   const Offset high_watermark = log->high_watermark();
@@ -34,6 +56,25 @@ Result<void> CheckpointingTruncator::run(const TopicPartition& partition,
   return checkpoints_.write(*directory, log->high_watermark() < high_watermark
                                             ? CheckpointFiles::all
                                             : CheckpointFiles::log_starts_and_recovery_points);
+}
+
+Result<RegisteredLog> CheckpointingTruncator::find(const TopicPartition& partition) const {
+  std::optional<RegisteredLog> entry = registry_.find_entry(partition);
+  if (!entry) return Error{Errc::not_found, fmt::format("this broker has no log for {}", partition.to_string())};
+  return std::move(*entry);
+}
+
+Result<void> CheckpointingTruncator::with_cleaner_paused(const RegisteredLog& entry,
+                                                         const std::function<Result<void>()>& truncate) {
+  const TopicPartition& partition = entry.log->partition();
+  cleaner_.abort_and_pause(partition);
+  Result<void> truncated = truncate();
+  if (truncated && entry.log->config().cleanup_compact) {
+    const std::vector<SegmentInfo> segments = entry.log->segments();
+    if (!segments.empty()) cleaner_.truncated(partition, entry.directory, segments.back().base_offset);
+  }
+  cleaner_.resume(partition);
+  return truncated;
 }
 
 }  // namespace cordwood::storage

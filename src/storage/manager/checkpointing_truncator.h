@@ -18,14 +18,20 @@ class CheckpointingTruncator {
   CheckpointingTruncator(const LogRegistry& registry, LogCleaner& cleaner, CheckpointWriter& checkpoints)
       : registry_(registry), cleaner_(cleaner), checkpoints_(checkpoints) {}
 
-  // They call PartitionLog::truncate_as_follower() and truncate_fully_and_start_at(), and lower the checkpoints.
-  // Errors: not_found if the partition has no open log; those of PartitionLog and of writing the checkpoints. After the
-  // latter, the log must take no appends: a recovery would trust them although they were not flushed.
+  // Both call the PartitionLog method with the same name, lower the cleaner's checkpoint and save the recovery point.
+  // Errors: not_found if the partition has no open log; those of PartitionLog and of writing the checkpoints.
   Result<void> truncate_to(const TopicPartition& partition, Offset offset);
   Result<void> truncate_fully_and_start_at(const TopicPartition& partition, Offset offset);
 
+  // The same for a follower; see LogManager.
+  Result<void> truncate_as_follower(const TopicPartition& partition, Offset offset);
+  Result<void> restart_as_follower(const TopicPartition& partition, Offset offset);
+
  private:
-  Result<void> run(const TopicPartition& partition, const std::function<Result<void>(PartitionLog&)>& truncate);
+  Result<void> run_as_follower(const TopicPartition& partition,
+                               const std::function<Result<void>(PartitionLog&)>& truncate);
+  Result<RegisteredLog> find(const TopicPartition& partition) const;
+  Result<void> with_cleaner_paused(const RegisteredLog& entry, const std::function<Result<void>()>& truncate);
 
   const LogRegistry& registry_;
   LogCleaner& cleaner_;

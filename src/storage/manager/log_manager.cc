@@ -229,6 +229,14 @@ Result<void> LogManager::truncate_fully_and_start_at(const TopicPartition& parti
   return impl_->truncator.truncate_fully_and_start_at(partition, offset);
 }
 
+Result<void> LogManager::truncate_as_follower(const TopicPartition& partition, Offset offset) {
+  return impl_->truncator.truncate_as_follower(partition, offset);
+}
+
+Result<void> LogManager::restart_as_follower(const TopicPartition& partition, Offset offset) {
+  return impl_->truncator.restart_as_follower(partition, offset);
+}
+
 void LogManager::set_producer_expiration(DurationMs expiration) {
   impl_->producers.set_expiration(expiration);
 }

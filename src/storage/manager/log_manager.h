@@ -155,6 +155,10 @@ class LogManager {
   // written. Errors: not_found; those of PartitionLog.
   Result<void> truncate_to(const TopicPartition& partition, Offset offset);
   Result<void> truncate_fully_and_start_at(const TopicPartition& partition, Offset offset);
+  // The same two for a follower, with the rules of PartitionLog::truncate_as_follower(). They also save a lowered high watermark.
+  // If a checkpoint cannot be written, the log must take no appends: a recovery would trust them although they were not flushed.
+  Result<void> truncate_as_follower(const TopicPartition& partition, Offset offset);
+  Result<void> restart_as_follower(const TopicPartition& partition, Offset offset);
 
   // How many segments hold descriptors and mappings. Idle ones let them go within a minute or two of background work.
   std::size_t open_segments() const;

@@ -110,7 +110,7 @@ Result<void> FollowerLog::truncate(storage::PartitionLog& log, Offset offset, st
   const Offset high_watermark = log.high_watermark();
   const bool has_committed = high_watermark > log.log_start_offset();
   if (offset >= old_end) return {};
-  TRY(fail_directory_on_error(log, context_.logs.truncate_to(log.partition(), offset)));
+  TRY(fail_directory_on_error(log, context_.logs.truncate_as_follower(log.partition(), offset)));
   const Offset new_end = log.log_end_offset();
   note_truncation(old_end, new_end);
   const std::string line = fmt::format("{}: truncated the log from offset {} to {} to follow broker {} in epoch {}: {}",
@@ -126,7 +126,7 @@ Result<void> FollowerLog::truncate(storage::PartitionLog& log, Offset offset, st
 
 Result<void> FollowerLog::restart(storage::PartitionLog& log, Offset offset, std::string_view reason) {
   const LogBounds old{log.log_start_offset(), log.log_end_offset()};
-  TRY(fail_directory_on_error(log, context_.logs.truncate_fully_and_start_at(log.partition(), offset)));
+  TRY(fail_directory_on_error(log, context_.logs.restart_as_follower(log.partition(), offset)));
   if (old.start == old.end) return {};
   note_truncation(old.end, offset);
   context_.logger.info("{}: deleted offsets {} to {} and restarted the log at {} to follow broker {} in epoch {}: {}",

@@ -70,10 +70,7 @@ Result<void> LogTruncator::remove_all(Offset new_start) {
   segments_.set_log_start(new_start);
   durability_.note_truncation(new_start);
   ledger_.publish_first_unstable();
-  TRY(context_.fs().sync_directory(context_.directory()));
-  // Otherwise a recovery would take the offsets before the new start for a lost segment.
-  durability_.note_deleted_below(new_start);
-  return {};
+  return context_.fs().sync_directory(context_.directory());
 }
 
 Result<std::size_t> LogTruncator::count_kept(Offset offset, Extent extent) const {
@@ -96,7 +93,13 @@ Result<void> LogTruncator::remove_from(Offset offset, Extent extent) {
   // No record is removed, but a leader that appended nothing has left an epoch entry at the end.
   if (offset >= log_end) return ledger_.epochs().truncate_from_end(log_end);
   const std::size_t kept_count = TRY(count_kept(offset, extent));
-  if (kept_count == 0) return remove_all(std::min(offset, segments_.list().front()->base_offset()));
+  if (kept_count == 0) {
+    const Offset new_start = std::min(offset, segments_.list().front()->base_offset());
+    TRY(remove_all(new_start));
+    // Otherwise a recovery would take the offsets before the new start for a lost segment.
+    if (extent == Extent::as_follower) durability_.note_deleted_below(new_start);
+    return {};
+  }
 
   segments_.count_truncation();
   // Readers must stop before the bytes are removed.
@@ -105,7 +108,8 @@ Result<void> LogTruncator::remove_from(Offset offset, Extent extent) {
   const SegmentList deleted(kept.rbegin(), kept.rend() - static_cast<std::ptrdiff_t>(kept_count));
   kept.resize(kept_count);
   const std::shared_ptr<Segment> active = kept.back();
-  const FilePosition file_end = active->valid_end();
+  const FilePosition file_end =
+      extent == Extent::as_follower ? active->valid_end() : FilePosition{active->size().value};
   if (!deleted.empty()) {
     segments_.publish(std::move(kept));
     segments_.set_end({offset, active->base_offset(), file_end});
