@@ -142,6 +142,8 @@ TEST(Connection, LimitsThePipelinedRequests) {
   held.take().responder.send_nothing();
   s.run();
   EXPECT_EQ(held.count(), Connection::kMaxPipelinedRequests);
+  // A request must not outlive its loop.
+  while (held.count() > 0) held.take();
 }
 
 TEST(Connection, APipelinedRequestIsAnsweredBeforeABadFrameOrTheEndOfTheStreamClosesTheConnection) {
