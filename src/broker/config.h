@@ -40,7 +40,7 @@ struct ControllerAddress {
   bool operator==(const ControllerAddress&) const = default;
 };
 
-// replica.selector.class: the replica that a consumer is told to fetch from (KIP-392).
+// replica.selector.class: chooses the replica that a consumer should fetch from (KIP-392).
 enum class ReplicaSelector : std::uint8_t { leader, rack_aware };
 
 // One key and its value, with the place where the user wrote it.

@@ -4,7 +4,7 @@
 //   1. open() reads the identity of the directories, and start() begins to register. Nothing is written.
 //   2. Once the controller has accepted the broker, the directories are locked and formatted, and the observer starts.
 //   3. The first image that contains our registration decides which logs are stray. The logs are then recovered.
-//   4. Replication and the coordinators start, and the controller is told which directory holds each replica.
+//   4. Replication and the coordinators start, and the broker reports the directory of each replica.
 //   5. Heartbeats ask to be unfenced. The broker is ready when its own image shows that it is.
 //
 // Thread safety: as for Role. The session and the assigner live on the control loop, and steps 2 to 4 run on the

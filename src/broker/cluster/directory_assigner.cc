@@ -116,7 +116,7 @@ std::optional<Uuid> DirectoryAssigner::actual_directory(const metadata::TopicSta
   const std::shared_ptr<Partition> partition = broker_.partitions().find(topic.id, id);
   if (!partition) {
     if (withheld_.contains({topic.id, id})) return kLostDirectory;
-    // The log may be in a failed directory. Unless the controller is told, it takes an unassigned replica for online.
+    // The log may be in a failed directory. Without a report, the controller treats the replica as online.
     const bool any_offline = std::ranges::any_of(directories, [](const auto& one) { return one.offline.has_value(); });
     const bool is_lost = any_offline && recorded.is_reserved() && !broker_.logs().is_loading(name);
     return is_lost ? std::optional(kLostDirectory) : std::nullopt;

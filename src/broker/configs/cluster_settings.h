@@ -18,7 +18,7 @@ Result<void> read_process_roles(Config& config);
 // after the listeners have been read. Does nothing for a single node. Errors: invalid.
 Result<void> finish_cluster_config(Config& config, Logger& logger);
 
-// The listeners as other nodes and clients are told of them: advertised.listeners if it is set, and otherwise
+// The listeners that other nodes and clients connect to: advertised.listeners if it is set, and otherwise
 // listeners.
 const std::vector<ListenerAddress>& effective_advertised_listeners(const Config& config);
 

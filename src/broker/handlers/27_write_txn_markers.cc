@@ -105,7 +105,7 @@ class WriteTxnMarkersCall : public std::enable_shared_from_this<WriteTxnMarkersC
     if (error == ErrorCode::FENCED_LEADER_EPOCH || error == ErrorCode::UNKNOWN_LEADER_EPOCH) {
       return ErrorCode::NOT_LEADER_OR_FOLLOWER;
     }
-    broker_.logger().warn("A transaction marker for {} failed with {}. Its coordinator is told to retry.",
+    broker_.logger().warn("A transaction marker for {} failed with {}. The response makes its coordinator retry.",
                           partition.to_string(), protocol::name_of(error));
     return ErrorCode::KAFKA_STORAGE_ERROR;
   }
