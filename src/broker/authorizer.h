@@ -28,7 +28,14 @@ enum class Operation : std::int8_t {
   two_phase_commit = 15,
 };
 
-enum class Resource : std::int8_t { topic = 2, group = 3, cluster = 4, transactional_id = 5, delegation_token = 6 };
+enum class Resource : std::int8_t {
+  topic = 2,
+  group = 3,
+  cluster = 4,
+  transactional_id = 5,
+  delegation_token = 6,
+  user = 7,
+};
 
 // The cluster has this name as a resource.
 inline constexpr std::string_view kClusterResource = "kafka-cluster";
@@ -44,12 +51,30 @@ class Authorizer {
   // The principal and its host are in `request.peer()`.
   virtual Verdict authorize(const Exchange& request, Operation operation, Resource resource,
                             std::string_view name) const = 0;
+
+  // The same verdict, for a check whose denial is no error, such as filtering a listing. It is not logged.
+  virtual Verdict authorize_quietly(const Exchange& request, Operation operation, Resource resource,
+                                    std::string_view name) const {
+    return authorize(request, operation, resource, name);
+  }
+
+  // Whether the operation is allowed on at least one resource of this type.
+  virtual Verdict authorize_any(const Exchange& /*request*/, Operation /*operation*/, Resource /*resource*/) const {
+    return Verdict::denied;
+  }
 };
 
 // Whether the exchange's principal, from its host, may do `operation` on the resource called `name`.
 inline Verdict authorise(const Exchange& exchange, Operation operation, Resource resource, std::string_view name) {
   const Authorizer* authorizer = exchange.admission().authorizer;
   return authorizer == nullptr ? Verdict::allowed : authorizer->authorize(exchange, operation, resource, name);
+}
+
+// See Authorizer::authorize_quietly().
+inline Verdict authorize_quietly(const Exchange& exchange, Operation operation, Resource resource,
+                                 std::string_view name) {
+  const Authorizer* authorizer = exchange.admission().authorizer;
+  return authorizer == nullptr ? Verdict::allowed : authorizer->authorize_quietly(exchange, operation, resource, name);
 }
 
 // Returns the operations in `supported` that the principal may do on the resource. Bit N stands for Operation N, as in

@@ -57,6 +57,7 @@ class ProducerIdAllocator;
 class ReplicaFetchers;
 class ReplicationQuotas;
 class Role;
+class Security;
 class SingleNode;
 class Throttle;
 class WorkerExecutor;
@@ -142,6 +143,8 @@ class Broker {
   IsrManager& isr_manager();
   ReplicaFetchers& replica_fetchers();
   ReplicationQuotas& replication_quotas();
+  // TLS contexts, authentication, the authorizer, quotas and delegation tokens.
+  Security& security() const { return *security_; }
   PartitionTable& partitions() { return *partitions_; }
   groups::Coordinator& groups() { return *groups_; }
   transactions::Coordinator& transactions() { return *transactions_; }
@@ -200,6 +203,7 @@ class Broker {
   Config config_;
   // Declared before the parts that hold requests, so that these can still respond while they are destroyed.
   std::unique_ptr<metrics::Registry> metrics_registry_;
+  std::shared_ptr<Security> security_;
   std::unique_ptr<RequestPipeline> pipeline_;
   std::unique_ptr<FailureMonitor> failures_;
   Executor* shared_executor_ = nullptr;  // StartOptions::background_executor

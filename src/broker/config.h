@@ -184,9 +184,12 @@ struct Config {
   bool auto_leader_rebalance_enable = true;
   std::int64_t leader_imbalance_check_interval_seconds = 300;
 
+  // Where each key of `given` was written, such as "server.properties line 3", for messages. A key may be missing.
+  std::map<std::string, std::string> origins;
+
   // From "key=value" pairs in order, later ones winning. Bad values: Errc::invalid with Kafka's text. A key that only
   // resembles one of Kafka's: Errc::invalid naming both. Keys that nobody knows and keys without effect: one warning
-  // each. Errc::unsupported for a controller of other nodes, and for any security protocol but PLAINTEXT.
+  // each. Errc::unsupported for a controller of other nodes, for Kerberos and for custom Java classes.
   static Result<Config> from_properties(const std::vector<std::pair<std::string, std::string>>& properties,
                                         Logger& logger);
   // The same from the text of a file, whose name and lines are then part of the messages; `overrides` count as given

@@ -1,6 +1,7 @@
 // broker/exchange.h — a request as a handler sees it: header read, body at hand, answer typed.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -78,6 +79,13 @@ class Exchange {
   }
   // Lets the connection hand over further requests of this API while this one waits (protocol/exchange.h).
   void allow_pipelining() { request_.responder.allow_pipelining(api_key_); }
+  // For SASL; see protocol::ResponseChannel. Call them before answer().
+  void authenticated(std::shared_ptr<const protocol::Peer> peer) { request_.responder.authenticated(std::move(peer)); }
+  void close_after_response(std::string why) { request_.responder.close_after_response(std::move(why)); }
+  // Makes the response carry at least this pause, and mutes the connection for as long. It is for quotas that a handler
+  // checks itself, such as those on fetches and controller mutations.
+  void throttle(DurationMs pause) { min_pause_ = std::max(min_pause_, pause); }
+  DurationMs min_pause() const { return min_pause_; }
   const Admission& admission() const { return admission_; }
 
   // Reads the body into `into`. False when it is malformed: the connection has then been closed and the handler ends.
@@ -142,6 +150,7 @@ class Exchange {
   std::size_t body_at_;
   Admission admission_;
   ByteCount released_bytes_;
+  DurationMs min_pause_{0};
 };
 
 }  // namespace cordwood::broker

@@ -1,4 +1,4 @@
-cordwood_library(net DEPS cordwood_base cordwood_protocol z)
+cordwood_library(net DEPS cordwood_base cordwood_protocol cordwood_security z)
 
 # Boost.Beast is slow to compile, and the HTTP server is on no hot path.
 set_source_files_properties(http/http_server.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON

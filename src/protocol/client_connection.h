@@ -22,9 +22,13 @@
 
 namespace cordwood::protocol {
 
+// Brokers and controllers are reached through different listeners, which may differ in their security settings.
+enum class NodeRole : std::uint8_t { broker, controller };
+
 struct NodeAddress {
   std::string host;  // a name or an IP address
   std::uint16_t port = 0;
+  NodeRole role = NodeRole::broker;
   friend auto operator<=>(const NodeAddress&, const NodeAddress&) = default;
   // "host:port", with an IPv6 address in brackets.
   std::string to_string() const;

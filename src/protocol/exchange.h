@@ -12,8 +12,15 @@
 #include "base/clock.h"
 #include "base/executor.h"
 #include "protocol/payload.h"
+#include "protocol/security_protocol.h"
 
 namespace cordwood::protocol {
+
+// The broker's SASL state for one connection.
+class LoginState {
+ public:
+  virtual ~LoginState() = default;
+};
 
 // Who is on the other end; made when the connection is accepted, shared by its requests.
 struct Peer {
@@ -25,6 +32,10 @@ struct Peer {
   std::uint16_t remote_port = 0;
   std::string principal = "User:ANONYMOUS";
   Executor* loop = nullptr;        // the connection's loop; outlives every request
+  SecurityProtocol security_protocol = SecurityProtocol::plaintext;
+  bool is_token_authenticated = false;  // the client logged in with a delegation token
+  // Null until the first request on a SASL listener. Only the connection's loop may use it.
+  mutable std::shared_ptr<LoginState> login = nullptr;
 };
 
 // The bytes of a frame without its length. Mutable, since a produce is rewritten where it lies. Freed (or pooled) by
@@ -47,6 +58,12 @@ class ResponseChannel {
   // The request has had its effect and only waits for its response. Once that holds for all waiting requests, the
   // connection may hand over further ones with this API key. Responses still leave in request order.
   virtual void allow_pipelining(std::uint64_t /*sequence*/, std::int16_t /*api_key*/) {}
+  // A SASL login has succeeded. Later requests carry `peer`, and the limits for unauthenticated connections end. Call it
+  // before the response is sent.
+  virtual void authenticated(std::shared_ptr<const Peer> /*peer*/) {}
+  // Closes the connection as soon as the response to `sequence` has been written, and hands over no further request.
+  // Call it before the response is sent.
+  virtual void close_after(std::uint64_t /*sequence*/, std::string /*why*/) {}
 };
 
 // Answers one request exactly once, from any thread. Destroyed unanswered, it closes the connection: a client must never
@@ -84,6 +101,14 @@ class Responder {
   // See ResponseChannel::allow_pipelining(). The next request may be handled before this returns.
   void allow_pipelining(std::int16_t api_key) {
     if (const auto channel = channel_) channel->allow_pipelining(sequence_, api_key);
+  }
+  // See ResponseChannel::authenticated().
+  void authenticated(std::shared_ptr<const Peer> peer) {
+    if (channel_) channel_->authenticated(std::move(peer));
+  }
+  // See ResponseChannel::close_after().
+  void close_after_response(std::string why) {
+    if (channel_) channel_->close_after(sequence_, std::move(why));
   }
 
  private:

@@ -55,11 +55,9 @@ DurationMs RequestPipeline::complete(const Exchange& exchange, Exchange::Ending 
                                      const protocol::ErrorCounts& errors, ByteCount response_bytes) {
   const std::size_t api = exchange.admission().api_index;
   const MonotonicNs now = clock_.monotonic();
-  DurationMs pause{0};
-  if (throttle_) {
-    const DurationMs wanted = throttle_->record(exchange, {exchange.request_bytes(), response_bytes, now});
-    pause.value = std::clamp<std::int64_t>(wanted.value, 0, INT32_MAX);
-  }
+  DurationMs pause = exchange.min_pause();
+  if (throttle_) pause = std::max(pause, throttle_->record(exchange, {exchange.request_bytes(), response_bytes, now}));
+  pause.value = std::clamp<std::int64_t>(pause.value, 0, INT32_MAX);
   metrics_.record_completed(api, now - exchange.received(), errors);
   if (ending == Exchange::Ending::closed) {
     metrics_.record_closed(api);

@@ -1,0 +1,51 @@
+// The keys, trusted certificates and protocol settings of a TLS listener or client, built from Kafka's ssl.* settings.
+//
+// A context is immutable. To reload certificates, build a new one; open connections keep the old one alive.
+// Thread safety: safe for all threads.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "base/result.h"
+#include "security/settings.h"
+
+struct ssl_st;
+
+namespace cordwood::security {
+
+struct SslDeleter {
+  void operator()(ssl_st* ssl) const;
+};
+// OpenSSL's SSL object: one side of one connection.
+using SslSession = std::unique_ptr<ssl_st, SslDeleter>;
+
+class TlsContext {
+ public:
+  // Both read the stores that `settings` names. Errors name the setting, the file and the cause, and contain no secret.
+  static Result<std::shared_ptr<const TlsContext>> for_server(const Settings& settings, const Environment& environment);
+  static Result<std::shared_ptr<const TlsContext>> for_client(const Settings& settings, const Environment& environment);
+  ~TlsContext();
+
+  // Returns a session in the accept state that has no socket yet. Only for a server context.
+  Result<SslSession> accept() const;
+  // Returns a session in the connect state that has no socket yet. It verifies `host`, a name or an IP address, unless
+  // ssl.endpoint.identification.algorithm is empty. Only for a client context.
+  Result<SslSession> connect(const std::string& host) const;
+
+  // Returns the client's principal after a handshake: "User:" and the mapped subject, or "User:ANONYMOUS" without a
+  // certificate. Fails if no rule of ssl.principal.mapping.rules matches.
+  Result<std::string> principal(const ssl_st& session) const;
+
+ private:
+  struct State;
+  explicit TlsContext(std::unique_ptr<State> state);
+
+  std::unique_ptr<State> state_;
+};
+
+// Explains in one sentence why the last call on `session` failed, and clears this thread's OpenSSL error queue. Call it
+// on the thread that made the call.
+std::string describe_tls_failure(const ssl_st& session);
+
+}  // namespace cordwood::security
