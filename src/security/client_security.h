@@ -21,6 +21,12 @@ struct ClientSecurity {
   // `mechanism` counts only if `protocol` uses SASL. Errors name the setting and contain no secret.
   static Result<ClientSecurity> open(protocol::SecurityProtocol protocol, std::string_view mechanism,
                                      const Settings& settings, const Environment& environment);
+
+  // The same for a broker or controller that connects through `listener`, whose settings these are. As in Kafka, its
+  // credentials are those of the listener's JAAS entry (find_server_jaas()), not those of a client.
+  static Result<ClientSecurity> open_for_node(protocol::SecurityProtocol protocol, std::string_view listener,
+                                              std::string_view mechanism, const Settings& settings,
+                                              const Environment& environment);
 };
 
 }  // namespace cordwood::security
