@@ -17,7 +17,7 @@ constexpr std::int64_t kShortList = 100;
 constexpr std::int64_t kLoopList = 1'000;
 // For APIs where a single entry can stand for much stored data, or for disk I/O.
 constexpr std::int64_t kNeverOnLoop = RequestLimits::kNeverOnLoop;
-// A fetch waits on the timers of its event loop.
+// A fetch waits on the timers of its event loop, and the state of a login belongs to that loop.
 constexpr std::int64_t kAlwaysOnLoop = RequestLimits::kAlwaysOnLoop;
 
 constexpr std::array kApis = {
@@ -34,6 +34,7 @@ constexpr std::array kApis = {
     ApiEntry{14, "SyncGroup", 0, 0, 5, handle_sync_group, {kLongList, kLoopList}},
     ApiEntry{15, "DescribeGroups", 0, 0, 6, handle_describe_groups, {kLongList, kNeverOnLoop}},
     ApiEntry{16, "ListGroups", 0, 0, 5, handle_list_groups, {kShortList, kNeverOnLoop}},
+    ApiEntry{17, "SaslHandshake", 0, 0, 1, handle_sasl_handshake, {kShortList, kAlwaysOnLoop}},
     ApiEntry{18, "ApiVersions", 0, 0, 5, handle_api_versions, {kShortList, kShortList}},
     ApiEntry{19, "CreateTopics", 2, 2, 7, handle_create_topics, {kLongList, kLoopList}},
     ApiEntry{20, "DeleteTopics", 1, 1, 6, handle_delete_topics, {kTopicList, kLoopList}},
@@ -45,11 +46,19 @@ constexpr std::array kApis = {
     ApiEntry{26, "EndTxn", 0, 0, 5, handle_end_txn, {kShortList, kShortList}},
     ApiEntry{27, "WriteTxnMarkers", 1, 1, 2, handle_write_txn_markers, {kLongList, kLoopList}},
     ApiEntry{28, "TxnOffsetCommit", 0, 0, 6, handle_txn_offset_commit, {kLongList, kLoopList}},
+    ApiEntry{29, "DescribeAcls", 1, 1, 3, handle_describe_acls, {kShortList, kNeverOnLoop}},
+    ApiEntry{30, "CreateAcls", 1, 1, 3, handle_create_acls, {kTopicList, kLoopList}},
+    ApiEntry{31, "DeleteAcls", 1, 1, 3, handle_delete_acls, {kTopicList, kLoopList}},
     ApiEntry{32, "DescribeConfigs", 1, 1, 4, handle_describe_configs, {kLongList, kNeverOnLoop}},
     ApiEntry{33, "AlterConfigs", 0, 0, 2, handle_alter_configs, {kLongList, kLoopList}},
     ApiEntry{34, "AlterReplicaLogDirs", 1, 1, 2, handle_alter_replica_log_dirs, {kLongList, kNeverOnLoop}},
     ApiEntry{35, "DescribeLogDirs", 1, 1, 5, handle_describe_log_dirs, {kLongList, kLoopList}},
+    ApiEntry{36, "SaslAuthenticate", 0, 0, 2, handle_sasl_authenticate, {kShortList, kAlwaysOnLoop}},
     ApiEntry{37, "CreatePartitions", 0, 0, 3, handle_create_partitions, {kTopicList, kLoopList}},
+    ApiEntry{38, "CreateDelegationToken", 1, 1, 3, handle_create_delegation_token, {kLoopList, kLoopList}},
+    ApiEntry{39, "RenewDelegationToken", 1, 1, 2, handle_renew_delegation_token, {kShortList, kShortList}},
+    ApiEntry{40, "ExpireDelegationToken", 1, 1, 2, handle_expire_delegation_token, {kShortList, kShortList}},
+    ApiEntry{41, "DescribeDelegationToken", 1, 1, 3, handle_describe_delegation_token, {kTopicList, kNeverOnLoop}},
     ApiEntry{42, "DeleteGroups", 0, 0, 3, handle_delete_groups, {kLongList, kNeverOnLoop}},
     ApiEntry{43, "ElectLeaders", 0, 0, 2, handle_elect_leaders, {kLongList, kNeverOnLoop}},
     ApiEntry{44, "IncrementalAlterConfigs", 0, 0, 1, handle_incremental_alter_configs, {kLongList, kLoopList}},
@@ -57,6 +66,11 @@ constexpr std::array kApis = {
              {2 * kLongList, kLoopList}},
     ApiEntry{46, "ListPartitionReassignments", 0, 0, 0, handle_list_partition_reassignments, {kLongList, kNeverOnLoop}},
     ApiEntry{47, "OffsetDelete", 0, 0, 0, handle_offset_delete, {kLongList, kNeverOnLoop}},
+    ApiEntry{48, "DescribeClientQuotas", 0, 0, 1, handle_describe_client_quotas, {kShortList, kNeverOnLoop}},
+    ApiEntry{49, "AlterClientQuotas", 0, 0, 1, handle_alter_client_quotas, {kTopicList, kLoopList}},
+    ApiEntry{50, "DescribeUserScramCredentials", 0, 0, 0, handle_describe_user_scram_credentials,
+             {kTopicList, kNeverOnLoop}},
+    ApiEntry{51, "AlterUserScramCredentials", 0, 0, 0, handle_alter_user_scram_credentials, {kTopicList, kLoopList}},
     ApiEntry{55, "DescribeQuorum", 0, 0, 2, handle_describe_quorum, {kShortList, kShortList}},
     ApiEntry{57, "UpdateFeatures", 0, 0, 2, handle_update_features, {kShortList, kShortList}},
     ApiEntry{60, "DescribeCluster", 0, 0, 2, handle_describe_cluster, {kShortList, kShortList}},
