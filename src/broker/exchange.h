@@ -19,6 +19,7 @@ namespace cordwood::broker {
 
 class Authorizer;
 class Broker;
+class RequestMeter;
 class RequestPipeline;
 
 namespace exchange_detail {
@@ -86,6 +87,9 @@ class Exchange {
   // checks itself, such as those on fetches and controller mutations.
   void throttle(DurationMs pause) { min_pause_ = std::max(min_pause_, pause); }
   DurationMs min_pause() const { return min_pause_; }
+  // Null unless quotas existed when the request arrived. See pipeline/request_meter.h.
+  const std::shared_ptr<RequestMeter>& meter() const { return meter_; }
+  void set_meter(std::shared_ptr<RequestMeter> meter) { meter_ = std::move(meter); }
   const Admission& admission() const { return admission_; }
 
   // Reads the body into `into`. False when it is malformed: the connection has then been closed and the handler ends.
@@ -151,6 +155,7 @@ class Exchange {
   Admission admission_;
   ByteCount released_bytes_;
   DurationMs min_pause_{0};
+  std::shared_ptr<RequestMeter> meter_;
 };
 
 }  // namespace cordwood::broker

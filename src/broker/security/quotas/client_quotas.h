@@ -1,0 +1,60 @@
+// The quotas of users and client ids: bytes produced, bytes fetched, request time and controller mutations.
+//
+// The pipeline charges each request through record(). Two kinds of request must know the verdict before they respond,
+// so their handlers charge them: Fetch through charge_fetch(), and topic changes through mutation_quota().
+// docs/internals/quotas.md explains the arithmetic.
+//
+// Thread safety: safe for all threads, but on_image() must not run concurrently with itself. No call waits for I/O.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "base/clock.h"
+#include "base/types.h"
+#include "broker/config.h"
+#include "broker/metadata/image.h"
+#include "broker/pipeline/throttle.h"
+
+namespace cordwood::metrics {
+class Registry;
+}
+
+namespace cordwood::broker {
+
+class MutationQuota;
+
+class ClientQuotas final : public Throttle {
+ public:
+  // Reads quota.window.* and controller.quota.window.* from `config.given`. `clock` and `registry` must outlive it.
+  ClientQuotas(const Config& config, const Clock& clock, metrics::Registry& registry);
+  ~ClientQuotas() override;
+
+  // Puts the quotas of the image into force. Usage that was already recorded still counts.
+  void on_image(const metadata::Image& image);
+
+  bool needs_meter() const override { return has_quotas_.load(std::memory_order_relaxed); }
+  DurationMs record(const Exchange& request, const RequestUsage& usage) override;
+
+  // Returns the most bytes that a consumer's fetch can get without being throttled, or nullopt if it has no quota.
+  std::optional<ByteCount> max_fetch_bytes(const Exchange& request) const;
+  // Charges a consumer's fetch for its time and for the response that it is about to get, in place of record(). If a
+  // pause is returned, the bytes were not charged, and the response must be sent without topics.
+  DurationMs charge_fetch(const Exchange& request, ByteCount response_bytes);
+
+  // Returns the quota for one request that creates or deletes partitions (mutation_quota.h), or null if the client has
+  // none. `principal` is like "User:alice". The result must not be used after this object is destroyed.
+  std::shared_ptr<MutationQuota> mutation_quota(std::string_view principal, std::string_view client_id,
+                                                std::int16_t api_key, std::int16_t version);
+
+ private:
+  class State;
+
+  std::atomic<bool> has_quotas_ = false;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace cordwood::broker
