@@ -114,6 +114,7 @@ def warm_up(cluster: Cluster, seconds: int, args: argparse.Namespace) -> None:
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         measure_produce(cluster, args)
+        measure_catch_up(cluster, args)
 
 
 def compare(
@@ -132,7 +133,8 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--megabytes", type=int, default=500, help="produced in a round")
     parser.add_argument("--partitions", type=int, default=1000, help="of the restarted broker; 0 skips the restarts")
-    parser.add_argument("--warm-up", type=int, default=60, help="seconds of load before Kafka is measured")
+    # Three JVMs share the cores, so they need longer than one.
+    parser.add_argument("--warm-up", type=int, default=120, help="seconds of load before Kafka is measured")
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(dir=BUILD) as folder, warm_memory():
         ours, theirs = (
