@@ -38,24 +38,22 @@ for (const { shape, options } of kIsLong ? shapes : shapes.slice(0, 1)) {
     await dialog(page).getByRole('button', { name: 'Add a header' }).click();
     await dialog(page).getByLabel('Header key').fill('from');
     await dialog(page).getByLabel('Header value').fill('e2e');
-    expect('it says where the key goes', /murmur2 hash is/.test(await dialog(page).innerText()));
+    await soon('it says where the key goes', async () => /murmur2 hash is/.test(await dialog(page).innerText()));
     await look(page, `produce, ${shape}`);
     await done(page, 'Produce', /offset/i);
     await look(page, `produced, ${shape}`);
-    expect('there is one record more', (await ends()).reduce((a, b) => a + b, 0) === before + 1);
+    await soon('there is one record more', async () => (await ends()).reduce((a, b) => a + b, 0) === before + 1);
     await page.getByRole('link', { name: /^View the record/ }).click();
     await page.waitForURL(/tab=records/);
     await page.locator('li.record').first().waitFor();
-    expect(
-      'and it is read from its offset',
+    await soon('and it is read from its offset', async () =>
       (await page.locator('li.record').first().innerText()).includes('the page'),
     );
     // A tombstone needs a key.
     await opened(page, '/topics/playground', 'Produce a record…');
     await dialog(page).getByLabel('tombstone').check();
-    expect(
-      'a tombstone without a key is refused',
-      await dialog(page).getByRole('button', { name: 'Produce', exact: true }).isDisabled(),
+    await soon('a tombstone without a key is refused', async () =>
+      dialog(page).getByRole('button', { name: 'Produce', exact: true }).isDisabled(),
     );
   });
 
@@ -92,13 +90,12 @@ for (const { shape, options } of kIsLong ? shapes : shapes.slice(0, 1)) {
     );
     await dialog(page).locator('select').last().selectOption('offset');
     await dialog(page).getByLabel('Next offset to read').fill('no number');
-    expect(
-      'what is no offset is refused',
-      await dialog(page).getByRole('button', { name: 'Reset', exact: true }).isDisabled(),
+    await soon('what is no offset is refused', async () =>
+      dialog(page).getByRole('button', { name: 'Reset', exact: true }).isDisabled(),
     );
     await look(page, `reset to an offset, ${shape}`);
     await opened(page, '/groups/departures', 'Reset offsets…');
-    expect('it warns of members', (await dialog(page).innerText()).includes('has active members'));
+    await soon('it warns of members', async () => (await dialog(page).innerText()).includes('has active members'));
     await done(page, 'Reset', /member|active|not empty|refuse/i);
     await look(page, `refused, ${shape}`);
   });
@@ -110,13 +107,12 @@ for (const { shape, options } of kIsLong ? shapes : shapes.slice(0, 1)) {
     await look(page, `partitions, ${shape}`);
     const wanted = dialog(page).getByRole('spinbutton');
     await wanted.fill(String(before));
-    expect(
-      'no partition more is refused',
-      await dialog(page).getByRole('button', { name: 'Add partitions', exact: true }).isDisabled(),
+    await soon('no partition more is refused', async () =>
+      dialog(page).getByRole('button', { name: 'Add partitions', exact: true }).isDisabled(),
     );
     await wanted.fill(String(before + 1));
     await done(page, 'Add partitions', /partition/i);
-    expect('there is one partition more', (await ends()).length === before + 1);
+    await soon('there is one partition more', async () => (await ends()).length === before + 1);
     await look(page, `partitions added, ${shape}`);
   });
 }

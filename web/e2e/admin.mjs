@@ -12,7 +12,9 @@ await run('an empty broker gets a topic', { allowed: [400] }, async (page) => {
   await page.goto(`${base}/topics`);
   const first = page.getByRole('region', { name: 'Send your first record' });
   const address = (await ask('/api/v1/about')).listeners[0].replace('PLAINTEXT://', '');
-  expect('the command has the real address', (await first.innerText()).includes(`--bootstrap-server ${address} `));
+  await soon('the command has the real address', async () =>
+    (await first.innerText()).includes(`--bootstrap-server ${address} `),
+  );
   await lookEverywhere(page, 'empty');
 
   await button(page, 'Create a topic…').click();
@@ -26,8 +28,8 @@ await run('an empty broker gets a topic', { allowed: [400] }, async (page) => {
   await button(dialog(page), 'Create').click();
   await page.waitForURL(/\/topics\/orders$/);
   await first.getByText('--topic orders').waitFor();
-  expect('the topic has its partitions', (await ask('/api/v1/topics/orders')).partitions.length === 2);
-  expect('and its settings', (await settingOf('segment.ms')).value === '3600000');
+  await soon('the topic has its partitions', async () => (await ask('/api/v1/topics/orders')).partitions.length === 2);
+  await soon('and its settings', async () => (await settingOf('segment.ms')).value === '3600000');
 });
 
 for (const value of ['a', 'b', 'c']) await post('/topics/orders/records', { partition: 1, value, headers: [] });
@@ -41,24 +43,28 @@ await run('settings', { allowed: [400] }, async (page) => {
   await dialog(page).getByLabel('retention.bytes').fill('0');
   await button(dialog(page), 'Preview').click();
   await dialog(page).getByText('would delete 1 segment with 3 offsets').waitFor();
-  expect('deleting records needs a confirmation', await button(dialog(page), 'Apply and delete').isDisabled());
+  await soon('deleting records needs a confirmation', async () =>
+    button(dialog(page), 'Apply and delete').isDisabled(),
+  );
   await dialog(page).getByLabel('I understand').check();
-  expect('which enables it', await button(dialog(page), 'Apply and delete').isEnabled());
+  await soon('which enables it', async () => button(dialog(page), 'Apply and delete').isEnabled());
   expect('a preview changes nothing', (await settingOf('retention.bytes')).value === '-1');
   await lookEverywhere(page, 'preview');
 
   await dialog(page).getByLabel('retention.bytes').fill('');
   await dialog(page).getByLabel('retention.ms', { exact: true }).fill('');
-  expect('a reset needs a new preview', await button(dialog(page), 'Preview').isVisible());
+  await soon('a reset needs a new preview', async () => button(dialog(page), 'Preview').isVisible());
   await button(dialog(page), 'Preview').click();
   await dialog(page).getByText('an age limit of 7 d').waitFor();
   await dialog(page).getByText('would delete nothing').waitFor();
   await button(dialog(page), 'Apply').click();
   await dialog(page).getByText('Changed 1 setting').waitFor();
-  expect('the setting is reset', (await settingOf('retention.ms')).source !== 'topic');
+  await soon('the setting is reset', async () => (await settingOf('retention.ms')).source !== 'topic');
 });
 
 await run('storage', {}, async (page) => {
+  // The view must be right whichever response comes first.
+  await page.route('**/api/v1/about', (route) => setTimeout(() => route.fallback().catch(() => undefined), 300));
   await page.goto(`${base}/storage`);
   const storage = await ask('/api/v1/storage');
   const directory = page.getByRole('region', { name: storage.directories[0].path });
@@ -85,8 +91,10 @@ await run('rates and deletion', {}, async (page) => {
   await page.getByText(/^peak \d\.\d\/s$/).waitFor();
   await visit(page, `${base}/topics`);
   await settle(page);
-  expect('internal topics come last', (await page.locator('tr[data-key]').first().innerText()).startsWith('orders'));
-  expect('the first steps are gone', (await page.getByText('Send your first record').count()) === 0);
+  await soon('internal topics come last', async () =>
+    (await page.locator('tr[data-key]').first().innerText()).startsWith('orders'),
+  );
+  await soon('the first steps are gone', async () => (await page.getByText('Send your first record').count()) === 0);
   await visit(page, `${base}/topics/__cluster_metadata`);
   await page.locator('.facts').waitFor();
   expect('an internal topic has no actions', (await page.getByRole('group', { name: 'Actions' }).count()) === 0);
@@ -94,7 +102,7 @@ await run('rates and deletion', {}, async (page) => {
   await visit(page, `${base}/topics/orders`);
   await button(page, 'Delete…').click();
   await dialog(page).getByRole('textbox').fill('order');
-  expect('deleting needs the exact name', await button(dialog(page), 'Delete topic').isDisabled());
+  await soon('deleting needs the exact name', async () => button(dialog(page), 'Delete topic').isDisabled());
   await dialog(page).getByRole('textbox').fill('orders');
   await lookEverywhere(page, 'delete');
   // A reload of the topic that crosses the deletion would log its 404 as an error.
@@ -103,7 +111,7 @@ await run('rates and deletion', {}, async (page) => {
   await page.route('**/api/v1/groups?*', (route) => route.fulfill({ json: { total: 0, rows: [], next: null } }));
   await button(dialog(page), 'Delete topic').click();
   await page.getByText('No topics have been created yet').waitFor();
-  expect('the topic is deleted', (await ask('/api/v1/topics/orders')) === null);
+  await soon('the topic is deleted', async () => (await ask('/api/v1/topics/orders')) === null);
 });
 
 await end();

@@ -1,15 +1,17 @@
 // Transactions and a consumer group, as tests/e2e/coordinator_scene.py sets them up: node e2e/coordinators.mjs BASE
 import { kPhone, script, settle, visit } from './browser.mjs';
 
-const { base, run, opens, look, expect, end } = await script('coordinators');
+const { base, run, opens, look, expect, soon, end } = await script('coordinators');
 
 const kOpenId = '../<img src=x onerror=broken=1> 50% + ü?&#';
 const table = (page, name) => page.getByRole('grid', { name });
 
 await run('from a transaction to its partition and back', {}, async (page) => {
   await opens(page, '/transactions', 'tr[data-key]');
-  const first = await table(page, 'Open transactions').locator('tbody tr[data-key]').first().innerText();
-  expect('the hanging transaction comes first', /stuck-0.*producer 9000.*hanging/s.test(first), first);
+  const first = table(page, 'Open transactions').locator('tbody tr[data-key]').first();
+  await soon('the hanging transaction comes first', async () =>
+    /stuck-0.*producer 9000.*hanging/s.test(await first.innerText()),
+  );
   const command = await page.locator('code').innerText();
   expect('the abort command is shown', command.endsWith('--topic stuck --partition 0 --start-offset 0'), command);
   await look(page, 'the list');

@@ -2,7 +2,7 @@
 // The demos are the same on a broker and on `cordwood inspect` of any directory: the engine runs them in memory.
 import { kIsLong, script, settle, visit } from './browser.mjs';
 
-const { base, ask, run, look, quick, expect, end } = await script('demos');
+const { base, ask, run, look, quick, expect, soon, end } = await script('demos');
 
 // What the last step of each must show, whatever else it says: numbers that its story is about, each written once, here.
 const ends = {
@@ -41,8 +41,11 @@ await run('list', {}, async (page) => {
   await page.locator('main li').first().waitFor();
   await settle(page);
   for (const one of demos) {
-    expect(`${one.title} is listed`, (await page.getByRole('link', { name: one.title, exact: true }).count()) === 1);
-    expect(`with its question`, (await page.locator('main').innerText()).includes(one.question));
+    await soon(
+      `${one.title} is listed`,
+      async () => (await page.getByRole('link', { name: one.title, exact: true }).count()) === 1,
+    );
+    await soon(`with its question`, async () => (await page.locator('main').innerText()).includes(one.question));
   }
   await look(page, 'the list');
   await page.getByRole('link', { name: demos[0].title, exact: true }).click();
@@ -73,7 +76,10 @@ for (const [number, row] of demos.entries()) {
         if (at > 0) await page.keyboard.press('ArrowRight');
         await page.getByText(`step ${at + 1} of ${demo.steps.length}`).waitFor();
         const told = await text(page);
-        expect(`${problem(at)}: its title`, spaces(await page.locator('#step').innerText()) === spaces(step.title));
+        await soon(
+          `${problem(at)}: its title`,
+          async () => spaces(await page.locator('#step').innerText()) === spaces(step.title),
+        );
         expect(`${problem(at)}: what it does`, told.includes(spaces(step.does)), step.does);
         expect(`${problem(at)}: what it says`, told.includes(spaces(step.says)), step.says);
         for (const fact of step.facts)
@@ -81,11 +87,12 @@ for (const [number, row] of demos.entries()) {
         for (const group of step.groups)
           expect(`${problem(at)}: ${group.name}`, told.includes(spaces(group.says)), group.says);
         const drawings = page.getByRole('region', { name: /^Log of / });
-        expect(`${problem(at)}: its logs`, (await drawings.count()) === step.logs.length);
+        await soon(`${problem(at)}: its logs`, async () => (await drawings.count()) === step.logs.length);
         if (step.lookup !== null)
-          expect(
+          await soon(
             `${problem(at)}: the steps of its look-up`,
-            (await page.getByRole('list', { name: 'Lookup steps' }).locator('> li').count()) ===
+            async () =>
+              (await page.getByRole('list', { name: 'Lookup steps' }).locator('> li').count()) ===
               step.lookup.steps.length,
           );
         expect(`${problem(at)}: no cost where none was measured`, !told.includes('µs'));
@@ -105,7 +112,10 @@ for (const [number, row] of demos.entries()) {
       await page.getByText(`step 1 of ${demo.steps.length}`).waitFor();
       await page.getByLabel('speed').selectOption('4');
       await page.getByRole('button', { name: 'Play', exact: true }).click();
-      expect(`${row.name} plays`, (await page.getByRole('button', { name: 'Pause', exact: true }).count()) === 1);
+      await soon(
+        `${row.name} plays`,
+        async () => (await page.getByRole('button', { name: 'Pause', exact: true }).count()) === 1,
+      );
       for (let i = 1; i < demo.steps.length; i += 1) {
         await page.clock.fastForward(6000); // more than the longest step at this speed
         await page.getByText(`step ${i + 1} of ${demo.steps.length}`).waitFor();
@@ -117,9 +127,9 @@ for (const [number, row] of demos.entries()) {
     }
     const last = await text(page);
     for (const words of ends[row.name] ?? []) expect(`${row.name} ends with: ${words}`, last.includes(words));
-    expect(
+    await soon(
       `${row.name}: the step is in the address`,
-      new URL(page.url()).searchParams.get('step') === String(row.steps),
+      () => new URL(page.url()).searchParams.get('step') === String(row.steps),
     );
     await look(page, problem(row.steps - 1));
     await page.keyboard.press('ArrowLeft');
@@ -127,9 +137,9 @@ for (const [number, row] of demos.entries()) {
     // An address opens its step.
     await page.goto(`${base}/demos/${row.name}?step=2`);
     await page.getByText(`step 2 of ${demo.steps.length}`).waitFor();
-    expect(
+    await soon(
       `${row.name}: an address opens its step`,
-      spaces(await page.locator('#step').innerText()) === demo.steps[1].title,
+      async () => spaces(await page.locator('#step').innerText()) === demo.steps[1].title,
     );
   });
 }

@@ -5,7 +5,9 @@ const { run, look, opens, quick, expect, soon, end } = await script('huge');
 
 await run('50 GiB, and 2,100 segments', {}, async (page) => {
   await opens(page, '/topics', 'tr[data-key=large]');
-  expect('its size is told', (await page.locator('tr[data-key=large]').innerText()).includes('50.0 GiB'));
+  await soon('its size is told', async () =>
+    (await page.locator('tr[data-key=large]').innerText()).includes('50.0 GiB'),
+  );
   for (const [query, selector] of [
     ['', '#files'],
     ['tab=index', 'tr[data-key]'],
@@ -36,7 +38,10 @@ await run('50 GiB, and 2,100 segments', {}, async (page) => {
   await opens(page, '/topics/long/0?tab=lookup&offset=7', '.chosen[aria-label^="Segment 6,"]');
   await page.getByRole('link', { name: 'See the record' }).click();
   await page.getByRole('link', { name: 'Batch of record 7' }).click();
-  expect('an old record leads to its own batch', (await page.locator('#batch').innerText()) === 'Batch with offset 7');
+  await soon(
+    'an old record leads to its own batch',
+    async () => (await page.locator('#batch').innerText()) === 'Batch with offset 7',
+  );
   await opens(page, '/topics/long/0?tab=map&segment=2000', 'h2:text("00000000000000002000.log")');
   await look(page, 'a window of segments');
 });

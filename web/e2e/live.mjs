@@ -20,12 +20,14 @@ if ((await ask('/api/v1/about')).mode === 'broker') {
   await run('a broker at work', {}, async (page) => {
     await page.goto(`${base}/topics/flights/0?tab=batch`);
     const batch = await page.locator('#batch').innerText();
-    expect('the records are flights', (await page.locator('li.record').first().innerText()).includes('"tailnum"'));
+    await soon('the records are flights', async () =>
+      (await page.locator('li.record').first().innerText()).includes('"tailnum"'),
+    );
     await maintain('flights', 'roll');
     await changes('the roll is seen', page.locator('.summary'));
     await settle(page);
     expect('the batch stays through a roll', (await page.locator('#batch').innerText()) === batch);
-    expect('for the address names its segment', new URL(page.url()).searchParams.has('segment'));
+    await soon('for the address names its segment', () => new URL(page.url()).searchParams.has('segment'));
 
     await maintain('flights', 'roll');
     const active = (await ask('/api/v1/topics/flights/partitions/0')).segments.at(-1);
@@ -42,7 +44,7 @@ if ((await ask('/api/v1/about')).mode === 'broker') {
     await page.goto(`${base}/topics/aircraft/0?tab=compaction`);
     await page.getByText('once another segment can be compacted').waitFor();
     const most = page.locator('tr[data-key] td:nth-child(2)').first();
-    expect('a key has several records', Number(await most.innerText()) > 1);
+    await soon('a key has several records', async () => Number(await most.innerText()) > 1);
     await maintain('aircraft', 'roll');
     await maintain('aircraft', 'compact');
     await page.getByRole('heading', { name: 'Last run' }).waitFor();

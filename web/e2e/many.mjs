@@ -1,7 +1,7 @@
 // 10,000 partitions, half of them of the topic `wide` (tests/e2e/page_e2e.py): node e2e/many.mjs BASE
 import { script, settle } from './browser.mjs';
 
-const { run, opens, quick, expect, end } = await script('many');
+const { run, opens, quick, soon, end } = await script('many');
 
 await run('10,000 partitions', {}, async (page) => {
   const toLastRow = (key) =>
@@ -12,7 +12,9 @@ await run('10,000 partitions', {}, async (page) => {
       await settle(page);
     });
   await opens(page, '/topics', 'tr[data-key]');
-  expect('all are counted', (await page.locator('main').innerText()).includes('5,001 topics with 10,000 partitions'));
+  await soon('all are counted', async () =>
+    (await page.locator('main').innerText()).includes('5,001 topics with 10,000 partitions'),
+  );
   await toLastRow('wide');
   await opens(page, '/topics/wide?order=records', 'tr[data-key]');
   await toLastRow('4999');

@@ -64,7 +64,10 @@ for (const theme of ['light', 'dark']) {
   await run(`tabs ${theme}`, { theme }, async (page) => {
     await page.goto(base + path);
     await arrived(page);
-    expect('the heading names the partition', (await page.locator('h1').textContent()) === `${topic}-${partition}`);
+    await soon(
+      'the heading names the partition',
+      async () => (await page.locator('h1').textContent()) === `${topic}-${partition}`,
+    );
     for (const [id, title] of tabs) {
       const open = async () => {
         await page
@@ -75,7 +78,7 @@ for (const theme of ['light', 'dark']) {
         await arrived(page);
       };
       await quick(page, title, open);
-      expect(`${title} shows something`, (await page.locator('main').innerText()).length > 80);
+      await soon(`${title} shows something`, async () => (await page.locator('main').innerText()).length > 80);
       await look(page, `${title} ${theme}`);
       if (theme === 'dark' || !new URL(base + filled(id)).search.includes('&')) continue;
       await page.goto(base + filled(id));
@@ -101,15 +104,15 @@ await run('overview', {}, async (page) => {
       return false;
     });
   }
-  const text = await page.locator('main').innerText();
+  const shows = (words) => async () => (await page.locator('main').innerText()).includes(words);
   if (topic === 'g-txn' && shown.damage.length === 0)
     for (const how of ['committed', 'aborted', 'open'])
-      expect(
+      await soon(
         `${how} transactions are drawn`,
-        (await page.getByLabel(new RegExp(`^producer \\d+: ${how}`)).count()) > 0,
+        async () => (await page.getByLabel(new RegExp(`^producer \\d+: ${how}`)).count()) > 0,
       );
-  for (const one of shown.damage.slice(0, 5)) expect(`the damage of ${one.file} is told`, text.includes(one.says));
-  expect('what was checked for damage is told', text.includes(shown.damage_checked), shown.damage_checked);
+  for (const one of shown.damage.slice(0, 5)) await soon(`the damage of ${one.file} is told`, shows(one.says));
+  await soon('what was checked for damage is told', shows(shown.damage_checked), shown.damage_checked);
   if (shown.damage.length === 0)
     expect('no damage is claimed', (await page.getByRole('heading', { name: 'Corruption' }).count()) === 0);
 });
@@ -146,7 +149,7 @@ if (largest !== null && largest.size_bytes > 0) {
       await page.waitForURL((url) => url.searchParams.get('from') !== null);
       await settle(page);
     });
-    expect('the wheel zooms in', (await seen()).includes('in view'));
+    await soon('the wheel zooms in', async () => (await seen()).includes('in view'));
     await page.getByRole('button', { name: 'All', exact: true }).click();
     await soon('All shows all again', all);
     await settle(page);
@@ -176,7 +179,7 @@ if (batch !== null) {
     const head = await page.locator('#batch').textContent();
     expect('the batch has its offsets', head.includes(grouped(batch.base)), head);
     const fields = page.locator('.fields tbody tr');
-    expect('its header is told field by field', (await fields.count()) >= batch.fields.length);
+    await soon('its header is told field by field', async () => (await fields.count()) >= batch.fields.length);
     await fields.first().hover();
     await look(page, 'a batch with a field marked');
     if (batch.next_position !== null) {
@@ -186,7 +189,7 @@ if (batch !== null) {
       await page.keyboard.press('[');
       await page.waitForURL((url) => url.searchParams.get('position') === '0');
       await arrived(page);
-      expect('back at the first', (await page.locator('#batch').textContent()) === head);
+      await soon('back at the first', async () => (await page.locator('#batch').textContent()) === head);
     }
   });
 }
@@ -195,24 +198,24 @@ if (record !== undefined) {
   await run('records', {}, async (page) => {
     await page.goto(base + filled('records'));
     await arrived(page);
-    expect('records are listed', (await page.locator('li.record').count()) > 0);
+    await soon('records are listed', async () => (await page.locator('li.record').count()) > 0);
     for (const form of ['json', 'hex', 'text']) {
       await page.locator('main select').last().selectOption(form);
       await settle(page);
-      expect(`as ${form}`, (await page.locator('li.record').count()) > 0);
+      await soon(`as ${form}`, async () => (await page.locator('li.record').count()) > 0);
     }
     await page.getByRole('link', { name: `Life of record ${record.offset}`, exact: true }).click();
     await page.waitForURL(/tab=life/);
     await arrived(page);
     const life = await ask(`${api}/records/${record.offset}/life`);
-    expect('its life is told', (await page.locator('.story > li').count()) === life.steps.length);
-    const told = timeless(await page.locator('.story').innerText());
+    await soon('its life is told', async () => (await page.locator('.story > li').count()) === life.steps.length);
+    const told = async () => timeless(await page.locator('.story').innerText());
     for (const step of life.steps)
-      expect(`its life tells: ${step.stage}`, told.includes(timeless(step.says)), step.says);
+      await soon(`its life tells: ${step.stage}`, async () => (await told()).includes(timeless(step.says)), step.says);
     await page.getByRole('link', { name: /^Batch of record/ }).click();
     await page.waitForURL(/tab=batch/);
     await arrived(page);
-    expect('its batch opens', (await page.locator('#batch').count()) === 1);
+    await soon('its batch opens', async () => (await page.locator('#batch').count()) === 1);
   });
 
   await run('look-up', {}, async (page) => {
@@ -220,7 +223,10 @@ if (record !== undefined) {
     await arrived(page);
     await page.getByLabel('Offset', { exact: true }).fill('not a number');
     await page.getByRole('button', { name: 'Find', exact: true }).click();
-    expect('a wrong offset is told', (await page.getByText('Enter the offset as a whole number').count()) === 1);
+    await soon(
+      'a wrong offset is told',
+      async () => (await page.getByText('Enter the offset as a whole number').count()) === 1,
+    );
     await page.getByLabel('Offset', { exact: true }).fill(record.offset);
     await page.getByRole('button', { name: 'Find', exact: true }).click();
     await page.waitForURL((url) => url.searchParams.get('offset') === record.offset);
@@ -318,8 +324,13 @@ await run('stale addresses', { allowed: [404, 400] }, async (page) => {
   ]) {
     await page.goto(`${base}${path}?${query}`);
     await arrived(page);
-    expect(`${query}: what is passed over is told`, (await page.locator('main').innerText()).includes(note));
-    expect(`${query}: the rest is shown`, (await page.locator('h1').textContent()) === `${topic}-${partition}`);
+    await soon(`${query}: what is passed over is told`, async () =>
+      (await page.locator('main').innerText()).includes(note),
+    );
+    await soon(
+      `${query}: the rest is shown`,
+      async () => (await page.locator('h1').textContent()) === `${topic}-${partition}`,
+    );
     await look(page, query);
   }
 });

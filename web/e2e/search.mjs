@@ -13,12 +13,15 @@ if ((await ask('/api/v1/about')).mode === 'directory') {
     await button(page, 'Find more').click();
     await page.getByText('Search complete: 75 matches').waitFor();
     for (const mark of ['aborted', 'uncommitted'])
-      expect(`${mark} records are marked`, (await matches(page).getByText(mark, { exact: true }).count()) > 0);
+      await soon(
+        `${mark} records are marked`,
+        async () => (await matches(page).getByText(mark, { exact: true }).count()) > 0,
+      );
     expect('there is nothing to follow', (await page.getByRole('link', { name: 'Follow' }).count()) === 0);
     await lookEverywhere(page, 'search-transactions');
     await visit(page, `${base}/storage`);
     await page.getByRole('grid', { name: 'Largest topics' }).getByRole('link', { name: 'g-txn' }).waitFor();
-    expect('the disk is measured', /disk used\s+\d/.test(await page.locator('main').innerText()));
+    await soon('the disk is measured', async () => /disk used\s+\d/.test(await page.locator('main').innerText()));
   });
   await end();
 }
@@ -90,11 +93,14 @@ await run('follow', { allowed: [404] }, async (page) => {
   await post('/topics/events/records', { partition: 3, key: 'wanted', value: 'in a new partition' });
   await page.getByText('in a new partition').waitFor();
   await settle(page);
-  expect('the filter applies', (await matches(page).count()) === 1);
+  await soon('the filter applies', async () => (await matches(page).count()) === 1);
   await post('/topics/events/deletion', { confirm: 'events' });
   await page.getByText("topic 'events' has been deleted").waitFor();
   await page.getByText('The data below was loaded earlier.', { exact: true }).waitFor();
-  expect('a deleted topic has no actions', (await page.getByRole('group', { name: 'Actions' }).count()) === 0);
+  await soon(
+    'a deleted topic has no actions',
+    async () => (await page.getByRole('group', { name: 'Actions' }).count()) === 0,
+  );
 });
 
 await end();

@@ -20,19 +20,18 @@ for (const theme of ['light', 'dark']) {
       await look(page, `topics ${theme}`);
       const rows = grid(page, 'Topics').locator('tbody tr[data-key]');
       if (topic === undefined) return;
-      expect('topics are listed', (await rows.count()) > 0);
+      await soon('topics are listed', async () => (await rows.count()) > 0);
       await page.keyboard.press('/');
       await page.keyboard.type(topic.name);
       await page.waitForURL(/search=/);
       await settle(page);
-      expect('the filter finds the topic', (await rows.first().textContent()).includes(topic.name));
+      await soon('the filter finds the topic', async () => (await rows.first().textContent()).includes(topic.name));
       await page.keyboard.press('Escape');
       await settle(page);
       await page.getByRole('button', { name: 'Size' }).click();
       await page.waitForURL(/order=size/);
       await settle(page);
-      expect(
-        'size sorts',
+      await soon('size sorts', async () =>
         (await grid(page, 'Topics').locator('th[aria-sort=descending]').textContent()).includes('Size'),
       );
       await grid(page, 'Topics').locator('td[tabindex="0"]').focus();
@@ -40,14 +39,14 @@ for (const theme of ['light', 'dark']) {
       await page.keyboard.press('ArrowRight');
       await soon('a cell tells where it is from', async () => (await page.locator('#tip').textContent()) !== '');
       await page.keyboard.press('Escape');
-      expect('Escape hides it', (await page.locator('#tip').textContent()) === '');
+      await soon('Escape hides it', async () => (await page.locator('#tip').textContent()) === '');
       await page.keyboard.press('Home');
       await page.keyboard.press('Enter');
       await page.waitForURL(/\/topics\/[^/?]+$/);
       await settle(page);
       await page.goBack();
       await settle(page);
-      expect('the back button goes back', new URL(page.url()).search === '?order=size');
+      await soon('the back button goes back', () => new URL(page.url()).search === '?order=size');
     });
   });
 
@@ -69,10 +68,11 @@ for (const theme of ['light', 'dark']) {
             await look(page, `${name} ${theme}`);
             await page.keyboard.press('Escape');
             await settle(page);
-            expect(`${name} closes`, (await page.locator('dialog').count()) === 0);
-            expect(
+            await soon(`${name} closes`, async () => (await page.locator('dialog').count()) === 0);
+            await soon(
               `${name} gives the focus back`,
-              await page.getByRole('button', { name }).evaluate((button) => button === document.activeElement),
+              async () =>
+                await page.getByRole('button', { name }).evaluate((button) => button === document.activeElement),
             );
           }
         } else {
@@ -103,8 +103,7 @@ for (const theme of ['light', 'dark']) {
         await position.first().locator('td').nth(1).click();
         await page.waitForURL(/at=/);
         await settle(page);
-        expect(
-          'a position tells of auto.offset.reset',
+        await soon('a position tells of auto.offset.reset', async () =>
           (await page.locator('.resets').textContent()).includes('earliest'),
         );
         await look(page, `position ${theme}`);
@@ -123,8 +122,8 @@ await run('stale addresses', { allowed: [404] }, async (page) => {
   for (const path of ['/nowhere', '/topics/no.such.topic', '/groups/no-such-group', '/topics/a/b/c']) {
     await page.goto(base + path).catch(() => undefined);
     await settle(page);
-    expect(`${path} says that there is nothing`, (await page.getByRole('alert').count()) > 0);
-    expect(`${path} shows the way on`, (await page.locator('main a').count()) > 0);
+    await soon(`${path} says that there is nothing`, async () => (await page.getByRole('alert').count()) > 0);
+    await soon(`${path} shows the way on`, async () => (await page.locator('main a').count()) > 0);
     await look(page, path);
   }
 });
@@ -136,14 +135,14 @@ await run('theme', {}, async (page) => {
   const dark = await page.evaluate(() => getComputedStyle(document.documentElement).backgroundColor);
   await page.reload();
   await settle(page);
-  expect(
+  await soon(
     'the theme is remembered',
-    (await page.evaluate(() => getComputedStyle(document.documentElement).backgroundColor)) === dark,
+    async () => (await page.evaluate(() => getComputedStyle(document.documentElement).backgroundColor)) === dark,
   );
   await page.getByLabel('Theme').selectOption('light');
-  expect(
+  await soon(
     'light is another',
-    (await page.evaluate(() => getComputedStyle(document.documentElement).backgroundColor)) !== dark,
+    async () => (await page.evaluate(() => getComputedStyle(document.documentElement).backgroundColor)) !== dark,
   );
 });
 
@@ -151,12 +150,12 @@ await run('skip link', {}, async (page) => {
   await page.goto(`${base}/topics`);
   await settle(page);
   await page.keyboard.press('Tab');
-  expect(
+  await soon(
     'the first stop skips to the content',
-    (await page.evaluate(() => document.activeElement?.textContent)) === 'Skip to the content',
+    async () => (await page.evaluate(() => document.activeElement?.textContent)) === 'Skip to the content',
   );
   await page.keyboard.press('Enter');
-  expect('and goes there', (await page.evaluate(() => document.activeElement?.id)) === 'content');
+  await soon('and goes there', async () => (await page.evaluate(() => document.activeElement?.id)) === 'content');
 });
 
 await run('phone', { size: kPhone }, async (page) => {
@@ -201,7 +200,7 @@ await run('10,000 topics with names meant to break a page', {}, async (page) => 
   await settle(page);
   await quick(page, '10,000 topics', async () => {
     const rows = grid(page, 'Topics').locator('tbody tr[data-key]');
-    expect('few rows are in the page', (await page.locator('tbody tr').count()) < 120);
+    await soon('few rows are in the page', async () => (await page.locator('tbody tr').count()) < 120);
     for (let at = 0; at < 15; at += 1) {
       await page.mouse.wheel(0, 7000);
       await page.waitForTimeout(40);
@@ -210,15 +209,16 @@ await run('10,000 topics with names meant to break a page', {}, async (page) => 
     await grid(page, 'Topics').locator('td[tabindex="0"]').focus();
     await page.keyboard.press('Control+End');
     await settle(page);
-    expect('the last row is reached', (await rows.last().getAttribute('data-key')) === name(total - 1));
-    expect(
+    await soon('the last row is reached', async () => (await rows.last().getAttribute('data-key')) === name(total - 1));
+    await soon(
       'and has the focus',
-      await page.evaluate(() => document.activeElement?.closest('tr')?.getAttribute('aria-rowindex') === '10001'),
+      async () =>
+        await page.evaluate(() => document.activeElement?.closest('tr')?.getAttribute('aria-rowindex') === '10001'),
     );
     await page.keyboard.press('Control+Home');
     await settle(page);
     expect('markup is text', (await page.locator('main img').count()) === 0);
-    expect('and is shown', (await rows.first().textContent()).includes('<img src=x onerror=alert(0)>'));
+    await soon('and is shown', async () => (await rows.first().textContent()).includes('<img src=x onerror=alert(0)>'));
     await look(page, '10,000 topics');
   });
 });
@@ -235,17 +235,16 @@ await run('a token is demanded', { allowed: [401] }, async (page) => {
   await page.getByLabel('Token', { exact: true }).fill('wrong');
   await page.keyboard.press('Enter');
   await settle(page);
-  expect('a wrong one is asked for again', await page.getByText('is not correct').isVisible());
+  await soon('a wrong one is asked for again', async () => page.getByText('is not correct').isVisible());
   await page.getByLabel('Token', { exact: true }).fill('secret');
   await page.keyboard.press('Enter');
   await settle(page);
-  expect(
+  await soon(
     'the right one opens the page',
-    (await page.locator('dialog').count()) === 0 && (await grid(page, 'Topics').count()) === 1,
+    async () => (await page.locator('dialog').count()) === 0 && (await grid(page, 'Topics').count()) === 1,
   );
-  expect(
-    'it is kept for the tab only',
-    await page.evaluate(() => sessionStorage.length === 1 && localStorage.length === 0),
+  await soon('it is kept for the tab only', async () =>
+    page.evaluate(() => sessionStorage.length === 1 && localStorage.length === 0),
   );
 });
 
@@ -255,14 +254,14 @@ await run('the inspector is gone', { allowed: [503, 500] }, async (page) => {
   );
   await page.goto(`${base}/topics`);
   await settle(page);
-  expect('it says why', (await page.getByText('Too many questions at once.').count()) > 0);
+  await soon('it says why', async () => (await page.getByText('Too many questions at once.').count()) > 0);
   await page.unroute('**/api/**');
   const again = page.getByRole('button', { name: 'Retry' });
   for (let tries = 0; tries < 2 && (await again.count()) > 0; tries += 1) {
     await again.first().click();
     await settle(page);
   }
-  expect('and goes on once it answers', (await grid(page, 'Topics').count()) === 1);
+  await soon('and goes on once it answers', async () => (await grid(page, 'Topics').count()) === 1);
 });
 
 if (about.mode === 'broker') {
@@ -274,7 +273,7 @@ if (about.mode === 'broker') {
     await page.goto(`${base}/topics`);
     await page.getByRole('button', { name: 'Live' }).waitFor();
     await page.getByRole('button', { name: 'Live' }).click();
-    expect('it can be paused', await page.getByRole('button', { name: 'Paused: resume' }).isVisible());
+    await soon('it can be paused', async () => page.getByRole('button', { name: 'Paused: resume' }).isVisible());
     gone = true;
     await page.getByRole('button', { name: 'Paused: resume' }).click();
     await page.getByText('Too many event streams.').waitFor();
@@ -288,7 +287,10 @@ if (about.mode === 'broker') {
     await again;
     gone = false;
     await page.getByRole('button', { name: 'Live' }).waitFor();
-    expect('the note goes once it is live again', (await page.getByText('Too many event streams.').count()) === 0);
+    await soon(
+      'the note goes once it is live again',
+      async () => (await page.getByText('Too many event streams.').count()) === 0,
+    );
   });
 }
 

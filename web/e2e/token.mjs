@@ -1,7 +1,7 @@
 // Opens a link to an inspector that requires a token: node e2e/token.mjs BASE. The token is `secret-token`.
 import { script } from './browser.mjs';
 
-const { base, run, look, expect, end } = await script('token');
+const { base, run, look, expect, soon, end } = await script('token');
 
 await run('the token page', { allowed: [401] }, async (page) => {
   const enter = async (token) => {
@@ -19,7 +19,7 @@ await run('the token page', { allowed: [401] }, async (page) => {
   await look(page, 'the token page');
   await enter(' secret-token ');
   await page.getByRole('heading', { name: 'Topics', exact: true }).waitFor();
-  expect('the link keeps its parameters and loses the token', page.url() === link, page.url());
+  await soon('the link keeps its parameters and loses the token', () => page.url() === link, page.url());
 });
 
 await end();

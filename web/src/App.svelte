@@ -3,7 +3,7 @@
   import { clock, subject } from './lib/about.svelte';
   import { everyInCluster } from './lib/every.svelte';
   import { capital } from './lib/format';
-  import { gradually } from './lib/gradually.svelte';
+  import { busyWhile, gradually } from './lib/gradually.svelte';
   import { follow, here } from './lib/navigation.svelte';
   import { session } from './lib/session.svelte';
   import type { Route } from './lib/router';
@@ -29,6 +29,9 @@
 
   let main = $state<HTMLElement>();
   const view = gradually(() => 1, 1);
+  // Views wait for this, or they would briefly describe a broker as a directory.
+  const isSubjectUnknown = $derived(subject.value === null && subject.error === null);
+  busyWhile(() => isSubjectUnknown);
   let said = $state('');
 
   onMount(() => {
@@ -118,7 +121,7 @@
       {#if subject.value.warnings.length > 3}<a href="/about">All {subject.value.warnings.length} warnings</a>{/if}
     </div>
   {/if}
-  {#if view.made === 0}
+  {#if view.made === 0 || isSubjectUnknown}
     <!-- The frame comes first. -->
   {:else if route.view === 'topics'}
     <Topics query={route.query} />

@@ -8,6 +8,17 @@ function note(change: number): void {
   document.body.setAttribute('aria-busy', String(unfinished > 0));
 }
 
+/** Marks the page as busy while `isWaiting()`. For a component's start. */
+export function busyWhile(isWaiting: () => boolean): void {
+  $effect(() => {
+    if (!isWaiting()) return;
+    note(1);
+    return () => {
+      note(-1);
+    };
+  });
+}
+
 /** `made` counts from `first` up to `total()` or beyond, by `step` in each task. For a component's start. */
 export function gradually(total: () => number, step: number, first = 0): { made: number } {
   const parts = $state({ made: first });
