@@ -33,6 +33,7 @@ SETTINGS = {"min.insync.replicas": 2, "log.segment.delete.delay.ms": 100, "log.i
 PARTITIONS = 6
 LATENCY_SAMPLES = 1500
 DELETE_TOPICS = 20
+ROUND_GIB = 4  # more than the page cache of one round
 # The controller rejects a new registration until the old session has expired, which takes 9 s.
 SESSION_SECONDS = 10
 topic_numbers = itertools.count()
@@ -120,7 +121,12 @@ def warm_up(cluster: Cluster, seconds: int, args: argparse.Namespace) -> None:
 def compare(
     clusters: list[Cluster], measure: Callable[[Cluster, argparse.Namespace], Figures], args: argparse.Namespace
 ) -> None:
-    rounds = [[measure(cluster, args) for cluster in clusters] for _ in range(args.rounds)]
+    def measure_warm(cluster: Cluster) -> Figures:
+        # The JVMs' heaps use up the memory that was warmed at the start.
+        with warm_memory(ROUND_GIB):
+            return measure(cluster, args)
+
+    rounds = [[measure_warm(cluster) for cluster in clusters] for _ in range(args.rounds)]
     for name in rounds[0][0]:
         sides = [[figures[side][name] for figures in rounds] for side in (0, 1)]
         cells = [f"{statistics.median(side):,.2f} ({min(side):,.2f} to {max(side):,.2f})" for side in sides]
