@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 #include <sys/epoll.h>
+#include <sys/socket.h>
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "net/connection_set.h"
@@ -16,6 +18,10 @@ constexpr DurationMs kOverdraftPatience{10'000};
 
 // "connections.max.idle.ms" beyond this is as good as never, and would overflow in nanoseconds.
 constexpr DurationMs kLongestIdle{INT64_MAX / 2'000'000};
+
+// What a client that has not logged in may send with one read, and before other connections have their turn.
+constexpr std::size_t kLoginReadBytes = 4 * KiB;
+constexpr std::int64_t kLoginBytesPerTurn = 64 * KiB;
 
 }  // namespace
 
@@ -52,6 +58,14 @@ void ConnectionChannel::allow_pipelining(std::uint64_t sequence, std::int16_t ap
   on_loop([sequence, api_key](Connection& connection) { connection.allow_pipelining(sequence, api_key); });
 }
 
+void ConnectionChannel::authenticated(std::shared_ptr<const protocol::Peer> peer) {
+  on_loop([peer = std::move(peer)](Connection& connection) { connection.authenticated(peer); });
+}
+
+void ConnectionChannel::close_after(std::uint64_t sequence, std::string why) {
+  on_loop([sequence, why = std::move(why)](Connection& connection) mutable { connection.close_after(sequence, std::move(why)); });
+}
+
 Connection::Connection(ConnectionSet& set, std::uint64_t id, std::unique_ptr<Transport> transport,
                        std::shared_ptr<const protocol::Peer> peer)
     : set_(set),
@@ -67,6 +81,24 @@ Connection::~Connection() {
   set_.loop().cancel(idle_timer_);
   set_.loop().cancel(overdraft_timer_);
   set_.loop().cancel(unmute_timer_);
+  if (login_) login_->on_lifted();
+}
+
+void Connection::require_login(SaslLimits limits) {
+  reader_.set_limits(limits.budget, limits.max_receive_size, FrameReader::Advance::minimal);
+  login_ = std::make_unique<SaslLimits>(std::move(limits));
+}
+
+void Connection::authenticated(std::shared_ptr<const protocol::Peer> peer) {
+  peer_ = std::move(peer);
+  if (!login_) return;
+  reader_.set_limits(set_.budget(), set_.settings().request_max_bytes, FrameReader::Advance::normal);
+  std::exchange(login_, nullptr)->on_lifted();
+}
+
+void Connection::close_after(std::uint64_t sequence, std::string why) {
+  if (last_request_ || find_awaited(sequence) == nullptr) return;
+  last_request_ = std::make_unique<LastRequest>(LastRequest{sequence, std::move(why)});
 }
 
 bool Connection::open() {
@@ -77,6 +109,7 @@ bool Connection::open() {
     return false;
   }
   watch_ = *watch;
+  readable_ = transport_->has_buffered_input();
   last_activity_ = set_.clock().monotonic();
   DurationMs idle = set_.settings().max_idle_ms;
   if (idle.value >= 0 && idle < kLongestIdle) {
@@ -99,7 +132,7 @@ void Connection::drive() {
     return;
   }
   driving_ = true;
-  turn_left_ = ConnectionSet::kBytesPerTurn;
+  turn_left_ = login_ ? kLoginBytesPerTurn : ConnectionSet::kBytesPerTurn;
   input_ = leftover_;
   Step step = Step::again;
   while (step == Step::again && !over_) step = writer_.busy() ? write_some() : is_answered() ? begin_answer() : read_some();
@@ -113,9 +146,9 @@ void Connection::drive() {
 }
 
 Connection::Step Connection::write_some() {
-  if (!writable_) return Step::wait;
+  if (!writable_ || is_reading_cold_range_) return Step::wait;
   std::uint64_t before = writer_.bytes_sent();
-  auto progress = writer_.write(*transport_, {turn_left_});
+  auto progress = writer_.write(*transport_, {turn_left_}, set_.read_mode());
   auto count = static_cast<std::int64_t>(writer_.bytes_sent() - before);
   turn_left_ -= count;
   if (count > 0) last_activity_ = set_.clock().monotonic();
@@ -123,6 +156,10 @@ Connection::Step Connection::write_some() {
     case PayloadWriter::Progress::done: return Step::again;
     case PayloadWriter::Progress::blocked: writable_ = false; return Step::wait;
     case PayloadWriter::Progress::used_turn: set_.drive_later(id_); return Step::wait;
+    case PayloadWriter::Progress::cold_file:
+      is_reading_cold_range_ = true;
+      set_.read_cold_range(id_, writer_.cold_range());
+      return Step::wait;
     case PayloadWriter::Progress::failed: break;
   }
   return end(writer_.peer_is_gone() ? std::string_view() : writer_.error());
@@ -130,9 +167,10 @@ Connection::Step Connection::write_some() {
 
 Connection::Step Connection::read_some() {
   if (!awaited_.empty() && reset_) return end();
+  if (last_request_) return end_after_last_request();
   if (set_.quiet() || unmute_timer_ != 0) return Step::wait;
   if (!awaited_.empty() && (held_ || !pipelined_api())) {
-    if (held_ || turn_left_ <= 0 || !next_joins()) return Step::wait;
+    if (held_ || login_ || turn_left_ <= 0 || !next_joins()) return Step::wait;
     const FrameReader::State state = reader_.take(input_);
     if (state != FrameReader::State::frame_ready) return next_frame(state);
     hand_over(reader_.frame());
@@ -150,18 +188,19 @@ Connection::Step Connection::read_some() {
 
   MutableBytesView room = reader_.room();
   bool into_frame = !room.empty();
-  if (!into_frame) room = set_.scratch();
+  if (!into_frame) room = login_ ? set_.scratch().first(kLoginReadBytes) : set_.scratch();
   Moved moved = transport_->read(room);
   switch (moved.status) {
     case Moved::Status::would_block: readable_ = false; return Step::wait;
     case Moved::Status::end: read_ended_ = true; return Step::again;
-    case Moved::Status::failed: return end();
+    case Moved::Status::failed: return end(transport_->failure());
     case Moved::Status::some: break;
   }
   last_activity_ = set_.clock().monotonic();
-  turn_left_ -= static_cast<std::int64_t>(moved.count);
+  // Tiny TLS records cost far more than their bytes, and may keep coming without the socket ever being drained.
+  turn_left_ -= std::max(static_cast<std::int64_t>(moved.count), moved.may_have_more ? ConnectionSet::kRequestCost : 0);
   // A short read has emptied the socket, and what comes later is a new edge; only the end of the stream may be behind it.
-  if (moved.count < room.size() && !peer_shut_down_) readable_ = false;
+  if (moved.count < room.size() && !moved.may_have_more && !peer_shut_down_) readable_ = false;
   if (into_frame) return next_frame(reader_.filled(moved.count));
   input_ = room.first(moved.count);
   return next_frame(reader_.take(input_));
@@ -176,14 +215,13 @@ Connection::Step Connection::next_frame(FrameReader::State state) {
   switch (state) {
     case FrameReader::State::need_bytes: return Step::again;
     case FrameReader::State::need_memory:
-      if (!std::exchange(memory_wake_set_, true)) set_.wake_when_memory_is_there(id_, reader_.memory_wanted());
+      if (!std::exchange(memory_wake_set_, true)) set_.wake_when_memory_is_there(id_, reader_.memory_wanted(), reader_.budget());
       return Step::wait;
     case FrameReader::State::bad_size:
       // Earlier requests still get their responses.
       has_bad_size_ = true;
       if (!awaited_.empty()) return Step::wait;
-      return end(fmt::format("invalid request size of {} bytes (socket.request.max.bytes is {})",
-                             reader_.announced_size(), set_.settings().request_max_bytes));
+      return end_for_bad_size();
     case FrameReader::State::frame_ready: return hand_over_or_hold(reader_.frame());
   }
   return Step::again;
@@ -205,8 +243,14 @@ void Connection::memory_is_there() {
   drive();
 }
 
+void Connection::cold_bytes_are_there(Result<ByteVector> bytes) {
+  is_reading_cold_range_ = false;
+  writer_.set_cold_bytes(std::move(bytes));
+  drive();
+}
+
 std::optional<std::int16_t> Connection::pipelined_api() const {
-  if (awaited_.empty() || awaited_.size() >= kMaxPipelinedRequests) return std::nullopt;
+  if (awaited_.empty() || login_ || awaited_.size() >= kMaxPipelinedRequests) return std::nullopt;
   const std::optional<std::int16_t> api = awaited_.front().pipelined_api;
   const auto allows_it = [&](const Awaited& request) {
     return request.answer ? !std::holds_alternative<Refusal>(*request.answer) : request.pipelined_api == api;
@@ -280,6 +324,24 @@ Connection::Step Connection::end(std::string_view why) {
   if (!why.empty() && !over_) set_.report(*peer_, why);
   over_ = true;
   return Step::wait;
+}
+
+Connection::Step Connection::end_after_last_request() {
+  if (last_request_->sequence + awaited_.size() > sequence_) return Step::wait;
+  // Closing a socket with unread input resets the connection, which may discard the response.
+  std::ignore = ::recv(transport_->fd(), set_.scratch().data(), set_.scratch().size(), MSG_DONTWAIT);
+  return end(last_request_->why);
+}
+
+Connection::Step Connection::end_for_bad_size() {
+  // The first bytes of a TLS handshake record, read as a size.
+  constexpr std::int32_t kTlsHelloPrefix = 0x1603;
+  const std::int32_t size = reader_.announced_size();
+  const bool is_tls_hello = sequence_ == 0 && !transport_->is_tls() && size >> 16 == kTlsHelloPrefix;
+  return end(fmt::format("invalid request size of {} bytes ({} is {}){}", size,
+                         login_ ? "sasl.server.max.receive.size" : "socket.request.max.bytes",
+                         login_ ? login_->max_receive_size : set_.settings().request_max_bytes,
+                         is_tls_hello ? "; the client uses TLS, but this listener does not" : ""));
 }
 
 void Connection::keep_leftover() {

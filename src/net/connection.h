@@ -8,9 +8,12 @@
 //
 // Requests that only wait for their responses can allow pipelining (ResponseChannel::allow_pipelining()). The connection
 // then keeps reading, and hands over requests of the same API until kMaxPipelinedRequests wait.
+//
+// Until a SASL login has succeeded, requests are handed over strictly one at a time, and SaslLimits apply to them.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,6 +33,13 @@ namespace cordwood::net {
 class Connection;
 class ConnectionSet;
 
+// The limits of a connection until ResponseChannel::authenticated() is called.
+struct SaslLimits {
+  std::shared_ptr<ByteBudget> budget;  // used instead of the server's
+  ByteCount max_receive_size;
+  std::function<void()> on_lifted;  // runs once, when the login succeeds or the connection is destroyed
+};
+
 // The end that waiting requests hold: forgets the connection when that goes.
 class ConnectionChannel final : public protocol::ResponseChannel,
                                 public std::enable_shared_from_this<ConnectionChannel> {
@@ -40,6 +50,8 @@ class ConnectionChannel final : public protocol::ResponseChannel,
   void close(std::uint64_t sequence, std::string why) override;
   void mute(DurationMs duration) override;
   void allow_pipelining(std::uint64_t sequence, std::int16_t api_key) override;
+  void authenticated(std::shared_ptr<const protocol::Peer> peer) override;
+  void close_after(std::uint64_t sequence, std::string why) override;
   // On the loop.
   void detach() { connection_ = nullptr; }
 
@@ -60,6 +72,8 @@ class Connection final : public EventLoop::Handler {
              std::shared_ptr<const protocol::Peer> peer);
   ~Connection() override;
 
+  // Call it before open().
+  void require_login(SaslLimits limits);
   // Begins to read. False when the loop has no room for it; the connection is then to be destroyed.
   bool open();
 
@@ -72,11 +86,17 @@ class Connection final : public EventLoop::Handler {
   void answer_nothing(std::uint64_t sequence);
   void refuse(std::uint64_t sequence, std::string why);
   void allow_pipelining(std::uint64_t sequence, std::int16_t api_key);
+  void authenticated(std::shared_ptr<const protocol::Peer> peer);
+  void close_after(std::uint64_t sequence, std::string why);
 
   // Hands over no further request for `duration`. A pause that already lasts longer is kept.
   void mute(DurationMs duration);
 
   void memory_is_there();
+  // The result of ConnectionSet::read_cold_range().
+  void cold_bytes_are_there(Result<ByteVector> bytes);
+
+  MonotonicNs last_activity() const { return last_activity_; }
 
   const std::shared_ptr<const protocol::Peer>& peer() const { return peer_; }
 
@@ -90,6 +110,11 @@ class Connection final : public EventLoop::Handler {
   struct Awaited {
     std::optional<Answer> answer;
     std::optional<std::int16_t> pipelined_api;  // set once the request allows pipelining
+  };
+
+  struct LastRequest {
+    std::uint64_t sequence = 0;
+    std::string why;
   };
 
   Step write_some();
@@ -108,6 +133,8 @@ class Connection final : public EventLoop::Handler {
   bool next_joins() const;
   // The connection is over; drive() destroys it. Reported when there is something to say.
   Step end(std::string_view why = {});
+  Step end_after_last_request();
+  Step end_for_bad_size();
   void keep_leftover();
   void check_idle();
   void check_overdraft();
@@ -131,6 +158,8 @@ class Connection final : public EventLoop::Handler {
   std::uint64_t sequence_ = 0;    // of the request handed over last
   std::vector<Awaited> awaited_;  // of the last requests up to that one: their answers, as far as they came
   std::unique_ptr<protocol::Frame> held_;  // read ahead, but not of the API that is pipelined
+  std::unique_ptr<SaslLimits> login_;      // null once the client has authenticated
+  std::unique_ptr<LastRequest> last_request_;  // set by close_after()
   std::int64_t turn_left_ = 0;    // bytes that this drive() may still move
   bool readable_ = false;
   bool writable_ = false;
@@ -140,6 +169,7 @@ class Connection final : public EventLoop::Handler {
   bool needs_memory_ = false;     // the reader stands still until the budget has some
   bool has_bad_size_ = false;     // the next frame is invalid, and ends the connection
   bool memory_wake_set_ = false;
+  bool is_reading_cold_range_ = false;
   bool driving_ = false;
   bool over_ = false;
 };

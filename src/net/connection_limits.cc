@@ -19,7 +19,21 @@ bool ConnectionLimits::full() const {
   return count_ >= settings_.max_connections;
 }
 
-bool ConnectionLimits::admit(const std::string& address) {
+ConnectionLimits::Limit ConnectionLimits::reached(const std::string& listener) const {
+  const MutexLock lock(mu_);
+  if (listener != settings_.exempt_listener && count_ >= settings_.max_connections) return Limit::total;
+  const auto limit = settings_.listeners.find(listener);
+  if (limit == settings_.listeners.end()) return Limit::none;
+  const auto open = by_listener_.find(listener);
+  return (open == by_listener_.end() ? 0 : open->second) >= limit->second ? Limit::listener : Limit::none;
+}
+
+bool ConnectionLimits::is_exceeded_by(const std::string& listener) const {
+  const MutexLock lock(mu_);
+  return listener == settings_.exempt_listener && count_ > settings_.max_connections;
+}
+
+bool ConnectionLimits::admit(const std::string& address, const std::string& listener) {
   MutexLock lock(mu_);
   std::int64_t& here = by_address_[address];
   const auto own_limit = settings_.overrides.find(address);
@@ -28,15 +42,24 @@ bool ConnectionLimits::admit(const std::string& address) {
     return false;
   }
   ++here;
+  ++by_listener_[listener];
   ++count_;
   return true;
 }
 
-void ConnectionLimits::leave(const std::string& address) {
+void ConnectionLimits::admit_replacement(const std::string& address, const std::string& listener) {
+  const MutexLock lock(mu_);
+  ++by_address_[address];
+  ++by_listener_[listener];
+  ++count_;
+}
+
+void ConnectionLimits::leave(const std::string& address, const std::string& listener) {
   std::vector<std::function<void()>> waiters;
   {
     MutexLock lock(mu_);
     --count_;
+    --by_listener_[listener];
     auto here = by_address_.find(address);
     if (here != by_address_.end() && --here->second == 0) by_address_.erase(here);
     std::swap(waiters, waiters_);

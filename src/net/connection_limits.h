@@ -2,7 +2,8 @@
 // (max.connections.per.ip).
 //
 // As Kafka: at the total limit the listener stops accepting until a connection ends, so that clients wait in the
-// backlog; a connection beyond its address's limit is accepted and closed.
+// backlog; a connection beyond its address's limit is accepted and closed. A listener may have a limit of its own,
+// and the total limit does not stop the inter-broker listener (KIP-402).
 // Safe for all threads.
 #pragma once
 
@@ -23,17 +24,26 @@ class ConnectionLimits {
     std::int64_t max_connections_per_ip = INT32_MAX;
     // max.connections.per.ip.overrides, keyed by the address as SocketAddress::host() writes it.
     std::map<std::string, std::int64_t> overrides;
+    std::map<std::string, std::int64_t> listeners;  // max.connections by listener name
+    std::string exempt_listener;                    // may exceed max_connections; empty for none
   };
+  enum class Limit : std::uint8_t { none, listener, total };
 
-  ConnectionLimits(std::int64_t in_all, std::int64_t per_address) : settings_{in_all, per_address, {}} {}
+  ConnectionLimits(std::int64_t in_all, std::int64_t per_address) : settings_{in_all, per_address, {}, {}, {}} {}
 
   // The new limits apply to new connections; open ones are not closed. Wakes listeners that wait for a free slot.
   void reconfigure(Settings settings);
 
   bool full() const;
+  // The limit that keeps `listener` from accepting another connection.
+  Limit reached(const std::string& listener) const;
+  // Whether `listener` is the exempt one, and there are more connections than max_connections.
+  bool is_exceeded_by(const std::string& listener) const;
   // False when the address has as many as it may have.
-  bool admit(const std::string& address);
-  void leave(const std::string& address);
+  bool admit(const std::string& address, const std::string& listener = {});
+  // Admits a connection regardless of the limits, because another one is about to leave.
+  void admit_replacement(const std::string& address, const std::string& listener);
+  void leave(const std::string& address, const std::string& listener = {});
   // Calls `wake` once, when a connection has left or the limits have changed.
   void when_one_leaves(std::function<void()> wake);
   std::int64_t count() const;
@@ -43,6 +53,7 @@ class ConnectionLimits {
   Settings settings_ GUARDED_BY(mu_);
   std::int64_t count_ GUARDED_BY(mu_) = 0;
   std::map<std::string, std::int64_t> by_address_ GUARDED_BY(mu_);
+  std::map<std::string, std::int64_t> by_listener_ GUARDED_BY(mu_);
   std::vector<std::function<void()>> waiters_ GUARDED_BY(mu_);
 };
 

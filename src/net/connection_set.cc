@@ -24,12 +24,26 @@ ConnectionSet::ConnectionSet(EventLoop& loop, RequestSink& sink, const Clock& cl
 
 ConnectionSet::~ConnectionSet() { close_all(); }
 
-void ConnectionSet::add(std::unique_ptr<Transport> transport, std::shared_ptr<const protocol::Peer> peer) {
+void ConnectionSet::add(std::unique_ptr<Transport> transport, std::shared_ptr<const protocol::Peer> peer,
+                        std::optional<SaslLimits> login) {
   std::uint64_t id = peer->connection_id;
   auto [entry, added] =
       connections_.emplace(id, std::make_unique<Connection>(*this, id, std::move(transport), std::move(peer)));
   CHECK(added, "connection id {} used twice", id);
+  if (login) entry->second->require_login(std::move(*login));
   if (!entry->second->open()) remove(id);
+}
+
+bool ConnectionSet::close_least_recently_used(std::string_view exempt_listener) {
+  const Connection* oldest = nullptr;
+  for (const auto& [id, connection] : connections_) {
+    if (connection->peer()->listener_name == exempt_listener) continue;
+    if (oldest == nullptr || connection->last_activity() < oldest->last_activity()) oldest = connection.get();
+  }
+  if (oldest == nullptr) return false;
+  report(*oldest->peer(), "max.connections is reached, and another broker needs its slot");
+  remove(oldest->peer()->connection_id);
+  return true;
 }
 
 void ConnectionSet::close_all() {
@@ -43,7 +57,7 @@ void ConnectionSet::remove(std::uint64_t id) {
   connections_.erase(entry);
   auto peer = connection->peer();
   connection.reset();
-  limits_.leave(peer->remote_host);
+  limits_.leave(peer->remote_host, peer->listener_name);
   sink_.disconnected(*peer);
 }
 
@@ -60,11 +74,21 @@ void ConnectionSet::drive_later(std::uint64_t id) {
   });
 }
 
-void ConnectionSet::wake_when_memory_is_there(std::uint64_t id, ByteCount wanted) {
-  budget_->wait(wanted, [this, loop = &loop_, id] {
+void ConnectionSet::wake_when_memory_is_there(std::uint64_t id, ByteCount wanted, ByteBudget& budget) {
+  budget.wait(wanted, [this, loop = &loop_, id] {
     loop->post([this, id] {
       auto entry = connections_.find(id);
       if (entry != connections_.end()) entry->second->memory_is_there();
+    });
+  });
+}
+
+void ConnectionSet::read_cold_range(std::uint64_t id, FileRange range) {
+  const IoPool::Lane lane = range.source.get();
+  disk_pool_->post(lane, [this, id, range = std::move(range)] {
+    loop_.post([this, id, bytes = PayloadWriter::read_cold_range(range)]() mutable {
+      const auto entry = connections_.find(id);
+      if (entry != connections_.end()) entry->second->cold_bytes_are_there(std::move(bytes));
     });
   });
 }

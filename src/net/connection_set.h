@@ -3,11 +3,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
 
 #include "base/clock.h"
+#include "base/io_pool.h"
 #include "base/log.h"
 #include "net/byte_budget.h"
 #include "net/connection.h"
@@ -31,8 +33,14 @@ class ConnectionSet {
                 std::shared_ptr<ByteBudget> budget, ConnectionLimits& limits);
   ~ConnectionSet();
 
-  // Takes over a connected socket that the limits have admitted under the peer's remote_host.
-  void add(std::unique_ptr<Transport> transport, std::shared_ptr<const protocol::Peer> peer);
+  // Takes over a connected socket that the limits have admitted under the peer's remote_host and listener_name. With
+  // `login`, the client must authenticate first.
+  void add(std::unique_ptr<Transport> transport, std::shared_ptr<const protocol::Peer> peer,
+           std::optional<SaslLimits> login = std::nullopt);
+  // Makes TLS connections read files that are not cached on `pool` instead of the loop. The loop must outlive its tasks.
+  void set_disk_pool(IoPool& pool) { disk_pool_ = &pool; }
+  // Closes the connection that has been idle longest, on any listener but this one. Returns false if there is none.
+  bool close_least_recently_used(std::string_view exempt_listener);
   // From now on no request is handed over; answers still go out.
   void quiesce() { quiet_ = true; }
   // Closes every connection and tells the sink.
@@ -57,7 +65,11 @@ class ConnectionSet {
   bool begin_driving();
   void end_driving() { driving_ = false; }
   void drive_later(std::uint64_t id);
-  void wake_when_memory_is_there(std::uint64_t id, ByteCount wanted);
+  void wake_when_memory_is_there(std::uint64_t id, ByteCount wanted) { wake_when_memory_is_there(id, wanted, *budget_); }
+  void wake_when_memory_is_there(std::uint64_t id, ByteCount wanted, ByteBudget& budget);
+  ReadMode read_mode() const { return disk_pool_ == nullptr ? ReadMode::may_wait : ReadMode::cached_only; }
+  // Calls Connection::cold_bytes_are_there() later, if the connection still exists.
+  void read_cold_range(std::uint64_t id, FileRange range);
   // Says why a connection is closed before its client wanted it.
   void report(const protocol::Peer& peer, std::string_view why);
   // Destroys the connection.
@@ -71,6 +83,7 @@ class ConnectionSet {
   std::shared_ptr<FramePool> pool_;
   std::shared_ptr<ByteBudget> budget_;
   ConnectionLimits& limits_;
+  IoPool* disk_pool_ = nullptr;
   LogThrottle closings_;
   ByteVector scratch_;
   std::unordered_map<std::uint64_t, std::unique_ptr<Connection>> connections_;

@@ -39,6 +39,13 @@ FrameReader::~FrameReader() {
   if (overdrawn_) budget_->end_overdraft(this);
 }
 
+void FrameReader::set_limits(std::shared_ptr<ByteBudget> budget, ByteCount largest, Advance advance) {
+  CHECK(!inside_frame(), "the limits changed inside a frame");
+  budget_ = std::move(budget);
+  largest_ = largest.value;
+  advance_ = advance;
+}
+
 FrameReader::State FrameReader::take(BytesView& input) {
   if (size_bytes_ < 4) {
     std::size_t count = std::min(4 - size_bytes_, input.size());
@@ -88,6 +95,7 @@ std::unique_ptr<protocol::Frame> FrameReader::frame() {
 
 bool FrameReader::make_room() {
   if (filled_ < block_.capacity()) return true;
+  if (advance_ == Advance::minimal) return make_minimal_room();
   auto size = static_cast<std::size_t>(size_);
   if (size <= kFirstPiece) {
     budget_->take({size_});
@@ -106,6 +114,21 @@ bool FrameReader::make_room() {
     overdrawn_ = overdrawn_ || taken == ByteBudget::Taken::overdrawn;
     block_.grow(capacity);
   }
+  charged_ = capacity;
+  return true;
+}
+
+bool FrameReader::make_minimal_room() {
+  const std::size_t capacity = std::min(static_cast<std::size_t>(size_), std::max(kMinimalPiece, 2 * block_.capacity()));
+  wanted_ = capacity - charged_;
+  if (capacity <= kMinimalGuarantee) {
+    budget_->take(memory_wanted());
+  } else {
+    const ByteBudget::Taken taken = budget_->try_take(memory_wanted(), this);
+    if (taken == ByteBudget::Taken::no) return false;
+    overdrawn_ = overdrawn_ || taken == ByteBudget::Taken::overdrawn;
+  }
+  block_.grow(capacity);
   charged_ = capacity;
   return true;
 }

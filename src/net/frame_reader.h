@@ -29,6 +29,12 @@ class FrameReader {
   FrameReader(const FrameReader&) = delete;
   FrameReader& operator=(const FrameReader&) = delete;
 
+  // How much memory a frame gets before its bytes arrive. With `minimal`, that is kMinimalPiece and never a pooled block.
+  enum class Advance : std::uint8_t { normal, minimal };
+  // Replaces the arguments of the constructor. Call it between frames.
+  void set_limits(std::shared_ptr<ByteBudget> budget, ByteCount largest, Advance advance);
+  ByteBudget& budget() const { return *budget_; }
+
   // Takes bytes off the front of `input` until one frame is complete or nothing is left.
   State take(BytesView& input);
 
@@ -47,13 +53,18 @@ class FrameReader {
   ByteCount memory_wanted() const { return {static_cast<std::int64_t>(wanted_)}; }
 
   static constexpr std::size_t kFirstPiece = 64 * KiB;
+  static constexpr std::size_t kMinimalPiece = 1 * KiB;
+  // With Advance::minimal, a frame of up to this size never waits for the budget. Most logins need no larger one.
+  static constexpr std::size_t kMinimalGuarantee = 16 * KiB;
 
  private:
   bool make_room();
+  bool make_minimal_room();
 
   std::shared_ptr<FramePool> pool_;
   std::shared_ptr<ByteBudget> budget_;
-  const std::int64_t largest_;
+  std::int64_t largest_;
+  Advance advance_ = Advance::normal;
 
   std::byte size_field_[4]{};
   std::size_t size_bytes_ = 0;  // how many bytes of the size field are here; 0 between frames

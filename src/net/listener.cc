@@ -17,6 +17,21 @@ constexpr int kBacklog = 1024;
 constexpr int kAcceptsPerTurn = 64;
 constexpr DurationMs kPauseForLack{100};
 
+// A login gets this long before it can be evicted, so that new clients do not evict each other. A long backlog must
+// drain quickly, or the good clients in it would time out.
+constexpr DurationMs kMinLoginTime{2000};
+constexpr DurationMs kMinLoginTimeInFlood{100};
+constexpr std::uint32_t kFloodBacklog = 32;
+constexpr DurationMs kEvictionRetryInterval{20};
+// Further connections beyond the rate of their address are closed without delay, to save descriptors.
+constexpr std::size_t kMaxDelayedCloses = 64;
+
+std::uint32_t backlog_length(int listening_socket) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return ::getsockopt(listening_socket, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 ? info.tcpi_unacked : 0;
+}
+
 void set_option(int fd, int level, int option, int value) {
   // Each of them only makes a connection better; one that the kernel refuses is no reason to be without the connection.
   (void)::setsockopt(fd, level, option, &value, sizeof value);
@@ -40,6 +55,10 @@ struct Listener::Running {
   EventLoop::WatchId watch = 0;
   TimerId timer = 0;
   bool paused = false;
+  bool waits_for_leave = false;
+  UniqueFd throttled;  // accepted, and waiting for `timer`
+  SocketAddress throttled_from;
+  std::size_t delayed_closes = 0;
 };
 
 Result<std::unique_ptr<Listener>> Listener::bind(const ListenerOptions& options) {
@@ -82,6 +101,7 @@ void Listener::stop() {
   if (running_ != nullptr) {
     running_->loop.unwatch(running_->watch);
     running_->loop.cancel(running_->timer);
+    running_->throttled.reset();
     running_->listener = nullptr;
     running_ = nullptr;
   }
@@ -90,10 +110,9 @@ void Listener::stop() {
 
 void Listener::on_events(std::uint32_t) {
   for (int i = 0; i < kAcceptsPerTurn && running_ != nullptr; ++i) {
-    if (running_->limits.full()) {
-      running_->refusals.write(Severity::info,
-                               "listener {} has stopped accepting connections: max.connections is reached", name());
-      pause_until_one_leaves();
+    if (!has_free_slot()) {
+      // Only an event proves that a connection waits. If one does, the next event comes at once.
+      if (i == 0) make_slot();
       return;
     }
     SocketAddress from;
@@ -108,18 +127,90 @@ void Listener::on_events(std::uint32_t) {
           reason == EOPNOTSUPP || reason == ENONET || reason == EPERM) {
         continue;
       }
-      pause_for_lack_of(reason);
+      if (i == 0) pause_for_lack_of(reason);
       return;
     }
-    if (!running_->limits.admit(from.host())) {
-      running_->refusals.write(Severity::info, "closing a connection from {}: max.connections.per.ip is reached",
-                               from.host());
-      continue;
-    }
-    set_option(socket.get(), IPPROTO_TCP, TCP_NODELAY, 1);
-    set_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
-    running_->accepted(*this, std::move(socket), from);
+    if (!throttle_or_admit(std::move(socket), from)) return;
   }
+}
+
+bool Listener::has_free_slot() const {
+  if (running_->limits.reached(name()) != ConnectionLimits::Limit::none) return false;
+  return logins_ == nullptr || options_.security_protocol == protocol::SecurityProtocol::plaintext || !logins_->is_full();
+}
+
+void Listener::make_slot() {
+  const ConnectionLimits::Limit limit = running_->limits.reached(name());
+  const bool is_own_limit = limit == ConnectionLimits::Limit::listener;
+  const PendingLogins::Eviction eviction = evict({.listener = is_own_limit ? std::string_view(name()) : std::string_view()});
+  if (limit != ConnectionLimits::Limit::none && eviction == PendingLogins::Eviction::no_match) {
+    running_->refusals.write(Severity::info, "listener {} has stopped accepting connections: max.connections is reached",
+                             name());
+  } else {
+    // A login may also succeed, or become old enough, without any connection leaving.
+    pause_for(kEvictionRetryInterval);
+  }
+  pause_until_one_leaves();
+}
+
+PendingLogins::Eviction Listener::evict(PendingLogins::Filter filter) {
+  if (logins_ == nullptr) return PendingLogins::Eviction::no_match;
+  const DurationMs min_age = backlog_length(socket_.get()) >= kFloodBacklog ? kMinLoginTimeInFlood : kMinLoginTime;
+  return logins_->evict_oldest(filter, running_->clock.monotonic() + to_ns(DurationMs{-min_age.value}));
+}
+
+bool Listener::throttle_or_admit(UniqueFd socket, const SocketAddress& from) {
+  const ConnectionRates::Verdict verdict =
+      rates_ == nullptr ? ConnectionRates::Verdict{} : rates_->record(name(), from.host(), running_->clock.monotonic());
+  if (verdict.must_close) {
+    running_->refusals.write(Severity::info, "closing a connection from {}: its connection_creation_rate is exceeded",
+                             from.host());
+    close_later(std::move(socket), verdict.delay);
+  } else if (verdict.delay.value > 0) {
+    running_->refusals.write(Severity::info, "listener {} delays new connections: max.connection.creation.rate is exceeded",
+                             name());
+    running_->throttled = std::move(socket);
+    running_->throttled_from = from;
+    pause_for(verdict.delay);
+    return false;
+  } else {
+    admit(std::move(socket), from);
+  }
+  return true;
+}
+
+void Listener::admit(UniqueFd socket, const SocketAddress& from) {
+  const std::string address = from.host();
+  if (!running_->limits.admit(address, name())) {
+    if (evict({.address = address}) != PendingLogins::Eviction::evicted) {
+      running_->refusals.write(Severity::info, "closing a connection from {}: max.connections.per.ip is reached", address);
+      return;
+    }
+    running_->limits.admit_replacement(address, name());
+  }
+  set_option(socket.get(), IPPROTO_TCP, TCP_NODELAY, 1);
+  set_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
+  running_->accepted(*this, std::move(socket), from);
+}
+
+void Listener::close_later(UniqueFd socket, DurationMs delay) {
+  if (running_->delayed_closes >= kMaxDelayedCloses) return;
+  ++running_->delayed_closes;
+  running_->loop.schedule(running_->clock.monotonic() + to_ns(delay),
+                          [running = running_, held = std::make_shared<UniqueFd>(std::move(socket))] {
+                            held->reset();
+                            --running->delayed_closes;
+                          });
+}
+
+void Listener::pause_for(DurationMs duration) {
+  pause();
+  running_->loop.cancel(running_->timer);
+  running_->timer = running_->loop.schedule(running_->clock.monotonic() + to_ns(duration), [running = running_] {
+    if (running->listener == nullptr) return;
+    if (running->throttled.valid()) running->listener->admit(std::move(running->throttled), running->throttled_from);
+    running->listener->resume();
+  });
 }
 
 void Listener::pause() {
@@ -130,6 +221,7 @@ void Listener::pause() {
 }
 
 void Listener::resume() {
+  if (running_->throttled.valid()) return;
   running_->paused = false;
   if (auto changed = running_->loop.change(running_->watch, EPOLLIN); !changed) {
     running_->warnings.write(Severity::warn, "listener {}: {}", name(), changed.error().message());
@@ -138,23 +230,23 @@ void Listener::resume() {
 
 void Listener::pause_until_one_leaves() {
   pause();
-  running_->limits.when_one_leaves([running = running_] {
-    running->loop.post([running] {
-      if (running->listener != nullptr) running->listener->resume();
+  if (!std::exchange(running_->waits_for_leave, true)) {
+    running_->limits.when_one_leaves([running = running_] {
+      running->loop.post([running] {
+        running->waits_for_leave = false;
+        if (running->listener != nullptr) running->listener->resume();
+      });
     });
-  });
+  }
   // One may have left just before.
-  if (!running_->limits.full()) resume();
+  if (has_free_slot()) resume();
 }
 
 // Out of descriptors or memory: the connection stays in the backlog, so that trying again at once would only spin.
 void Listener::pause_for_lack_of(int reason) {
   running_->warnings.write(Severity::warn, "listener {} cannot accept a connection: {} ({})", name(),
                            std::strerror(reason), reason);
-  pause();
-  running_->timer = running_->loop.schedule(running_->clock.monotonic() + to_ns(kPauseForLack), [running = running_] {
-    if (running->listener != nullptr) running->listener->resume();
-  });
+  pause_for(evict({}) == PendingLogins::Eviction::evicted ? DurationMs{1} : kPauseForLack);
 }
 
 }  // namespace cordwood::net

@@ -13,10 +13,13 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "net/address.h"
+#include "net/admission/connection_rates.h"
+#include "net/admission/pending_logins.h"
 #include "net/connection_limits.h"
 #include "net/event_loop.h"
 #include "net/log_throttle.h"
 #include "net/unique_fd.h"
+#include "protocol/security_protocol.h"
 
 namespace cordwood::net {
 
@@ -25,6 +28,8 @@ struct ListenerOptions {
   std::string host;         // "" for every address
   std::uint16_t port = 0;   // 0 lets the kernel choose
   bool dual_stack = true;   // whether 0.0.0.0 and :: each accept both IPv4 and IPv6, as they do in Java
+  protocol::SecurityProtocol security_protocol = protocol::SecurityProtocol::plaintext;
+  ByteCount sasl_max_receive_size{512 * KiB};  // the largest request before a SASL login has succeeded
 };
 
 // After bind() one thread: the loop given to start().
@@ -40,6 +45,12 @@ class Listener final : public EventLoop::Handler {
   const std::string& name() const { return options_.name; }
   const std::string& host() const { return options_.host; }  // as configured
   std::uint16_t port() const { return port_; }               // the one that was bound
+  const ListenerOptions& options() const { return options_; }
+
+  // Both are optional. Call them before start(), with objects that outlive stop().
+  void limit_rates(ConnectionRates& rates) { rates_ = &rates; }
+  // Lets the listener evict connections that have not authenticated when it has no slot for a new one.
+  void evict_from(PendingLogins& logins) { logins_ = &logins; }
 
   // Lets connections wait in the kernel's backlog until start(). Errors as for start().
   Result<void> listen();
@@ -53,7 +64,15 @@ class Listener final : public EventLoop::Handler {
 
   Listener(ListenerOptions options, UniqueFd socket, std::uint16_t port);
   void on_events(std::uint32_t epoll_events) override;
+  bool has_free_slot() const;
+  void make_slot();
+  PendingLogins::Eviction evict(PendingLogins::Filter filter);
+  // Returns false if the listener has paused.
+  bool throttle_or_admit(UniqueFd socket, const SocketAddress& from);
+  void admit(UniqueFd socket, const SocketAddress& from);
+  void close_later(UniqueFd socket, DurationMs delay);
   void pause();
+  void pause_for(DurationMs duration);
   void resume();
   void pause_until_one_leaves();
   void pause_for_lack_of(int reason);
@@ -61,6 +80,8 @@ class Listener final : public EventLoop::Handler {
   ListenerOptions options_;
   UniqueFd socket_;
   std::uint16_t port_;
+  ConnectionRates* rates_ = nullptr;
+  PendingLogins* logins_ = nullptr;
   std::shared_ptr<Running> running_;  // shared with whoever may wake a paused listener
 };
 

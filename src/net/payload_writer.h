@@ -5,8 +5,10 @@
 // which costs less than a system call of their own. Where the transport or the source has no use for a descriptor, all
 // ranges are read, kReadPiece at a time.
 //
-// Known limit: bytes that are not in the page cache are read from the disk on the loop, while its other connections
-// wait. Readahead makes that rare for sequential readers.
+// Under TLS, the pieces are joined in one buffer of the thread, kGatherAtMost bytes at a time, so that records are full.
+//
+// Known limit: without TLS, bytes that have left the page cache since the handler checked them are read from the disk on
+// the loop, while its other connections wait.
 // One thread: the connection's loop.
 #pragma once
 
@@ -26,13 +28,21 @@ class PayloadWriter {
     blocked,      // the socket is full: call again when it is writable
     used_turn,    // `at_most` bytes are out and there are more: call again after others had their turn
     failed,       // error() says why; the stream is broken in the middle of a frame
+    cold_file,    // read cold_range() where blocking is allowed, and pass the result to set_cold_bytes()
   };
 
   // Takes over the next answer. The one before must be done. If it is too large for a frame (2 GiB), write() fails
   // without sending a byte.
   void start(protocol::Payload payload);
   bool busy() const { return busy_; }
-  Progress write(Transport& transport, ByteCount at_most);
+  // `mode` applies under TLS. Only with ReadMode::cached_only can the result be cold_file.
+  Progress write(Transport& transport, ByteCount at_most, ReadMode mode = ReadMode::may_wait);
+
+  // After cold_file: the next bytes to send, at most kMaxColdBytes.
+  FileRange cold_range() const;
+  void set_cold_bytes(Result<ByteVector> bytes);
+  // Blocks until all of `range` is read. Errors: those of the source; io if the file is shorter.
+  static Result<ByteVector> read_cold_range(const FileRange& range);
 
   std::uint64_t bytes_sent() const { return bytes_sent_; }  // of all answers
   const std::string& error() const { return error_; }
@@ -42,12 +52,17 @@ class PayloadWriter {
   static constexpr std::int64_t kSendFileFrom = 16 * KiB;
   static constexpr std::int64_t kReadPiece = 64 * KiB;
   static constexpr std::int64_t kGatherAtMost = 256 * KiB;
+  static constexpr std::int64_t kMaxColdBytes = 1 * MiB;
 
  private:
   bool goes_by_sendfile(const FileRange& range, const Transport& transport) const;
   bool gather(const Transport& transport);
   bool read_into_memory(std::size_t index);
   void advance(std::size_t count);
+  Progress write_joined(Transport& transport, ByteCount at_most, ReadMode mode);
+  Result<std::size_t> join_pieces(MutableBytesView into, ReadMode mode) const;
+  void advance_joined(std::size_t count);
+  Progress fail_to_send(const Moved& moved, const Transport& transport);
   Progress fail(std::string why, bool peer_is_gone = false);
 
   protocol::Payload payload_;

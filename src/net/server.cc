@@ -12,6 +12,12 @@
 #include "net/address.h"
 
 namespace cordwood::net {
+namespace {
+
+constexpr std::int32_t kMaxHandshakeThreads = 4;
+constexpr std::size_t kMaxColdReadThreads = 4;
+
+}  // namespace
 
 Server::Server(ServerOptions options, RequestSink& sink, const Clock& clock, Logger& logger)
     : options_(std::move(options)),
@@ -59,7 +65,10 @@ Result<void> Server::start_loops_and_listeners() {
                                                         budget_, limits_);
     loops_.push_back(std::move(loop));
   }
+  if (!secured_listeners().empty()) open_login_gates();
   for (auto& listener : listeners_) {
+    listener->limit_rates(rates_);
+    if (pending_logins_) listener->evict_from(*pending_logins_);
     TRY(listener->start(*loops_.front()->events, limits_, clock_, logger_,
                         [this](const Listener& from, UniqueFd socket, const SocketAddress& peer) {
                           accepted(from, std::move(socket), peer);
@@ -71,6 +80,37 @@ Result<void> Server::start_loops_and_listeners() {
     ::pthread_setname_np(loop.thread.native_handle(), ("net-" + std::to_string(i)).c_str());
   }
   return {};
+}
+
+std::vector<std::string> Server::secured_listeners() const {
+  std::vector<std::string> names;
+  for (const ListenerOptions& listener : options_.listeners) {
+    if (listener.security_protocol != protocol::SecurityProtocol::plaintext) names.push_back(listener.name);
+  }
+  return names;
+}
+
+void Server::add_metrics(metrics::Registry& registry) {
+  if (std::vector<std::string> names = secured_listeners(); !names.empty()) login_metrics_.attach(registry, std::move(names));
+}
+
+void Server::open_login_gates() {
+  login_budget_ = std::make_shared<ByteBudget>(options_.login_memory);
+  pending_logins_ = std::make_unique<PendingLogins>(
+      options_.max_pending_logins > 0 ? options_.max_pending_logins : PendingLogins::default_capacity(),
+      [this](std::uint64_t id) { loop_of(id).events->post([this, id] { loop_of(id).logins->evict(id); }); });
+  // Half of the cores at most, so that a flood of handshakes leaves the rest to authenticated clients.
+  const auto handshake_threads = static_cast<std::size_t>(std::clamp(available_cpus() / 2, 1, kMaxHandshakeThreads));
+  handshake_pool_ = std::make_unique<IoPool>(*loops_.front()->events, handshake_threads);
+  disk_pool_ = std::make_unique<IoPool>(*loops_.front()->events, kMaxColdReadThreads);
+  constexpr DurationMs kLongestTimeout{INT32_MAX};
+  const DurationMs timeout = std::min(options_.authentication_timeout, kLongestTimeout);
+  for (auto& loop : loops_) {
+    loop->connections->set_disk_pool(*disk_pool_);
+    loop->logins = std::make_unique<LoginGate>(
+        *loop->connections,
+        LoginGate::Shared{limits_, *pending_logins_, login_metrics_, handshake_pool_.get(), login_budget_, timeout}, logger_);
+  }
 }
 
 void Server::quiesce() {
@@ -95,6 +135,7 @@ void Server::stop() {
     });
     for (auto& loop : loops_) {
       loop->events->post([&loop = *loop] {
+        if (loop.logins) loop.logins->close_handshakes();
         loop.connections->close_all();
         loop.events->stop();
       });
@@ -103,11 +144,14 @@ void Server::stop() {
   }
   listeners_.clear();
   budget_->forget_waiters();
+  if (login_budget_) login_budget_->forget_waiters();
+  if (handshake_pool_) handshake_pool_->stop();
+  if (disk_pool_) disk_pool_->stop();
 }
 
 void Server::accepted(const Listener& listener, UniqueFd socket, const SocketAddress& from) {
   std::uint64_t id = ++last_connection_id_;
-  Loop& loop = *loops_[id % loops_.size()];
+  Loop& loop = loop_of(id);
   auto peer = std::make_shared<protocol::Peer>();
   SocketAddress local = local_address(socket.get());
   peer->connection_id = id;
@@ -117,9 +161,29 @@ void Server::accepted(const Listener& listener, UniqueFd socket, const SocketAdd
   peer->remote_host = from.host();
   peer->remote_port = from.port();
   peer->loop = loop.events.get();
+  peer->security_protocol = listener.options().security_protocol;
+  if (limits_.is_exceeded_by(listener.name())) close_excess_connection(listener.name(), id % loops_.size(), loops_.size());
   // In a shared pointer because a posted function is copyable; a loop that has stopped drops it, closing the socket.
   auto transport = std::make_shared<std::unique_ptr<Transport>>(make_plain_transport(std::move(socket)));
-  loop.events->post([&loop, transport, peer] { loop.connections->add(std::move(*transport), peer); });
+  if (peer->security_protocol == protocol::SecurityProtocol::plaintext) {
+    loop.events->post([&loop, transport, peer] { loop.connections->add(std::move(*transport), peer); });
+    return;
+  }
+  std::shared_ptr<const security::TlsContext> tls;
+  if (protocol::uses_tls(peer->security_protocol) && options_.tls_context) tls = options_.tls_context(listener.name());
+  pending_logins_->add(id, {listener.name(), peer->remote_host, clock_.monotonic()});
+  loop.events->post([&loop, transport, peer, tls, max_size = listener.options().sasl_max_receive_size] {
+    loop.logins->add({std::move(*transport), peer, tls, max_size});
+  });
+}
+
+// As in Kafka, the inter-broker listener takes its slot from the least recently used connection of some loop.
+void Server::close_excess_connection(std::string exempt_listener, std::size_t first_loop, std::size_t loops_left) {
+  if (loops_left == 0) return;
+  loop_of(first_loop).events->post([this, exempt = std::move(exempt_listener), first_loop, loops_left] {
+    if (!limits_.is_exceeded_by(exempt) || loop_of(first_loop).connections->close_least_recently_used(exempt)) return;
+    close_excess_connection(exempt, first_loop + 1, loops_left - 1);
+  });
 }
 
 }  // namespace cordwood::net

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
@@ -11,6 +12,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/result.h"
+#include "net/admission/connection_rates.h"
+#include "net/admission/login_gate.h"
 #include "net/connection_set.h"
 #include "net/event_loop.h"
 #include "net/listener.h"
@@ -25,6 +28,12 @@ struct ServerOptions {
   std::int32_t max_connections = INT32_MAX;
   std::int32_t max_connections_per_ip = INT32_MAX;
   ByteCount request_memory{512 * MiB};  // for the bytes of all requests that are being received or answered
+  // Returns the current context of a TLS listener, for each new connection. It runs on a loop and must not block. If it is
+  // missing or returns null, the connection is closed.
+  std::function<std::shared_ptr<const security::TlsContext>(const std::string& listener)> tls_context;
+  DurationMs authentication_timeout{30'000};  // for the TLS handshake and the SASL login together
+  ByteCount login_memory{32 * MiB};           // like request_memory, for all clients that have not logged in
+  std::size_t max_pending_logins = 0;         // 0 for PendingLogins::default_capacity()
 };
 
 // One thread makes, starts and stops it. Must outlive every request that it handed to the sink: their answers and the
@@ -61,6 +70,10 @@ class Server {
 
   // Replaces the limits of ServerOptions. May be called from any thread, also before start().
   void set_connection_limits(ConnectionLimits::Settings limits) { limits_.reconfigure(std::move(limits)); }
+  void set_connection_rates(ConnectionRates::Settings rates) { rates_.reconfigure(std::move(rates)); }
+
+  // Optional, before start(). Adds the metrics of LoginMetrics if a listener uses TLS or SASL. `registry` must outlive stop().
+  void add_metrics(metrics::Registry& registry);
 
   std::size_t connections() const { return static_cast<std::size_t>(limits_.count()); }
 
@@ -68,11 +81,16 @@ class Server {
   struct Loop {
     std::unique_ptr<EventLoop> events;
     std::unique_ptr<ConnectionSet> connections;
+    std::unique_ptr<LoginGate> logins;  // null if all listeners are plaintext
     std::thread thread;
   };
 
   Result<void> start_loops_and_listeners();
   void accepted(const Listener& listener, UniqueFd socket, const SocketAddress& from);
+  std::vector<std::string> secured_listeners() const;
+  void open_login_gates();
+  void close_excess_connection(std::string exempt_listener, std::size_t first_loop, std::size_t loops_left);
+  Loop& loop_of(std::uint64_t connection_id) { return *loops_[connection_id % loops_.size()]; }
 
   ServerOptions options_;
   RequestSink& sink_;
@@ -80,9 +98,16 @@ class Server {
   Logger& logger_;
   std::shared_ptr<ByteBudget> budget_;
   ConnectionLimits limits_;
+  ConnectionRates rates_;
+  LoginMetrics login_metrics_;
+  std::shared_ptr<ByteBudget> login_budget_;  // this and the next are null if all listeners are plaintext
+  std::unique_ptr<PendingLogins> pending_logins_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::vector<Bound> bound_;
   std::vector<std::unique_ptr<Loop>> loops_;
+  // Null if all listeners are plaintext. Separate, so that a stalled disk does not stop handshakes.
+  std::unique_ptr<IoPool> handshake_pool_;
+  std::unique_ptr<IoPool> disk_pool_;
   // The first loop's thread alone: all listeners live there.
   std::uint64_t last_connection_id_ = 0;
 };

@@ -1,12 +1,13 @@
-// net/transport.h — how bytes pass a connected socket: as they are, or (one day) through TLS.
+// net/transport.h — how bytes pass a connected socket: as they are, or through TLS (net/tls/).
 //
-// A Transport never blocks. Its user calls read and write whenever the socket may be ready for either, in any order, so
-// that a TLS transport can do its handshake inside of both.
+// A Transport never blocks. Its user calls read and write whenever the socket may be ready for either, in any order. A TLS
+// transport exists only once its handshake is complete.
 #pragma once
 
 #include <cstddef>
 #include <memory>
 #include <span>
+#include <string>
 
 #include "base/bytes.h"
 #include "base/types.h"
@@ -24,6 +25,8 @@ struct Moved {
   Status status = Status::some;
   std::size_t count = 0;
   int sys_errno = 0;
+  // After a short read: the next read may succeed without a new event. Only TLS sets it.
+  bool may_have_more = false;
 };
 
 enum class More { no, yes };  // whether the next bytes follow at once (MSG_MORE), so that a header shares their packet
@@ -39,6 +42,15 @@ class Transport {
   // False where file bytes must come through user space first.
   virtual bool can_send_file() const = 0;
   virtual Moved send_file(int file_fd, FilePosition position, ByteCount size) = 0;
+
+  virtual bool is_tls() const { return false; }
+  // A TLS transport may accept bytes that the socket does not take yet. This sends them, and returns `some` once nothing
+  // is left. After would_block, call it again when the socket is writable.
+  virtual Moved flush() { return {}; }
+  // Whether read() has work to do on bytes that have left the socket already. No event will announce them.
+  virtual bool has_buffered_input() const { return false; }
+  // The cause of a failure in TLS itself, or empty.
+  virtual std::string failure() const { return {}; }
 
   static constexpr std::size_t kMostPieces = 64;
 };
