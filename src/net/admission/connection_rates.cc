@@ -19,7 +19,8 @@ DurationMs ConnectionRates::Meter::delay_of_next(std::int64_t rate, const Settin
   constexpr double kMsPerSecond = 1e3;
   if (rate <= 0) return settings.window;
   const auto window_ms = static_cast<double>(settings.window.value);
-  const double age_ms = expire(settings, now) ? static_cast<double>((now - windows_.front().start).value) / kNsPerMs : 0;
+  const double age_ms =
+      expire(settings, now) ? static_cast<double>((now - windows_.front().start).value) / kNsPerMs : 0;
   // Kafka counts at least all windows but the current one as elapsed.
   const double elapsed_ms =
       std::max(age_ms, static_cast<double>(settings.window_count - 1) * window_ms + std::fmod(age_ms, window_ms));
@@ -64,7 +65,8 @@ DurationMs ConnectionRates::record_address(const std::string& address, Monotonic
     }
   }
   const auto own = settings_.addresses.find(address);
-  const std::optional<std::int64_t> rate = own == settings_.addresses.end() ? settings_.default_per_address : own->second;
+  const std::optional<std::int64_t> rate =
+      own == settings_.addresses.end() ? settings_.default_per_address : own->second;
   if (!rate) return {0};
   Meter& meter = addresses_[address];
   const DurationMs delay = meter.delay_of_next(*rate, settings_, now);

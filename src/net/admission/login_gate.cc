@@ -36,8 +36,9 @@ void LoginGate::add(Arrival arrival) {
   const std::uint64_t id = arrival.peer->connection_id;
   const TimerId deadline = connections_.loop().schedule(connections_.clock().monotonic() + to_ns(shared_.timeout),
                                                         [this, id] { close_late(id, LoginMetrics::Closing::timeout); });
-  Login& login = *(logins_[id] = std::make_unique<Login>(Login{std::move(arrival.peer), std::move(arrival.tls),
-                                                               arrival.sasl_max_receive_size, deadline, nullptr, false}));
+  Login& login =
+      *(logins_[id] = std::make_unique<Login>(Login{std::move(arrival.peer), std::move(arrival.tls),
+                                                    arrival.sasl_max_receive_size, deadline, nullptr, false}));
   if (protocol::uses_tls(login.peer->security_protocol)) return start_handshake(login, std::move(arrival.socket));
   pass_on(login, std::move(arrival.socket));
 }

@@ -36,7 +36,7 @@ class LoginGate {
     ConnectionLimits& limits;
     PendingLogins& pending;
     const LoginMetrics& metrics;
-    IoPool* handshake_pool = nullptr;   // if null, handshakes run on the loop
+    IoPool* handshake_pool = nullptr;    // if null, handshakes run on the loop
     std::shared_ptr<ByteBudget> budget;  // for the requests of all SASL logins
     DurationMs timeout;
   };

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -20,12 +21,19 @@ constexpr std::size_t kMaxPooledResponseBytes = 32 * MiB;
 // One frame can be appended to a log while the next ones arrive.
 constexpr std::size_t kMaxPooledResponses = 3;
 
+// A TLS listener responds to plaintext with an alert of seven bytes.
+bool starts_with_tls_alert(BytesView bytes) {
+  constexpr std::size_t kAlertBytes = 7;
+  return bytes.size() == kAlertBytes && as_text(bytes).starts_with(std::string_view("\x15\x03\x03\x00\x02\x02", 6));
+}
+
 // Returns 0 if the socket has nothing to read.
 Result<std::size_t> receive_some(Transport& transport, MutableBytesView into) {
   const Moved moved = transport.read(into);
   if (moved.status == Moved::Status::end) return Error{Errc::io, "the node closed the connection"};
-  if (moved.status == Moved::Status::failed) return Error{Errc::io, "the connection was lost", moved.sys_errno};
-  return moved.count;
+  if (moved.status != Moved::Status::failed) return moved.count;
+  if (const std::string cause = transport.failure(); !cause.empty()) return Error{Errc::io, "TLS failed: " + cause};
+  return Error{Errc::io, "the connection was lost", moved.sys_errno};
 }
 
 }  // namespace
@@ -96,6 +104,10 @@ Result<bool> ResponseReader::begin_frame(Transport& transport, std::int32_t corr
     staged_begin_ = 0;
     staged_end_ = staged;
     staged_end_ += TRY(receive_some(transport, MutableBytesView(staging_).subspan(staged)));
+    if (starts_with_tls_alert(BytesView(staging_).first(staged_end_))) {
+      return Error{Errc::io,
+                   "the node expects TLS, but the connection is plaintext; check the listener's security protocol"};
+    }
     if (staged_end_ < kResponsePrefixBytes) return false;
   }
   const auto size = load_be<std::int32_t>(staging_, staged_begin_);

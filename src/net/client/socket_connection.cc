@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <utility>
 
@@ -37,7 +38,7 @@ bool is_connected_to_itself(int fd) {
 }  // namespace
 
 SocketConnection::SocketConnection(Context context, protocol::NodeAddress address, std::string client_id)
-    : context_(context), address_(std::move(address)), client_id_(std::move(client_id)) {}
+    : context_(std::move(context)), address_(std::move(address)), client_id_(std::move(client_id)) {}
 
 SocketConnection::~SocketConnection() {
   close_socket();
@@ -113,29 +114,114 @@ void SocketConnection::finish_connect() {
   if (error == 0 && is_connected_to_itself(transport_->fd())) error = ECONNREFUSED;
   if (error != 0) return connect_next(system_error("cannot connect", error));
   context_.loop.cancel(std::exchange(connect_timer_, 0));
+  security::ClientSecurity security = context_.security ? context_.security(address_.role) : security::ClientSecurity();
+  if (security.sasl) login_.emplace(std::move(security.sasl), client_id_, context_.clock, security::MayBlock::no);
+  if (security.tls) return start_tls(std::move(security.tls));
+  start_session();
+}
+
+void SocketConnection::start_tls(std::shared_ptr<const security::TlsContext> context) {
+  state_ = State::handshaking;
+  context_.loop.unwatch(std::exchange(watch_, 0));
+  auto started = TlsHandshake::start(
+      context_.loop, std::move(transport_),
+      {.context = std::move(context), .server_host = address_.host.empty() ? "localhost" : address_.host},
+      [this](Result<TlsHandshake::Established> established) { finish_tls(std::move(established)); });
+  if (!started) return fail(started.error());
+  tls_handshake_ = std::move(*started);
+}
+
+void SocketConnection::finish_tls(Result<TlsHandshake::Established> established) {
+  if (!established) return fail(established.error());
+  tls_handshake_.reset();
+  transport_ = std::move(established->transport);
+  watched_events_ = EPOLLIN;
+  const Result<EventLoop::WatchId> watch = context_.loop.watch(transport_->fd(), watched_events_, *this);
+  if (!watch) return fail(watch.error());
+  watch_ = *watch;
+  start_session();
+}
+
+void SocketConnection::start_session() {
   state_ = State::connected;
+  if (login_) start_login();
   write_requests();
+}
+
+void SocketConnection::start_login() {
+  state_ = State::logging_in;
+  const Result<ByteVector> frame = login_->start();
+  if (!frame) return fail_login(frame.error());
+  send_login_frame(*frame);
+}
+
+void SocketConnection::send_login_frame(const ByteVector& frame) {
+  constexpr std::size_t kSizeBytes = 4;
+  constexpr std::size_t kCorrelationIdAt = 8;
+  // Only a broker from before KRaft wants tokens without a request header.
+  if (writer_.busy() || frame.size() < kCorrelationIdAt + sizeof login_correlation_id_) {
+    return fail_login({Errc::io, "the node does not follow the protocol"});
+  }
+  login_correlation_id_ = load_be<std::int32_t>(frame, kCorrelationIdAt);
+  protocol::Payload payload;
+  payload.pieces.emplace_back(to_vector(BytesView(frame).subspan(kSizeBytes)));
+  writer_.start(std::move(payload));
+}
+
+void SocketConnection::read_login_responses() {
+  do {
+    const Result<std::shared_ptr<protocol::Frame>> frame =
+        reader_.read(*transport_, login_correlation_id_, ByteCount{security::kMaxLoginResponseBytes});
+    if (!frame) return fail_login(frame.error());
+    if (*frame == nullptr) continue;
+    const Result<std::optional<ByteVector>> next = login_->receive((*frame)->bytes());
+    if (!next) return fail_login(next.error());
+    if (*next) {
+      send_login_frame(**next);
+    } else {
+      state_ = State::connected;
+      is_login_fresh_ = true;
+    }
+    return write_requests();
+  } while (transport_->has_buffered_input());
+}
+
+void SocketConnection::fail_login(const Error& cause) {
+  fail({Errc::io, "the SASL login failed: " + cause.what, cause.sys_errno});
+}
+
+// An idle connection becomes readable when the node closes it. TLS also sends records that hold no data.
+void SocketConnection::read_while_idle() {
+  std::array<std::byte, 1> unexpected{};
+  if (!transport_->is_tls() || transport_->read(unexpected).status != Moved::Status::would_block) close_socket();
 }
 
 void SocketConnection::on_events(std::uint32_t epoll_events) {
   if (state_ == State::connecting) return finish_connect();
   if ((epoll_events & EPOLLOUT) != 0) write_requests();
-  if (state_ != State::connected || (epoll_events & (EPOLLIN | EPOLLERR | EPOLLHUP)) == 0) return;
-  // An idle connection becomes readable when the node closes it.
-  if (outstanding_.empty()) return close_socket();
-  read_responses();
+  if ((epoll_events & (EPOLLIN | EPOLLERR | EPOLLHUP)) == 0) return;
+  if (state_ == State::logging_in) return read_login_responses();
+  if (state_ == State::connected) read_responses();
+}
+
+bool SocketConnection::start_next_request() {
+  if (state_ != State::connected || unsent_.empty()) return false;
+  if (login_ && !std::exchange(is_login_fresh_, false) && login_->is_renewal_due()) {
+    if (outstanding_.size() == unsent_.size()) start_login();
+    return writer_.busy();
+  }
+  writer_.start(std::move(unsent_.front()));
+  unsent_.pop_front();
+  return true;
 }
 
 void SocketConnection::write_requests() {
-  while (writer_.busy() || !unsent_.empty()) {
-    if (!writer_.busy()) {
-      writer_.start(std::move(unsent_.front()));
-      unsent_.pop_front();
-    }
+  while (writer_.busy() || start_next_request()) {
     const PayloadWriter::Progress progress = writer_.write(*transport_, ByteCount{INT32_MAX});
     if (progress == PayloadWriter::Progress::failed) return fail({Errc::io, writer_.error()});
     if (progress != PayloadWriter::Progress::done) break;
   }
+  if (state_ == State::closed) return;
   const std::uint32_t wanted = writer_.busy() ? EPOLLIN | EPOLLOUT : EPOLLIN;
   if (std::exchange(watched_events_, wanted) == wanted) return;
   if (const Result<void> changed = context_.loop.change(watch_, wanted); !changed) fail(changed.error());
@@ -144,12 +230,14 @@ void SocketConnection::write_requests() {
 void SocketConnection::read_responses() {
   const std::weak_ptr alive(alive_);
   do {
+    if (outstanding_.empty() && !reader_.has_unread_bytes()) return read_while_idle();
     if (outstanding_.empty()) return fail({Errc::io, "the node sent more responses than it got requests"});
     const bool is_fetch = outstanding_.front().api_key == protocol::FetchRequest::kApiKey;
     Result<std::shared_ptr<protocol::Frame>> frame = reader_.read(*transport_, outstanding_.front().correlation_id,
                                                                   is_fetch ? ByteCount{INT32_MAX} : kMaxResponseBytes);
     if (!frame) return fail(frame.error());
     set_low_watermark(reader_.missing_bytes());
+    if (*frame == nullptr && transport_->has_buffered_input()) continue;
     if (*frame == nullptr) return;
     Result<protocol::ResponseBody> body = body_of(std::move(*frame));
     if (!body) return fail(body.error());
@@ -157,7 +245,10 @@ void SocketConnection::read_responses() {
     outstanding_.pop_front();
     context_.loop.cancel(request.timer);
     request.done(std::move(body));
-  } while (!alive.expired() && reader_.has_unread_bytes());
+    // Requests may be waiting for this response, so that the login can be renewed.
+    if (!alive.expired() && login_ && !unsent_.empty()) write_requests();
+  } while (!alive.expired() && state_ == State::connected &&
+           (reader_.has_unread_bytes() || transport_->has_buffered_input()));
 }
 
 Result<protocol::ResponseBody> SocketConnection::body_of(std::shared_ptr<protocol::Frame> frame) const {
@@ -171,14 +262,19 @@ Result<protocol::ResponseBody> SocketConnection::body_of(std::shared_ptr<protoco
 }
 
 void SocketConnection::set_low_watermark(std::size_t missing_bytes) {
-  const int wanted = std::cmp_greater_equal(missing_bytes, kLargeResponseWakeBytes) ? kLargeResponseWakeBytes : 1;
+  // Under TLS, a part of the missing bytes may have left the socket already, in a record that is not complete.
+  const std::size_t margin = transport_->is_tls() ? 2 * TlsEngine::kMaxRecordPlaintext : 0;
+  const int wanted = missing_bytes >= kLargeResponseWakeBytes + margin ? kLargeResponseWakeBytes : 1;
   if (std::exchange(low_watermark_, wanted) != wanted)
     set_int_option(transport_->fd(), SOL_SOCKET, SO_RCVLOWAT, wanted);
 }
 
 void SocketConnection::on_timeout(std::int32_t correlation_id, DurationMs timeout) {
   if (state_ != State::connected) {
-    const char* step = state_ == State::resolving ? "resolve the host" : "connect";
+    const char* step = state_ == State::resolving     ? "resolve the host"
+                       : state_ == State::handshaking ? "complete the TLS handshake"
+                       : state_ == State::logging_in  ? "complete the SASL login"
+                                                      : "connect";
     return fail({Errc::io, fmt::format("cannot {} within {} ms", step, timeout)});
   }
   // The response may have arrived while this process was paused.
@@ -191,6 +287,8 @@ void SocketConnection::on_timeout(std::int32_t correlation_id, DurationMs timeou
 void SocketConnection::close_socket() {
   context_.loop.cancel(std::exchange(connect_timer_, 0));
   context_.loop.unwatch(std::exchange(watch_, 0));
+  tls_handshake_.reset();
+  login_.reset();
   transport_.reset();
   state_ = State::closed;
   low_watermark_ = 1;

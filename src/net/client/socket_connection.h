@@ -1,9 +1,14 @@
 // A protocol::ClientConnection over TCP. That interface describes its behaviour and its threading.
+//
+// Requests wait for the TLS handshake and the SASL login, whose time counts towards their timeout. When the session is
+// about to expire, they also wait for a new login on the same connection (KIP-368).
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,19 +19,24 @@
 #include "net/client/response_reader.h"
 #include "net/event_loop.h"
 #include "net/payload_writer.h"
+#include "net/tls/tls_handshake.h"
 #include "net/transport.h"
 #include "protocol/client_connection.h"
+#include "security/client_security.h"
+#include "security/sasl/client_handshake.h"
 
 namespace cordwood::net {
 
 class SocketConnection final : public protocol::ClientConnection, private EventLoop::Handler {
  public:
-  // All four must outlive the connection.
+  // The loop, resolver, clock and logger must outlive the connection.
   struct Context {
     EventLoop& loop;
     Resolver& resolver;
     const Clock& clock;
     Logger& logger;
+    // Asked for each attempt to connect. Without it, connections are plaintext.
+    std::function<security::ClientSecurity(protocol::NodeRole)> security = nullptr;
   };
   // The limit for responses other than Fetch, which is limited only by its 32-bit size field: it carries at least one
   // batch, however large that is.
@@ -40,7 +50,7 @@ class SocketConnection final : public protocol::ClientConnection, private EventL
   void send(std::int16_t api_key, std::int16_t version, protocol::Payload body, DurationMs timeout, Done done) override;
 
  private:
-  enum class State : std::uint8_t { closed, resolving, connecting, connected };
+  enum class State : std::uint8_t { closed, resolving, connecting, handshaking, logging_in, connected };
   struct Outstanding {
     std::int16_t api_key = 0;
     std::int16_t version = 0;
@@ -54,8 +64,18 @@ class SocketConnection final : public protocol::ClientConnection, private EventL
   void connect_next(Error last_error);
   Result<void> start_connect(const SocketAddress& address);
   void finish_connect();
+  void start_tls(std::shared_ptr<const security::TlsContext> context);
+  void finish_tls(Result<TlsHandshake::Established> established);
+  void start_session();
+  void start_login();
+  void send_login_frame(const ByteVector& frame);
+  void read_login_responses();
+  void fail_login(const Error& cause);
+  void read_while_idle();
   void on_events(std::uint32_t epoll_events) override;
   void write_requests();
+  // Hands the next request to the writer. Returns false if there is none, or if it must wait for a login.
+  bool start_next_request();
   // Runs callbacks, so the connection may be destroyed when it returns.
   void read_responses();
   Result<protocol::ResponseBody> body_of(std::shared_ptr<protocol::Frame> frame) const;
@@ -75,6 +95,10 @@ class SocketConnection final : public protocol::ClientConnection, private EventL
   std::deque<SocketAddress> untried_addresses_;
   TimerId connect_timer_ = 0;
   std::unique_ptr<Transport> transport_;
+  std::unique_ptr<TlsHandshake> tls_handshake_;  // has the socket while it runs
+  std::optional<security::ClientHandshake> login_;
+  std::int32_t login_correlation_id_ = 0;
+  bool is_login_fresh_ = false;  // no request was sent since the login, so it is not renewed yet
   EventLoop::WatchId watch_ = 0;
   std::uint32_t watched_events_ = 0;
   int low_watermark_ = 1;

@@ -21,10 +21,14 @@ constexpr std::size_t kMaxThreadNameLength = 15;
 
 class SocketLoop final : public protocol::ClientLoop {
  public:
-  SocketLoop(std::unique_ptr<EventLoop> events, const Clock& clock, Logger& logger, std::string_view name)
-      : events_(std::move(events)), resolver_(*events_), clock_(clock), logger_(logger), thread_([this] {
-          events_->run();
-        }) {
+  using SecurityOf = std::function<security::ClientSecurity(protocol::NodeRole)>;
+
+  SocketLoop(std::unique_ptr<EventLoop> events, const Clock& clock, Logger& logger, SecurityOf security,
+             std::string_view name)
+      : events_(std::move(events)),
+        resolver_(*events_),
+        context_{*events_, resolver_, clock, logger, std::move(security)},
+        thread_([this] { events_->run(); }) {
     ::pthread_setname_np(thread_.native_handle(), std::string(name.substr(0, kMaxThreadNameLength)).c_str());
   }
   ~SocketLoop() override { stop(); }
@@ -38,8 +42,7 @@ class SocketLoop final : public protocol::ClientLoop {
   void cancel(TimerId id) override { events_->cancel(id); }
 
   std::unique_ptr<protocol::ClientConnection> connect(protocol::NodeAddress address, std::string client_id) override {
-    return std::make_unique<SocketConnection>(SocketConnection::Context{*events_, resolver_, clock_, logger_},
-                                              std::move(address), std::move(client_id));
+    return std::make_unique<SocketConnection>(context_, std::move(address), std::move(client_id));
   }
 
   void stop() override {
@@ -53,8 +56,7 @@ class SocketLoop final : public protocol::ClientLoop {
  private:
   std::unique_ptr<EventLoop> events_;
   Resolver resolver_;
-  const Clock& clock_;
-  Logger& logger_;
+  SocketConnection::Context context_;
   std::once_flag stopped_;
   std::thread thread_;
 };
@@ -64,10 +66,27 @@ class SocketLoop final : public protocol::ClientLoop {
 Result<std::unique_ptr<protocol::ClientLoop>> SocketNetwork::start_loop(std::string_view name) {
   std::unique_ptr<EventLoop> events = TRY(EventLoop::open(clock_));
   try {
-    return std::make_unique<SocketLoop>(std::move(events), clock_, logger_, name);
+    return std::make_unique<SocketLoop>(
+        std::move(events), clock_, logger_, [this](protocol::NodeRole role) { return security_of(role); }, name);
   } catch (const std::system_error& error) {
     return Error{Errc::io, fmt::format("cannot start the thread {}: {}", name, error.what())};
   }
+}
+
+void SocketNetwork::set_security(protocol::NodeRole role, security::ClientSecurity security) {
+  const MutexLock lock(mu_);
+  std::swap(security_[role], security);
+}
+
+void SocketNetwork::set_tls(protocol::NodeRole role, std::shared_ptr<const security::TlsContext> tls) {
+  const MutexLock lock(mu_);
+  std::swap(security_[role].tls, tls);
+}
+
+security::ClientSecurity SocketNetwork::security_of(protocol::NodeRole role) const {
+  const MutexLock lock(mu_);
+  const auto found = security_.find(role);
+  return found == security_.end() ? security::ClientSecurity() : found->second;
 }
 
 }  // namespace cordwood::net

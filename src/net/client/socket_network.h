@@ -4,12 +4,15 @@
 // Thread safety: safe for all threads.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string_view>
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/mutex.h"
 #include "protocol/client_connection.h"
+#include "security/client_security.h"
 
 namespace cordwood::net {
 
@@ -21,9 +24,19 @@ class SocketNetwork final : public protocol::Network {
   // The thread is named after the first 15 characters of `name`.
   Result<std::unique_ptr<protocol::ClientLoop>> start_loop(std::string_view name) override;
 
+  // Sets how connections to nodes of this role are secured. The default is plaintext. Open connections are not
+  // affected.
+  void set_security(protocol::NodeRole role, security::ClientSecurity security);
+  // Replaces only the TLS context, after certificates have been reloaded.
+  void set_tls(protocol::NodeRole role, std::shared_ptr<const security::TlsContext> tls);
+
  private:
+  security::ClientSecurity security_of(protocol::NodeRole role) const;
+
   const Clock& clock_;
   Logger& logger_;
+  mutable Mutex mu_;
+  std::map<protocol::NodeRole, security::ClientSecurity> security_ GUARDED_BY(mu_);
 };
 
 }  // namespace cordwood::net

@@ -117,18 +117,19 @@ Result<void> TlsHandshake::open_engine() {
 
 void TlsHandshake::compute_on_pool() {
   is_computing_ = true;
-  options_.pool->post(engine_.get(), [this, &loop = loop_, alive = std::weak_ptr(alive_), weak = std::weak_ptr(engine_)] {
-    std::shared_ptr<TlsEngine> engine = weak.lock();
-    if (!engine) return;
-    const TlsEngine::Status status = engine->handshake();
-    engine.reset();
-    loop.post([this, alive, status] {
-      if (alive.expired()) return;
-      is_computing_ = false;
-      status_ = status;
-      proceed();
-    });
-  });
+  options_.pool->post(engine_.get(),
+                      [this, &loop = loop_, alive = std::weak_ptr(alive_), weak = std::weak_ptr(engine_)] {
+                        std::shared_ptr<TlsEngine> engine = weak.lock();
+                        if (!engine) return;
+                        const TlsEngine::Status status = engine->handshake();
+                        engine.reset();
+                        loop.post([this, alive, status] {
+                          if (alive.expired()) return;
+                          is_computing_ = false;
+                          status_ = status;
+                          proceed();
+                        });
+                      });
 }
 
 Error TlsHandshake::connection_lost(const Moved& moved) const {

@@ -92,8 +92,8 @@ class TlsTransport final : public Transport {
     }
   }
 
-  // In TLS 1.3, a server rejects a certificate after the client's handshake has ended. The client's first write may then
-  // fail while the reason waits to be read.
+  // In TLS 1.3, a server rejects a certificate after the client's handshake has ended. The client's first write may
+  // then fail while the reason waits to be read.
   void look_for_alert() {
     stop_blocking();
     std::array<std::byte, 1> ignored{};
