@@ -12,6 +12,7 @@ extern const Command console_consumer_command;
 extern const Command console_producer_command;
 extern const Command consumer_groups_command;
 extern const Command consumer_perf_test_command;
+extern const Command delegation_tokens_command;
 extern const Command delete_records_command;
 extern const Command e2e_latency_command;
 extern const Command features_command;
@@ -39,6 +40,7 @@ std::span<const Command* const> commands() {
       &console_producer_command,
       &consumer_groups_command,
       &consumer_perf_test_command,
+      &delegation_tokens_command,
       &delete_records_command,
       &e2e_latency_command,
       &features_command,

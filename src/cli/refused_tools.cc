@@ -38,8 +38,6 @@ constexpr Command kRefused[] = {
     refused("connect-standalone", "connect-standalone", kNeedsJava, kRunConnect),
     refused("console-share-consumer", "kafka-console-share-consumer", kNoShareGroups,
             "Cordwood does not support share groups (KIP-932). Use kafka-console-consumer to read records."),
-    refused("delegation-tokens", "kafka-delegation-tokens", "not available: Cordwood has no delegation tokens",
-            "Cordwood does not support delegation tokens. For an Apache Kafka cluster, use Kafka's own script."),
     refused("jmx", "kafka-jmx", kNeedsJava,
             "Cordwood does not run on Java and has no JMX. Read its metrics from the /metrics HTTP endpoint."),
     refused("metadata-shell", "kafka-metadata-shell", "not available: use dump-log instead",

@@ -1,4 +1,4 @@
-cordwood_library(client DEPS cordwood_base cordwood_record cordwood_protocol cordwood_net)
+cordwood_library(client DEPS cordwood_base cordwood_record cordwood_protocol cordwood_security cordwood_net)
 # What brokers are told of this client.
 target_compile_definitions(cordwood_client PRIVATE CORDWOOD_VERSION="${PROJECT_VERSION}")
 # Beast is slow to compile, so a change to a neighbouring file should not compile it again.

@@ -92,6 +92,16 @@ Failure Link::broken_by(const Error& error, const char* request) {
   return {ErrorCode::NETWORK_EXCEPTION, error.message()};
 }
 
+void Link::throttle(DurationMs pause) {
+  throttled_until_ = std::max(throttled_until_, clock_->monotonic() + to_ns(pause));
+}
+
+void Link::wait_while_throttled() {
+  if (throttled_until_.value == 0) return;
+  const DurationMs left{(throttled_until_ - clock_->monotonic()).value / 1'000'000};
+  if (left.value > 0) (void)options_->pause(smaller(left, options_->api_timeout));
+}
+
 Cluster::Cluster(ClusterOptions options, const Clock& clock, ClusterListener& listener)
     : options_(std::move(options)), clock_(clock), listener_(listener) {
   std::int32_t id = -1;
@@ -124,13 +134,22 @@ Link* Cluster::link_to(std::int32_t id) {
   auto found = links_.find(id);
   if (found == links_.end()) return nullptr;
   if (!found->second->broken()) return found->second.get();
+  // A broker that has never listed the cluster's nodes may be waiting for a login.
+  if (found->second->broke_at_once() && nodes_.empty() && !std::exchange(has_probed_for_sasl_, true)) {
+    probe_for_sasl(found->second->node(), options_, listener_);
+  }
   links_.erase(found);
   return nullptr;
 }
 
-// Failures: NETWORK_EXCEPTION (told to the listener already), UNSUPPORTED_VERSION.
+// Failures: NETWORK_EXCEPTION (told to the listener already), UNSUPPORTED_VERSION and authentication failures.
 Outcome<Link*> Cluster::connect(const Node& node, MonotonicNs deadline) {
+  const auto rejected = rejections_.find(node.id);
+  if (rejected != rejections_.end() && clock_.monotonic() < rejected->second.until) return rejected->second.failure;
   Outcome<Link> opened = open_link(node, options_, clock_, deadline, listener_, FailedHandshake::quiet);
+  if (!opened && is_authentication_failure(opened.error().code)) {
+    rejections_[node.id] = {opened.error(), clock_.monotonic() + to_ns(kAuthenticationRetryDelay)};
+  }
   if (!opened) return opened.error();
   auto& link = links_[node.id];
   link = std::make_unique<Link>(*std::move(opened));
@@ -157,7 +176,7 @@ Outcome<Link*> Cluster::any_link(std::string_view call, MonotonicNs deadline) {
     if (candidates.empty()) candidates = bootstrap_;
     for (std::size_t tried = 0; tried < candidates.size(); ++tried) {
       auto link = connect(candidates[failed_candidates_ % candidates.size()], deadline);
-      if (link || link.error().code == ErrorCode::UNSUPPORTED_VERSION) return link;
+      if (link || link.error().code != ErrorCode::NETWORK_EXCEPTION) return link;
       ++failed_candidates_;
       if (remaining(deadline).value == 0) return no_node(call);
     }
@@ -240,7 +259,7 @@ Outcome<Link*> Cluster::broker_while(const std::function<bool()>& is_wanted, std
     auto node = nodes_.find(id);
     if (node != nodes_.end()) {
       auto link = connect(Node(node->second), deadline);
-      if (link || link.error().code == ErrorCode::UNSUPPORTED_VERSION) return link;
+      if (link || link.error().code != ErrorCode::NETWORK_EXCEPTION) return link;
     }
     if (remaining(deadline).value == 0 || !options_.pause(smaller(wait, remaining(deadline)))) return no_node(call);
     wait = smaller({wait.value * 2}, options_.reconnect_backoff_max);
@@ -294,10 +313,22 @@ Outcome<Link*> Cluster::coordinator(CoordinatorType type, const std::string& key
         continue;
       }
       failure = failure_of(code, message);
+      if (code == ErrorCode::GROUP_AUTHORIZATION_FAILED || code == ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED) {
+        const bool is_group = code == ErrorCode::GROUP_AUTHORIZATION_FAILED;
+        failure.message = fmt::format(
+            "FindCoordinator request for {} `CoordinatorKey(idValue='{}', type={})` failed due to authorization failure",
+            is_group ? "groupId" : "transactionalId", key, is_group ? "GROUP" : "TRANSACTION");
+      }
     }
     if (!protocol::is_retriable(failure.code)) return failure;
     TRY(back_off(attempt, call, deadline));
   }
+}
+
+Failure Cluster::leader_lookup_denied(const std::string& topic, std::int32_t partition) {
+  listener_.leader_lookup_denied(topic);
+  return {ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+          fmt::format("Failed to fetch metadata for partition {}-{} due to topic authorization failure", topic, partition)};
 }
 
 Outcome<Nothing> Cluster::back_off(int attempt, std::string_view call, MonotonicNs deadline) {

@@ -24,6 +24,10 @@
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/metadata.h"
 
+namespace cordwood::security {
+struct ClientSecurity;
+}
+
 namespace cordwood::client {
 
 struct HostPort {
@@ -54,6 +58,15 @@ class ClusterListener {
   virtual void unresolvable(const HostPort& server) = 0;
   // Who answered is none of those that were asked for: a broker where controllers were given.
   virtual void wrong_endpoint(const Failure&) {}
+  // The TLS handshake or the SASL login has failed. `tls_cause` explains the former.
+  virtual void authentication_failed(const Node&, const std::string& /*address*/, const Failure&,
+                                     const std::string& /*tls_cause*/) {}
+  // The broker hung up or kept silent during the TLS handshake. The client will try again.
+  virtual void tls_handshake_ended(const Node&, const std::string& /*address*/) {}
+  // The client may not see the topic whose leaders it is looking for.
+  virtual void leader_lookup_denied(const std::string& /*topic*/) {}
+  // Says which setting is probably wrong. The same text may be reported many times.
+  virtual void hint(const std::string& /*text*/) {}
 };
 
 // Whose addresses the bootstrap addresses are, and whom calls go to.
@@ -63,6 +76,7 @@ struct ClusterOptions {
   std::vector<HostPort> bootstrap;
   Endpoints endpoints = Endpoints::brokers;
   std::string client_id = "adminclient-1";
+  std::shared_ptr<const security::ClientSecurity> security;  // null for PLAINTEXT
   DurationMs request_timeout{30'000};        // request.timeout.ms: one request
   DurationMs api_timeout{60'000};            // default.api.timeout.ms: one call with its retries
   DurationMs retry_backoff{100};             // retry.backoff.ms
@@ -77,8 +91,14 @@ struct ClusterOptions {
 // A connection together with what that broker speaks.
 class Link {
  public:
-  Link(Node node, Connection connection, std::vector<protocol::ApiVersionsResponse::ApiKey> versions)
-      : node_(std::move(node)), connection_(std::move(connection)), versions_(std::move(versions)) {}
+  // `options` and `clock` must outlive it.
+  Link(Node node, Connection connection, std::vector<protocol::ApiVersionsResponse::ApiKey> versions,
+       const ClusterOptions& options, const Clock& clock)
+      : node_(std::move(node)),
+        connection_(std::move(connection)),
+        versions_(std::move(versions)),
+        options_(&options),
+        clock_(&clock) {}
 
   const Node& node() const { return node_; }
   Connection& connection() { return connection_; }
@@ -97,10 +117,28 @@ class Link {
   Outcome<Answer<Response>> ask(const Request& request, std::int16_t max_version = Request::kMaxVersion) {
     auto version = common_version(Request::kApiKey, Request::kMinVersion, max_version);
     if (!version) return no_common_version(Request::kName);
-    auto answer = connection_.call<Response>(request, *version);
+    wait_while_throttled();
+    if (auto sent = connection_.send(request, *version); !sent) return broken_by(sent.error(), Request::kName);
+    auto answer = receive<Response>(*version);
     if (!answer) return broken_by(answer.error(), Request::kName);
     return *std::move(answer);
   }
+  // Connection::receive(), which also notes the response's throttle time.
+  template <class Response>
+  Result<Answer<Response>> receive(std::int16_t version) {
+    auto answer = connection_.receive<Response>(version);
+    if (answer) has_responded_ = true;
+    if constexpr (requires(const Response& response) { response.throttle_time_ms; }) {
+      if (answer && (*answer)->throttle_time_ms > 0) throttle({(*answer)->throttle_time_ms});
+    }
+    return answer;
+  }
+  // The broker reads no request before this time (KIP-219), so none should be sent, and none is overdue.
+  MonotonicNs throttled_until() const { return throttled_until_; }
+  // Waits for that time, but no longer than one call may take.
+  void wait_while_throttled();
+  // Whether the link broke before any response but that to ApiVersions, as it does if the listener requires SASL.
+  bool broke_at_once() const { return broken_ && !has_responded_; }
   bool broken() const { return broken_; }
   // For whoever used connection() and found it useless: the cluster makes another one.
   void give_up() { broken_ = true; }
@@ -108,12 +146,21 @@ class Link {
  private:
   Failure no_common_version(const char* request) const;
   Failure broken_by(const Error& error, const char* request);
+  void throttle(DurationMs pause);
 
   Node node_;
   Connection connection_;
   std::vector<protocol::ApiVersionsResponse::ApiKey> versions_;
+  const ClusterOptions* options_;
+  const Clock* clock_;
+  MonotonicNs throttled_until_{0};
+  bool has_responded_ = false;
   bool broken_ = false;
 };
+
+// After an authentication failure, calls that need the same broker fail at once for this long. A command that keeps
+// running then tries again, because the broker may have been given the user or a new certificate.
+inline constexpr DurationMs kAuthenticationRetryDelay{5'000};
 
 enum class CoordinatorType : std::int8_t { group = 0, transaction = 1, share = 2 };
 
@@ -122,6 +169,8 @@ class Cluster {
  public:
   // Does no I/O. `options.bootstrap` is not empty.
   Cluster(ClusterOptions options, const Clock& clock, ClusterListener& listener);
+  Cluster(const Cluster&) = delete;
+  Cluster& operator=(const Cluster&) = delete;
 
   // When a call that begins now must be over.
   MonotonicNs deadline() const;
@@ -156,10 +205,18 @@ class Cluster {
   const std::string& cluster_id() const { return cluster_id_; }
   std::int32_t controller_id() const { return controller_id_; }
 
+  // Reports that metadata() has denied access to the partition's topic, and returns the failure of the call.
+  Failure leader_lookup_denied(const std::string& topic, std::int32_t partition);
+
   // Waits before a call is tried again. Failure: REQUEST_TIMED_OUT when `deadline` is over or the user wants to end.
   Outcome<Nothing> back_off(int attempt, std::string_view call, MonotonicNs deadline);
 
  private:
+  struct Rejection {
+    Failure failure;
+    MonotonicNs until{0};
+  };
+
   Outcome<Link*> connect(const Node& node, MonotonicNs deadline);
   Link* link_to(std::int32_t id);
   DurationMs remaining(MonotonicNs deadline) const;
@@ -177,6 +234,8 @@ class Cluster {
   std::map<std::int32_t, Node> nodes_;
   std::map<std::int32_t, std::unique_ptr<Link>> links_;
   std::map<std::pair<CoordinatorType, std::string>, std::int32_t> coordinators_;
+  std::map<std::int32_t, Rejection> rejections_;
+  bool has_probed_for_sasl_ = false;
   std::int32_t controller_id_ = -1;
   std::size_t failed_candidates_ = 0;  // any() continues after these, so that one frozen broker cannot use up every call
   std::string cluster_id_;

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 
@@ -64,41 +63,87 @@ Result<void> Connection::send_frame(BytesView body) {
   return send_raw(writer.view());
 }
 
-Result<void> Connection::send_raw(BytesView bytes) {
-  while (!bytes.empty()) {
-    ssize_t count = ::send(socket_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return system_error("sending to " + address_, errno == EAGAIN ? ETIMEDOUT : errno);
-    bytes = bytes.subspan(static_cast<std::size_t>(count));
+Result<void> Connection::log_in(std::shared_ptr<security::SaslLogin> login, const Clock& clock) {
+  login_ = std::make_unique<security::ClientHandshake>(std::move(login), client_id_, clock, security::MayBlock::yes);
+  return run_login();
+}
+
+Result<void> Connection::run_login() {
+  std::optional<ByteVector> request = TRY(login_->start());
+  has_begun_login_ = true;
+  while (request) {
+    TRY(send_raw(*request));
+    const ByteVector response = TRY(read_frame(static_cast<std::int32_t>(security::kMaxLoginResponseBytes)));
+    request = TRY(login_->receive(response));
   }
   return {};
 }
 
-Result<std::size_t> Connection::receive_some(MutableBytesView into) {
-  while (true) {
-    ssize_t count = ::recv(socket_.get(), into.data(), into.size(), 0);
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0 && errno == ECONNRESET) return std::size_t{0};
-    if (count < 0) return system_error("waiting for " + address_, errno == EAGAIN ? ETIMEDOUT : errno);
-    return static_cast<std::size_t>(count);
+Result<void> Connection::renew_login() {
+  while (outstanding_ > 0) {
+    const DurationMs throttle_time = TRY(read_ahead());
+    if (throttle_time.value > 0) TRY(stream_.wait_readable(throttle_time));
   }
+  return run_login();
 }
+
+Result<DurationMs> Connection::read_ahead() {
+  read_ahead_.push_back(TRY(read_frame(kLargestAnswer)));
+  --outstanding_;
+  return throttle_time_of_ == nullptr ? DurationMs{0} : throttle_time_of_(read_ahead_.back(), throttled_version_);
+}
+
+Result<bool> Connection::wait_out_throttling() {
+  if (outstanding_ == 0 || throttle_time_of_ == nullptr || !TRY(stream_.wait_readable({0}))) return false;
+  stream_.wait_writable(TRY(read_ahead()));
+  return true;
+}
+
+Result<void> Connection::send_raw(BytesView bytes) {
+  while (!bytes.empty()) {
+    const Result<std::size_t> count = stream_.write_some(bytes);
+    if (count) {
+      bytes = bytes.subspan(*count);
+    } else if (count.error().sys_errno != ETIMEDOUT || !TRY(wait_out_throttling())) {
+      return count.error();
+    }
+  }
+  return {};
+}
+
+Result<std::size_t> Connection::receive_some(MutableBytesView into) { return stream_.read_some(into); }
 
 Result<void> Connection::receive_exactly(MutableBytesView into) {
   while (!into.empty()) {
     const std::size_t count = TRY(receive_some(into));
-    if (count == 0) return Error{Errc::closed, address_ + " has closed the connection"};
+    if (count == 0) return Error{Errc::closed, stream_.address() + " has closed the connection"};
     into = into.subspan(count);
   }
   return {};
 }
 
 Result<ByteVector> Connection::receive_frame() {
+  if (read_ahead_.empty()) {
+    outstanding_ = std::max(outstanding_ - 1, 0);
+    return read_frame(kLargestAnswer);
+  }
+  ByteVector frame = std::move(read_ahead_.front());
+  read_ahead_.pop_front();
+  return frame;
+}
+
+Result<ByteVector> Connection::read_frame(std::int32_t max_size) {
   std::byte size_field[4];
   TRY(receive_exactly(size_field));
   std::int32_t size = load_be<std::int32_t>(size_field, 0);
-  if (size < 0 || size > kLargestAnswer) {
-    return Error{Errc::corrupt, fmt::format("{} sent an invalid response size of {} bytes", address_, size)};
+  // The first response is far smaller than the 336 MiB that the start of a TLS alert would announce.
+  constexpr std::int32_t kTlsAlertStart = 0x1503;
+  if (size >> 16 == kTlsAlertStart && last_received_ == 0 && !stream_.uses_tls()) {
+    has_met_tls_ = true;
+    return Error{Errc::corrupt, fmt::format("{} expects TLS", stream_.address())};
+  }
+  if (size < 0 || size > max_size) {
+    return Error{Errc::corrupt, fmt::format("{} sent an invalid response size of {} bytes", stream_.address(), size)};
   }
   ByteVector frame(static_cast<std::size_t>(size));
   TRY(receive_exactly(frame));
@@ -106,15 +151,12 @@ Result<ByteVector> Connection::receive_frame() {
 }
 
 Result<bool> Connection::wait_readable(DurationMs patience) {
-  pollfd wanted{socket_.get(), POLLIN, 0};
-  int ready = ::poll(&wanted, 1, static_cast<int>(std::min<std::int64_t>(patience.value, INT32_MAX)));
-  if (ready < 0 && errno != EINTR) return system_error("poll " + address_, errno);
-  return ready > 0;
+  return read_ahead_.empty() ? stream_.wait_readable(patience) : true;
 }
 
-Result<void> Connection::set_timeout(DurationMs timeout) { return limit_waits(socket_.get(), timeout); }
+Result<void> Connection::set_timeout(DurationMs timeout) { return limit_waits(fd(), timeout); }
 
-void Connection::shut_down_sending() { ::shutdown(socket_.get(), SHUT_WR); }
+void Connection::shut_down_sending() { ::shutdown(fd(), SHUT_WR); }
 
 Result<std::size_t> Connection::check_response_header(BytesView frame, std::int16_t api_key, std::int16_t version) {
   protocol::Decoder decoder(frame, protocol::response_header_form(api_key, version));
@@ -122,7 +164,7 @@ Result<std::size_t> Connection::check_response_header(BytesView frame, std::int1
   if (decoder.form() == protocol::Form::flexible) decoder.skip_tagged_fields();
   if (!decoder.ok()) return malformed("response header");
   if (correlation_id != ++last_received_) {
-    return Error{Errc::corrupt, fmt::format("{} sent a response to request {}, but request {} was expected", address_, correlation_id,
+    return Error{Errc::corrupt, fmt::format("{} sent a response to request {}, but request {} was expected", stream_.address(), correlation_id,
                                             last_received_)};
   }
   return decoder.position();
@@ -133,7 +175,7 @@ Error Connection::no_such_version(const char* message, std::int16_t version) {
 }
 
 Error Connection::malformed(const char* message) const {
-  return Error{Errc::corrupt, fmt::format("malformed {} from {}", message, address_)};
+  return Error{Errc::corrupt, fmt::format("malformed {} from {}", message, stream_.address())};
 }
 
 }  // namespace cordwood::client

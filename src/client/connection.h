@@ -4,17 +4,21 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/clock.h"
 #include "base/result.h"
 #include "base/types.h"
+#include "client/socket_stream.h"
 #include "net/address.h"
 #include "net/unique_fd.h"
 #include "protocol/header.h"
 #include "protocol/wire.h"
+#include "security/sasl/client_handshake.h"
 
 namespace cordwood::client {
 
@@ -39,6 +43,26 @@ class Connection {
   static Result<Connection> open(const std::string& host, const net::SocketAddress& address, DurationMs timeout,
                                  std::string client_id);
 
+  // Call these before the first request, in this order.
+  //
+  // Errors: see SocketStream::start_tls().
+  Result<void> start_tls(const security::TlsContext& context, const std::string& host,
+                         CertificateCheck check = CertificateCheck::verify) {
+    return stream_.start_tls(context, host, check);
+  }
+  // Logs in with SASL. send() renews the session before it expires (KIP-368). `clock` must outlive the connection.
+  // Errors: those of call() and of security::ClientHandshake.
+  Result<void> log_in(std::shared_ptr<security::SaslLogin> login, const Clock& clock);
+  // Why the broker rejected the login, or NONE.
+  protocol::ErrorCode login_rejection() const { return login_ ? login_->rejection() : protocol::ErrorCode::NONE; }
+  // Whether the next send() first waits for the outstanding responses and logs in again.
+  bool is_renewal_due() const { return login_ && login_->is_renewal_due(); }
+  // False if log_in() has failed before it sent anything, for lack of credentials.
+  bool has_begun_login() const { return has_begun_login_; }
+  const SocketStream& stream() const { return stream_; }
+  // Whether the server has responded to plaintext with a TLS alert.
+  bool has_met_tls() const { return has_met_tls_; }
+
   // Sends a request and waits for its answer.
   // Errors: io, closed (the broker ended the connection), corrupt (an answer that is none), unsupported (a version
   // outside of the message's).
@@ -53,10 +77,13 @@ class Connection {
   template <class Request>
   Result<void> send(const Request& request, std::int16_t version) {
     if (version < Request::kMinVersion || version > Request::kMaxVersion) return no_such_version(Request::kName, version);
+    if (is_renewal_due()) TRY(renew_login());
     protocol::Encoder encoder(Request::form(version));
     protocol::encode_request_header({Request::kApiKey, version, ++last_sent_, client_id_, 0}, encoder);
     encode(request, encoder, version);
-    return send_frame(encoder.take_bytes());
+    TRY(send_frame(encoder.take_bytes()));
+    if (expects_response(request)) ++outstanding_;
+    return {};
   }
   template <class Response>
   Result<Answer<Response>> receive(std::int16_t version) {
@@ -66,6 +93,21 @@ class Connection {
     decode(answer.message, decoder, version);
     if (!decoder.ok()) return malformed(Response::kName);
     return answer;
+  }
+
+  // A broker stops reading a connection while it throttles it. A caller that pipelines requests names the type of their
+  // responses, so that send() can tell that pause from a timeout.
+  template <class Response>
+  void expect_throttling_in(std::int16_t version) {
+    throttled_version_ = version;
+    throttle_time_of_ = [](BytesView frame, std::int16_t of_version) {
+      Response response;
+      protocol::Decoder decoder(frame, Response::form(of_version));
+      (void)decoder.i32();  // the correlation id
+      if (decoder.form() == protocol::Form::flexible) decoder.skip_tagged_fields();
+      decode(response, decoder, of_version);
+      return DurationMs{decoder.ok() ? response.throttle_time_ms : 0};
+    };
   }
 
   // A frame's length and its bytes, unchecked.
@@ -80,7 +122,9 @@ class Connection {
   Result<bool> wait_readable(DurationMs patience);
   // Another time-out for what follows.
   Result<void> set_timeout(DurationMs timeout);
-  int fd() const { return socket_.get(); }
+  // For socket options. To wait for a response, use awaited().
+  int fd() const { return stream_.fd(); }
+  Awaited awaited() const { return {fd(), !read_ahead_.empty() || stream_.awaited().is_ready}; }
   // Says that no more requests come; answers can still be received.
   void shut_down_sending();
 
@@ -88,16 +132,34 @@ class Connection {
 
  private:
   Connection(net::UniqueFd socket, std::string address, std::string client_id)
-      : socket_(std::move(socket)), address_(std::move(address)), client_id_(std::move(client_id)) {}
+      : stream_(std::move(socket), std::move(address)), client_id_(std::move(client_id)) {}
 
+  template <class Request>
+  static bool expects_response(const Request& request) {
+    if constexpr (requires { request.acks; }) return request.acks != 0;
+    return true;
+  }
+  Result<void> run_login();
+  Result<void> renew_login();
+  // Moves the next response to read_ahead_, and returns the time for which the broker throttles the connection.
+  Result<DurationMs> read_ahead();
+  // After a write has timed out, waits while the broker throttles the connection. False if no response has arrived.
+  Result<bool> wait_out_throttling();
+  Result<ByteVector> read_frame(std::int32_t max_size);
   Result<void> receive_exactly(MutableBytesView into);
   Result<std::size_t> check_response_header(BytesView frame, std::int16_t api_key, std::int16_t version);
   static Error no_such_version(const char* message, std::int16_t version);
   Error malformed(const char* message) const;
 
-  net::UniqueFd socket_;
-  std::string address_;  // for messages
+  SocketStream stream_;
   std::string client_id_;
+  std::unique_ptr<security::ClientHandshake> login_;  // null without SASL
+  std::deque<ByteVector> read_ahead_;                 // responses that receive() has yet to return
+  std::int32_t outstanding_ = 0;                      // responses that have yet to be read from the stream
+  DurationMs (*throttle_time_of_)(BytesView frame, std::int16_t version) = nullptr;
+  std::int16_t throttled_version_ = 0;
+  bool has_begun_login_ = false;
+  bool has_met_tls_ = false;
   std::int32_t last_sent_ = 0;      // correlation ids count up from 1
   std::int32_t last_received_ = 0;
 };

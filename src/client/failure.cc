@@ -15,6 +15,7 @@ struct ErrorText {
 };
 
 ErrorText error_text(ErrorCode code) {
+  if (code == kTlsHandshakeFailed) return {"SslAuthenticationException", "SSL handshake failed"};
   switch (code) {
 #define CORDWOOD_ERROR_TEXT(name, java_class, text) \
   case ErrorCode::name: return {java_class, text};
@@ -27,6 +28,19 @@ ErrorText error_text(ErrorCode code) {
 }
 
 }  // namespace
+
+bool is_authentication_failure(ErrorCode code) {
+  return code == kTlsHandshakeFailed || code == ErrorCode::SASL_AUTHENTICATION_FAILED ||
+         code == ErrorCode::UNSUPPORTED_SASL_MECHANISM || code == ErrorCode::ILLEGAL_SASL_STATE;
+}
+
+Failure topic_denied(std::string_view topic) {
+  return {ErrorCode::TOPIC_AUTHORIZATION_FAILED, fmt::format("Not authorized to access topics: [{}]", topic)};
+}
+
+Failure group_denied(std::string_view group) {
+  return {ErrorCode::GROUP_AUTHORIZATION_FAILED, fmt::format("Not authorized to access group: {}", group)};
+}
 
 std::string_view text_of(ErrorCode code) { return error_text(code).text; }
 

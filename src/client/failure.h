@@ -5,12 +5,19 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/result.h"
 #include "protocol/error_code.h"
 
 namespace cordwood::client {
+
+// The code of a failed TLS handshake, for which the protocol has none.
+inline constexpr auto kTlsHandshakeFailed = static_cast<protocol::ErrorCode>(-2);
+
+// Whether the client and the broker have not accepted each other. Another attempt would fail in the same way.
+bool is_authentication_failure(protocol::ErrorCode code);
 
 struct Failure {
   protocol::ErrorCode code = protocol::ErrorCode::UNKNOWN_SERVER_ERROR;
@@ -26,6 +33,10 @@ template <class OptionalText>
 Failure failure_of(protocol::ErrorCode code, const OptionalText& message) {
   return message ? Failure{code, *message} : failure_of(code);
 }
+
+// As Java's producers and consumers word a denial: "Not authorized to access topics: [orders]".
+Failure topic_denied(std::string_view topic);
+Failure group_denied(std::string_view group);
 
 // "This server does not host this topic-partition."
 std::string_view text_of(protocol::ErrorCode code);

@@ -29,6 +29,11 @@ Result<HttpReply> call_http(const HostPort& server, const HttpCall& call, Durati
                             const std::function<bool()>& go_on) {
   const MonotonicNs deadline = clock.monotonic() + to_ns(patience);
   Connection connection = TRY(Connection::open(server.host, server.port, kConnectPatience));
+  if (call.tls) {
+    if (const Result<void> started = connection.start_tls(*call.tls, server.host); !started) {
+      return Error{Errc::invalid, fmt::format("the TLS handshake with {} failed: {}", server.to_string(), started.error().message())};
+    }
+  }
   TRY(connection.send_raw(as_bytes(request_text(server, call))));
   std::string bytes;
   std::array<std::byte, 16 * KiB> piece;

@@ -23,15 +23,21 @@ Outcome<Link*> NodeLinks::to(const Node& node) {
   if (Link* link = find(node.id)) return link;
   Refused& refused = refused_[node.id];
   Failure failure{ErrorCode::NETWORK_EXCEPTION, fmt::format("cannot reach {}:{}", node.host, node.port)};
-  if (clock_.monotonic() < refused.not_before) return failure;
+  if (clock_.monotonic() < refused.not_before) return refused.rejection.value_or(failure);
   if (node.port <= 0 || node.port > 65535) return failure;
   const MonotonicNs deadline = clock_.monotonic() + to_ns(options_.request_timeout);
-  if (Outcome<Link> link = open_link(node, options_, clock_, deadline, listener_, FailedHandshake::reported)) {
+  Outcome<Link> link = open_link(node, options_, clock_, deadline, listener_, FailedHandshake::reported);
+  if (link) {
     size_buffer(link->connection().fd(), SO_SNDBUF, buffers_.send_bytes);
     size_buffer(link->connection().fd(), SO_RCVBUF, buffers_.receive_bytes);
     refused_.erase(node.id);
     return (links_[node.id] = std::make_unique<Link>(*std::move(link))).get();
   }
+  if (is_authentication_failure(link.error().code)) {
+    refused = {.not_before = clock_.monotonic() + to_ns(kAuthenticationRetryDelay), .rejection = link.error()};
+    return link.error();
+  }
+  refused.rejection.reset();
   ++refused.times;
   DurationMs pause{options_.reconnect_backoff.value << std::min(refused.times - 1, 10)};
   refused.not_before = clock_.monotonic() + to_ns(std::min(pause, options_.reconnect_backoff_max));
@@ -41,6 +47,11 @@ Outcome<Link*> NodeLinks::to(const Node& node) {
 Link* NodeLinks::find(std::int32_t id) {
   auto found = links_.find(id);
   return found == links_.end() ? nullptr : found->second.get();
+}
+
+MonotonicNs NodeLinks::throttled_until(std::int32_t id) const {
+  const auto found = links_.find(id);
+  return found == links_.end() ? MonotonicNs{0} : found->second->throttled_until();
 }
 
 void NodeLinks::drop(std::int32_t id) {
@@ -53,14 +64,17 @@ std::vector<std::int32_t> NodeLinks::ids() const {
   return ids;
 }
 
-std::vector<bool> wait_readable(const std::vector<int>& descriptors, DurationMs timeout) {
+std::vector<bool> wait_readable(const std::vector<Awaited>& descriptors, DurationMs timeout) {
   constexpr std::int64_t kLongest = 60'000;
   std::vector<pollfd> polled;
-  for (int descriptor : descriptors) polled.push_back({descriptor, POLLIN, 0});
+  for (const Awaited& descriptor : descriptors) polled.push_back({descriptor.fd, POLLIN, 0});
+  if (std::ranges::any_of(descriptors, &Awaited::is_ready)) timeout = {0};
   int ready =
       ::poll(polled.data(), polled.size(), static_cast<int>(std::clamp<std::int64_t>(timeout.value, 0, kLongest)));
   std::vector<bool> readable(descriptors.size());
-  for (std::size_t i = 0; ready > 0 && i < polled.size(); ++i) readable[i] = polled[i].revents != 0;
+  for (std::size_t i = 0; i < polled.size(); ++i) {
+    readable[i] = descriptors[i].is_ready || (ready > 0 && polled[i].revents != 0);
+  }
   return readable;
 }
 

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -36,12 +37,16 @@ class NodeLinks {
   // `clock` and `listener` must outlive it.
   NodeLinks(ClusterOptions options, SocketBuffers buffers, const Clock& clock, ClusterListener& listener)
       : options_(std::move(options)), buffers_(buffers), clock_(clock), listener_(listener) {}
+  NodeLinks(const NodeLinks&) = delete;
+  NodeLinks& operator=(const NodeLinks&) = delete;
 
   // The link to a broker, made when there is none. Failure: NETWORK_EXCEPTION when it cannot be reached, or could not a
-  // moment ago.
+  // moment ago, or an authentication failure.
   Outcome<Link*> to(const Node& node);
   // The link, when there is one.
   Link* find(std::int32_t id);
+  // See Link::throttled_until(). The time is in the past if there is no link.
+  MonotonicNs throttled_until(std::int32_t id) const;
   void drop(std::int32_t id);
   std::vector<std::int32_t> ids() const;
 
@@ -49,6 +54,7 @@ class NodeLinks {
   struct Refused {
     int times = 0;
     MonotonicNs not_before{0};
+    std::optional<Failure> rejection;  // if the last attempt ended in an authentication failure
   };
 
   ClusterOptions options_;
@@ -61,6 +67,6 @@ class NodeLinks {
 
 // Waits until one of the descriptors has something to read, at most `timeout`; a negative descriptor is left out.
 // Answers which have, by index; empty as well when a signal came.
-std::vector<bool> wait_readable(const std::vector<int>& descriptors, DurationMs timeout);
+std::vector<bool> wait_readable(const std::vector<Awaited>& descriptors, DurationMs timeout);
 
 }  // namespace cordwood::client

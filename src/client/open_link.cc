@@ -1,11 +1,14 @@
 #include "client/open_link.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "net/address.h"
+#include "protocol/messages/sasl_handshake.h"
+#include "security/client_security.h"
 
 namespace cordwood::client {
 namespace {
@@ -19,7 +22,92 @@ std::string java_socket_address(const Node& node, const net::SocketAddress& addr
   return fmt::format("{}/{}", literal == node.host ? "" : node.host, net::to_text(literal, address.port()));
 }
 
-Result<Link> negotiate_versions(const Node& node, Connection connection, DurationMs request_timeout) {
+bool has_tls(const ClusterOptions& options) {
+  return options.security && options.security->tls;
+}
+bool has_sasl(const ClusterOptions& options) {
+  return options.security && options.security->sasl;
+}
+
+std::string tls_hint(TlsRejection rejection, const Node& node) {
+  switch (rejection) {
+    case TlsRejection::unknown_issuer:
+      return "The broker's certificate is not signed by a trusted CA. Set ssl.truststore.location to a trust store "
+             "that contains the CA's certificate.";
+    case TlsRejection::wrong_host:
+      return fmt::format(
+          "The broker's certificate is not valid for '{}'. Use a name from the certificate in the bootstrap address "
+          "and in advertised.listeners, or add this name to the certificate.",
+          node.host);
+    case TlsRejection::client_certificate:
+      return "The broker requires a client certificate from a CA that it trusts. Check ssl.keystore.location.";
+    case TlsRejection::other:
+      break;
+  }
+  return {};
+}
+
+// Reports a handshake whose failure another attempt would repeat, and returns that failure.
+std::optional<Failure> report_rejection(const Node& node, const std::string& address, const Connection& connection,
+                                        const Error& error, const ClusterOptions& options, ClusterListener& listener) {
+  Failure failure = failure_of(kTlsHandshakeFailed);
+  std::string tls_cause;
+  std::string hint;
+  if (connection.has_met_tls()) {
+    tls_cause = "the broker responded to a plaintext request with a TLS alert";
+    hint = fmt::format("The listener at {} uses TLS. Set security.protocol={} in the client properties.",
+                       net::to_text(node.host, static_cast<std::uint16_t>(node.port)),
+                       has_sasl(options) ? "SASL_SSL" : "SSL or SASL_SSL");
+  } else if (const auto rejection = connection.stream().tls_rejection()) {
+    if (connection.stream().has_completed_tls_handshake())
+      failure.message = "Failed to process post-handshake messages";
+    tls_cause = error.message();
+    hint = tls_hint(*rejection, node);
+  } else if (connection.login_rejection() != protocol::ErrorCode::NONE) {
+    failure = {connection.login_rejection(), error.message()};
+    if (failure.code == protocol::ErrorCode::UNSUPPORTED_SASL_MECHANISM) {
+      hint = "Set sasl.mechanism to one of the mechanisms that the listener has enabled.";
+    } else if (failure.code == protocol::ErrorCode::ILLEGAL_SASL_STATE) {
+      hint = fmt::format("The listener does not use SASL. Set security.protocol={} in the client properties.",
+                         has_tls(options) ? "SSL" : "PLAINTEXT");
+    }
+  } else if (has_sasl(options) && error.code == Errc::invalid) {
+    // The client has no usable credentials, for example because its identity provider has rejected it.
+    failure = {protocol::ErrorCode::SASL_AUTHENTICATION_FAILED, error.message()};
+  } else {
+    return std::nullopt;
+  }
+  listener.authentication_failed(node, address, failure, tls_cause);
+  if (!hint.empty()) listener.hint(hint);
+  return failure;
+}
+
+Result<void> secure_connection(const Node& node, const std::string& address, Connection& connection,
+                               const ClusterOptions& options, const Clock& clock, ClusterListener& listener) {
+  if (has_tls(options)) {
+    Result<void> started = connection.start_tls(*options.security->tls, node.host);
+    if (!started && (started.error().code == Errc::closed || started.error().sys_errno == ETIMEDOUT)) {
+      listener.tls_handshake_ended(node, address);
+      listener.hint(fmt::format(
+          "{} did not complete the TLS handshake. If its listener does not use TLS, set security.protocol={}.",
+          net::to_text(node.host, static_cast<std::uint16_t>(node.port)),
+          has_sasl(options) ? "SASL_PLAINTEXT" : "PLAINTEXT"));
+    }
+    if (!started) return started;
+  }
+  if (!has_sasl(options)) return {};
+  Result<void> logged_in = connection.log_in(options.security->sasl, clock);
+  // Otherwise an identity provider that is down would look like a broker that is down.
+  if (!logged_in && !connection.has_begun_login() && logged_in.error().code != Errc::invalid) {
+    listener.hint(fmt::format("Cannot log in: {}", logged_in.error().message()));
+  }
+  return logged_in;
+}
+
+// Moves from `connection` only if it succeeds.
+Result<Link> negotiate_versions(const Node& node, const std::string& address, Connection& connection,
+                                const ClusterOptions& options, const Clock& clock, ClusterListener& listener) {
+  TRY(secure_connection(node, address, connection, options, clock, listener));
   protocol::ApiVersionsRequest request;
   request.client_software_name = "cordwood";
   request.client_software_version = CORDWOOD_VERSION;
@@ -29,8 +117,8 @@ Result<Link> negotiate_versions(const Node& node, Connection connection, Duratio
     return Error{Errc::unsupported,
                  fmt::format("the ApiVersions request failed with {}", protocol::name_of(response->error_code))};
   }
-  TRY(connection.set_timeout(request_timeout));
-  return Link(node, std::move(connection), std::move(response.message.api_keys));
+  TRY(connection.set_timeout(options.request_timeout));
+  return Link(node, std::move(connection), std::move(response.message.api_keys), options, clock);
 }
 
 }  // namespace
@@ -61,14 +149,35 @@ Outcome<Link> open_link(const Node& node, const ClusterOptions& options, const C
       failure.message = connection.error().message();
       continue;
     }
-    Result<Link> link = negotiate_versions(node, *std::move(connection), options.request_timeout);
+    const std::string java_address = java_socket_address(node, address);
+    Result<Link> link = negotiate_versions(node, java_address, *connection, options, clock, listener);
     if (link) return *std::move(link);
-    if (handshake == FailedHandshake::reported) listener.cannot_connect(node, java_socket_address(node, address));
+    if (auto rejection = report_rejection(node, java_address, *connection, link.error(), options, listener)) {
+      return *std::move(rejection);
+    }
+    if (handshake == FailedHandshake::reported) listener.cannot_connect(node, java_address);
     failure.message = link.error().message();
     if (link.error().code == Errc::unsupported)
       return Failure{protocol::ErrorCode::UNSUPPORTED_VERSION, failure.message};
   }
   return failure;
+}
+
+void probe_for_sasl(const Node& node, const ClusterOptions& options, ClusterListener& listener) {
+  if (has_sasl(options)) return;
+  const auto port = static_cast<std::uint16_t>(node.port);
+  const auto addresses = options.resolve(node.host, port);
+  if (!addresses) return;
+  const DurationMs timeout = std::min(options.request_timeout, kMinSetupShare);
+  auto connection = Connection::open(node.host, addresses->front(), timeout, options.client_id);
+  if (!connection || (has_tls(options) && !connection->start_tls(*options.security->tls, node.host))) return;
+  const auto response = connection->call<protocol::SaslHandshakeResponse>(protocol::SaslHandshakeRequest{}, 1);
+  if (!response || (*response)->error_code != protocol::ErrorCode::UNSUPPORTED_SASL_MECHANISM) return;
+  listener.hint(
+      fmt::format("The listener at {} requires SASL. Set security.protocol={}, sasl.mechanism ({}) and "
+                  "sasl.jaas.config in the client properties.",
+                  net::to_text(node.host, port), has_tls(options) ? "SASL_SSL" : "SASL_PLAINTEXT",
+                  fmt::join((*response)->mechanisms, " or ")));
 }
 
 }  // namespace cordwood::client

@@ -13,8 +13,12 @@ enum class FailedHandshake { quiet, reported };
 //
 // Each address gets a share of the time until `deadline`, so that one that never responds does not hide the others.
 // Addresses that reject the connection are reported to `listener`. Fails with UNSUPPORTED_VERSION if the broker is too
-// old, and otherwise with NETWORK_EXCEPTION.
+// old, with an authentication failure, which is reported too, and otherwise with NETWORK_EXCEPTION. `options` and
+// `clock` must outlive the link.
 Outcome<Link> open_link(const Node& node, const ClusterOptions& options, const Clock& clock, MonotonicNs deadline,
                         ClusterListener& listener, FailedHandshake handshake);
+
+// Gives `listener` a hint if `options` have no SASL, but the broker requires it. Only a SaslHandshake reveals that.
+void probe_for_sasl(const Node& node, const ClusterOptions& options, ClusterListener& listener);
 
 }  // namespace cordwood::client

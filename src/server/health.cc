@@ -5,10 +5,13 @@
 #include <filesystem>
 #include <system_error>
 
+#include "base/log.h"
+#include "cli/security/client_settings.h"
 #include "client/cluster.h"
 #include "client/connection.h"
 #include "command/help.h"
 #include "protocol/messages/metadata.h"
+#include "security/client_security.h"
 #include "server/running_brokers.h"
 #include "server/settings/broker_settings.h"
 
@@ -33,13 +36,18 @@ RunBroker arguments_of_container_broker(io::FileSystem& files) {
   return {};
 }
 
-Result<client::HostPort> address_to_check(const cli::Options& options, cli::Session& session) {
+struct CheckedListener {
+  client::HostPort address;
+  protocol::SecurityProtocol security = protocol::SecurityProtocol::plaintext;
+};
+
+Result<CheckedListener> listener_to_check(const cli::Options& options, cli::Session& session) {
   if (options.has("bootstrap-server")) {
     const auto servers = TRY(client::parse_bootstrap_servers(options.values("bootstrap-server").back()));
     if (servers.size() != 1 || options.has("port") || !options.words().empty()) {
       return Error{Errc::invalid, "--bootstrap-server takes one HOST:PORT, and cannot be combined with FILE or --port"};
     }
-    return servers.front();
+    return CheckedListener{servers.front()};
   }
   const Variables variables = own_variables();
   RunBroker command;
@@ -51,7 +59,9 @@ Result<client::HostPort> address_to_check(const cli::Options& options, cli::Sess
   if (options.has("port")) command.port = TRY(parse_port(options.values("port").back()));
   const broker::ListenerAddress listener = TRY(first_client_listener(command, {session.files, variables}));
   if (listener.port == 0) return Error{Errc::invalid, "the broker picks a free port; pass that port with --port"};
-  return client::HostPort{local_host_of(listener), listener.port};
+  return CheckedListener{
+      {local_host_of(listener), listener.port},
+      protocol::parse_security_protocol(listener.protocol).value_or(protocol::SecurityProtocol::plaintext)};
 }
 
 Result<DurationMs> health_timeout(const cli::Options& options) {
@@ -60,10 +70,52 @@ Result<DurationMs> health_timeout(const cli::Options& options) {
   return *timeout ? DurationMs{**timeout} : kDefaultHealthTimeout;
 }
 
-// A broker that is still starting accepts the connection but does not respond.
-Result<void> probe_broker(const client::HostPort& address, DurationMs timeout) {
+// Without credentials, the only request that a secured listener serves is ApiVersions.
+Result<void> probe_without_credentials(client::Connection& connection, const CheckedListener& listener,
+                                       cli::Session& session) {
+  if (protocol::uses_tls(listener.security)) {
+    MemoryLogger unread;
+    const auto context = TRY(security::TlsContext::for_client({}, {session.files, session.clock, unread}));
+    const Result<void> started = connection.start_tls(*context, listener.address.host, client::CertificateCheck::skip);
+    if (!started && !connection.stream().tls_rejection()) return started;
+  }
+  const auto response = connection.call<protocol::ApiVersionsResponse>(protocol::ApiVersionsRequest{}, 0);
+  // A broker that demands a client certificate is serving, too.
+  if (!response && !connection.stream().tls_rejection()) return response.error();
+  return {};
+}
+
+Result<void> present_credentials(client::Connection& connection, const security::ClientSecurity& credentials,
+                                 const std::string& host, const Clock& clock) {
+  if (credentials.tls) TRY(connection.start_tls(*credentials.tls, host));
+  if (credentials.sasl) TRY(connection.log_in(credentials.sasl, clock));
+  return {};
+}
+
+Result<std::shared_ptr<const security::ClientSecurity>> health_credentials(const cli::Options& options,
+                                                                           cli::Session& session) {
+  if (!options.has("command-config")) return std::shared_ptr<const security::ClientSecurity>();
+  const std::string path = options.values("command-config").back();
+  Result<cli::Properties> properties = cli::read_properties_file(session, path);
+  if (!properties && properties.error().code == Errc::not_found) {
+    return Error{Errc::not_found, fmt::format("--command-config: {} does not exist", path)};
+  }
+  if (!properties) return properties.error();
+  TRY(cli::resolve_config_providers(*properties, session));
+  return cli::open_client_security(*properties, session);
+}
+
+// A broker that is still starting accepts the connection but does not respond. `credentials` may be null.
+Result<void> probe_broker(const CheckedListener& listener, const security::ClientSecurity* credentials,
+                          DurationMs timeout, cli::Session& session) {
   constexpr std::int16_t kMetadataVersion = 4;
+  const client::HostPort& address = listener.address;
   client::Connection connection = TRY(client::Connection::open(address.host, address.port, timeout, "cordwood-health"));
+  if (credentials != nullptr) {
+    TRY(present_credentials(connection, *credentials, address.host, session.clock));
+  } else if (listener.security != protocol::SecurityProtocol::plaintext) {
+    return probe_without_credentials(connection, listener, session);
+  }
   protocol::MetadataRequest request;
   request.topics.emplace();
   const auto response = TRY(connection.call<protocol::MetadataResponse>(request, kMetadataVersion));
@@ -73,8 +125,10 @@ Result<void> probe_broker(const client::HostPort& address, DurationMs timeout) {
 
 Result<int> check_health(const cli::Options& options, cli::Session& session) {
   const DurationMs timeout = TRY(health_timeout(options));
-  const client::HostPort address = TRY(address_to_check(options, session));
-  if (const Result<void> probed = probe_broker(address, timeout); !probed) {
+  const CheckedListener listener = TRY(listener_to_check(options, session));
+  const client::HostPort& address = listener.address;
+  const auto credentials = TRY(health_credentials(options, session));
+  if (const Result<void> probed = probe_broker(listener, credentials.get(), timeout, session); !probed) {
     return Error{probed.error().code,
                  fmt::format("the broker at {} is not ready ({}); check that it is running and read its log",
                              address.to_string(), probed.error().message())};
@@ -90,6 +144,7 @@ int run_health(const cli::Command& self, const cli::Words& words, cli::Session& 
 constexpr cli::OptionSpec kHealthOptions[] = {
     {.name = "port", .argument = "N", .help = "check the broker on this port"},
     {.name = "bootstrap-server", .argument = "HOST:PORT", .help = "check the broker at this address"},
+    {.name = "command-config", .argument = "FILE", .help = "client properties with the TLS and SASL settings to use"},
     {.name = "timeout-ms", .argument = "MS", .help = "how long to wait for the broker", .default_text = "5000"},
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
@@ -102,7 +157,9 @@ constexpr cli::Command kHealth{
     .details =
         "Sends a metadata request to the broker's first listener. The exit code is 0 if the broker responds, and 1 "
         "otherwise.\nWithout options, the address comes from FILE or from the KAFKA_* variables, as it does for "
-        "the broker. In the container image, the command needs no arguments.",
+        "the broker. In the container image, the command needs no arguments.\nIf that listener uses TLS or SASL, any "
+        "response counts, unless --command-config supplies credentials. With --bootstrap-server, such a listener "
+        "needs --command-config.",
     .grammar = &kHealthGrammar,
     .run = run_health,
 };

@@ -13,15 +13,11 @@
 #include "base/result.h"
 #include "broker/config.h"
 #include "io/file_system.h"
+#include "security/config_providers.h"
 
 namespace cordwood::broker::configs {
 
-struct ProviderSources {
-  io::FileSystem& files;
-  std::function<std::optional<std::string>(std::string_view name)> variable;
-  // Optional. Translates a path in the settings, for a caller that reads the settings of another process.
-  std::function<io::Path(const io::Path&)> locate;
-};
+using security::ProviderSources;
 
 // Looks up an environment variable of this process.
 std::optional<std::string> process_variable(std::string_view name);

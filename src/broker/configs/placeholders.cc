@@ -2,36 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "broker/configs/broker_configs.h"
 
 namespace cordwood::broker::configs {
-
-std::vector<Placeholder> find_placeholders(const std::map<std::string, std::string>& given, std::string_view value) {
-  std::vector<Placeholder> found;
-  if (!value.contains("${")) return found;
-  const auto declared = given.find("config.providers");
-  std::vector<std::string> providers = split_list(declared == given.end() ? "" : declared->second);
-  providers.insert(providers.end(), {"env", "file"});
-  for (std::size_t start = value.find("${"); start != std::string_view::npos;) {
-    const std::size_t close = value.find('}', start);
-    if (close == std::string_view::npos) break;
-    const std::string_view inside = value.substr(start + 2, close - start - 2);
-    const std::size_t colon = inside.find(':');
-    if (colon != std::string_view::npos && std::ranges::count(providers, inside.substr(0, colon)) > 0) {
-      Placeholder placeholder{
-          start, value.substr(start, close + 1 - start), inside.substr(0, colon), {}, inside.substr(colon + 1)};
-      if (const std::size_t second = placeholder.key.find(':'); second != std::string_view::npos) {
-        placeholder.path = placeholder.key.substr(0, second);
-        placeholder.key.remove_prefix(second + 1);
-      }
-      found.push_back(placeholder);
-    }
-    start = value.find("${", close);
-  }
-  return found;
-}
 
 bool has_placeholder(const std::map<std::string, std::string>& given, std::string_view value) {
   return !find_placeholders(given, value).empty();

@@ -40,7 +40,10 @@ Tried<std::monostate> print_versions(const Options& options, Session& session) {
   ConnectionLog log(session, fmt::format("LegacyAdminClient clientId={}", once.client_id), ConnectionLog::Bootstrap::told);
   client::Cluster cluster(once, session.clock, log);
   MonotonicNs deadline = cluster.deadline();
-  if (!cluster.metadata(std::vector<std::string>(), "METADATA", deadline)) return nobody_answers(once.bootstrap);
+  if (const auto metadata = cluster.metadata(std::vector<std::string>(), "METADATA", deadline); !metadata) {
+    if (client::is_authentication_failure(metadata.error().code)) return java_error(metadata.error());
+    return nobody_answers(once.bootstrap);
+  }
   for (const auto& [id, node] : std::map(cluster.nodes())) {
     auto link = cluster.broker(id, "METADATA", deadline);
     if (link && options.has("json")) session.out.print("{}\n", boost::json::serialize(api_versions_json(**link)));

@@ -191,6 +191,11 @@ Tried<int> run_election(const Options& options, Session& session) {
   auto admin = TRY(make_admin_client(session, *servers, config.value_or(""), defaults));
   auto elections = elect(admin->cluster, type, wanted);
   if (elections) return report_elections(*elections, type, options.has("json"), session);
+  if (elections.error().code == protocol::ErrorCode::CLUSTER_AUTHORIZATION_FAILED) {
+    constexpr std::string_view kDenied = "Not authorized to perform leader election";
+    session.out.print("{}\n", kDenied);
+    return admin_command_failed(std::string(kDenied));
+  }
   if (elections.error().code == protocol::ErrorCode::REQUEST_TIMED_OUT) {
     constexpr std::string_view kTimeout = "Timeout waiting for election results";
     session.out.print("{}\n", kTimeout);

@@ -37,6 +37,7 @@ constexpr OptionSpec kReplicaOptions[] = {
      .argument = "MS",
      .help = "how long a fetch may wait for new records",
      .default_text = "1000"},
+    {.name = "command-config", .argument = "FILE", .help = "file with client properties (Cordwood only)"},
     {.name = "json", .help = "print one JSON object per line (Cordwood only)"},
     {.name = "version", .help = "print the Kafka version that this command matches"},
     {.name = "help", .help = "show this help"},
@@ -66,13 +67,14 @@ class ReplicaVerification {
                       Session& session)
       : words_(words), cluster_(cluster), partitions_(std::move(partitions)), session_(session) {}
 
-  // Until the user ends it (0), or until offsets differ (1).
-  int run() {
+  // Until the user ends it (0), or until offsets differ (1). Fails if a broker rejects the client or denies it a topic.
+  Tried<int> run() {
     tell("verification process is started", {{"event", "started"}, {"partitions", partitions_.size()}});
     MonotonicNs last_report = session_.clock.monotonic();
     while (!session_.interrupted && !session_.out.failed()) {
       fetch_all();
       if (session_.interrupted) break;
+      if (denial_) return java_error(*denial_);
       const ReplicatedPartition* slowest = nullptr;
       std::int64_t lag = -1;
       for (ReplicatedPartition& partition : partitions_) {
@@ -103,7 +105,9 @@ class ReplicaVerification {
     for (const auto& [broker, its] : by_broker()) {
       constexpr DurationMs kPatience{1'000};
       auto link = cluster_.broker(broker, "fetch", session_.clock.monotonic() + to_ns(kPatience));
+      if (!link && client::is_authentication_failure(link.error().code)) denial_ = link.error();
       if (!link) continue;
+      (*link)->wait_while_throttled();
       const auto version =
           (*link)->common_version(protocol::FetchRequest::kApiKey, protocol::FetchRequest::kMinVersion, kLastByName);
       if (!version || !(*link)->connection().send(request_for(its), *version)) {
@@ -113,7 +117,7 @@ class ReplicaVerification {
       }
     }
     for (const UnderWay& one : under_way) {
-      auto answer = one.link->connection().receive<protocol::FetchResponse>(one.version);
+      auto answer = one.link->receive<protocol::FetchResponse>(one.version);
       if (answer)
         take(one.link->node().id, **answer);
       else
@@ -159,6 +163,7 @@ class ReplicaVerification {
   void take(std::int32_t broker, const protocol::FetchResponse& response) {
     for (const auto& topic : response.responses) {
       for (const auto& answer : topic.partitions) {
+        if (answer.error_code == protocol::ErrorCode::TOPIC_AUTHORIZATION_FAILED) denial_ = client::topic_denied(topic.topic);
         auto partition = std::ranges::find_if(partitions_, [&](const ReplicatedPartition& one) {
           return one.key.partition == answer.partition_index && one.key.topic == topic.topic;
         });
@@ -216,6 +221,7 @@ class ReplicaVerification {
   const ReplicaWords& words_;
   client::Cluster& cluster_;
   std::vector<ReplicatedPartition> partitions_;
+  std::optional<client::Failure> denial_;
   Session& session_;
 };
 
@@ -267,7 +273,8 @@ Tried<int> verify_replicas(const Command& self, const Options& options, Session&
                                servers.empty() ? "Error while validating the bootstrap address\n"
                                                : "Please provide valid host:port like host1:9091,host2:9092\n");
   }
-  auto admin = TRY(make_admin_client(session, servers, ""));
+  const auto config = TRY(tried(options.value("command-config")));
+  auto admin = TRY(make_admin_client(session, servers, config.value_or("")));
   words.topics = TRY(tried(options.value("topics-include"))).value_or(words.topics);
   words.json = options.has("json");
   auto partitions = TRY(partitions_to_verify(words, admin->cluster));

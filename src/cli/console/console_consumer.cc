@@ -360,6 +360,9 @@ int run_console_consumer(const Command&, const Words& words, Session& session) {
   if (auto* code = std::get_if<int>(&read)) return *code;
   ConsoleConsumerSettings& settings = std::get<ConsoleConsumerSettings>(read);
   const Options& words_of = settings.options;
+  if (const auto resolved = resolve_config_providers(settings.consumer, session); !resolved) {
+    return fail_consumer(session, java_config_error(resolved.error()));
+  }
   auto options = consumer_options(settings.consumer);
   if (!options) return fail_consumer(session, java_config_error(options.error()));
   auto cluster = client_cluster(settings.consumer, session);

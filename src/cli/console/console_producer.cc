@@ -246,8 +246,8 @@ class LineSender {
     while (!session_.interrupted) {
       const int input = session_.in.descriptor();
       if (input < 0) return true;
-      std::vector<int> descriptors = producer_.descriptors();
-      descriptors.push_back(input);
+      std::vector<client::Awaited> descriptors = producer_.descriptors();
+      descriptors.push_back({input});
       std::vector<bool> readable =
           client::wait_readable(descriptors, producer_.idle() ? DurationMs{60'000} : producer_.until_due());
       if (readable.back()) return true;
@@ -316,19 +316,20 @@ class LineSender {
 int run_console_producer(const Command&, const Words& words, Session& session) {
   auto read = read_producer_words(words, session);
   if (auto* code = std::get_if<int>(&read)) return *code;
-  const ConsoleProducerSettings& settings = std::get<ConsoleProducerSettings>(read);
+  ConsoleProducerSettings& settings = std::get<ConsoleProducerSettings>(read);
   auto refused = [&](const Error& error) {
-    const bool address = error.what.contains("bootstrap") && !error.what.starts_with("Configuration '");
-    if (address)
-      session.err.write("org.apache.kafka.common.KafkaException: Failed to construct kafka producer\nCaused by: ");
     return fail_producer(session, java_config_error(error));
   };
+  if (const auto resolved = resolve_config_providers(settings.producer, session); !resolved) return refused(resolved.error());
   auto options = producer_options(settings.producer);
   if (!options) return refused(options.error());
   if (!options->transactional_id.empty())
     return refused(Error{Errc::unsupported, "this command does not support transactions. Remove transactional.id from its properties"});
   auto cluster = client_cluster(settings.producer, session);
-  if (!cluster) return refused(cluster.error());
+  if (!cluster) {
+    session.err.write(client_not_constructed("producer", cluster.error()).stack_trace());
+    return 1;
+  }
   ProducerLog log(session, cluster->client_id);
   client::Producer producer(*std::move(cluster), *std::move(options), session.clock, session.random, log);
   return LineSender(settings, producer, session).run();

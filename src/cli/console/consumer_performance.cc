@@ -258,10 +258,16 @@ int run_consumer_perf_test(const Command&, const Words& words, Session& session)
   set_property(properties, "auto.offset.reset", options.has("from-latest") ? "latest" : "earliest");
   set_property(properties, "check.crcs", "false");
   if (!has_property(properties, "client.id")) set_property(properties, "client.id", "perf-consumer-client");
+  if (const auto resolved = resolve_config_providers(properties, session); !resolved) {
+    return fail(resolved.error().what, "org.apache.kafka.common.config.ConfigException");
+  }
   auto settings = consumer_options(properties);
   if (!settings) return fail(settings.error().what, "org.apache.kafka.common.config.ConfigException");
   auto cluster = client_cluster(properties, session);
-  if (!cluster) return fail(cluster.error().what, "org.apache.kafka.common.config.ConfigException");
+  if (!cluster) {
+    const JavaError error = client_not_constructed("consumer", cluster.error());
+    return fail(error.message, error.java_class, error.cause ? "Caused by: " + error.cause->stack_trace() : "");
+  }
 
   ConsumerLog log(session, cluster->client_id, settings->group.group_id);
   client::Consumer consumer(*std::move(cluster), *std::move(settings), session.clock, session.random, log);

@@ -248,7 +248,7 @@ Tried<std::monostate> create_latency_topic(const std::string& topic, client::Clu
   if (made) return std::monostate{};
   remarks.print("Creation of topic {} failed\n", topic);
   remarks.flush();
-  return execution_exception(made.error());
+  return execution_exception(made.error()).wrapped("java.lang.RuntimeException");
 }
 
 // The topic's partitions; it is made when it is not there.
@@ -284,6 +284,9 @@ Tried<std::monostate> measure(const LatencyWords& words, const Options& options,
   }
   std::string servers = TRY(tried(options.value("bootstrap-server"))).value_or("");
   set_property(properties, "bootstrap.servers", servers);
+  if (const auto resolved = resolve_config_providers(properties, session); !resolved) {
+    return client_not_constructed("consumer", resolved.error());
+  }
   Properties of_consumer = properties;
   set_property(of_consumer, "group.id", fmt::format("test-group-{}", session.clock.now().value));
   set_property(of_consumer, "enable.auto.commit", "false");

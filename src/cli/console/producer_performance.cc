@@ -463,16 +463,22 @@ Tried<std::monostate> send_load(const PerfProducerSettings& settings, client::Pr
 int run_producer_perf_test(const Command& self, const Words& words, Session& session) {
   auto read = read_perf_producer_words(self, words, session);
   if (auto* code = std::get_if<int>(&read)) return *code;
-  const PerfProducerSettings& settings = std::get<PerfProducerSettings>(read);
+  PerfProducerSettings& settings = std::get<PerfProducerSettings>(read);
   auto refuse = [&](const Error& error) {
     session.err.print("Exception in thread \"main\" {}\n", java_config_error(error));
     return 1;
   };
+  if (const auto resolved = resolve_config_providers(settings.producer, session); !resolved) return refuse(resolved.error());
   auto options = producer_options(settings.producer);
   if (!options) return refuse(options.error());
   auto cluster = client_cluster(settings.producer, session);
-  if (!cluster) return refuse(cluster.error());
-  ProducerLog log(session, cluster->client_id);
+  if (!cluster) {
+    session.err.print("Exception in thread \"main\" {}", client_not_constructed("producer", cluster.error()).stack_trace());
+    return 1;
+  }
+  ProducerLog log(session, options->transactional_id.empty()
+                               ? cluster->client_id
+                               : fmt::format("{}, transactionalId={}", cluster->client_id, options->transactional_id));
   client::Producer producer(*std::move(cluster), *std::move(options), session.clock, session.random, log);
   if (auto sent = send_load(settings, producer, session); !sent) {
     session.err.print("Exception in thread \"main\" {}", sent.error().stack_trace());

@@ -183,7 +183,7 @@ MaybeStop read_filter(GroupsCommand& command, std::string_view option, std::stri
 
 // Failed before any broker was asked.
 bool found_no_broker(const client::Failure& failure) {
-  return failure.message.ends_with("Call: findAllBrokers");
+  return failure.message.ends_with("Call: findAllBrokers") || client::is_authentication_failure(failure.code);
 }
 
 JavaError of_listing(const client::Failure& failure) {
@@ -302,7 +302,7 @@ std::optional<JavaError> read_settings(const Options& words, Session& session, c
   if (!servers) return java_error(servers.error());
   auto timeout = words.int_value("timeout");
   if (!timeout) return java_error(timeout.error());
-  auto configured = admin_options(properties);
+  auto configured = admin_options(properties, session);
   if (!configured) return client_not_created(configured.error());
   options = *std::move(configured);
   constexpr std::int32_t kDefaultTimeout = 30'000;

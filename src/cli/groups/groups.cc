@@ -92,7 +92,10 @@ Tried<std::monostate> list_all_groups(const Options& options, const GroupFilter&
   auto deadline = cluster.deadline();
   auto groups = asked.list({}, {}, deadline);
   if (!groups) {
-    if (groups.error().code != protocol::ErrorCode::REQUEST_TIMED_OUT) return java_error(groups.error());
+    const protocol::ErrorCode code = groups.error().code;
+    if (code != protocol::ErrorCode::REQUEST_TIMED_OUT && !client::is_authentication_failure(code)) {
+      return java_error(groups.error());
+    }
     return with_cause({"org.apache.kafka.common.KafkaException", "Failed to find brokers to send ListGroups"},
                                       java_error(groups.error()));
   }

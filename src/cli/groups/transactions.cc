@@ -353,6 +353,9 @@ class Transactions {
     for (int attempt = 0;; ++attempt) {
       auto metadata = TRY(cluster_.metadata(std::vector<std::string>{key.topic}, looking_up, deadline));
       for (const auto& topic : metadata.topics) {
+        if (topic.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
+          return cluster_.leader_lookup_denied(key.topic, key.partition);
+        }
         for (const auto& found : topic.partitions) {
           if (found.partition_index != key.partition || found.leader_id < 0) continue;
           if (client::Link* link = TRY(cluster_.leader(found.leader_id, call, deadline))) return link;
@@ -360,6 +363,15 @@ class Transactions {
       }
       TRY(cluster_.back_off(attempt, looking_up, deadline));
     }
+  }
+
+  client::Failure producers_denied(const client::GroupPartition& key) {
+    log_error(fmt::format("Authorization failed in `DescribeProducers` response for partition {}", key.to_string()),
+              "org.apache.kafka.clients.admin.internals.DescribeProducersHandler");
+    session_.err.print("{}\n", client::to_java(client::failure_of(ErrorCode::TOPIC_AUTHORIZATION_FAILED)));
+    return {ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+            fmt::format("Failed to describe active producers for partition {} due to authorization failure on topic `{}`",
+                        key.to_string(), key.topic)};
   }
 
   Outcome<std::vector<Producer>> producers_of(const client::GroupPartition& key, std::optional<std::int32_t> broker) {
@@ -378,6 +390,7 @@ class Transactions {
       }
       const auto& found = answer->topics.front().partitions.front();
       if (found.error_code == ErrorCode::NONE) return found.active_producers;
+      if (found.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) return producers_denied(key);
       if (!protocol::is_retriable(found.error_code)) return client::failure_of(found.error_code, found.error_message);
       TRY(cluster_.back_off(attempt, kCall, deadline));
     }
@@ -495,7 +508,7 @@ int run_transactions(const Command& self, const Words& words, Session& session) 
     if (!loaded) return die(file_error(loaded.error(), path), session);
     properties = *std::move(loaded);
   }
-  auto options = admin_options(properties);
+  auto options = admin_options(properties, session);
   if (!options) return die(client_not_created(options.error()), session);
   auto bootstrap = bootstrap_servers(session, arguments.options.values("bootstrap-server").front());
   if (!bootstrap) return die(client_not_created(bootstrap.error()), session);

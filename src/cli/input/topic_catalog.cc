@@ -44,4 +44,10 @@ client::Outcome<TopicCatalog> fetch_topic_catalog(client::Cluster& cluster, std:
   return catalog;
 }
 
+bool is_topic_denied(client::Cluster& cluster, const std::string& topic, std::string_view call) {
+  const auto metadata = cluster.metadata(std::vector{topic}, call, cluster.deadline());
+  return metadata && metadata->topics.size() == 1 &&
+         metadata->topics.front().error_code == protocol::ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+}
+
 }  // namespace cordwood::cli

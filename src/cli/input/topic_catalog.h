@@ -28,4 +28,7 @@ struct TopicCatalog {
 // Sends one Metadata request. `call` names the operation in a timeout message.
 client::Outcome<TopicCatalog> fetch_topic_catalog(client::Cluster& cluster, std::string_view call);
 
+// Whether the client may not see the topic. The catalog lacks such a topic even if it exists.
+bool is_topic_denied(client::Cluster& cluster, const std::string& topic, std::string_view call);
+
 }  // namespace cordwood::cli

@@ -10,6 +10,7 @@
 #include "base/text/properties.h"
 #include "base/text/strings.h"
 #include "base/text/text_encoding.h"
+#include "cli/security/client_settings.h"
 
 namespace cordwood::cli {
 namespace {
@@ -96,10 +97,6 @@ Result<client::ClusterOptions> cluster_options(const Properties& properties, cli
   constexpr std::string_view kLevels[] = {"INFO", "DEBUG", "TRACE"};
   TRY(check_choice(properties, "client.dns.lookup", kLookups));
   TRY(check_choice(properties, "metrics.recording.level", kLevels));
-  if (security != "PLAINTEXT") {
-    return Error{Errc::unsupported, fmt::format("security.protocol={} is not supported. Cordwood's commands support "
-                                                "only PLAINTEXT", security)};
-  }
   options.client_id = trimmed_property(properties, "client.id", options.client_id);
   TRY(read_number(properties, "request.timeout.ms", "INT", options.request_timeout));
   TRY(read_number(properties, "default.api.timeout.ms", "INT", options.api_timeout));
@@ -109,8 +106,10 @@ Result<client::ClusterOptions> cluster_options(const Properties& properties, cli
   return options;
 }
 
-Result<client::ClusterOptions> admin_options(const Properties& properties, client::ClusterOptions defaults) {
+Result<client::ClusterOptions> admin_options(Properties properties, Session& session, client::ClusterOptions defaults) {
+  TRY(resolve_config_providers(properties, session));
   client::ClusterOptions options = TRY(cluster_options(properties, std::move(defaults)));
+  options.security = TRY(open_client_security(properties, session));
   if (options.api_timeout >= options.request_timeout) return options;
   if (!property(properties, "default.api.timeout.ms").empty()) {
     return Error{Errc::invalid, "The specified value of default.api.timeout.ms must be no smaller than the value of request.timeout.ms."};
@@ -146,6 +145,44 @@ void ConnectionLog::cannot_connect(const client::Node& node, const std::string& 
            fmt::format("[{}] Connection to node {} ({}) could not be established. Node may not be available.", who_, node.id,
                        address),
            kNetworkClient);
+  log_disconnected_bootstrap(node);
+}
+
+void ConnectionLog::authentication_failed(const client::Node& node, const std::string& address,
+                                          const client::Failure& failure, const std::string& tls_cause) {
+  log_line(session_, Level::error,
+           fmt::format("[{}] Connection to node {} ({}) failed authentication due to: {}", who_, node.id, address,
+                       failure.message),
+           kNetworkClient);
+  if (bootstrap_ == Bootstrap::quiet) wrong_endpoint(failure);
+  if (!tls_cause.empty()) session_.err.print("Caused by: javax.net.ssl.SSLHandshakeException: {}\n", tls_cause);
+  log_disconnected_bootstrap(node);
+}
+
+void ConnectionLog::tls_handshake_ended(const client::Node& node, const std::string& address) {
+  log_line(session_, Level::warn,
+           fmt::format("[{}] Connection to node {} ({}) terminated during authentication. This may happen due to any of "
+                       "the following reasons: (1) Firewall blocking Kafka TLS traffic (eg it may only allow HTTPS "
+                       "traffic), (2) Transient network issue.",
+                       who_, node.id, address),
+           kNetworkClient);
+  log_disconnected_bootstrap(node);
+}
+
+void ConnectionLog::leader_lookup_denied(const std::string& topic) {
+  log_line(session_, Level::error,
+           fmt::format("[{}] Received authorization failure for topic {} in `Metadata` response", who_, topic),
+           "org.apache.kafka.clients.admin.internals.PartitionLeaderStrategy");
+  session_.err.print("{}\n", client::to_java(client::failure_of(protocol::ErrorCode::TOPIC_AUTHORIZATION_FAILED)));
+}
+
+void ConnectionLog::hint(const std::string& text) {
+  if (!hints_.insert(text).second) return;
+  session_.err.print("Hint: {}\n", text);
+  session_.err.flush();
+}
+
+void ConnectionLog::log_disconnected_bootstrap(const client::Node& node) {
   if (bootstrap_ == Bootstrap::told && node.id < 0) {
     log_line(session_, Level::warn,
              fmt::format("[{}] Bootstrap broker {}:{} (id: {} rack: null isFenced: false) disconnected", who_, node.host,

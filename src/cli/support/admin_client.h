@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -26,14 +27,15 @@ Result<Properties> read_properties_file(Session& session, const std::string& pat
 std::string property(const Properties& properties, std::string_view key, std::string_view otherwise = "");
 
 // What the properties of a client say of times and names. Errors: invalid naming the key ("Invalid value x for configuration
-// retry.backoff.ms: Not a number of type LONG"); unsupported for security that we do not speak yet.
+// retry.backoff.ms: Not a number of type LONG"). It leaves `security` null.
 Result<client::ClusterOptions> cluster_options(const Properties& properties, client::ClusterOptions defaults = {});
 
 // client::parse_bootstrap_servers(), with the warning that Java's clients log where an address is named twice.
 Result<std::vector<client::HostPort>> bootstrap_servers(Session& session, std::string_view text);
 
-// cluster_options() of an administrator's client. Errors: also that default.api.timeout.ms is below request.timeout.ms.
-Result<client::ClusterOptions> admin_options(const Properties& properties, client::ClusterOptions defaults = {});
+// cluster_options() of an administrator's client, with config providers and security (security/client_settings.h).
+// Errors: also that default.api.timeout.ms is below request.timeout.ms.
+Result<client::ClusterOptions> admin_options(Properties properties, Session& session, client::ClusterOptions defaults = {});
 
 // Logs "[AdminClient clientId=x] Connection to node -1 (localhost/127.0.0.1:9092) could not be established. ...".
 class ConnectionLog final : public client::ClusterListener {
@@ -46,8 +48,18 @@ class ConnectionLog final : public client::ClusterListener {
   void cannot_connect(const client::Node& node, const std::string& address) override;
   void unresolvable(const client::HostPort& server) override;
   void wrong_endpoint(const client::Failure& failure) override;
+  void authentication_failed(const client::Node& node, const std::string& address, const client::Failure& failure,
+                             const std::string& tls_cause) override;
+  void tls_handshake_ended(const client::Node& node, const std::string& address) override;
+  void leader_lookup_denied(const std::string& topic) override;
+  // Prints each text once.
+  void hint(const std::string& text) override;
+  const std::string& who() const { return who_; }
 
  private:
+  void log_disconnected_bootstrap(const client::Node& node);
+
+  std::set<std::string> hints_;
   Session& session_;
   std::string who_;
   Bootstrap bootstrap_;

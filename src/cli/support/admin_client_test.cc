@@ -25,7 +25,7 @@ TEST(ClusterOptions, NameWhatIsWrong) {
   EXPECT_EQ(options.error().what, "Invalid value soon for configuration request.timeout.ms: Not a number of type INT");
   EXPECT_FALSE(cluster_options({{"retry.backoff.ms", "-1"}}).has_value());
   EXPECT_FALSE(cluster_options({{"request.timeout.ms", "2147483648"}}).has_value());
-  EXPECT_EQ(cluster_options({{"security.protocol", "SSL"}}).error().code, Errc::unsupported);
+  EXPECT_EQ(cluster_options({{"security.protocol", "TLS"}}).error().code, Errc::invalid);
 }
 
 TEST(ConnectionLog, SpeaksAsKafkasClients) {

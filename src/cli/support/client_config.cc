@@ -143,7 +143,7 @@ Result<Properties> pairs_of(const std::vector<std::string>& words) {
   for (const std::string& word : words) {
     auto equals = word.find('=');
     if (equals == 0 || word.empty())
-      return Error{Errc::invalid, fmt::format("Invalid command line properties: {}", word)};
+      return Error{Errc::invalid, fmt::format("Invalid command line properties: {}", without_secret(word))};
     set_property(pairs, word.substr(0, equals), equals == std::string::npos ? "" : word.substr(equals + 1));
   }
   return pairs;
@@ -153,8 +153,16 @@ Result<client::ClusterOptions> client_cluster(const Properties& properties, Sess
   client::ClusterOptions options;
   options.bootstrap = TRY(bootstrap_servers(session, property(properties, "bootstrap.servers")));
   options = TRY(cluster_options(properties, std::move(options)));
+  options.security = TRY(open_client_security(properties, session));
   options.pause = [&session](DurationMs wait) { return pause(session, wait); };
   return options;
+}
+
+JavaError client_not_constructed(std::string_view kind, const Error& error) {
+  JavaError cause{"org.apache.kafka.common.config.ConfigException", error.what};
+  if (error.what.starts_with("Configuration '") || error.what.starts_with("Invalid value ")) return cause;
+  return with_cause({"org.apache.kafka.common.KafkaException", fmt::format("Failed to construct kafka {}", kind)},
+                    std::move(cause));
 }
 
 std::string java_config_error(const Error& error) {

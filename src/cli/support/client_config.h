@@ -6,7 +6,9 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "cli/security/client_settings.h"
 #include "cli/support/admin_client.h"
+#include "cli/support/java_error.h"
 #include "command/options.h"
 #include "command/session.h"
 #include "client/consumer/consumer.h"
@@ -27,8 +29,12 @@ Result<Properties> pairs_of(const std::vector<std::string>& words);
 void set_property(Properties& properties, std::string_view key, std::string value);
 bool has_property(const Properties& properties, std::string_view key);
 
-// The cluster of `bootstrap.servers` with what the properties say of it, ready to wait and to be interrupted.
+// The cluster of `bootstrap.servers` with what the properties say of it, ready to wait and to be interrupted. Call
+// resolve_config_providers() first.
 Result<client::ClusterOptions> client_cluster(const Properties& properties, Session& session);
+
+// The exception for an error of client_cluster(). `kind` is "producer" or "consumer".
+JavaError client_not_constructed(std::string_view kind, const Error& error);
 
 // What the command prints of an Error of the functions above: "org.apache.kafka.common.config.ConfigException: ...".
 std::string java_config_error(const Error& error);

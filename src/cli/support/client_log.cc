@@ -13,8 +13,14 @@ void log_mistakes(Session& session, const std::string& who, std::int32_t correla
                        correlation_id, client::to_text(mistakes)),
            "org.apache.kafka.clients.NetworkClient");
   std::vector<std::string> invalid;
+  std::vector<std::string> denied;
   for (const client::TopicMistake& mistake : mistakes) {
     if (mistake.code == protocol::ErrorCode::INVALID_TOPIC_EXCEPTION) invalid.push_back(mistake.topic);
+    if (mistake.code == protocol::ErrorCode::TOPIC_AUTHORIZATION_FAILED) denied.push_back(mistake.topic);
+  }
+  if (!denied.empty()) {
+    log_line(session, Level::error, fmt::format("[{}] Topic authorization failed for topics [{}]", who, fmt::join(denied, ", ")),
+             "org.apache.kafka.clients.Metadata");
   }
   if (!invalid.empty()) {
     log_line(session, Level::error, fmt::format("[{}] Metadata response reported invalid topics [{}]", who, fmt::join(invalid, ", ")),
@@ -47,29 +53,42 @@ std::string heartbeat_failure_reason(const client::MemberIdentity& member, proto
 }  // namespace
 
 ProducerLog::ProducerLog(Session& session, const std::string& client_id)
-    : session_(session),
-      who_(fmt::format("Producer clientId={}", client_id)),
-      connections_(session, who_, ConnectionLog::Bootstrap::told) {}
+    : LoggingConnections(session, fmt::format("Producer clientId={}", client_id)), session_(session) {}
+
+void ProducerLog::aborting_batches(const client::Failure& failure) {
+  log_line(session_, Level::error, fmt::format("[{}] Aborting producer batches due to fatal error", who()),
+           "org.apache.kafka.clients.producer.internals.Sender");
+  session_.err.print("{}\n", client::to_java(failure));
+}
 
 void ProducerLog::metadata_mistakes(std::int32_t correlation_id, const std::vector<client::TopicMistake>& mistakes) {
-  log_mistakes(session_, who_, correlation_id, mistakes);
+  log_mistakes(session_, who(), correlation_id, mistakes);
 }
 
 void ProducerLog::will_retry(const TopicPartition& partition, const client::Failure& failure, std::int32_t attempts_left) {
   log_line(session_, Level::warn,
-           fmt::format("[{}] Got error produce response on topic-partition {}, retrying ({} attempts left). Error: {}", who_,
+           fmt::format("[{}] Got error produce response on topic-partition {}, retrying ({} attempts left). Error: {}", who(),
                        partition.to_string(), attempts_left, protocol::name_of(failure.code)),
            "org.apache.kafka.clients.producer.internals.Sender");
   session_.err.flush();
 }
 
 ConsumerLog::ConsumerLog(Session& session, const std::string& client_id, const std::string& group_id)
-    : session_(session),
-      who_(fmt::format("Consumer clientId={}, groupId={}", client_id, group_id)),
-      connections_(session, who_, ConnectionLog::Bootstrap::told) {}
+    : LoggingConnections(session, fmt::format("Consumer clientId={}, groupId={}", client_id, group_id)), session_(session) {}
+
+void ConsumerLog::read_denied(const TopicPartition& partition) {
+  log_line(session_, Level::warn, fmt::format("[{}] Not authorized to read from partition {}.", who(), partition.to_string()),
+           "org.apache.kafka.clients.consumer.internals.FetchCollector");
+}
+
+void ConsumerLog::commit_denied(const client::Failure& failure) {
+  log_line(session_, Level::error, fmt::format("[{}] Offset commit failed: {}", who(), failure.message),
+           "org.apache.kafka.clients.consumer.internals.ConsumerCoordinator");
+  session_.err.flush();
+}
 
 void ConsumerLog::member_failed(const client::MemberIdentity& member, const client::Failure& failure) {
-  std::string who = who_;
+  std::string who = this->who();
   if (member.instance_id) who.insert(who.find(' '), fmt::format(" instanceId={},", *member.instance_id));
   log_line(session_, Level::error,
            fmt::format("[{}] ConsumerGroupHeartbeatRequest failed due to {}: {}", who,
@@ -81,7 +100,7 @@ void ConsumerLog::member_failed(const client::MemberIdentity& member, const clie
 }
 
 void ConsumerLog::metadata_mistakes(std::int32_t correlation_id, const std::vector<client::TopicMistake>& mistakes) {
-  log_mistakes(session_, who_, correlation_id, mistakes);
+  log_mistakes(session_, who(), correlation_id, mistakes);
 }
 
 std::string java_lines(const client::Delivery& delivery) {

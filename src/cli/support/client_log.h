@@ -11,35 +11,53 @@
 
 namespace cordwood::cli {
 
-class ProducerLog final : public client::ProducerListener {
+// A listener that passes the events of its connections to a ConnectionLog.
+template <class Listener>
+class LoggingConnections : public Listener {
  public:
-  ProducerLog(Session& session, const std::string& client_id);
+  LoggingConnections(Session& session, const std::string& who) : connections_(session, who, ConnectionLog::Bootstrap::told) {}
   void cannot_connect(const client::Node& node, const std::string& address) override { connections_.cannot_connect(node, address); }
   void unresolvable(const client::HostPort& server) override { connections_.unresolvable(server); }
-  void metadata_mistakes(std::int32_t correlation_id, const std::vector<client::TopicMistake>& mistakes) override;
-  void will_retry(const TopicPartition& partition, const client::Failure& failure, std::int32_t attempts_left) override;
+  void authentication_failed(const client::Node& node, const std::string& address, const client::Failure& failure,
+                             const std::string& tls_cause) override {
+    connections_.authentication_failed(node, address, failure, tls_cause);
+  }
+  void tls_handshake_ended(const client::Node& node, const std::string& address) override {
+    connections_.tls_handshake_ended(node, address);
+  }
+  void hint(const std::string& text) override { connections_.hint(text); }
+
+ protected:
+  const std::string& who() const { return connections_.who(); }
 
  private:
-  Session& session_;
-  std::string who_;
   ConnectionLog connections_;
 };
 
-class ConsumerLog : public client::ConsumerListener {
+class ProducerLog final : public LoggingConnections<client::ProducerListener> {
+ public:
+  ProducerLog(Session& session, const std::string& client_id);
+  void metadata_mistakes(std::int32_t correlation_id, const std::vector<client::TopicMistake>& mistakes) override;
+  void will_retry(const TopicPartition& partition, const client::Failure& failure, std::int32_t attempts_left) override;
+  void aborting_batches(const client::Failure& failure) override;
+
+ private:
+  Session& session_;
+};
+
+class ConsumerLog : public LoggingConnections<client::ConsumerListener> {
  public:
   ConsumerLog(Session& session, const std::string& client_id, const std::string& group_id);
-  void cannot_connect(const client::Node& node, const std::string& address) override { connections_.cannot_connect(node, address); }
-  void unresolvable(const client::HostPort& server) override { connections_.unresolvable(server); }
   void metadata_mistakes(std::int32_t correlation_id, const std::vector<client::TopicMistake>& mistakes) override;
   void member_failed(const client::MemberIdentity& member, const client::Failure& failure) override;
+  void read_denied(const TopicPartition& partition) override;
+  void commit_denied(const client::Failure& failure) override;
   void position_reset(const TopicPartition&, Offset) override {}
   void partitions_assigned(const std::vector<TopicPartition>&) override {}
   void partitions_revoked(const std::vector<TopicPartition>&) override {}
 
  private:
   Session& session_;
-  std::string who_;
-  ConnectionLog connections_;
 };
 
 // Java's lines for what became of a record: "class: message", and one more for its cause.

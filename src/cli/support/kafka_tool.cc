@@ -71,7 +71,7 @@ Tried<std::unique_ptr<AdminClient>> make_admin_client(Session& session, std::str
     properties = *std::move(read);
   }
   auto failed = [](const Error& error) { return client_not_created(error); };
-  auto options = admin_options(properties, std::move(defaults));
+  auto options = admin_options(std::move(properties), session, std::move(defaults));
   if (!options) return failed(options.error());
   auto bootstrap = bootstrap_servers(session, servers);
   if (!bootstrap) return failed(bootstrap.error());

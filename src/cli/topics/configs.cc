@@ -7,6 +7,7 @@
 
 #include "command/command.h"
 #include "cli/topics/configs_words.h"
+#include "cli/security/client_settings.h"
 #include "cli/support/kafka_tool.h"
 #include "cli/topics/quota_lines.h"
 #include "client/admin/call.h"
@@ -280,7 +281,9 @@ int run_configs(const Command& self, const Words& words, Session& session) {
   if (is_plain_mistake(done.error())) {
     session.err.print("{}\n", done.error().message);
   } else {
-    session.err.print("Error while executing config command with args '{}'\n{}", fmt::join(words, " "), done.error().stack_trace());
+    std::vector<std::string> shown;
+    for (const std::string& word : words) shown.push_back(without_secret(word));
+    session.err.print("Error while executing config command with args '{}'\n{}", fmt::join(shown, " "), done.error().stack_trace());
   }
   return 1;
 }

@@ -70,9 +70,10 @@ client::AskLeader ask_deletion(const OffsetMap& offsets, const client::Cluster& 
         low_watermarks[key] = partition.low_watermark;
         if (partition.error_code == protocol::ErrorCode::NONE || protocol::is_retriable(partition.error_code)) continue;
         log_line(session, Level::error,
-                 fmt::format("[AdminClient clientId={}] DeleteRecords request for topic partition {}-{} failed due to an unexpected "
-                             "error {}",
-                             cluster.options().client_id, key.first, key.second, protocol::name_of(partition.error_code)),
+                 fmt::format("[AdminClient clientId={}] DeleteRecords request for topic partition {}-{} failed due to an {}error {}",
+                             cluster.options().client_id, key.first, key.second,
+                             partition.error_code == protocol::ErrorCode::TOPIC_AUTHORIZATION_FAILED ? "" : "unexpected ",
+                             protocol::name_of(partition.error_code)),
                  "org.apache.kafka.clients.admin.internals.DeleteRecordsHandler");
       }
     }
@@ -92,6 +93,7 @@ Tried<std::monostate> delete_records(const Options& options, Session& session) {
   if (!entries.empty()) topics = fetch_topic_catalog(admin->cluster, kCall);
   for (const auto& [key, entry] : entries) {
     const auto cause = topics ? topics->why_unknown(key.first, key.second) : std::nullopt;
+    if (cause && is_topic_denied(admin->cluster, key.first, kCall)) continue;
     if (cause) return entry.error(*cause);
   }
   bool json = options.has("json");

@@ -132,7 +132,9 @@ Tried<client::NewScram> new_scram(std::string_view mechanism, std::string_view t
   if (!rest.starts_with("password=")) {
     std::string name(mechanism);
     std::ranges::replace(name, '-', '_');
-    return illegal_argument(fmt::format("Invalid credential property {}={}", name, text));
+    // Anything but a number of iterations may be a password.
+    const bool is_harmless = text.starts_with(kIterations) && parse_java_int(text.substr(kIterations.size()));
+    return illegal_argument(fmt::format("Invalid credential property {}={}", name, is_harmless ? text : "[hidden]"));
   }
   if (iterations < kFewest) {
     return illegal_argument(

@@ -318,6 +318,10 @@ Outcome<std::map<GroupPartition, FoundOffset>> Groups::offsets_at(const std::map
     std::map<std::int32_t, std::map<GroupPartition, std::int64_t>> by_leader;
     for (const auto& topic : metadata.topics) {
       if (topic.error_code == ErrorCode::INVALID_TOPIC_EXCEPTION) return invalid_topic(topic.name.value_or(""), left);
+      if (const auto first = left.lower_bound({topic.name.value_or(""), INT32_MIN});
+          topic.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED && first != left.end()) {
+        return cluster_.leader_lookup_denied(first->first.topic, first->first.partition);
+      }
       for (const auto& partition : topic.partitions) {
         auto wanted = left.find({topic.name.value_or(""), partition.partition_index});
         if (wanted != left.end() && partition.leader_id >= 0) by_leader[partition.leader_id].insert(*wanted);

@@ -9,7 +9,9 @@ namespace {
 using protocol::ErrorCode;
 using ByLeader = std::map<std::int32_t, std::vector<PartitionKey>>;
 
-Outcome<ByLeader> leaders_of(Cluster& cluster, std::string_view call, const std::set<PartitionKey>& partitions, MonotonicNs deadline) {
+// Moves the partitions of topics that the client may not see from `partitions` to `failed`.
+Outcome<ByLeader> leaders_of(Cluster& cluster, std::string_view call, std::set<PartitionKey>& partitions,
+                             std::map<PartitionKey, Failure>& failed, MonotonicNs deadline) {
   std::vector<std::string> topics;
   for (const auto& [topic, partition] : partitions) {
     if (topics.empty() || topics.back() != topic) topics.push_back(topic);
@@ -17,6 +19,12 @@ Outcome<ByLeader> leaders_of(Cluster& cluster, std::string_view call, const std:
   auto metadata = TRY(cluster.metadata(topics, call, deadline));
   ByLeader leaders;
   for (const auto& topic : metadata.topics) {
+    if (topic.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
+      std::erase_if(partitions, [&](const PartitionKey& key) {
+        if (key.first == topic.name) failed[key] = cluster.leader_lookup_denied(key.first, key.second);
+        return key.first == topic.name;
+      });
+    }
     for (const auto& partition : topic.partitions) {
       PartitionKey key{topic.name.value_or(""), partition.partition_index};
       if (partition.leader_id >= 0 && partitions.contains(key)) leaders[partition.leader_id].push_back(std::move(key));
@@ -37,7 +45,7 @@ std::map<PartitionKey, Failure> ask_leaders(Cluster& cluster, std::string_view c
     return outcome;
   };
   for (int attempt = 0; !open.empty(); ++attempt) {
-    auto leaders = leaders_of(cluster, call, open, deadline);
+    auto leaders = leaders_of(cluster, call, open, outcome, deadline);
     if (!leaders) return give_up(leaders.error());
     for (const auto& [leader, keys] : *leaders) {
       auto link = cluster.leader(leader, call, deadline);

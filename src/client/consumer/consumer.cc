@@ -191,6 +191,7 @@ Outcome<Nothing> Consumer::update_metadata(MonotonicNs deadline) {
   ++metadata_attempts_;
   DurationMs wait{options_.retry_backoff.value << std::min(metadata_attempts_ - 1, 10)};
   next_metadata_ = clock_.monotonic() + to_ns(std::min(wait, options_.retry_backoff_max));
+  if (!found && is_authentication_failure(found.error().code)) return found.error();
   if (!found) return Nothing{};
   known_ = *std::move(found);
   learnt_ = clock_.monotonic();
@@ -202,7 +203,7 @@ Outcome<Nothing> Consumer::update_metadata(MonotonicNs deadline) {
       return Failure{mistake.code, fmt::format("Invalid topics: [{}]", mistake.topic)};
     }
     if (mistake.code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
-      return Failure{mistake.code, fmt::format("Not authorized to access topics: [{}]", mistake.topic)};
+      return topic_denied(mistake.topic);
     }
   }
   look_at_topics();
@@ -331,6 +332,7 @@ Outcome<Nothing> Consumer::reset_positions(std::int32_t node, const std::vector<
     return Nothing{};
   };
   auto link = links_.to(known_.nodes.at(node));
+  if (!link && is_authentication_failure(link.error().code)) return link.error();
   if (!link) return put_off();
   protocol::ListOffsetsRequest request;
   request.replica_id = -1;
@@ -358,6 +360,7 @@ Outcome<Nothing> Consumer::reset_positions(std::int32_t node, const std::vector<
         listener_.position_reset(partition, {got.offset});
         continue;
       }
+      if (got.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) return topic_denied(topic.name);
       if (got.error_code != ErrorCode::NONE && !protocol::is_retriable(got.error_code))
         return failure_of(got.error_code);
       state->second.not_before = clock_.monotonic() + to_ns(options_.retry_backoff);
@@ -390,7 +393,7 @@ void Consumer::prefer_replica(const TopicPartition& partition, State& state, std
 }
 
 // Each broker gets one request at a time, for the partitions of which nothing lies here unread.
-void Consumer::send_fetches() {
+Outcome<Nothing> Consumer::send_fetches() {
   const MonotonicNs now = clock_.monotonic();
   std::map<std::int32_t, protocol::FetchRequest> requests;
   std::map<std::int32_t, Request> under_way;
@@ -404,6 +407,10 @@ void Consumer::send_fetches() {
       continue;
     }
     if (requests_.contains(source->id)) continue;
+    if (const MonotonicNs throttled_until = links_.throttled_until(source->id); throttled_until > now) {
+      state.not_before = throttled_until;
+      continue;
+    }
     auto& request = requests[source->id];
     if (request.topics.empty() || request.topics.back().topic != partition.topic)
       request.topics.emplace_back().topic = partition.topic;
@@ -422,6 +429,7 @@ void Consumer::send_fetches() {
     request.isolation_level = static_cast<std::int8_t>(options_.isolation);
     request.rack_id = options_.group.rack;
     auto link = links_.to(known_.nodes.at(node));
+    if (!link && is_authentication_failure(link.error().code)) return link.error();
     std::optional<std::int16_t> version;
     if (link)
       version =
@@ -437,9 +445,10 @@ void Consumer::send_fetches() {
     }
     for (const auto& [partition, seek_count] : under_way[node].partitions) states_.at(partition).under_way = true;
     under_way[node].version = *version;
-    under_way[node].sent = now;
+    under_way[node].sent = clock_.monotonic();
     requests_[node] = std::move(under_way[node]);
   }
+  return Nothing{};
 }
 
 void Consumer::link_lost(std::int32_t node) {
@@ -462,7 +471,7 @@ Outcome<Nothing> Consumer::receive(std::int32_t node) {
   Link* link = links_.find(node);
   auto found = requests_.find(node);
   if (link == nullptr || found == requests_.end()) return Nothing{};
-  auto answer = link->connection().receive<protocol::FetchResponse>(found->second.version);
+  auto answer = link->receive<protocol::FetchResponse>(found->second.version);
   if (!answer) {
     link_lost(node);
     return Nothing{};
@@ -510,7 +519,8 @@ Outcome<Nothing> Consumer::take(const TopicPartition& partition, const protocol:
       }
       return Nothing{};
     case ErrorCode::TOPIC_AUTHORIZATION_FAILED:
-      return Failure{answer.error_code, fmt::format("Not authorized to access topics: [{}]", partition.topic)};
+      listener_.read_denied(partition);
+      return topic_denied(partition.topic);
     default:
       if (!protocol::is_retriable(answer.error_code) && answer.error_code != ErrorCode::UNKNOWN_SERVER_ERROR) {
         return failure_of(answer.error_code);
@@ -637,17 +647,17 @@ Outcome<std::int64_t> Consumer::poll(DurationMs patience, const Visitor& visit) 
       commit(left_ms(deadline - clock_.monotonic()));
     }
     TRY(update_positions(deadline));
-    send_fetches();
+    TRY(send_fetches());
     std::int64_t count = TRY(hand_out(visit));
     metrics_.records_consumed += count;
     if (count > 0) return count;
     if (clock_.monotonic() >= deadline || !cluster_.options().pause({0})) return 0;
     std::vector<std::int32_t> nodes;
-    std::vector<int> descriptors;
+    std::vector<Awaited> descriptors;
     for (const auto& [node, request] : requests_) {
       Link* link = links_.find(node);
       nodes.push_back(node);
-      descriptors.push_back(link == nullptr ? -1 : link->connection().fd());
+      descriptors.push_back(link == nullptr ? Awaited{} : link->connection().awaited());
     }
     if (subscribed_) descriptors.push_back(member_->descriptor());
     std::vector<bool> readable = wait_readable(descriptors, until_due(deadline));
@@ -675,7 +685,7 @@ void Consumer::stay_in_group(DurationMs held_up) {
   const MonotonicNs deadline = clock_.monotonic() + to_ns(options_.group.heartbeat_interval);
   if (held_up < options_.group.rebalance_timeout) {
     member_->keep_alive(deadline);
-  } else if (member_->descriptor() < 0) {
+  } else if (member_->descriptor().fd < 0) {
     member_->leave(deadline);
   }
 }
@@ -683,7 +693,11 @@ void Consumer::stay_in_group(DurationMs held_up) {
 void Consumer::commit(DurationMs patience) {
   if (!member_) return;
   // What could not be committed is committed next time, or read again by whoever comes then.
-  (void)member_->commit(positions(), clock_.monotonic() + to_ns(patience));
+  const auto committed = member_->commit(positions(), clock_.monotonic() + to_ns(patience));
+  if (!committed && (committed.error().code == ErrorCode::GROUP_AUTHORIZATION_FAILED ||
+                     committed.error().code == ErrorCode::TOPIC_AUTHORIZATION_FAILED)) {
+    listener_.commit_denied(committed.error());
+  }
 }
 
 void Consumer::close(DurationMs patience) {

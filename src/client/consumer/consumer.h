@@ -62,6 +62,9 @@ class ConsumerListener : public MembershipListener {
   virtual void position_reset(const TopicPartition& partition, Offset to) = 0;
   virtual void partitions_assigned(const std::vector<TopicPartition>& partitions) = 0;
   virtual void partitions_revoked(const std::vector<TopicPartition>& partitions) = 0;
+  virtual void read_denied(const TopicPartition& /*partition*/) {}
+  // The client is not authorized to commit its positions, so the next member will read the same records again.
+  virtual void commit_denied(const Failure& /*failure*/) {}
 };
 
 // Views live until the visitor returns.
@@ -152,7 +155,7 @@ class Consumer {
   // The read replica while it is valid, or else the leader. Null if there is no leader.
   const Node* fetch_source(const TopicPartition& partition, State& state);
   void prefer_replica(const TopicPartition& partition, State& state, std::int32_t node);
-  void send_fetches();
+  Outcome<Nothing> send_fetches();
   Outcome<Nothing> receive(std::int32_t node);
   Outcome<Nothing> take(const TopicPartition& partition, const protocol::FetchResponse::Partition& answer,
                         const std::shared_ptr<const ByteVector>& frame);

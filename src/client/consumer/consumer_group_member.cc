@@ -85,7 +85,7 @@ void ConsumerGroupMember::on_heartbeat_failure(const Failure& failure) {
       fatal_ = Failure{failure.code, kNoConsumerProtocol};
       break;
     case ErrorCode::GROUP_AUTHORIZATION_FAILED:
-      fatal_ = Failure{failure.code, "Not authorized to access group: " + group_id_};
+      fatal_ = group_denied(group_id_);
       break;
     default:
       if (protocol::is_retriable(failure.code)) {

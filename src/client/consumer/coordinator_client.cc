@@ -63,7 +63,9 @@ Outcome<Link*> CoordinatorClient::link(MonotonicNs deadline) {
   // If the coordinator is also the only bootstrap server, its successor can be found only through the other brokers.
   if (!knows_brokers_) TRY(cluster_.metadata(std::vector<std::string>(), "findCoordinator", deadline));
   knows_brokers_ = true;
-  return cluster_.coordinator(CoordinatorType::group, group_id_, "findCoordinator", deadline);
+  Outcome<Link*> found = cluster_.coordinator(CoordinatorType::group, group_id_, "findCoordinator", deadline);
+  if (!found && found.error().code == ErrorCode::GROUP_AUTHORIZATION_FAILED) return group_denied(group_id_);
+  return found;
 }
 
 void CoordinatorClient::forget() {
@@ -72,6 +74,7 @@ void CoordinatorClient::forget() {
 }
 
 Outcome<Nothing> CoordinatorClient::prepare_retry(ErrorCode code, int attempt, const char* call, MonotonicNs deadline) {
+  if (code == ErrorCode::GROUP_AUTHORIZATION_FAILED) return group_denied(group_id_);
   // A transaction can stay open for longer than a session lasts, so the caller must get to send its heartbeats.
   if (!protocol::is_retriable(code) || code == ErrorCode::UNSTABLE_OFFSET_COMMIT) return failure_of(code);
   if (code == ErrorCode::NOT_COORDINATOR || code == ErrorCode::COORDINATOR_NOT_AVAILABLE) forget();

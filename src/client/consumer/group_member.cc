@@ -48,6 +48,7 @@ Assignment assign(std::string_view protocol, const TopicLayout& layout, const Su
 bool is_fatal(ErrorCode code) {
   switch (code) {
     case ErrorCode::GROUP_AUTHORIZATION_FAILED:
+    case ErrorCode::TOPIC_AUTHORIZATION_FAILED:
     case ErrorCode::FENCED_INSTANCE_ID:
     case ErrorCode::INCONSISTENT_GROUP_PROTOCOL:
     case ErrorCode::INVALID_SESSION_TIMEOUT:
@@ -57,7 +58,7 @@ bool is_fatal(ErrorCode code) {
     case ErrorCode::UNRELEASED_INSTANCE_ID:
       return true;
     default:
-      return false;
+      return is_authentication_failure(code);
   }
 }
 
@@ -91,8 +92,8 @@ void GroupMember::lost_coordinator() {
   link_ = nullptr;
 }
 
-int GroupMember::descriptor() const {
-  return link_ == nullptr ? -1 : link_->connection().fd();
+Awaited GroupMember::descriptor() const {
+  return link_ == nullptr ? Awaited{} : link_->connection().awaited();
 }
 
 MonotonicNs GroupMember::due() const {
@@ -163,6 +164,7 @@ Outcome<GroupMember::Step> GroupMember::join(MonotonicNs deadline) {
   auto version = (*found)->version_for<protocol::JoinGroupRequest>();
   if (!version) return failure_of(ErrorCode::UNSUPPORTED_VERSION);
   version_ = *version;
+  (*found)->wait_while_throttled();
   if (auto sent = (*found)->connection().send(request, version_); !sent) {
     (*found)->give_up();
     lost_coordinator();
@@ -191,6 +193,7 @@ Outcome<GroupMember::Step> GroupMember::failed(ErrorCode code, MonotonicNs) {
       lost_coordinator();
       break;
     default:
+      if (code == ErrorCode::GROUP_AUTHORIZATION_FAILED) return group_denied(options_.group_id);
       if (is_fatal(code)) return failure_of(code);
   }
   not_before_ = clock_.monotonic() + to_ns(options_.retry_backoff);
@@ -200,7 +203,7 @@ Outcome<GroupMember::Step> GroupMember::failed(ErrorCode code, MonotonicNs) {
 Outcome<GroupMember::Step> GroupMember::take_join(const LayOutTopics& lay_out) {
   auto ready = link_->connection().wait_readable({0});
   if (ready && !*ready) return Step::nothing;
-  auto answer = link_->connection().receive<protocol::JoinGroupResponse>(version_);
+  auto answer = link_->receive<protocol::JoinGroupResponse>(version_);
   if (!answer) {
     lost_coordinator();
     state_ = State::outside;
@@ -246,6 +249,7 @@ Outcome<GroupMember::Step> GroupMember::take_join(const LayOutTopics& lay_out) {
   auto version = link->version_for<protocol::SyncGroupRequest>();
   if (!version) return failure_of(ErrorCode::UNSUPPORTED_VERSION);
   version_ = *version;
+  link->wait_while_throttled();
   if (auto sent = link->connection().send(request, version_); !sent) {
     link->give_up();
     lost_coordinator();
@@ -260,7 +264,7 @@ Outcome<GroupMember::Step> GroupMember::take_join(const LayOutTopics& lay_out) {
 Outcome<GroupMember::Step> GroupMember::take_sync() {
   auto ready = link_->connection().wait_readable({0});
   if (ready && !*ready) return Step::nothing;
-  auto answer = link_->connection().receive<protocol::SyncGroupResponse>(version_);
+  auto answer = link_->receive<protocol::SyncGroupResponse>(version_);
   if (!answer) {
     lost_coordinator();
     state_ = State::outside;
@@ -334,6 +338,11 @@ Outcome<Nothing> GroupMember::commit(const Positions& positions, MonotonicNs dea
 void GroupMember::leave(MonotonicNs deadline) {
   // A static member keeps its place for when it comes back.
   if (member_id_.empty() || options_.instance_id) return;
+  if (link_ != nullptr && link_->connection().is_renewal_due()) {
+    // Renewing the login would wait for the end of the rebalance.
+    lost_coordinator();
+    state_ = State::outside;
+  }
   if (link_ != nullptr) {
     // An answer is under way: the request travels behind it, and whatever comes back is not waited for.
     protocol::LeaveGroupRequest request;

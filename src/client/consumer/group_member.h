@@ -38,7 +38,7 @@ class GroupMember final : public Membership {
   // Also sends heartbeats during a rebalance that the member has not joined yet.
   void keep_alive(MonotonicNs deadline) override;
   const std::vector<TopicPartition>& partitions() const override { return partitions_; }
-  int descriptor() const override;
+  Awaited descriptor() const override;
   MonotonicNs due() const override;
 
   Outcome<Positions> committed(const std::vector<TopicPartition>& partitions, MonotonicNs deadline) override;

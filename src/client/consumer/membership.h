@@ -88,7 +88,7 @@ class Membership {
   // Called on the leader when the partitions differ from those that it has assigned.
   virtual void rejoin() {}
   // The socket on which a response is expected, or -1.
-  virtual int descriptor() const { return -1; }
+  virtual Awaited descriptor() const { return {}; }
 
   // Only the consumer protocol names assigned topics by id.
   virtual void learn_topics(const Lookup& /*metadata*/) {}

@@ -70,6 +70,10 @@ Producer::TopicState* Producer::topic_state(const std::string& topic, std::optio
   std::optional<Failure> last;
   for (int attempt = 1;; ++attempt) {
     auto found = look_up(cluster_, std::vector<std::string>{topic}, true, deadline);
+    if (!found && is_authentication_failure(found.error().code)) {
+      refused.failure = found.error();
+      return nullptr;
+    }
     if (found) {
       nodes_ = found->nodes;
       if (!found->mistakes.empty()) {
@@ -80,7 +84,7 @@ Producer::TopicState* Producer::topic_state(const std::string& topic, std::optio
           return nullptr;
         }
         if (last->code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
-          refused.failure = Failure{last->code, fmt::format("Not authorized to access topics: [{}]", topic)};
+          refused.failure = topic_denied(topic);
           return nullptr;
         }
       }
@@ -220,6 +224,10 @@ void Producer::refresh_metadata() {
   for (const auto& [name, state] : topics_) names.push_back(name);
   next_metadata_ = now + to_ns(options_.retry_backoff);
   auto found = look_up(cluster_, names, true, now + to_ns(options_.request_timeout));
+  // Without metadata and without a connection to any leader, the batches could only expire.
+  if (!found && is_authentication_failure(found.error().code) && links_.ids().empty()) {
+    fail_waiting_batches(found.error());
+  }
   if (!found) return;
   metadata_wanted_ = false;
   nodes_ = found->nodes;
@@ -244,12 +252,18 @@ bool Producer::has_identity() {
   }
   bump_wanted_ = false;
   if (identity_.id >= 0) return true;
+  if (denial_) return false;
   const MonotonicNs now = clock_.monotonic();
   auto link = cluster_.any("initProducerId", now + to_ns(options_.request_timeout));
+  if (!link && is_authentication_failure(link.error().code)) denial_ = link.error();
   if (!link) return false;
   protocol::InitProducerIdRequest request;
   request.transaction_timeout_ms = INT32_MAX;
   auto answer = (*link)->ask<protocol::InitProducerIdResponse>(request);
+  if (answer && (*answer)->error_code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED) {
+    denial_ = failure_of((*answer)->error_code);
+    return false;
+  }
   if (!answer || (*answer)->error_code != ErrorCode::NONE) {
     (void)cluster_.options().pause(options_.retry_backoff);
     return false;
@@ -302,6 +316,7 @@ bool Producer::send_due() {
         metadata_wanted_ = true;
         continue;
       }
+      if (links_.throttled_until(leader) > now) continue;
       if (static_cast<std::int32_t>(requests_[leader].size()) >= options_.max_in_flight || !has_identity()) continue;
       Gathered& gathered = by_node[leader];
       std::int64_t size = static_cast<std::int64_t>(state.queue.front().close(ratio).size());
@@ -318,6 +333,10 @@ bool Producer::send_due() {
   }
   for (auto& [node, gathered] : by_node) {
     if (!gathered.batches.empty()) send_request(node, std::move(gathered.batches));
+  }
+  if (const auto denial = std::exchange(denial_, std::nullopt)) {
+    listener_.aborting_batches(*denial);
+    fail_waiting_batches(*denial);
   }
   return !by_node.empty();
 }
@@ -346,7 +365,9 @@ void Producer::send_request(std::int32_t node, std::vector<UnderWay> batches) {
   under_way.version = version.value_or(0);
   Failure failure = link ? failure_of(ErrorCode::UNSUPPORTED_VERSION) : link.error();
   if (version) {
+    (*link)->connection().expect_throttling_in<protocol::ProduceResponse>(*version);
     auto sent = (*link)->connection().send(request, *version);
+    under_way.written = clock_.monotonic();
     if (sent) count_sent(under_way);
     if (sent && options_.acks != 0) {
       queue.push_back(std::move(under_way));
@@ -386,7 +407,7 @@ void Producer::receive(std::int32_t node) {
   Link* link = links_.find(node);
   auto& queue = requests_[node];
   if (link == nullptr || queue.empty()) return;
-  auto answer = link->connection().receive<protocol::ProduceResponse>(queue.front().version);
+  auto answer = link->receive<protocol::ProduceResponse>(queue.front().version);
   if (!answer) return link_lost(node, {ErrorCode::NETWORK_EXCEPTION, answer.error().message()});
   Request request = std::move(queue.front());
   queue.pop_front();
@@ -415,6 +436,7 @@ void Producer::settle(UnderWay under_way, const protocol::ProduceResponse::Parti
     return;
   }
   Failure failure = failure_of(code, answer.error_message);
+  if (code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) failure = topic_denied(under_way.partition.topic);
   if (asks_for_metadata(code)) metadata_wanted_ = true;
   if (code == ErrorCode::MESSAGE_TOO_LARGE && batch.record_count() > 1) return split(std::move(under_way));
   if (may_retry(under_way)) {
@@ -544,9 +566,10 @@ void Producer::link_lost(std::int32_t node, const Failure& failure) {
   metadata_wanted_ = true;
   std::deque<Request> lost = std::move(requests_[node]);
   requests_[node].clear();
+  const bool is_rejected = is_authentication_failure(failure.code);
   for (Request& request : lost) {
     for (UnderWay& each : request.batches) {
-      if (may_retry(each)) {
+      if (!is_rejected && may_retry(each)) {
         retry(std::move(each), failure);
         continue;
       }
@@ -554,9 +577,38 @@ void Producer::link_lost(std::int32_t node, const Failure& failure) {
       release(*each.batch);
       if (each.batch->base_sequence() >= 0) wish_new_epoch(each.partition);
       metrics_.records_failed += each.batch->record_count();
-      each.batch->complete({.failure = failure_of(failure.code), .partition = each.partition.partition});
+      each.batch->complete(
+          {.failure = is_rejected ? failure : failure_of(failure.code), .partition = each.partition.partition});
     }
   }
+}
+
+void Producer::fail_waiting_batches(const Failure& failure) {
+  for (auto& [name, topic] : topics_) {
+    for (auto& [index, state] : topic->partitions) {
+      while (!state.queue.empty()) {
+        const auto batch = state.queue.take_front();
+        --waiting_batches_;
+        buffered_bytes_ -= batch->memory();
+        if (batch->base_sequence() >= 0) wish_new_epoch({name, {index}});
+        metrics_.records_failed += batch->record_count();
+        batch->complete({.failure = failure, .partition = {index}});
+      }
+    }
+  }
+}
+
+// The time for which the broker throttles the connection does not count.
+bool Producer::is_overdue(std::int32_t node, const Request& request, MonotonicNs now) {
+  if (now - std::max(request.written, links_.throttled_until(node)) < to_ns(options_.request_timeout)) return false;
+  Link* link = links_.find(node);
+  return link == nullptr || !link->connection().awaited().is_ready;
+}
+
+MonotonicNs Producer::throttled_until(const TopicState& topic, std::int32_t partition) const {
+  const auto index = static_cast<std::size_t>(partition);
+  if (index >= topic.known.partitions.size()) return {0};
+  return links_.throttled_until(topic.known.partitions[index].leader);
 }
 
 // Batches that waited for longer than delivery.timeout.ms, and requests for longer than request.timeout.ms.
@@ -582,7 +634,7 @@ void Producer::give_up_overdue() {
   }
   std::vector<std::int32_t> silent;
   for (const auto& [node, queue] : requests_) {
-    if (!queue.empty() && now - queue.front().sent >= to_ns(options_.request_timeout)) silent.push_back(node);
+    if (!queue.empty() && is_overdue(node, queue.front(), now)) silent.push_back(node);
   }
   for (std::int32_t node : silent) link_lost(node, failure_of(ErrorCode::REQUEST_TIMED_OUT));
 }
@@ -597,6 +649,7 @@ DurationMs Producer::until_due() const {
       if (state.queue.empty() || ratio == ratios_.end()) continue;
       MonotonicNs due =
           send_now_ && state.queue.front().attempts == 0 ? now : state.queue.due(ratio->second, options_.linger);
+      due = std::max(due, throttled_until(*topic, index));
       // One more, as the rest of a millisecond is cut off. What waits for an answer has its wake-up from there.
       DurationMs left =
           due <= now ? DurationMs{in_flight_batches_ > 0 ? 10 : 1} : DurationMs{left_ms(due - now).value + 1};
@@ -606,11 +659,11 @@ DurationMs Producer::until_due() const {
   return wait;
 }
 
-std::vector<int> Producer::descriptors() const {
-  std::vector<int> descriptors;
+std::vector<Awaited> Producer::descriptors() const {
+  std::vector<Awaited> descriptors;
   for (const auto& [node, queue] : requests_) {
     if (Link* link = const_cast<NodeLinks&>(links_).find(node); link != nullptr && !queue.empty()) {
-      descriptors.push_back(link->connection().fd());
+      descriptors.push_back(link->connection().awaited());
     }
   }
   return descriptors;
@@ -621,11 +674,11 @@ void Producer::poll(DurationMs patience) {
   while (send_due()) {
   }
   std::vector<std::int32_t> nodes;
-  std::vector<int> descriptors;
+  std::vector<Awaited> descriptors;
   for (const auto& [node, queue] : requests_) {
     if (Link* link = links_.find(node); link != nullptr && !queue.empty()) {
       nodes.push_back(node);
-      descriptors.push_back(link->connection().fd());
+      descriptors.push_back(link->connection().awaited());
     }
   }
   if (descriptors.empty() && patience.value == 0) return give_up_overdue();

@@ -57,6 +57,8 @@ class ProducerListener : public ClusterListener {
   virtual void metadata_mistakes(std::int32_t correlation_id, const std::vector<TopicMistake>& mistakes) = 0;
   // A batch that will be sent again.
   virtual void will_retry(const TopicPartition& partition, const Failure& failure, std::int32_t attempts_left) = 0;
+  // All waiting batches fail, because the broker has granted no producer id.
+  virtual void aborting_batches(const Failure& /*failure*/) {}
 };
 
 class Producer {
@@ -75,7 +77,7 @@ class Producer {
   // How long poll() has nothing to do but to wait for the network.
   DurationMs until_due() const;
   // The connections that answers come on, to be waited on beside something else.
-  std::vector<int> descriptors() const;
+  std::vector<Awaited> descriptors() const;
 
   // Sends everything and waits until each record was answered, failed or expired, or `go_on` says no.
   void flush();
@@ -116,6 +118,7 @@ class Producer {
     std::int16_t version = 0;
     MonotonicNs sent{0};
     std::vector<UnderWay> batches;
+    MonotonicNs written{0};  // later than `sent` if the write had to wait, as for a renewed login
   };
 
   TopicState* topic_state(const std::string& topic, std::optional<PartitionId> partition, Delivery& refused);
@@ -139,7 +142,10 @@ class Producer {
   void wish_new_epoch(const TopicPartition& partition);
   void release(const GatheredBatch& batch);
   void link_lost(std::int32_t node, const Failure& failure);
+  void fail_waiting_batches(const Failure& failure);
   void give_up_overdue();
+  bool is_overdue(std::int32_t node, const Request& request, MonotonicNs now);
+  MonotonicNs throttled_until(const TopicState& topic, std::int32_t partition) const;
   PartitionState& state_of(const TopicPartition& partition);
 
   Cluster cluster_;
@@ -156,6 +162,7 @@ class Producer {
   ProducerIdentity identity_;
   std::optional<Transactions> transactions_;
   std::optional<Failure> transaction_failure_;
+  std::optional<Failure> denial_;  // why no producer id was granted; it fails the batches that wait for one
   bool bump_wanted_ = false;
   bool send_now_ = false;  // whatever waits, it lingers no longer
   bool metadata_wanted_ = false;

@@ -32,8 +32,10 @@ template <class Response, class Request>
 Outcome<Response> Transactions::ask(const Request& request, std::int16_t max_version, MonotonicNs deadline) {
   constexpr int kQuickAttempts = 20;
   for (int attempt = 0;; ++attempt) {
-    Link* link = TRY(cluster_.coordinator(CoordinatorType::transaction, id_, Request::kName, deadline));
-    auto answer = link->ask<Response>(request, max_version);
+    Outcome<Link*> link = cluster_.coordinator(CoordinatorType::transaction, id_, Request::kName, deadline);
+    if (!link && link.error().code == ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED) return failure_of(link.error().code);
+    if (!link) return link.error();
+    auto answer = (*link)->ask<Response>(request, max_version);
     const ErrorCode code = answer ? coordinators_verdict(answer->message) : answer.error().code;
     if (code == ErrorCode::NONE) return answer->message;
     const bool busy = code == ErrorCode::CONCURRENT_TRANSACTIONS;

@@ -39,6 +39,7 @@ constexpr cli::OptionSpec kChangeOptions[] = {
     {.name = "inspector", .argument = "URL", .help = "act on a running Cordwood broker through its inspector; the "
                                                      "broker logs this URL at startup", .letter = 'i'},
     {.name = "token", .argument = "TOKEN", .help = "access token, if the inspector requires one"},
+    {.name = "ca-file", .argument = "FILE", .help = "PEM file with the CA to trust, if the inspector uses https"},
     {.name = "dry-run", .help = "show what would change without changing anything", .letter = 'n'},
     {.name = "json", .help = "print one JSON object per line"},
     {.name = "help", .help = "show this help", .letter = 'h'},
@@ -49,6 +50,7 @@ constexpr cli::OptionSpec kCompactOptions[] = {
     {.name = "inspector", .argument = "URL", .help = "act on a running Cordwood broker through its inspector; the "
                                                      "broker logs this URL at startup", .letter = 'i'},
     {.name = "token", .argument = "TOKEN", .help = "access token, if the inspector requires one"},
+    {.name = "ca-file", .argument = "FILE", .help = "PEM file with the CA to trust, if the inspector uses https"},
     {.name = "dry-run", .help = "show what would change without changing anything", .letter = 'n'},
     {.name = "json", .help = "print one JSON object per line"},
     {.name = "help", .help = "show this help", .letter = 'h'},
@@ -282,6 +284,10 @@ Result<int> ask_the_broker(const Options& options, Session& session, std::string
                        .force = command == "compact" && options.has("force"),
                        .dry_run = options.has("dry-run")};
   if (*token) wanted.inspector.token = **token;
+  if (options.has("ca-file")) {
+    if (!wanted.inspector.uses_tls) return Error{Errc::invalid, "--ca-file requires an --inspector URL that starts with https://"};
+    wanted.inspector.ca_file = options.values("ca-file").back();
+  }
   // Else a directory would be taken for a topic that is not there.
   if (!wanted.choices.empty() && wanted.choices.front().find('/') != std::string::npos) {
     return Error{Errc::invalid, fmt::format("with --inspector, pass only topics and no directory: '{}' is not a "
@@ -295,6 +301,7 @@ Result<int> change_anywhere(const Options& options, Session& session, std::strin
   if (!url) return Error{Errc::invalid, url.error().message};
   if (*url) return ask_the_broker(options, session, command, **url);
   if (options.has("token")) return Error{Errc::invalid, "--token requires --inspector"};
+  if (options.has("ca-file")) return Error{Errc::invalid, "--ca-file requires --inspector"};
   if (options.words().empty()) return Error{Errc::invalid, "pass a log directory, or --inspector for a running broker"};
   return change_directory(options, session, command, change);
 }

@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/log.h"
+#include "base/text/strings.h"
+
 namespace cordwood::offline {
 namespace {
 
@@ -14,7 +17,19 @@ constexpr DurationMs kLookPatience{60'000};
 constexpr DurationMs kChangePatience{6 * 60 * 60 * 1000};
 
 Error no_address(std::string_view text) {
-  return Error{Errc::invalid, fmt::format("'{}' is not a valid inspector address. Use http://HOST:PORT", text)};
+  // The query may hold the token.
+  return Error{Errc::invalid, fmt::format("'{}' is not a valid inspector address. Use http://HOST:PORT or https://HOST:PORT",
+                                          text.substr(0, text.find('?')))};
+}
+
+Result<std::shared_ptr<const security::TlsContext>> inspector_tls_context(const std::string& ca_file, cli::Session& session) {
+  security::Settings settings;
+  if (!ca_file.empty()) {
+    settings.set("ssl.truststore.type", "PEM");
+    settings.set("ssl.truststore.location", ca_file, "--ca-file");
+  }
+  MemoryLogger unread;
+  return security::TlsContext::for_client(settings, {session.files, session.clock, unread});
 }
 
 Errc code_of(int status) {
@@ -29,9 +44,9 @@ Errc code_of(int status) {
 
 Result<InspectorAddress> parse_inspector_address(std::string_view text) {
   std::string_view rest = text;
-  if (rest.starts_with("https://")) return Error{Errc::unsupported, "the inspector does not support https. Use http://HOST:PORT"};
-  if (rest.starts_with("http://")) rest.remove_prefix(std::string_view("http://").size());
   InspectorAddress address;
+  address.uses_tls = rest.starts_with("https://");
+  if (address.uses_tls || rest.starts_with("http://")) rest.remove_prefix(rest.find("//") + 2);
   const std::size_t path = std::min(rest.find('/'), rest.find('?'));
   if (path != std::string_view::npos) {
     std::string_view behind = rest.substr(path);
@@ -69,10 +84,17 @@ std::string encode_path_word(std::string_view word) {
 
 Result<boost::json::object> InspectorClient::call(client::HttpCall call, DurationMs patience) {
   call.bearer_token = address_.token;
+  if (address_.uses_tls && !tls_) tls_ = TRY(inspector_tls_context(address_.ca_file, session_));
+  call.tls = tls_;
   auto reply = client::call_http(address_.server, call, patience, session_.clock, [&] { return !session_.interrupted; });
   const std::string where = address_.server.to_string();
   if (!reply && reply.error().code == Errc::corrupt) {
-    return Error{Errc::unsupported, fmt::format("the server at {} is not a Cordwood inspector", where)};
+    return Error{Errc::unsupported, fmt::format("the server at {} is not a Cordwood inspector{}", where,
+                                                address_.uses_tls ? "" : ", or its URL must start with https://")};
+  }
+  if (!reply && reply.error().code == Errc::invalid) {
+    return Error{Errc::invalid, fmt::format("{}. Use the URL that the broker logs at startup, and pass the certificate "
+                                            "of its CA with --ca-file", trim_characters(reply.error().what, "."))};
   }
   if (!reply && reply.error().code == Errc::io) {
     return Error{Errc::io, fmt::format("{}; --inspector needs the URL that a running Cordwood broker logs at startup "

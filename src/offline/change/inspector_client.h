@@ -1,6 +1,7 @@
 // offline/change/inspector_client.h — the endpoints of a running Cordwood's inspector (docs/inspector-api.md), as a command asks them.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,11 +17,13 @@ namespace cordwood::offline {
 struct InspectorAddress {
   client::HostPort server;
   std::string token;  // empty: none
+  bool uses_tls = false;
+  std::string ca_file = {};  // PEM; empty for the system's trusted certificates
   bool operator==(const InspectorAddress&) const = default;
 };
 
 // "http://host:port/?token=TOKEN" as the broker prints it at its start, or less of it: "host:port", "host", whose port is 9192.
-// Errors: invalid; unsupported for https.
+// With TLS, the URL starts with "https://". Errors: invalid.
 Result<InspectorAddress> parse_inspector_address(std::string_view text);
 
 enum class Wanted { a_look, changes };
@@ -42,6 +45,7 @@ class InspectorClient {
   Result<boost::json::object> call(client::HttpCall call, DurationMs patience);
 
   InspectorAddress address_;
+  std::shared_ptr<const security::TlsContext> tls_;  // created by the first call
   cli::Session& session_;
 };
 

@@ -12,6 +12,7 @@ TEST(InspectorAddress, IsTheLineOfTheBrokerOrLessOfIt) {
   } kCases[] = {
       {"http://127.0.0.1:9192/", {{"127.0.0.1", 9192}, ""}},
       {"http://0.0.0.0:8080/?token=a-b_c", {{"0.0.0.0", 8080}, "a-b_c"}},
+      {"https://localhost/?token=a", {{"localhost", 9192}, "a", true}},
       {"localhost:1", {{"localhost", 1}, ""}},
       {"localhost", {{"localhost", 9192}, ""}},
       {"[::1]:9000", {{"::1", 9000}, ""}},
@@ -31,7 +32,7 @@ TEST(InspectorAddress, IsNothingElse) {
     ASSERT_FALSE(address) << text;
     EXPECT_EQ(address.error().code, Errc::invalid) << text;
   }
-  EXPECT_EQ(parse_inspector_address("https://localhost").error().code, Errc::unsupported);
+  EXPECT_FALSE(parse_inspector_address("a:x/?token=hush").error().what.contains("hush"));
 }
 
 TEST(PathWord, IsEncoded) {

@@ -65,6 +65,7 @@ MAIN_CLASSES = {
     "kafka-console-producer": TOOLS + "ConsoleProducer",
     "kafka-consumer-groups": TOOLS + "consumer.group.ConsumerGroupCommand",
     "kafka-consumer-perf-test": TOOLS + "ConsumerPerformance",
+    "kafka-delegation-tokens": TOOLS + "DelegationTokenCommand",
     "kafka-delete-records": TOOLS + "DeleteRecordsCommand",
     "kafka-dump-log": TOOLS + "DumpLogSegments",
     "kafka-e2e-latency": TOOLS + "EndToEndLatency",
