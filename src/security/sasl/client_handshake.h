@@ -64,6 +64,7 @@ class ClientHandshake {
   Result<std::optional<ByteVector>> receive_handshake(BytesView frame);
   Result<std::optional<ByteVector>> receive_token(BytesView frame);
   Result<std::optional<ByteVector>> next_token(BytesView reply);
+  void schedule_renewal();
   Error reject(protocol::ErrorCode code, std::string message);
 
   std::shared_ptr<SaslLogin> login_;
@@ -72,6 +73,7 @@ class ClientHandshake {
   MayBlock may_block_;
   std::unique_ptr<SaslClient> client_;
   Awaiting awaiting_ = Awaiting::nothing;
+  bool is_renewal_ = false;
   std::int32_t correlation_id_ = 0;
   std::optional<std::int16_t> handshake_version_;     // known after ApiVersions
   std::optional<std::int16_t> authenticate_version_;  // absent for tokens without headers

@@ -5,7 +5,7 @@
 //       user_alice="a secret";
 //   };
 //
-// Errors have Errc::invalid and start with "line N: ". They quote nothing from the text, because any part of a malformed
+// Errors have Errc::invalid and start with the position. They quote nothing from the text, because any part of a malformed
 // configuration may be a password.
 #pragma once
 

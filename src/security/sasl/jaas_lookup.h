@@ -38,4 +38,14 @@ Result<JaasEntry> find_client_jaas(const Settings& settings, std::string_view me
 Result<std::vector<JaasEntry>> find_server_jaas(const Settings& settings, std::string_view listener,
                                                 std::string_view mechanism, const Environment& environment);
 
+// Whether `entry` has the login module of `mechanism`.
+bool is_entry_for(const JaasEntry& entry, std::string_view mechanism);
+
+// Returns the entry with the options for logging in with `mechanism`, or for serving OAUTHBEARER. `entries` must not be
+// empty.
+Result<JaasEntry> choose_jaas_entry(const std::vector<JaasEntry>& entries, std::string_view mechanism);
+
+// Fails if the setting `key` names a Java class other than those of Kafka's that PLAIN and SCRAM use by default.
+Result<void> check_default_class(const Settings& settings, std::string_view key);
+
 }  // namespace cordwood::security

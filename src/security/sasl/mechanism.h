@@ -20,6 +20,13 @@ struct Identity {
   std::optional<TimestampMs> expires;  // the end of the credential's validity, which also ends the session
 };
 
+// A server rejects a renewal of a session (KIP-368) that begins less than this after the last one.
+inline constexpr DurationMs kMinSaslRenewalInterval{1000};
+
+// Kafka's text for a client that asks to act as another user.
+inline constexpr std::string_view kForeignAuthorizationId =
+    "Authentication failed: Client requested an authorization id that is different from username";
+
 // The server's side of one login. Thread safety: one thread at a time. It must not block.
 class SaslServer {
  public:
@@ -29,7 +36,8 @@ class SaslServer {
   };
 
   virtual ~SaslServer() = default;
-  // Handles the client's next message. An error ends the login, and its text is sent to the client.
+  // Handles the client's next message. An error ends the login, and its text is sent to the client. If the text is
+  // empty, the client is only told that its credentials are invalid.
   virtual Result<Step> step(BytesView message) = 0;
   // Why the login failed, for the broker's log. It may say more than the client is told, but contains no secret.
   virtual std::string failure_detail() const { return {}; }
