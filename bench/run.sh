@@ -5,6 +5,7 @@
 #   bench/run.sh inspector [OPTIONS]         the inspector: how long it takes to show much, and what it costs the broker
 #   bench/run.sh coordinators [OPTIONS]      transactions and offset commits, over the network
 #   bench/run.sh replication [OPTIONS]       three brokers: acks=all, follower catch-up and restarts
+#   bench/run.sh security [OPTIONS]          TLS and ACLs, over the network
 #   bench/run.sh fixture [OPTIONS]           starting and stopping a broker from Python
 # CORDWOOD_KAFKA_LIBS names the folder of Apache Kafka's jars.
 set -euo pipefail
@@ -19,9 +20,9 @@ case ${1:-} in
     ninja -C build/bench cordwood bench/coordinator_load >/dev/null
     CORDWOOD_BINARY=build/bench/cordwood exec python3 bench/coordinators.py "${@:2}"
     ;;
-  replication)
-    ninja -C build/bench cordwood bench/replication_load >/dev/null
-    CORDWOOD_BINARY=build/bench/cordwood exec python3 bench/replication.py "${@:2}"
+  replication | security)
+    ninja -C build/bench cordwood "bench/$1_load" >/dev/null
+    CORDWOOD_BINARY=build/bench/cordwood exec python3 "bench/$1.py" "${@:2}"
     ;;
   inspector | fixture)
     ninja -C build/bench cordwood >/dev/null
