@@ -21,6 +21,7 @@
 #include "broker/transactions/producer_ids.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/replication/local_marker_channel.h"
+#include "broker/security/security.h"
 #include "broker/storage_errors.h"
 #include "protocol/header.h"
 
@@ -47,6 +48,18 @@ storage::LogManagerOptions log_manager_options(const Config& config) {
   return options;
 }
 
+// A program may have filled in the listeners itself.
+Result<void> check_security_protocols(const Config& config) {
+  std::vector<ListenerAddress> listeners = config.advertised_listeners.value_or(std::vector<ListenerAddress>());
+  listeners.insert(listeners.end(), config.listeners.begin(), config.listeners.end());
+  listeners.push_back(config.controller_listener);
+  for (const ListenerAddress& listener : listeners) {
+    if (listener.protocol.empty() || protocol::parse_security_protocol(listener.protocol)) continue;
+    return Error{Errc::invalid, "listener " + listener.name + " has the unknown security protocol " + listener.protocol};
+  }
+  return {};
+}
+
 }  // namespace
 
 Broker::Broker(storage::LogEnvironment environment, Config config)
@@ -66,18 +79,27 @@ Broker::~Broker() {
 Result<std::unique_ptr<Broker>> Broker::start(storage::LogEnvironment environment, Config config,
                                               StartOptions options) {
   if (config.log_dirs.empty()) return Error{Errc::invalid, "log.dirs is empty; set it to at least one directory"};
-  TRY(preflight::require_safe_start(environment, config));
+  TRY(check_security_protocols(config));
+  std::shared_ptr<const metadata::Image> stored_image = TRY(preflight::examine_for_start(environment, config)).image;
   std::unique_ptr<Broker> broker(new Broker(environment, std::move(config)));
   broker->metrics_registry_ = std::make_unique<metrics::Registry>();
-  broker->pipeline_ = std::make_unique<RequestPipeline>(broker->clock(), *broker->metrics_registry_, options.authorizer,
-                                                        options.throttle);
   broker->failures_ = std::make_unique<FailureMonitor>();
-  TRY(broker->open_logs(options));
   broker->start_executors(options);
+  // Before the logs, so that an unusable key store leaves the directories untouched.
+  TRY(broker->open_security(options, stored_image.get()));
+  stored_image.reset();
+  TRY(broker->open_logs(options));
   TRY(broker->open_role(options));
   broker->create_services();
   TRY(broker->role_->start(std::move(options)));
   return broker;
+}
+
+Result<void> Broker::open_security(const StartOptions& options, const metadata::Image* stored_image) {
+  security_ = TRY(Security::open(config_, {*environment_.fs, clock(), logger()}, *metrics_registry_, *io_pool_,
+                                 {stored_image, options.serves_clients, options.authorizer, options.throttle}));
+  pipeline_ = std::make_unique<RequestPipeline>(clock(), *metrics_registry_, security_->authorizer(), security_->throttle());
+  return {};
 }
 
 Result<void> Broker::open_logs(const StartOptions& options) {
@@ -175,6 +197,7 @@ void Broker::hand_over(std::function<void()> done) { role_->hand_over(std::move(
 // Disk work that has begun ends first, so that its requests get their results rather than an error.
 void Broker::stop_disk_work() {
   if (role_) role_->stop();
+  if (security_) security_->stop();
   if (scratch_) scratch_->worker.stop();
   if (timer_thread_) timer_thread_->stop();
   if (io_pool_) io_pool_->stop();

@@ -78,8 +78,8 @@ class Broker {
     // them deterministic. They must outlive the broker.
     Executor* timer_executor = nullptr;
     Executor* io_executor = nullptr;
-    std::shared_ptr<const Authorizer> authorizer;  // broker/authorizer.h; null allows everything
-    std::shared_ptr<Throttle> throttle;            // broker/pipeline/throttle.h; null never pauses a client
+    std::shared_ptr<const Authorizer> authorizer;  // broker/authorizer.h; takes the place of authorizer.class.name
+    std::shared_ptr<Throttle> throttle;            // broker/pipeline/throttle.h; applies in addition to the quotas
     // How a cluster member reaches other nodes; it cannot start without. It must outlive the broker.
     protocol::Network* network = nullptr;
     // If set, all other work that has threads of its own runs here: background(), the metadata thread of a cluster
@@ -90,6 +90,9 @@ class Broker {
     // shortly before it is unfenced, and therefore the time to begin listening. A member ignores `loading_grace` and
     // `stop_requested`: shut_down() ends its start at any point.
     std::function<void()> on_recovered = nullptr;
+    // Clear this if the broker will not listen. It then reads no key store or JAAS file and fetches no keys, and
+    // closes every connection that claims to come from a SASL listener.
+    bool serves_clients = true;
   };
   // Opens the directories (formatting empty ones), replays metadata, loads logs and takes leadership. When it returns,
   // requests succeed; listening is the caller's. A partition whose log still recovers (partitions().loading() says how
@@ -191,6 +194,7 @@ class Broker {
   friend class Role;
 
   Broker(storage::LogEnvironment environment, Config config);
+  Result<void> open_security(const StartOptions& options, const metadata::Image* stored_image);
   Result<void> open_logs(const StartOptions& options);
   void start_executors(const StartOptions& options);
   Result<void> open_role(const StartOptions& options);
@@ -203,7 +207,6 @@ class Broker {
   Config config_;
   // Declared before the parts that hold requests, so that these can still respond while they are destroyed.
   std::unique_ptr<metrics::Registry> metrics_registry_;
-  std::shared_ptr<Security> security_;
   std::unique_ptr<RequestPipeline> pipeline_;
   std::unique_ptr<FailureMonitor> failures_;
   Executor* shared_executor_ = nullptr;  // StartOptions::background_executor
@@ -212,6 +215,7 @@ class Broker {
   std::unique_ptr<ThreadExecutor> timer_thread_;  // null if StartOptions names an executor for timers
   Executor* timers_ = nullptr;
   std::unique_ptr<IoPool> io_pool_;
+  std::shared_ptr<Security> security_;
   std::unique_ptr<storage::LogManager> logs_;
   std::unique_ptr<Role> role_;
   SingleNode* single_node_ = nullptr;  // role_ is one of these two

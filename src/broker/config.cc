@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "base/text/properties.h"
 #include "broker/configs/broker_configs.h"
@@ -12,6 +13,7 @@
 #include "broker/configs/consumer_group_settings.h"
 #include "broker/configs/listeners.h"
 #include "broker/configs/placeholders.h"
+#include "broker/configs/security_settings.h"
 #include "broker/configs/setting_messages.h"
 #include "broker/metadata/image.h"
 
@@ -28,7 +30,8 @@ Result<void> check_names(const std::vector<Setting>& settings, Logger& logger) {
   for (const Setting& setting : settings) {
     const BrokerKey* key = configs::find_broker_key(setting.key);
     if (key != nullptr && key->effect != Effect::ignored) continue;
-    if (setting.key.starts_with("config.providers")) continue;
+    // check_security_settings() checks the keys of listeners.
+    if (setting.key.starts_with("config.providers") || setting.key.starts_with("listener.name.")) continue;
     std::string place = setting.origin.empty() ? "" : " in " + setting.origin;
     if (key == nullptr && !configs::has_free_name(setting.key)) {
       if (const BrokerKey* near = configs::nearest_broker_key(setting.key)) {
@@ -43,6 +46,26 @@ Result<void> check_names(const std::vector<Setting>& settings, Logger& logger) {
     }
   }
   return {};
+}
+
+// If a line of a private key or a JAAS configuration lacks its backslash, the next lines are read as keys. Those must
+// appear neither in a warning nor in DescribeConfigs. Real keys have dots, and such lines do not.
+std::vector<Setting> without_spilled_secrets(const std::vector<Setting>& settings, Logger& logger) {
+  std::vector<Setting> kept;
+  bool has_warned = false;
+  for (const Setting& setting : settings) {
+    const BrokerKey* previous = kept.empty() ? nullptr : configs::find_prefixed_key(kept.back().key);
+    const bool is_spilled = previous != nullptr && previous->type == configs::ConfigType::password &&
+                            !setting.key.contains('.') && configs::find_broker_key(setting.key) == nullptr;
+    if (!is_spilled) {
+      kept.push_back(setting);
+      has_warned = false;
+    } else if (!std::exchange(has_warned, true)) {
+      logger.warn("{} is ignored; if it continues the value of {}, end each earlier line with a backslash",
+                  setting.origin.empty() ? "an unknown key" : setting.origin, kept.back().key);
+    }
+  }
+  return kept;
 }
 
 // node.id and broker.id are one setting with two names.
@@ -64,7 +87,10 @@ Result<void> check_values(const Given& given) {
     auto at = given.find(std::string(key.name));
     if (at == given.end()) continue;
     // A key without effect keeps a placeholder that could not be resolved, and Kafka checks only resolved values.
-    if (key.effect == Effect::ignored && configs::has_placeholder(given, at->second)) continue;
+    if (configs::has_placeholder(given, at->second) &&
+        (key.effect == Effect::ignored || (configs::needs_secured_listener(key) && !configs::has_secured_listener(given)))) {
+      continue;
+    }
     TRY(configs::read_config_value(key, at->second));
   }
   return {};
@@ -117,6 +143,8 @@ Given last_values(const std::vector<Setting>& settings) {
 Result<Config> make_config(const std::vector<Setting>& settings, Logger& logger) {
   Config config;
   config.given = last_values(settings);
+  for (const Setting& setting : settings) config.origins[setting.key] = setting.origin;
+  std::erase_if(config.origins, [](const auto& origin) { return origin.second.empty(); });
   TRY(join_node_id_and_broker_id(config.given));
   TRY(check_values(config.given));
   TRY(configs::read_process_roles(config));
@@ -140,6 +168,7 @@ Result<Config> make_config(const std::vector<Setting>& settings, Logger& logger)
   }
   TRY(configs::read_listeners(config.given, config));
   TRY(configs::finish_cluster_config(config, logger));
+  TRY(configs::check_security_settings(config, logger));
   TRY(check_together(config));
   TRY(configs::finish_consumer_group_config(config));
   return config;
@@ -166,7 +195,8 @@ Result<std::vector<Setting>> read_settings(std::string_view text, std::string_vi
   return settings;
 }
 
-Result<Config> Config::from_settings(const std::vector<Setting>& settings, Logger& logger) {
+Result<Config> Config::from_settings(const std::vector<Setting>& written, Logger& logger) {
+  const std::vector<Setting> settings = without_spilled_secrets(written, logger);
   TRY(check_names(settings, logger));
   configs::RedactingLogger redacting(settings, logger);
   Result<Config> config = make_config(settings, redacting);

@@ -186,6 +186,9 @@ struct Config {
 
   // Where each key of `given` was written, such as "server.properties line 3", for messages. A key may be missing.
   std::map<std::string, std::string> origins;
+  // The value of KAFKA_OPTS. Its -D options can name the JAAS file and the URLs that OAUTHBEARER may use.
+  std::string java_options;
+  DurationMs authentication_timeout_ms{30'000};  // cordwood.authentication.timeout.ms
 
   // From "key=value" pairs in order, later ones winning. Bad values: Errc::invalid with Kafka's text. A key that only
   // resembles one of Kafka's: Errc::invalid naming both. Keys that nobody knows and keys without effect: one warning

@@ -10,6 +10,7 @@
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/cleaner_options.h"
 #include "broker/configs/config_value.h"
+#include "broker/configs/security_settings.h"
 #include "broker/configs/topic_config_keys.h"
 #include "storage/text_number.h"
 
@@ -19,6 +20,7 @@ namespace {
 constexpr const char* kMaxConnectionsKey = "max.connections";
 constexpr const char* kMaxConnectionsPerIpKey = "max.connections.per.ip";
 constexpr const char* kConnectionOverridesKey = "max.connections.per.ip.overrides";
+constexpr const char* kConnectionRateSetting = "max.connection.creation.rate";
 constexpr const char* kProducerIdExpirationKey = "producer.id.expiration.ms";
 constexpr const char* kPartitionVerificationKey = "transaction.partition.verification.enable";
 constexpr const char* kMinIsrKey = "min.insync.replicas";
@@ -36,6 +38,14 @@ std::string connection_overrides_of(const Config& config, const metadata::Image&
 }
 
 bool admits_no_connection(const Config& config, const metadata::Image& image, const std::string& name) {
+  const std::string_view base = configs::without_listener_prefix(name).value_or(name);
+  if (base == kConnectionRateSetting || (base == kMaxConnectionsKey && base != name)) {
+    for (const metadata::ConfigResource& resource : dynamic_resources_of(config)) {
+      const auto found = image.config(resource).find(name);
+      if (found == image.config(resource).end()) continue;
+      return storage::parse_number<std::int64_t>(configs::trim(found->second)) == 0;
+    }
+  }
   const bool is_final_limit =
       name == kMaxConnectionsKey || (name == kMaxConnectionsPerIpKey && connection_overrides_of(config, image).empty());
   if (!is_final_limit) return false;
@@ -43,10 +53,18 @@ bool admits_no_connection(const Config& config, const metadata::Image& image, co
   return value && value->integer == 0;
 }
 
+// The Authenticator reads dynamic values too, but only once.
+bool is_read_at_startup(std::string_view name) {
+  const configs::BrokerKey* key = configs::find_prefixed_key(name);
+  return key != nullptr && key->effect == configs::Effect::acted && configs::needs_secured_listener(*key) &&
+         !key->name.starts_with("ssl.") && (key->name != name || key->scope != configs::Scope::read_only);
+}
+
 std::optional<std::string_view> reason_for_no_effect(const Config& config, const metadata::Image& image,
                                                      const std::string& name) {
   if (admits_no_connection(config, image, name)) return "it would lock out every client permanently; set it above 0";
   if (is_applied_dynamically(name)) return std::nullopt;
+  if (is_read_at_startup(name)) return "it is read when the broker starts; restart the broker to apply it";
   const configs::BrokerKey* key = configs::find_broker_key(name);
   if (key != nullptr && key->effect == configs::Effect::quiet) return std::nullopt;
   if (key != nullptr && key->effect == configs::Effect::acted) {
@@ -118,6 +136,11 @@ bool is_applied_dynamically(std::string_view key) {
     if (key == own) return true;
   }
   if (std::ranges::count(configs::cleaner_keys(), key) > 0) return true;
+  if (const configs::BrokerKey* of_listener = configs::find_prefixed_key(key);
+      of_listener != nullptr && configs::is_read_per_listener(*of_listener) && !is_read_at_startup(key) &&
+      (of_listener->name != key || of_listener->scope != configs::Scope::read_only)) {
+    return true;
+  }
   const configs::BrokerKey* definition = configs::find_broker_key(key);
   if (definition == nullptr || definition->effect != configs::Effect::acted) return false;
   return std::ranges::any_of(configs::topic_keys(), [&](const configs::TopicKey& topic_key) {
@@ -132,7 +155,8 @@ std::vector<std::string> dynamic_setting_warnings(const Config& config, const me
     const metadata::ConfigValues& old_values = before.config(resource);
     for (const auto& [name, value] : after.config(resource)) {
       const std::optional<std::string_view> reason = reason_for_no_effect(config, after, name);
-      if (!reason) continue;
+      const bool is_start = before.next_offset == Offset{0};
+      if (!reason || (is_start && is_read_at_startup(name))) continue;
       const auto old = old_values.find(name);
       if (old != old_values.end() && old->second == value && reason_for_no_effect(config, before, name)) continue;
       const std::string scope = resource.name.empty() ? "all brokers" : "broker " + resource.name;

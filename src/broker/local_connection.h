@@ -2,6 +2,9 @@
 //
 // Whoever owns it is the connection's loop: it runs the executor in its own thread whenever it waits. The broker answers from any of
 // its threads. For tests, and for whoever talks to a broker in memory as a client does.
+//
+// The connection is User:ANONYMOUS at 127.0.0.1 and needs no login, but ACLs and quotas apply to it. To act as another
+// user, set peer->principal before the first request.
 #pragma once
 
 #include <cstddef>

@@ -10,6 +10,7 @@
 #include "broker/replication/follower/replica_fetchers.h"
 #include "broker/replication/leader/isr_manager.h"
 #include "broker/replication/leader/replication_quotas.h"
+#include "broker/security/security.h"
 #include "protocol/messages/allocate_producer_ids.h"
 
 namespace cordwood::broker {
@@ -116,6 +117,7 @@ void ClusterMember::on_image(const metadata::Image& before, const std::shared_pt
     return;
   }
   if (const Result<void> safe = cluster_watch_.check_change(before, *after); !safe) return fail(safe.error());
+  broker().security().on_image(after);
   apply_dynamic_settings(before, *after);
   quotas_->on_image(*after);
   update_partitions(before, after);
@@ -129,6 +131,7 @@ Result<void> ClusterMember::recover(const std::shared_ptr<const metadata::Image>
   TRY(cluster_watch_.check_first(*image));
   // Before the logs load, because loading drops the producers that have expired.
   apply_dynamic_settings(metadata::Image{}, *image);
+  broker().security().on_image(image);
   quotas_->on_image(*image);
 
   storage::LogManager::LoadCallbacks callbacks = load_callbacks(image, options_);

@@ -7,6 +7,8 @@
 #include <array>
 #include <set>
 
+#include "broker/configs/security_settings.h"
+
 namespace cordwood::broker::configs {
 namespace {
 
@@ -73,7 +75,25 @@ const ConfigValues& dynamic_of_this_broker(const Config& config, const Image& im
 }
 const ConfigValues& dynamic_defaults(const Image& image) { return image.config({ResourceType::broker, ""}); }
 
-bool is_sensitive(const BrokerKey* key) { return key == nullptr || key->type == ConfigType::password; }
+bool is_sensitive(const BrokerKey* key) {
+  return key == nullptr || key->type == ConfigType::password || key->type == ConfigType::unknown;
+}
+
+// Removes the prefix of a listener. Kafka knows the type of only a few keys if a SASL mechanism follows that prefix.
+std::optional<std::string_view> base_name_of(std::string_view name) {
+  const std::optional<std::string_view> base = without_listener_prefix(name);
+  if (!base) return {};
+  for (const std::string_view key : {"sasl.jaas.config", "sasl.login.callback.handler.class", "sasl.login.class",
+                                     "sasl.server.callback.handler.class", "connections.max.reauth.ms"}) {
+    if (base->ends_with(key)) return key;
+  }
+  return base;
+}
+
+// Whether all brokers may share a dynamic value of this key that has the prefix of a listener.
+bool is_cluster_wide_per_listener(const BrokerKey& key) {
+  return key.name == "max.connections" || key.name == "max.connection.creation.rate" || key.name == "num.network.threads";
+}
 
 std::optional<std::string> shown_value(const BrokerKey* key, const std::string& text) {
   if (is_sensitive(key)) return {};
@@ -164,7 +184,7 @@ std::optional<std::string_view> without_listener_prefix(std::string_view name) {
 
 const BrokerKey* find_broker_key_of_any_listener(std::string_view name) {
   if (const BrokerKey* key = find_broker_key(name)) return key;
-  auto base = without_listener_prefix(name);
+  auto base = base_name_of(name);
   return base ? find_broker_key(*base) : nullptr;
 }
 
@@ -186,7 +206,7 @@ std::vector<std::string> broker_synonym_names(std::string_view name) {
   if (name == "log.flush.interval.ms") return {"log.flush.interval.ms", "log.flush.scheduler.interval.ms"};
   if (name == "log.retention.ms") return {"log.retention.ms", "log.retention.minutes", "log.retention.hours"};
   std::vector<std::string> names{std::string(name)};
-  if (auto base = without_listener_prefix(name)) names.emplace_back(*base);
+  if (auto base = base_name_of(name)) names.emplace_back(*base);
   return names;
 }
 
@@ -280,10 +300,10 @@ std::optional<std::string> validate_dynamic_broker_configs(const Config& config,
   std::vector<std::string> fixed, unprefixed_security, per_broker;
   for (const auto& [name, value] : values) {
     const BrokerKey* key = find_broker_key_of_any_listener(name);
-    if (key == nullptr) continue;
+    if (key == nullptr || key->type == ConfigType::unknown) continue;
     bool prefixed = find_broker_key(name) == nullptr;
     if (key->scope == Scope::read_only && !prefixed) fixed.push_back(name);
-    if (prefixed || key->scope == Scope::per_broker) per_broker.push_back(name);
+    if (prefixed ? !is_cluster_wide_per_listener(*key) : key->scope == Scope::per_broker) per_broker.push_back(name);
     bool of_a_keystore =
         name.starts_with("ssl.keystore.") || name.starts_with("ssl.truststore.") || name == "ssl.key.password";
     if (of_a_keystore) unprefixed_security.push_back(name);
@@ -306,6 +326,9 @@ std::optional<std::string> validate_dynamic_broker_configs(const Config& config,
   if (cluster_wide && !per_broker.empty()) {
     return "Cannot update these configs at default cluster level, broker id must be specified: " +
            in_brackets(in_hash_order(std::move(per_broker)));
+  }
+  for (const auto& [name, text] : values) {
+    if (const Result<void> served = check_plugin_class(name, text); !served) return served.error().what;
   }
   if (auto threads = lookup(values, "log.cleaner.threads"); threads && trim(*threads) == "0") {
     return "Invalid value 0 for configuration log.cleaner.threads: Value must be at least 1";

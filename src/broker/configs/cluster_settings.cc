@@ -92,18 +92,13 @@ Result<void> check_advertised_hosts(const Config& config) {
   return {};
 }
 
-Result<void> choose_inter_broker_listener(Config& config, Logger& logger) {
+Result<void> check_inter_broker_listener(const Config& config, Logger& logger) {
   const std::optional<ConfigValue> name = given_value(config, "inter.broker.listener.name");
   const std::optional<ConfigValue> protocol = given_value(config, "security.inter.broker.protocol");
   if (name && protocol) {
     return Error{Errc::invalid,
                  "Only one of inter.broker.listener.name and security.inter.broker.protocol should be set."};
   }
-  if (protocol && protocol->text != "PLAINTEXT") {
-    return Error{Errc::unsupported,
-                 fmt::format("security.inter.broker.protocol={}: Cordwood supports only PLAINTEXT", protocol->text)};
-  }
-  if (name) config.inter_broker_listener_name = to_ascii_upper(name->text);
 
   const std::vector<ListenerAddress>& advertised = effective_advertised_listeners(config);
   const auto listener = std::ranges::find(advertised, config.inter_broker_listener_name, &ListenerAddress::name);
@@ -193,6 +188,9 @@ Result<void> read_process_roles(Config& config) {
 }
 
 Result<void> finish_cluster_config(Config& config, Logger& logger) {
+  for (const char* key : {"security.inter.broker.protocol", "inter.broker.listener.name"}) {
+    if (const auto name = given_value(config, key)) config.inter_broker_listener_name = to_ascii_upper(name->text);
+  }
   if (!config.is_cluster_member) return {};
   if (std::ranges::count(config.controllers, std::optional(config.node_id), &ControllerAddress::id) > 0) {
     return Error{Errc::invalid, fmt::format("node.id={} is the id of a controller in controller.quorum.voters; a "
@@ -200,7 +198,7 @@ Result<void> finish_cluster_config(Config& config, Logger& logger) {
                                             config.node_id)};
   }
   TRY(check_advertised_hosts(config));
-  TRY(choose_inter_broker_listener(config, logger));
+  TRY(check_inter_broker_listener(config, logger));
   choose_replica_selector(config, logger);
   return check_cluster_intervals(config);
 }

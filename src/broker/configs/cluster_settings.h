@@ -15,7 +15,7 @@ namespace cordwood::broker::configs {
 Result<void> read_process_roles(Config& config);
 
 // Checks the settings of a member against each other, and sets its inter-broker listener and replica selector. Call it
-// after the listeners have been read. Does nothing for a single node. Errors: invalid.
+// after the listeners have been read. For a single node it only sets the inter-broker listener. Errors: invalid.
 Result<void> finish_cluster_config(Config& config, Logger& logger);
 
 // The listeners that other nodes and clients connect to: advertised.listeners if it is set, and otherwise

@@ -55,6 +55,7 @@ constexpr Binding kBindings[] = {
     {"num.network.threads", assign<&Config::num_network_threads>},
     {"socket.request.max.bytes", assign<&Config::socket_request_max_bytes>},
     {"connections.max.idle.ms", assign<&Config::connections_max_idle_ms>},
+    {"cordwood.authentication.timeout.ms", assign<&Config::authentication_timeout_ms>},
     {"max.connections", assign<&Config::max_connections>},
     {"max.connections.per.ip", assign<&Config::max_connections_per_ip>},
     {"fetch.max.bytes", assign<&Config::fetch_max_bytes>},

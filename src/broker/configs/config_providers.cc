@@ -4,10 +4,12 @@
 
 #include <cstdlib>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
 #include "broker/configs/broker_configs.h"
+#include "broker/configs/security_settings.h"
 
 namespace cordwood::broker::configs {
 namespace {
@@ -41,18 +43,23 @@ std::optional<std::string> process_variable(std::string_view name) {
 Result<void> resolve_placeholders(std::vector<Setting>& settings, const ProviderSources& sources) {
   std::map<std::string, std::string> given;
   for (const Setting& setting : settings) given[setting.key] = setting.value;
-  security::ConfigProviders providers(std::move(given), sources);
+  security::ConfigProviders providers(given, sources);
   std::set<std::string> seen;
+  std::optional<Error> security_error;
   for (auto setting = settings.rbegin(); setting != settings.rend(); ++setting) {
     if (!seen.insert(setting->key).second || setting->key.starts_with("config.providers")) continue;
     Result<Setting> resolved = resolve_setting(*setting, providers);
-    const BrokerKey* key = find_broker_key(setting->key);
+    const BrokerKey* key = find_prefixed_key(setting->key);
     if (resolved) {
       *setting = *std::move(resolved);
     } else if (key != nullptr && key->effect != Effect::ignored) {
-      return resolved.error();
+      if (!needs_secured_listener(*key)) return resolved.error();
+      security_error = resolved.error();
     }
   }
+  if (!security_error) return {};
+  for (const Setting& setting : settings) given[setting.key] = setting.value;
+  if (has_secured_listener(given)) return *security_error;
   return {};
 }
 

@@ -23,7 +23,8 @@ using security::ProviderSources;
 std::optional<std::string> process_variable(std::string_view name);
 
 // Replaces the placeholders in the last setting of each key, and records them in Setting::substitutions. Replaced text
-// is not searched again. A key without effect in Cordwood keeps its value if a placeholder cannot be resolved.
+// is not searched again. A key without effect in Cordwood keeps its value if a placeholder cannot be resolved. So does
+// a TLS or SASL key if no listener is secured.
 // Errors: invalid, with the key, its origin and the placeholder. A message never contains resolved text.
 Result<void> resolve_placeholders(std::vector<Setting>& settings, const ProviderSources& sources);
 

@@ -111,24 +111,16 @@ Result<void> check_ports(const std::vector<ListenerAddress>& addresses, const st
   return {};
 }
 
-Result<void> check_protocols(const std::vector<ListenerAddress>& addresses) {
-  for (const ListenerAddress& address : addresses) {
-    if (address.protocol == "PLAINTEXT") continue;
-    return Error{Errc::unsupported, fmt::format("listener {} uses security protocol {}, but Cordwood supports only PLAINTEXT",
-                                                address.name, address.protocol)};
-  }
-  return {};
-}
-
-// A member connects to the controllers with the protocol of the first of controller.listener.names.
-Result<void> check_controller_protocol(const ProtocolMap& protocols, const std::string& name) {
-  const auto protocol = protocols.find(name);
-  if (protocol == protocols.end()) {
-    return invalid(fmt::format("No security protocol defined for listener {0} in controller.listener.names; add "
-                               "{0}:PLAINTEXT to listener.security.protocol.map",
-                               name));
-  }
-  return check_protocols({{.name = name, .protocol = protocol->second}});
+// A member connects to the controllers with the protocol of the first of controller.listener.names. As in Kafka,
+// PLAINTEXT is only assumed for it while no other listener is secured.
+Result<void> check_controller_protocol(const Given& given, const ProtocolMap& protocols, const Config& config) {
+  const std::string& name = config.controller_listener.name;
+  const bool is_assumed = !given.contains("listener.security.protocol.map") && !protocol::parse_security_protocol(name);
+  const auto is_secured = [](const ListenerAddress& listener) { return listener.protocol != "PLAINTEXT"; };
+  if (protocols.contains(name) && !(is_assumed && std::ranges::any_of(config.listeners, is_secured))) return {};
+  return invalid(fmt::format("No security protocol defined for listener {0} in controller.listener.names; add "
+                             "{0}:PLAINTEXT to listener.security.protocol.map",
+                             name));
 }
 
 }  // namespace
@@ -141,7 +133,9 @@ Result<void> read_listeners(const Given& given, Config& config) {
   };
   if (!controller_names.empty()) config.controller_listener.name = controller_names.front();
   ProtocolMap protocols = TRY(read_protocol_map(given, controller_names));
-  if (config.is_cluster_member && !controller_names.empty()) TRY(check_controller_protocol(protocols, controller_names.front()));
+  if (!controller_names.empty() && protocols.contains(controller_names.front())) {
+    config.controller_listener.protocol = protocols.at(controller_names.front());
+  }
 
   if (auto at = given.find("listeners"); at != given.end()) {
     auto all = TRY(read_addresses("listeners", at->second, protocols));
@@ -157,9 +151,14 @@ Result<void> read_listeners(const Given& given, Config& config) {
     }
     std::erase_if(all, is_controller);
     if (all.empty()) return invalid("listeners: every listener is in controller.listener.names; add a listener for clients");
-    TRY(check_protocols(all));
     config.listeners = std::move(all);
+  } else if (const auto mapped = protocols.find("PLAINTEXT"); mapped != protocols.end()) {
+    // The map may secure the default listener.
+    for (ListenerAddress& listener : config.listeners) {
+      if (listener.name == mapped->first) listener.protocol = mapped->second;
+    }
   }
+  if (config.is_cluster_member && !controller_names.empty()) TRY(check_controller_protocol(given, protocols, config));
   if (auto at = given.find("advertised.listeners"); at != given.end()) {
     auto all = TRY(read_addresses("advertised.listeners", at->second, protocols));
     std::erase_if(all, is_controller);
@@ -176,6 +175,13 @@ Result<void> read_listeners(const Given& given, Config& config) {
     if (!all.empty()) config.advertised_listeners = std::move(all);
   }
   return {};
+}
+
+protocol::SecurityProtocol security_protocol_of(const ListenerAddress& listener) {
+  if (listener.protocol.empty()) return protocol::SecurityProtocol::plaintext;
+  const std::optional<protocol::SecurityProtocol> parsed = protocol::parse_security_protocol(listener.protocol);
+  CHECK(parsed.has_value(), "listener {} has the unknown security protocol {}", listener.name, listener.protocol);
+  return *parsed;
 }
 
 }  // namespace cordwood::broker::configs

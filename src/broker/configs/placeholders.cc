@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "broker/configs/broker_configs.h"
+#include "broker/configs/security_settings.h"
 
 namespace cordwood::broker::configs {
 
@@ -13,12 +14,13 @@ bool has_placeholder(const std::map<std::string, std::string>& given, std::strin
 Result<void> reject_placeholders(const std::map<std::string, std::string>& given) {
   if (!given.contains("config.providers")) return {};
   for (const auto& [name, value] : given) {
-    const BrokerKey* key = find_broker_key(name);
+    const BrokerKey* key = find_prefixed_key(name);
     if (key == nullptr || key->effect == Effect::ignored || !has_placeholder(given, value)) continue;
+    if (needs_secured_listener(*key) && !has_secured_listener(given)) continue;
     return Error{Errc::unsupported,
                  fmt::format("{}={}: this function does not resolve placeholders; write the value itself, or call "
                              "resolve_placeholders() and Config::from_settings()",
-                             name, value)};
+                             name, key->type == ConfigType::password ? "[hidden]" : value)};
   }
   return {};
 }

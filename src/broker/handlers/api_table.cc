@@ -67,7 +67,7 @@ constexpr std::array kApis = {
     ApiEntry{46, "ListPartitionReassignments", 0, 0, 0, handle_list_partition_reassignments, {kLongList, kNeverOnLoop}},
     ApiEntry{47, "OffsetDelete", 0, 0, 0, handle_offset_delete, {kLongList, kNeverOnLoop}},
     ApiEntry{48, "DescribeClientQuotas", 0, 0, 1, handle_describe_client_quotas, {kShortList, kNeverOnLoop}},
-    ApiEntry{49, "AlterClientQuotas", 0, 0, 1, handle_alter_client_quotas, {kTopicList, kLoopList}},
+    ApiEntry{49, "AlterClientQuotas", 0, 0, 1, handle_alter_client_quotas, {kLongList, kNeverOnLoop}},
     ApiEntry{50, "DescribeUserScramCredentials", 0, 0, 0, handle_describe_user_scram_credentials,
              {kTopicList, kNeverOnLoop}},
     ApiEntry{51, "AlterUserScramCredentials", 0, 0, 0, handle_alter_user_scram_credentials, {kTopicList, kLoopList}},

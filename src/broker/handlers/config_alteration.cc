@@ -7,6 +7,9 @@
 #include "broker/configs/loggers.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/metadata/metadata_record.h"
+#include "broker/security/security.h"
+#include "broker/security/tls/listener_tls.h"
+#include "broker/security/tls_alteration.h"
 
 namespace cordwood::broker {
 namespace {
@@ -47,6 +50,7 @@ void alter_configs(Broker& broker, const Exchange& exchange, std::vector<Resourc
     std::vector<ResourceOutcome> outcomes = decide_alter_configs(broker.config(), image, resources, alteration);
     auto refusals = std::make_shared<std::vector<Refusal>>(denials);
     metadata::Controller::Decision decision;
+    bool reloads_tls = false;
     for (std::size_t i = 0; i < resources.size(); ++i) {
       Refusal& refusal = (*refusals)[i];
       if (refusal.code != ErrorCode::NONE) continue;
@@ -57,12 +61,16 @@ void alter_configs(Broker& broker, const Exchange& exchange, std::vector<Resourc
           configs::apply_logger_changes(broker.logger(), resources[i].changes);
         }
       }
+      const bool is_tls = refusal.code == ErrorCode::NONE && concerns_tls(broker, resources[i]);
+      if (is_tls) refusal = check_tls_alteration(broker, image, outcomes[i].records);
       if (refusal.code != ErrorCode::NONE || commit == Commit::no) continue;
+      reloads_tls = reloads_tls || is_tls;
       for (metadata::ConfigRecord& record : outcomes[i].records) {
         decision.records.push_back(metadata::record_for(image.metadata_version(), std::move(record)));
       }
     }
-    decision.done = [refusals, done](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
+    decision.done = [&broker, refusals, reloads_tls, done](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
+      if (outcome && reloads_tls) broker.security().tls().reload();
       if (!outcome) std::ranges::fill(*refusals, Refusal{ErrorCode::KAFKA_STORAGE_ERROR, std::nullopt});
       done(*refusals);
     };

@@ -11,6 +11,7 @@
 #include "broker/handlers/forwarding/forwarded_apis.h"
 #include "broker/handlers/rejection.h"
 #include "broker/handlers/scratch.h"
+#include "broker/pipeline/request_meter.h"
 #include "protocol/request_scan.h"
 
 namespace cordwood::broker {
@@ -63,7 +64,10 @@ void run_on_worker(Broker& broker, Executor& loop, std::function<void()> task) {
 void run_on_worker(Broker& broker, Exchange exchange, std::function<void(Broker&, Exchange)> task) {
   Executor& loop = exchange.loop();
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  run_on_worker(broker, loop, [&broker, waiting, task = std::move(task)] { task(broker, std::move(*waiting)); });
+  run_on_worker(broker, loop, [&broker, waiting, task = std::move(task)] {
+    const MeteredWork work(waiting->meter());
+    task(broker, std::move(*waiting));
+  });
 }
 
 void submit_to_controller(Broker& broker, metadata::Controller::Decide decide) {

@@ -133,6 +133,18 @@ void add_entry(WriteTxnMarkersResponse& response, const Rejection& rejection) {
 void add_entry(TxnOffsetCommitResponse& response, const Rejection& rejection) {
   rejection.add_topic_partition(response.topics);
 }
+void add_entry(CreateAclsResponse& response, const Rejection& rejection) {
+  rejection.mark(response.results.emplace_back());
+}
+void add_entry(DeleteAclsResponse& response, const Rejection& rejection) {
+  rejection.mark(response.filter_results.emplace_back());
+}
+void add_entry(AlterClientQuotasResponse& response, const Rejection& rejection) {
+  rejection.mark(response.entries.emplace_back());
+}
+void add_entry(AlterUserScramCredentialsResponse& response, const Rejection& rejection) {
+  rejection.mark(response.results.emplace_back()).user = rejection.name();
+}
 void add_entry(DescribeConfigsResponse& response, const Rejection& rejection) {
   rejection.add_config_resource(response.results);
 }

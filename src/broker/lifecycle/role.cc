@@ -6,6 +6,7 @@
 
 #include "broker/configs/cleaner_options.h"
 #include "broker/configs/cluster_settings.h"
+#include "broker/configs/listeners.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/directory_claim.h"
 #include "broker/dynamic_settings.h"
@@ -21,13 +22,6 @@ namespace {
 
 constexpr DurationMs kReserveInterval{60'000};
 
-std::int16_t security_protocol_number(const std::string& name) {
-  if (name == "SSL") return 1;
-  if (name == "SASL_PLAINTEXT") return 2;
-  if (name == "SASL_SSL") return 3;
-  return 0;
-}
-
 }  // namespace
 
 const io::Path& configured_metadata_dir(const Config& config) {
@@ -36,7 +30,7 @@ const io::Path& configured_metadata_dir(const Config& config) {
 
 metadata::Endpoint endpoint_of(const ListenerAddress& listener) {
   return {listener.name, configs::is_wildcard_host(listener.host) ? "localhost" : listener.host, listener.port,
-          security_protocol_number(listener.protocol)};
+          static_cast<std::int16_t>(configs::security_protocol_of(listener))};
 }
 
 void Role::fail(const Error& why) {

@@ -9,6 +9,7 @@
 #include "broker/groups/coordinator.h"
 #include "broker/metadata/controller/sole_voter.h"
 #include "broker/metadata/log/start_reserve.h"
+#include "broker/security/security.h"
 #include "broker/transactions/coordinator.h"
 #include "broker/transactions/producer_ids_in_use.h"
 
@@ -42,6 +43,7 @@ Result<void> SingleNode::start(Broker::StartOptions options) {
   metadata::keep_start_reserve(*broker().environment().fs, configured_metadata_dir(broker().config()));
   // Also before the logs load, because loading drops the producers that have expired.
   apply_dynamic_settings(metadata::Image{}, *controller_->image());
+  broker().security().on_image(controller_->image());
   controller_->add_listener([this](const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
     on_image(before, after);
   });
@@ -51,6 +53,7 @@ Result<void> SingleNode::start(Broker::StartOptions options) {
 }
 
 void SingleNode::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
+  broker().security().on_image(after);
   apply_dynamic_settings(before, *after);
   if (partitions_follow_) update_partitions(before, after);
   if (coordinators_follow_) update_coordinators(before, after);
@@ -93,6 +96,7 @@ Result<void> SingleNode::lead() {
     broker().transactions().follow(image);
   });
   start_log_upkeep();
+  broker().security().start_token_expiry(*controller_);
   return {};
 }
 

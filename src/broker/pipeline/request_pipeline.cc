@@ -8,6 +8,9 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
+#include "broker/pipeline/request_meter.h"
+#include "broker/security/authentication/authenticator.h"
+#include "broker/security/security.h"
 #include "protocol/header.h"
 #include "protocol/messages/api_versions.h"
 
@@ -23,6 +26,17 @@ bool handler_accepts_version(const ApiEntry& api, std::int16_t version) {
   return (version >= api.min_version && version <= api.max_version) || api.key == protocol::ApiVersionsRequest::kApiKey;
 }
 
+// Returns false if the request has been taken, because it is part of a login or its connection has no valid session.
+bool passes_authentication(Broker& broker, protocol::Request& request) {
+  const Authenticator* authenticator = broker.security().authenticator();
+  if (authenticator == nullptr) {
+    request.responder.close("the broker has no SASL listener");
+    return false;
+  }
+  return authenticator->admit(request,
+                              [&broker](Exchange exchange) { handle_api_versions(broker, std::move(exchange)); });
+}
+
 }  // namespace
 
 RequestPipeline::RequestPipeline(const Clock& clock, metrics::Registry& registry,
@@ -30,6 +44,7 @@ RequestPipeline::RequestPipeline(const Clock& clock, metrics::Registry& registry
     : clock_(clock), authorizer_(std::move(authorizer)), throttle_(std::move(throttle)), metrics_(registry) {}
 
 void RequestPipeline::handle(Broker& broker, protocol::Request request) {
+  if (uses_sasl(request.peer->security_protocol) && !passes_authentication(broker, request)) return;
   Result<protocol::RequestHeader> header = protocol::decode_request_header(request.frame->bytes());
   if (!header) return close_unserved(request, UnservedReason::malformed_header, header.error().what);
   const ApiEntry* api = broker.is_cluster_member() ? find_member_api(header->api_key) : find_api(header->api_key);
@@ -43,7 +58,10 @@ void RequestPipeline::handle(Broker& broker, protocol::Request request) {
   }
   const Exchange::Admission admission{this, authorizer_.get(), index_in_api_table(*api)};
   metrics_.record_received(admission.api_index);
-  dispatch(*api, broker, Exchange(std::move(request), *std::move(header), admission));
+  Exchange exchange(std::move(request), *std::move(header), admission);
+  if (throttle_ && throttle_->needs_meter()) exchange.set_meter(std::make_shared<RequestMeter>(clock_));
+  const MeteredWork work(exchange.meter());
+  dispatch(*api, broker, std::move(exchange));
 }
 
 void RequestPipeline::close_unserved(protocol::Request& request, UnservedReason reason, std::string why) {

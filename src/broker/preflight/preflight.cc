@@ -48,7 +48,7 @@ Report examine(io::FileSystem& fs, const Config& config) {
     check_features(*loaded, findings);
     if (is_ours && metadata_dir.meta) check_sole_node(*loaded, *metadata_dir.meta, findings);
     check_stored_settings(config, loaded->image, loaded->directory, findings);
-    report_unserved_state(loaded->image, loaded->directory, findings);
+    report_unserved_state(config, loaded->image, loaded->directory, findings);
   }
   if (loaded && loaded->has_records) report.image = std::make_shared<const metadata::Image>(std::move(loaded->image));
   if (!config.is_cluster_member) {
@@ -60,13 +60,18 @@ Report examine(io::FileSystem& fs, const Config& config) {
 }
 
 Result<void> require_safe_start(storage::LogEnvironment environment, const Config& config) {
+  TRY(examine_for_start(environment, config));
+  return {};
+}
+
+Result<Report> examine_for_start(storage::LogEnvironment environment, const Config& config) {
   TRY(require_unlocked(*environment.fs, config));
-  const Report report = examine(*environment.fs, config);
+  Report report = examine(*environment.fs, config);
   TRY(reject_at(Impact::stops_broker, report.findings));
   for (const Finding& finding : report.findings) {
     if (finding.impact == Impact::warning) environment.logger->warn("{}", finding.text());
   }
-  return {};
+  return report;
 }
 
 }  // namespace cordwood::broker::preflight

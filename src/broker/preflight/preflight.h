@@ -30,4 +30,7 @@ Report examine(io::FileSystem& fs, const Config& config);
 // rejecting findings if there are any. Otherwise logs each warning once.
 Result<void> require_safe_start(storage::LogEnvironment environment, const Config& config);
 
+// Does the same, and returns the report.
+Result<Report> examine_for_start(storage::LogEnvironment environment, const Config& config);
+
 }  // namespace cordwood::broker::preflight

@@ -7,6 +7,7 @@
 
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/topic_config_keys.h"
+#include "broker/security/acl/standard_authorizer.h"
 
 namespace cordwood::broker::preflight {
 namespace {
@@ -53,7 +54,7 @@ struct StoredSettings {
     if (has_ignored_key) ++topics_with_ignored_keys;
   }
 
-  // Only keys that are acted on are printed with their values, and none of those is a password.
+  // Only invalid values are printed, and every password is valid.
   void add_broker(const std::string& owner, const metadata::ConfigValues& values) {
     for (const auto& [name, value] : values) {
       const configs::BrokerKey* key = configs::find_broker_key(name);
@@ -67,15 +68,16 @@ struct StoredSettings {
 void check_broker_settings(const std::map<std::string, std::string>& given, Findings& findings) {
   for (const auto& [name, value] : given) {
     const configs::BrokerKey* key = configs::find_broker_key(name);
-    if (key == nullptr || key->effect != Effect::rejected || configs::trim(value).empty()) continue;
+    if (key == nullptr || configs::trim(value).empty()) continue;
     const bool is_authorizer = name == "authorizer.class.name";
+    if (is_authorizer ? configs::trim(value) == kStandardAuthorizerClass : key->effect != Effect::rejected) continue;
     findings.push_back(
         {Impact::stops_broker,
          is_authorizer ? "authorizer" : "policy",
          {},
          fmt::format("{}={}: {}", name, configs::trim(value),
-                     is_authorizer ? "Cordwood has no authorizer, so every client could read, write and delete "
-                                     "everything regardless of ACLs"
+                     is_authorizer ? fmt::format("Cordwood cannot run Java classes, and its only authorizer is {}",
+                                                 kStandardAuthorizerClass)
                                    : "Cordwood cannot run Java policy classes, so it would accept requests that the "
                                      "policy forbids"),
          fmt::format("Keep running Kafka if you need this protection. To run without it, remove the setting or pass "

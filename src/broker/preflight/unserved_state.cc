@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/configs/group_configs.h"
+#include "broker/configs/listeners.h"
 #include "broker/preflight/record_types.h"
 
 namespace cordwood::broker::preflight {
@@ -18,10 +19,9 @@ std::size_t count_scram_users(const metadata::Image& image) {
   return users.size();
 }
 
-std::size_t count_quotas(const metadata::Image& image) {
-  std::size_t count = 0;
-  for (const auto& [entity, limits] : image.quotas) count += limits.size();
-  return count;
+bool has_authorizer(const Config& config) {
+  const auto name = config.given.find("authorizer.class.name");
+  return name != config.given.end() && !configs::trim(name->second).empty();
 }
 
 std::size_t count_configured(const metadata::Image& image, metadata::ResourceType type) {
@@ -48,16 +48,26 @@ bool is_only_preserved(std::string_view topic) {
 }  // namespace
 
 void report_unserved_state(const metadata::Image& image, const io::Path& metadata_log, Findings& findings) {
+  report_unserved_state(Config(), image, metadata_log, findings);
+}
+
+void report_unserved_state(const Config& config, const metadata::Image& image, const io::Path& metadata_log,
+                           Findings& findings) {
   const auto report = [&](const char* kind, std::size_t count, std::string_view noun, std::string_view consequence) {
     if (count == 0) return;
     findings.push_back(
         {Impact::warning, kind, metadata_log,
          fmt::format("the metadata holds {}, preserved for Kafka but {}", count_of(count, noun), consequence)});
   };
-  report("acls", image.acls.size(), "ACL", "not enforced: every client may read, write and delete everything");
-  report("quotas", count_quotas(image), "client quota", "not enforced: no client is throttled");
-  report("scram_users", count_scram_users(image), "SCRAM user", "not used: clients are not authenticated");
-  report("delegation_tokens", image.tokens.size(), "delegation token", "not used: clients are not authenticated");
+  if (!has_authorizer(config)) {
+    report("acls", image.acls.size(), "ACL",
+           "not enforced: every client may read, write and delete everything. To enforce ACLs, set "
+           "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+  }
+  if (std::ranges::none_of(config.listeners, protocol::uses_sasl, configs::security_protocol_of)) {
+    report("scram_users", count_scram_users(image), "SCRAM user", "not used: no listener uses SASL");
+    report("delegation_tokens", image.tokens.size(), "delegation token", "not used: no listener uses SASL");
+  }
   report("group_settings", count_groups_with_ignored_settings(image), "group configuration",
          "not fully applied: only the consumer.* settings of a group take effect");
   report("client_metrics", count_configured(image, metadata::ResourceType::client_metrics),

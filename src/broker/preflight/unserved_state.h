@@ -4,12 +4,18 @@
 // coordinator reports them when it loads.
 #pragma once
 
+#include "broker/config.h"
 #include "broker/metadata/image.h"
 #include "broker/preflight/finding.h"
 
 namespace cordwood::broker::preflight {
 
 // Adds one warning, with a count, for each kind of such state in the metadata log at `metadata_log`.
+// That includes ACLs, users and tokens that `config` leaves without effect.
+void report_unserved_state(const Config& config, const metadata::Image& image, const io::Path& metadata_log,
+                           Findings& findings);
+
+// The same for a broker with default settings.
 void report_unserved_state(const metadata::Image& image, const io::Path& metadata_log, Findings& findings);
 
 }  // namespace cordwood::broker::preflight

@@ -6,10 +6,25 @@
 
 #include "base/text/strings.h"
 #include "broker/config.h"
+#include "broker/configs/security_settings.h"
 #include "broker/metadata/image.h"
+#include "security/sasl/jaas_lookup.h"
 
 namespace cordwood::broker {
 namespace {
+
+constexpr const char* kOwnJaasFileKey = "cordwood.sasl.jaas.file";
+
+// AlterConfigs stores any unknown key, but a client must not be able to choose the JAAS file or the allowed URLs.
+void add_dynamic_settings(const metadata::Image& image, const std::string& broker, security::Settings& settings) {
+  for (const auto& [name, value] : image.config({metadata::ResourceType::broker, broker})) {
+    const configs::BrokerKey* key = configs::find_prefixed_key(name);
+    if (key == nullptr || key->type == configs::ConfigType::unknown) continue;
+    if (key->name == name && key->scope == configs::Scope::read_only) continue;
+    settings.set(name, value,
+                 broker.empty() ? "dynamic setting of all brokers" : "dynamic setting of broker " + broker);
+  }
+}
 
 bool is_sasl_ssl_listener(const Config& config, std::string_view name) {
   const auto matches = [&](const ListenerAddress& listener) {
@@ -30,14 +45,13 @@ security::Settings broker_settings(const Config& config, const metadata::Image* 
     const auto origin = config.origins.find(key);
     settings.set(key, value, origin == config.origins.end() ? std::string() : origin->second);
   }
+  if (const auto file = config.given.find(kOwnJaasFileKey); file != config.given.end()) {
+    settings.set(std::string(security::kJaasFileKey), file->second, "from " + settings.describe(kOwnJaasFileKey));
+  }
+  security::add_java_options(settings, config.java_options);
   if (image == nullptr) return settings;
-  for (const auto& [key, value] : image->config({metadata::ResourceType::broker, ""})) {
-    settings.set(key, value, "dynamic setting of all brokers");
-  }
-  const std::string id = std::to_string(config.node_id.value);
-  for (const auto& [key, value] : image->config({metadata::ResourceType::broker, id})) {
-    settings.set(key, value, "dynamic setting of broker " + id);
-  }
+  add_dynamic_settings(*image, "", settings);
+  add_dynamic_settings(*image, std::to_string(config.node_id.value), settings);
   return settings;
 }
 

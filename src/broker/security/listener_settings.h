@@ -2,7 +2,9 @@
 //
 // A dynamic value of this broker takes precedence over a cluster-wide one, and that over server.properties. After that,
 // a key with the prefix "listener.name.<name in lower case>." takes precedence over the same key without it. Kafka's
-// defaults are not filled in. Thread safety: pure functions.
+// defaults are not filled in. The -D options of Config::java_options count as static settings.
+//
+// Thread safety: pure functions.
 #pragma once
 
 #include <string>

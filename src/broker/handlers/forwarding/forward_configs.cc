@@ -8,8 +8,12 @@
 
 #include "broker/configs/loggers.h"
 #include "broker/handlers/config_alteration.h"
+#include "broker/handlers/dispatch.h"
 #include "broker/handlers/forwarding/forward.h"
 #include "broker/handlers/forwarding/forwarded_apis.h"
+#include "broker/security/security.h"
+#include "broker/security/tls/listener_tls.h"
+#include "broker/security/tls_alteration.h"
 
 namespace cordwood::broker {
 namespace {
@@ -27,17 +31,22 @@ std::vector<configs::ResourceChange> resource_changes_of(const Request& request)
   return resources;
 }
 
-// Returns the result for a resource, or nothing if the controller decides. `checked` is what this broker's image says.
+// Returns the result for a resource, or nothing if the controller decides. `outcome` is what this broker's image says.
 std::optional<metadata::Refusal> decide_on_member(Broker& broker, const Exchange& exchange,
                                                   const configs::ResourceChange& resource,
-                                                  const metadata::Refusal& checked, Commit commit) {
+                                                  const configs::ResourceOutcome& outcome, Commit commit) {
   using metadata::ResourceType;
   using protocol::ErrorCode;
   if (metadata::Refusal denial = may_alter_configs(exchange, resource); denial.code != ErrorCode::NONE) return denial;
+  const metadata::Refusal& checked = outcome.refusal;
   const auto type = static_cast<ResourceType>(resource.type);
   // Only a malformed request is rejected for other resources, because the image may lack a topic that was just created.
   if (checked.code == ErrorCode::INVALID_REQUEST || (type == ResourceType::broker && checked.code != ErrorCode::NONE)) {
     return checked;
+  }
+  if (concerns_tls(broker, resource)) {
+    metadata::Refusal tried = check_tls_alteration(broker, *broker.image(), outcome.records);
+    if (tried.code != ErrorCode::NONE) return tried;
   }
   if (type != ResourceType::broker_logger) return std::nullopt;
   metadata::Refusal result = configs::check_logger_changes(broker.config().node_id, resource.name, resource.changes);
@@ -51,6 +60,13 @@ void forward_config_changes(Broker& broker, Exchange exchange, configs::Alterati
   Request request;
   if (!exchange.decode(request)) return;
   const std::vector<configs::ResourceChange> resources = resource_changes_of(request);
+  const auto is_tls = [&broker](const configs::ResourceChange& resource) { return concerns_tls(broker, resource); };
+  // Checking the key stores reads files.
+  if (std::ranges::any_of(resources, is_tls) && !RequestWorker::is_current_thread()) {
+    return run_on_worker(broker, std::move(exchange), [alteration](Broker& self, Exchange again) {
+      forward_config_changes<Request, Response>(self, std::move(again), alteration);
+    });
+  }
   const std::vector<configs::ResourceOutcome> checked =
       decide_alter_configs(broker.config(), *broker.image(), resources, alteration);
   // The response has the order of the request. A forwarded resource occurs only once, and keeps this error if the
@@ -59,8 +75,8 @@ void forward_config_changes(Broker& broker, Exchange exchange, configs::Alterati
   std::map<std::pair<std::int8_t, std::string>, std::size_t> forwarded;
   auto all = std::exchange(request.resources, {});
   for (std::size_t i = 0; i < resources.size(); ++i) {
-    const std::optional<metadata::Refusal> result = decide_on_member(broker, exchange, resources[i], checked[i].refusal,
-                                                                     request.validate_only ? Commit::no : Commit::yes);
+    const std::optional<metadata::Refusal> result =
+        decide_on_member(broker, exchange, resources[i], checked[i], request.validate_only ? Commit::no : Commit::yes);
     if (result) {
       merged.responses[i].error_code = result->code;
       merged.responses[i].error_message = result->message;
@@ -70,10 +86,16 @@ void forward_config_changes(Broker& broker, Exchange exchange, configs::Alterati
     }
   }
   if (forwarded.empty()) return exchange.answer(merged);
-  auto merge = [merged = std::move(merged), forwarded = std::move(forwarded)](Response& response) {
+  const bool may_reload = !request.validate_only;
+  auto merge = [&broker, may_reload, merged = std::move(merged), forwarded = std::move(forwarded)](Response& response) {
     for (auto& result : std::exchange(response.responses, merged.responses)) {
       const auto found = forwarded.find({result.resource_type, result.resource_name});
-      if (found != forwarded.end()) response.responses[found->second] = std::move(result);
+      if (found == forwarded.end()) continue;
+      if (may_reload && result.error_code == protocol::ErrorCode::NONE &&
+          concerns_tls(broker, {result.resource_type, result.resource_name, {}})) {
+        broker.security().tls().reload();
+      }
+      response.responses[found->second] = std::move(result);
     }
   };
   forward_and_respond<Response>(broker, std::move(exchange), std::move(request), std::move(merge));
