@@ -4,11 +4,15 @@
 #include <openssl/hmac.h>
 
 #include "base/check.h"
+#include "base/openssl.h"
 
 namespace cordwood {
 namespace {
 
-const EVP_MD* digest_of(Sha2 kind) { return kind == Sha2::sha256 ? EVP_sha256() : EVP_sha512(); }
+const EVP_MD* digest_of(Sha2 kind) {
+  initialize_openssl();
+  return kind == Sha2::sha256 ? EVP_sha256() : EVP_sha512();
+}
 
 ByteVector room_for(Sha2 kind) { return ByteVector(static_cast<std::size_t>(EVP_MD_get_size(digest_of(kind)))); }
 

@@ -3,7 +3,7 @@
 // Files are not watched. The stores are read at startup, when a dynamic setting of this broker changes, and by
 // reload(). A store that cannot be used leaves the old context in place, and open connections always keep theirs.
 //
-// Thread safety: safe for all threads. open() and validate() read files, so they must not run on an event loop.
+// Thread safety: safe for all threads. open(), validate() and finish_reload() must not run on an event loop.
 #pragma once
 
 #include <functional>
@@ -63,6 +63,10 @@ class ListenerTls {
   // Starts a reload with the settings of the last image. Call it after each committed alteration of this broker's
   // settings, because setting the same path again changes no image but must reread the file. It does not block.
   void reload();
+
+  // Returns when the reloads that have been started are done, and may read files itself. After open() without an image,
+  // call it before the ports open, so that no client is admitted with settings that a dynamic one replaces.
+  void finish_reload();
 
  private:
   class State;
