@@ -42,14 +42,14 @@ HttpEndpoint::~HttpEndpoint() {
 
 Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open(net::HttpAddress address,
                                                          const std::optional<std::string>& token, const Clock& clock,
-                                                         Random& random, Logger& logger) {
+                                                         Random& random, Logger& logger, std::shared_ptr<const security::TlsContext> tls) {
   if (token) TRY(check_token(*token));
-  auto server = TRY(net::HttpServer::open({.address = std::move(address)}, clock, logger));
+  auto server = TRY(net::HttpServer::open({.address = std::move(address), .tls = std::move(tls)}, clock, logger));
   return std::unique_ptr<HttpEndpoint>(new HttpEndpoint(std::move(server), token, random));
 }
 
 Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open_configured(const broker::Config& config, const Clock& clock,
-                                                                    Random& random, Logger& logger) {
+                                                                    Random& random, Logger& logger, std::shared_ptr<const security::TlsContext> tls) {
   const std::string listener = config.inspector_listener.value_or(kDefaultListener);
   if (listener.empty()) return std::unique_ptr<HttpEndpoint>();
   Result<net::HttpAddress> address = net::HttpAddress::parse(listener);
@@ -58,7 +58,7 @@ Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open_configured(const broker
     const Result<void> checked = check_token(*config.inspector_token);
     if (!checked) return Error{Errc::invalid, "cordwood.inspector.token: " + checked.error().what};
   }
-  auto endpoint = open(*std::move(address), config.inspector_token, clock, random, logger);
+  auto endpoint = open(*std::move(address), config.inspector_token, clock, random, logger, std::move(tls));
   if (endpoint) return endpoint;
   const Error& error = endpoint.error();
   if (config.inspector_listener) return Error{error.code, "cannot start the inspector: " + error.what, error.sys_errno};
@@ -88,7 +88,7 @@ void HttpEndpoint::stop() {
 
 std::string HttpEndpoint::url() const {
   const std::string& host = rules_.bound_host;
-  return fmt::format("http://{}:{}/{}", host.contains(':') ? "[" + host + "]" : host, rules_.port,
+  return fmt::format("{}://{}:{}/{}", uses_tls() ? "https" : "http", host.contains(':') ? "[" + host + "]" : host, rules_.port,
                      token_is_generated_ ? "?token=" + rules_.token : "");
 }
 

@@ -33,13 +33,16 @@ class HttpEndpoint final : private net::HttpService {
 
   // Binds the port. Without `token`, a random one is generated if the address needs one. `clock` and `logger` must
   // outlive the endpoint. Fails with Errc::invalid for a bad token, and with the errors of net::HttpServer::open().
+  // With `tls`, a server context, the port speaks only HTTPS.
   static Result<std::unique_ptr<HttpEndpoint>> open(net::HttpAddress address, const std::optional<std::string>& token,
-                                                    const Clock& clock, Random& random, Logger& logger);
+                                                    const Clock& clock, Random& random, Logger& logger,
+                                                    std::shared_ptr<const security::TlsContext> tls = nullptr);
 
   // Binds the port that cordwood.inspector.listener names, with cordwood.inspector.token. Returns null if the listener
   // is set to be empty. If it is not set and the default port cannot be bound, that is logged and null is returned.
   static Result<std::unique_ptr<HttpEndpoint>> open_configured(const broker::Config& config, const Clock& clock,
-                                                               Random& random, Logger& logger);
+                                                               Random& random, Logger& logger,
+                                                               std::shared_ptr<const security::TlsContext> tls = nullptr);
   ~HttpEndpoint() override;
 
   // Starts to accept connections. Call it once, before or after serve().
@@ -54,7 +57,8 @@ class HttpEndpoint final : private net::HttpService {
   // The rules for the service. They allow no actions.
   const GuardRules& rules() const { return rules_; }
   bool is_loopback() const { return server_->is_loopback(); }
-  // Returns "http://127.0.0.1:9192/", followed by "?token=..." if the token was generated.
+  bool uses_tls() const { return server_->uses_tls(); }
+  // Returns "http://127.0.0.1:9192/" or "https://...", followed by "?token=..." if the token was generated.
   std::string url() const;
 
  private:

@@ -5,10 +5,14 @@
 #include <utility>
 
 #include "base/log.h"
+#include "broker/security/security.h"
+#include "broker/security/tls/listener_tls.h"
 #include "net/client/socket_network.h"
 #include "net/host_name.h"
 #include "node/follow_connection_limits.h"
+#include "node/listener_options.h"
 #include "node/metrics.h"
+#include "node/outbound_security.h"
 #include "node/start_waiter.h"
 
 namespace cordwood::node {
@@ -17,9 +21,10 @@ namespace {
 // Keeps the first sample away from the first requests.
 constexpr DurationMs kFirstStorageSampleDelay{1000};
 
-net::ServerOptions server_options(const broker::Config& config) {
+Result<net::ServerOptions> server_options(const broker::Config& config) {
   net::ServerOptions options;
-  for (const auto& listener : config.listeners) options.listeners.push_back({listener.name, listener.host, listener.port});
+  for (const auto& listener : config.listeners) options.listeners.push_back(TRY(listener_options(config, listener)));
+  options.authentication_timeout = config.authentication_timeout_ms;
   options.loops = config.num_network_threads;
   options.connections.request_max_bytes = config.socket_request_max_bytes;
   options.connections.max_idle_ms = config.connections_max_idle_ms;
@@ -42,13 +47,19 @@ void advertise_host_name(broker::Config& config) {
 
 }  // namespace
 
-Node::Node(storage::LogEnvironment environment, broker::Config config)
+Node::Node(storage::LogEnvironment environment, broker::Config config, net::ServerOptions options)
     : environment_(std::move(environment)),
       config_(std::move(config)),
-      server_(server_options(config_), sink_, *environment_.clock, *environment_.logger) {}
+      server_(with_tls_contexts(std::move(options)), sink_, *environment_.clock, *environment_.logger) {}
+
+net::ServerOptions Node::with_tls_contexts(net::ServerOptions options) {
+  options.tls_context = [this](const std::string& listener) { return broker_->security().tls().server_context(listener); };
+  return options;
+}
 
 Result<std::unique_ptr<Node>> Node::bind(storage::LogEnvironment environment, broker::Config config) {
-  std::unique_ptr<Node> node(new Node(std::move(environment), std::move(config)));
+  net::ServerOptions options = TRY(server_options(config));
+  std::unique_ptr<Node> node(new Node(std::move(environment), std::move(config), std::move(options)));
   TRY(node->server_.bind());
   for (const auto& bound : node->server_.bound()) node->config_.set_bound_port(bound.name, bound.port);
   if (node->config_.is_cluster_member) advertise_host_name(node->config_);
@@ -92,6 +103,7 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
   if (config_.is_cluster_member) {
     if (options.network == nullptr) {
       network_ = std::make_unique<net::SocketNetwork>(*environment_.clock, *environment_.logger);
+      TRY(open_outbound_security(config_, {*environment_.fs, *environment_.clock, *environment_.logger}, *network_));
       options.network = network_.get();
     }
     options.on_recovered = [waiter, callers = std::move(options.on_recovered)] {
@@ -101,6 +113,7 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
   }
   broker_ = TRY(broker::Broker::start(environment_, config_, std::move(options)));
   sink_.plug_in(*broker_);
+  if (network_) follow_certificate_reloads(*broker_, *network_);
   broker_->when_ready([waiter](Result<void> outcome) { waiter->set_outcome(std::move(outcome)); });
   if (auto started = config_.is_cluster_member ? join_cluster(*waiter, stop_requested) : listen(); !started) {
     // The other reason is the one to tell; a stop that is not clean either costs a recovery, no data.
@@ -116,6 +129,7 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
 
 Result<void> Node::listen() {
   follow_connection_limits(*broker_, server_);
+  server_.add_metrics(broker_->metrics_registry());
   TRY(server_.start());
   is_listening_ = true;
   return {};

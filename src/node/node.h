@@ -18,6 +18,10 @@
 #include "node/storage_monitor.h"
 #include "storage/log/partition_log.h"
 
+namespace cordwood::net {
+class SocketNetwork;
+}
+
 namespace cordwood::node {
 
 class StartWaiter;
@@ -70,7 +74,8 @@ class Node {
     broker::Broker* broker_ = nullptr;
   };
 
-  Node(storage::LogEnvironment environment, broker::Config config);
+  Node(storage::LogEnvironment environment, broker::Config config, net::ServerOptions options);
+  net::ServerOptions with_tls_contexts(net::ServerOptions options);
   Result<void> listen();
   Result<void> join_cluster(StartWaiter& waiter, const std::function<bool()>& stop_requested);
   void hand_over();
@@ -83,7 +88,7 @@ class Node {
   BrokerSink sink_;
   net::Server server_;
   bool is_listening_ = false;
-  std::unique_ptr<protocol::Network> network_;  // of a cluster member, unless StartOptions names one
+  std::unique_ptr<net::SocketNetwork> network_;  // of a cluster member, unless StartOptions names one
   std::unique_ptr<broker::Broker> broker_;
   std::unique_ptr<StorageMonitor> storage_;
   std::unique_ptr<ThreadExecutor> storage_thread_;

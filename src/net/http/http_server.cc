@@ -25,6 +25,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "net/http/http_stream_internal.h"
 
 namespace cordwood::net {
 namespace {
@@ -163,6 +164,13 @@ HttpAnswer problem(int status, std::string_view error) {
   return answer;
 }
 
+// Returns null without a context.
+Result<std::shared_ptr<TlsEngine>> open_tls_engine(const std::shared_ptr<const security::TlsContext>& context) {
+  if (!context) return std::shared_ptr<TlsEngine>();
+  security::SslSession session = TRY(context->accept());
+  return TlsEngine::open(std::move(session), context);
+}
+
 // Styles within elements are set by charts and bars; scripts come from files of ours only.
 constexpr std::string_view kContentPolicy =
     "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; object-src 'none'; base-uri 'none'; "
@@ -240,7 +248,8 @@ struct HttpServer::Impl {
 // One connection. All of it happens on the thread of the connections; whoever holds it keeps it alive.
 class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
  public:
-  Session(Impl& server, tcp::socket socket) : server_(server), stream_(std::move(socket)) {
+  Session(Impl& server, tcp::socket socket, std::shared_ptr<TlsEngine> tls)
+      : server_(server), stream_(std::move(socket), std::move(tls)) {
     place_ = server_.sessions.insert(server_.sessions.end(), this);
   }
   ~Session() {
@@ -257,15 +266,11 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     parser_->header_limit(static_cast<std::uint32_t>(kLargestHeader));
     parser_->body_limit(kLargestBody);
     waits_since_ = server_.clock.monotonic();
-    stream_.expires_after(chrono_of(server_.options.read_timeout));
+    stream_.tcp().expires_after(chrono_of(server_.options.read_timeout));
     http::async_read(stream_, buffer_, *parser_, [self = shared_from_this()](ErrorCode error, std::size_t) { self->on_read(error); });
   }
 
-  void close() {
-    ErrorCode ignored;
-    stream_.socket().shutdown(tcp::socket::shutdown_both, ignored);
-    stream_.close();
-  }
+  void close() { stream_.close(); }
 
   // Since when it has waited for a request; nothing while one is being answered.
   const std::optional<MonotonicNs>& waits_since() const { return waits_since_; }
@@ -276,7 +281,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     if (text.empty() || writing_) return;
     writing_ = true;
     event_ = std::move(text);
-    stream_.expires_after(chrono_of(server_.options.write_timeout));
+    stream_.tcp().expires_after(chrono_of(server_.options.write_timeout));
     asio::async_write(stream_, asio::buffer(event_), [self = shared_from_this()](ErrorCode error, std::size_t) {
       self->writing_ = false;
       if (error) self->close();
@@ -381,7 +386,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
 
   template <class Body>
   void write(std::shared_ptr<http::response<Body>> response) {
-    stream_.expires_after(chrono_of(server_.options.write_timeout));
+    stream_.tcp().expires_after(chrono_of(server_.options.write_timeout));
     http::async_write(stream_, *response, [self = shared_from_this(), response](ErrorCode error, std::size_t) {
       if (error) return self->close();
       if (self->events_) return self->listen();
@@ -423,7 +428,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
   }
 
   void listen() {
-    stream_.expires_never();
+    stream_.tcp().expires_never();
     notice_end();
     server_.start_ticker();
   }
@@ -438,7 +443,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
 
   Impl& server_;
   std::list<Session*>::iterator place_;
-  beast::tcp_stream stream_;
+  HttpStream stream_;
   beast::flat_buffer buffer_{kLargestHeader + kLargestBody};
   std::optional<http::request_parser<http::string_body>> parser_;
   std::optional<MonotonicNs> waits_since_;
@@ -500,9 +505,11 @@ void HttpServer::Impl::take_in(tcp::socket socket) {
   if (sessions.size() < options.max_connections || make_room()) {
     ErrorCode ignored;
     socket.set_option(tcp::no_delay(true), ignored);
-    std::make_shared<Session>(*this, std::move(socket))->read();
+    Result<std::shared_ptr<TlsEngine>> tls = open_tls_engine(options.tls);
+    if (tls) std::make_shared<Session>(*this, std::move(socket), std::move(*tls))->read();
     return;
   }
+  if (options.tls) return;
   // What it has asked already is read first, or the answer would be lost with the reset.
   ErrorCode ignored;
   socket.non_blocking(true, ignored);
@@ -602,6 +609,7 @@ void HttpServer::stop() {
 
 const std::string& HttpServer::host() const { return impl_->host; }
 std::uint16_t HttpServer::port() const { return impl_->port; }
+bool HttpServer::uses_tls() const { return impl_->options.tls != nullptr; }
 bool HttpServer::is_loopback() const { return impl_->loopback; }
 
 }  // namespace cordwood::net

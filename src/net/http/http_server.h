@@ -21,6 +21,10 @@
 #include "base/result.h"
 #include "base/types.h"
 
+namespace cordwood::security {
+class TlsContext;
+}
+
 namespace cordwood::net {
 
 struct HttpRequest {
@@ -86,6 +90,7 @@ struct HttpServerOptions {
   std::size_t workers = 2;
   DurationMs read_timeout{30'000};   // for a request, from the end of the one before
   DurationMs write_timeout{30'000};  // for an answer, or an event
+  std::shared_ptr<const security::TlsContext> tls = nullptr;  // a server context for HTTPS; null for HTTP
 };
 
 class HttpServer {
@@ -106,6 +111,7 @@ class HttpServer {
   const std::string& host() const;  // the address that is bound, "127.0.0.1"
   std::uint16_t port() const;
   bool is_loopback() const;
+  bool uses_tls() const;
 
  private:
   struct Impl;
