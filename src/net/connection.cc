@@ -193,7 +193,7 @@ Connection::Step Connection::read_some() {
   switch (moved.status) {
     case Moved::Status::would_block: readable_ = false; return Step::wait;
     case Moved::Status::end: read_ended_ = true; return Step::again;
-    case Moved::Status::failed: return end(transport_->failure());
+    case Moved::Status::failed: return end(transport_->failure().empty() ? "" : "TLS failed: " + transport_->failure());
     case Moved::Status::some: break;
   }
   last_activity_ = set_.clock().monotonic();

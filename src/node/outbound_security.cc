@@ -20,6 +20,11 @@ namespace {
 
 using protocol::NodeRole;
 
+bool is_plaintext_listener(const broker::ListenerAddress& listener) {
+  const Result<protocol::SecurityProtocol> found = security_protocol_of(listener);
+  return found && *found == protocol::SecurityProtocol::plaintext;
+}
+
 Result<security::ClientSecurity> open_security_of(const broker::ListenerAddress& listener,
                                                   std::string_view mechanism_key, const broker::Config& config,
                                                   const security::Environment& environment) {
@@ -40,6 +45,7 @@ Result<void> open_outbound_security(const broker::Config& config, const security
   const auto listener =
       std::ranges::find(config.listeners, config.inter_broker_listener_name, &broker::ListenerAddress::name);
   if (listener == config.listeners.end()) {
+    if (std::ranges::all_of(config.listeners, is_plaintext_listener)) return {};
     return Error{Errc::invalid, fmt::format("inter.broker.listener.name: {} is not one of the listeners",
                                             config.inter_broker_listener_name)};
   }

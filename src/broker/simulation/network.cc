@@ -165,7 +165,7 @@ void SimulatedNetwork::close_sockets(NodeId node, Closing how) {
 }
 
 std::shared_ptr<Wire> SimulatedNetwork::connect(NodeId from, const protocol::NodeAddress& to) {
-  const auto host = hosts_.find(to);
+  const auto host = hosts_.find({to.host, to.port});  // whatever its role
   const NodeId server = host == hosts_.end() ? kUnknownHost : host->second;
   auto wire = std::make_shared<Wire>(executor_, links_, from, server, [this, server](const auto& accepted) {
     if (const auto listener = listeners_.find(server); listener != listeners_.end()) listener->second->accept(accepted);

@@ -1,4 +1,4 @@
-// Only the files named http_*.cc in this folder include Boost.Beast, and they are compiled as one unit.
+// Only this file and http_stream.h include Boost.Beast.
 #include "net/http/http_server.h"
 
 #include <fmt/format.h>
@@ -25,7 +25,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "net/http/http_stream_internal.h"
+#include "net/http/http_stream.h"
 
 namespace cordwood::net {
 namespace {

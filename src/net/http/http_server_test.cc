@@ -12,6 +12,8 @@
 #include <string>
 #include <thread>
 
+#include "net/tls/tls_testing.h"
+
 namespace cordwood::net::http_server_test {
 namespace {
 
@@ -115,6 +117,25 @@ TEST_F(HttpServerTest, AnswersOneRequestAfterTheOther) {
   const std::string head = client.read_all();
   EXPECT_THAT(head, HasSubstr("Content-Length: 9\r\n"));
   EXPECT_THAT(head, testing::EndsWith("\r\n\r\n"));
+}
+
+TEST_F(HttpServerTest, ServesRequestsAndEventsOverTlsOnly) {
+  start({.tls = shared_test_keys().server_context()});
+  EXPECT_THAT(ask(kClosing), Not(HasSubstr("HTTP")));
+  TlsTestClient client(server_->port());
+  ASSERT_TRUE(client.send(as_bytes(kGet + "POST /b HTTP/1.1\r\nHost: x\r\nContent-Length: 70000\r\n\r\n" +
+                                   std::string(70'000, 'b') + "GET /large HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")));
+  const std::string all = client.receive(200'000);
+  EXPECT_THAT(all, testing::AllOf(HasSubstr("GET /a 0"), HasSubstr("POST /b 70000")));
+  EXPECT_TRUE(all.ends_with("\r\n\r\n" + std::string(100'000, 'x')));
+
+  TlsTestClient listener(server_->port());
+  ASSERT_TRUE(listener.send(as_bytes("GET /events HTTP/1.1\r\nHost: x\r\n\r\n")));
+  for (std::string got; !got.ends_with("data: {}\n\n");) {
+    const std::string next = listener.receive(1);
+    ASSERT_NE(next, "") << got;
+    got += next;
+  }
 }
 
 TEST_F(HttpServerTest, TellsBrowsersToTrustNobodyElse) {

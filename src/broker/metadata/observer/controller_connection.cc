@@ -17,7 +17,9 @@ constexpr std::int16_t kNegotiationVersion = 2;
 
 ControllerConnection::ControllerConnection(const Clock& clock, protocol::ClientLoop& loop,
                                            protocol::NodeAddress address, std::string client_id)
-    : clock_(clock), address_(std::move(address)), connection_(loop.connect(address_, std::move(client_id))) {}
+    : clock_(clock),
+      address_(std::move(address)),
+      connection_(loop.connect({address_.host, address_.port, protocol::NodeRole::controller}, std::move(client_id))) {}
 
 void ControllerConnection::send(Request request) {
   if (versions_.empty()) return negotiate(std::move(request));
