@@ -60,10 +60,11 @@ class ConnectionLimitFollower {
 
  private:
   bool have_settings_changed(const Image& before, const Image& after) const {
-    return std::ranges::any_of(std::array{std::string(), std::to_string(config_.node_id.value)}, [&](const std::string& id) {
-      const broker::metadata::ConfigResource resource{broker::metadata::ResourceType::broker, id};
-      return before.config(resource) != after.config(resource);
-    });
+    return std::ranges::any_of(
+        std::array{std::string(), std::to_string(config_.node_id.value)}, [&](const std::string& id) {
+          const broker::metadata::ConfigResource resource{broker::metadata::ResourceType::broker, id};
+          return before.config(resource) != after.config(resource);
+        });
   }
 
   void apply_settings(const Image& image) {
@@ -75,10 +76,12 @@ class ConnectionLimitFollower {
       return value > 0 ? value : limit_in(from_file, key);
     };
     const broker::ConnectionLimitSettings settings = connection_limit_settings(config_, image);
-    if (std::exchange(overrides_text_, settings.max_connections_per_ip_overrides) != settings.max_connections_per_ip_overrides) {
+    if (std::exchange(overrides_text_, settings.max_connections_per_ip_overrides) !=
+        settings.max_connections_per_ip_overrides) {
       overrides_ = resolve_overrides(overrides_text_);
     }
-    net::ConnectionLimits::Settings limits{settings.max_connections, settings.max_connections_per_ip, overrides_, {}, {}};
+    net::ConnectionLimits::Settings limits{
+        settings.max_connections, settings.max_connections_per_ip, overrides_, {}, {}};
     if (config_.listeners.size() > 1) limits.exempt_listener = config_.inter_broker_listener_name;
     rates_.exempt_listener = limits.exempt_listener;
     rates_.broker = limit(kCreationRateKey);
@@ -88,10 +91,12 @@ class ConnectionLimitFollower {
       const std::string prefix = broker::listener_prefix(listener.name);
       limits.listeners[listener.name] = limit(prefix + "max.connections").value_or(settings.max_connections);
       const std::optional<std::int64_t> own_rate = limit(prefix + kCreationRateKey);
-      if (const auto rate = own_rate ? own_rate : rates_.broker; rate && *rate < INT32_MAX) rates_.listeners[listener.name] = *rate;
+      if (const auto rate = own_rate ? own_rate : rates_.broker; rate && *rate < INT32_MAX)
+        rates_.listeners[listener.name] = *rate;
     }
     rates_.window_count = std::max<std::int64_t>(limit("quota.window.num").value_or(rates_.window_count), 1);
-    if (const auto seconds = limit("quota.window.size.seconds"); seconds > 0) rates_.window = DurationMs{*seconds * 1000};
+    if (const auto seconds = limit("quota.window.size.seconds"); seconds > 0)
+      rates_.window = DurationMs{*seconds * 1000};
     server_.set_connection_limits(std::move(limits));
   }
 

@@ -6,9 +6,9 @@
 
 namespace cordwood::node {
 
-// Applies max.connections and max.connection.creation.rate (also with a listener prefix), max.connections.per.ip and its
-// overrides, and the connection_creation_rate quotas now, and again before each change of them is acknowledged. Host
-// names are resolved at those times. An invalid entry is skipped with a warning. Call it before the server starts;
+// Applies max.connections and max.connection.creation.rate (also with a listener prefix), max.connections.per.ip and
+// its overrides, and the connection_creation_rate quotas now, and again before each change of them is acknowledged.
+// Host names are resolved at those times. An invalid entry is skipped with a warning. Call it before the server starts;
 // `server` must outlive `broker`.
 void follow_connection_limits(broker::Broker& broker, net::Server& server);
 

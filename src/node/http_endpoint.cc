@@ -42,14 +42,16 @@ HttpEndpoint::~HttpEndpoint() {
 
 Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open(net::HttpAddress address,
                                                          const std::optional<std::string>& token, const Clock& clock,
-                                                         Random& random, Logger& logger, std::shared_ptr<const security::TlsContext> tls) {
+                                                         Random& random, Logger& logger,
+                                                         std::shared_ptr<const security::TlsContext> tls) {
   if (token) TRY(check_token(*token));
   auto server = TRY(net::HttpServer::open({.address = std::move(address), .tls = std::move(tls)}, clock, logger));
   return std::unique_ptr<HttpEndpoint>(new HttpEndpoint(std::move(server), token, random));
 }
 
 Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open_configured(const broker::Config& config, const Clock& clock,
-                                                                    Random& random, Logger& logger, std::shared_ptr<const security::TlsContext> tls) {
+                                                                    Random& random, Logger& logger,
+                                                                    std::shared_ptr<const security::TlsContext> tls) {
   const std::string listener = config.inspector_listener.value_or(kDefaultListener);
   if (listener.empty()) return std::unique_ptr<HttpEndpoint>();
   Result<net::HttpAddress> address = net::HttpAddress::parse(listener);
@@ -88,8 +90,8 @@ void HttpEndpoint::stop() {
 
 std::string HttpEndpoint::url() const {
   const std::string& host = rules_.bound_host;
-  return fmt::format("{}://{}:{}/{}", uses_tls() ? "https" : "http", host.contains(':') ? "[" + host + "]" : host, rules_.port,
-                     token_is_generated_ ? "?token=" + rules_.token : "");
+  return fmt::format("{}://{}:{}/{}", uses_tls() ? "https" : "http", host.contains(':') ? "[" + host + "]" : host,
+                     rules_.port, token_is_generated_ ? "?token=" + rules_.token : "");
 }
 
 std::optional<net::HttpAnswer> HttpEndpoint::answer_at_once(const net::HttpRequest& request) {

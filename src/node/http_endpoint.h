@@ -40,9 +40,9 @@ class HttpEndpoint final : private net::HttpService {
 
   // Binds the port that cordwood.inspector.listener names, with cordwood.inspector.token. Returns null if the listener
   // is set to be empty. If it is not set and the default port cannot be bound, that is logged and null is returned.
-  static Result<std::unique_ptr<HttpEndpoint>> open_configured(const broker::Config& config, const Clock& clock,
-                                                               Random& random, Logger& logger,
-                                                               std::shared_ptr<const security::TlsContext> tls = nullptr);
+  static Result<std::unique_ptr<HttpEndpoint>> open_configured(
+      const broker::Config& config, const Clock& clock, Random& random, Logger& logger,
+      std::shared_ptr<const security::TlsContext> tls = nullptr);
   ~HttpEndpoint() override;
 
   // Starts to accept connections. Call it once, before or after serve().

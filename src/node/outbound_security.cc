@@ -39,9 +39,9 @@ Result<security::ClientSecurity> open_security_of(const broker::ListenerAddress&
 
 Result<void> open_outbound_security(const broker::Config& config, const security::Environment& environment,
                                     net::SocketNetwork& network) {
-  network.set_security(NodeRole::controller, TRY(open_security_of(config.controller_listener,
-                                                                  "sasl.mechanism.controller.protocol", config,
-                                                                  environment)));
+  network.set_security(
+      NodeRole::controller,
+      TRY(open_security_of(config.controller_listener, "sasl.mechanism.controller.protocol", config, environment)));
   const auto listener =
       std::ranges::find(config.listeners, config.inter_broker_listener_name, &broker::ListenerAddress::name);
   if (listener == config.listeners.end()) {
@@ -57,7 +57,8 @@ Result<void> open_outbound_security(const broker::Config& config, const security
 void follow_certificate_reloads(broker::Broker& broker, net::SocketNetwork& network) {
   broker::ListenerTls& tls = broker.security().tls();
   // The lock keeps the first call from overwriting the result of a concurrent reload.
-  const auto apply = [&tls, &network, &config = broker.config(), mutex = std::make_shared<Mutex>()](const std::string&) {
+  const auto apply = [&tls, &network, &config = broker.config(),
+                      mutex = std::make_shared<Mutex>()](const std::string&) {
     const MutexLock lock(*mutex);
     if (auto context = tls.client_context(config.inter_broker_listener_name)) {
       network.set_tls(NodeRole::broker, std::move(context));

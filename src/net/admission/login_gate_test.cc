@@ -125,7 +125,8 @@ TEST(LoginGate, EvictsTheOldestUnauthenticatedConnectionAtEachLimit) {
   constexpr DurationMs kNever{INT32_MAX};
   for (const ServerOptions& options :
        {ServerOptions{.connections = {.max_idle_ms = kNever}, .max_connections = 3, .authentication_timeout = kNever},
-        ServerOptions{.connections = {.max_idle_ms = kNever}, .authentication_timeout = kNever, .max_pending_logins = 2}}) {
+        ServerOptions{
+            .connections = {.max_idle_ms = kNever}, .authentication_timeout = kNever, .max_pending_logins = 2}}) {
     TestSink sink(serve_logins);
     SecuredServer running(sink, SecurityProtocol::sasl_plaintext, options);
     TestClient user(running.port);
@@ -205,7 +206,8 @@ TEST(ListenerLimits, DelaysAConnectionBeyondTheRateAndClosesOneBeyondThatOfItsAd
     ASSERT_EQ(call(first, "1"), "1");
     TestClient second(running.port);
     ASSERT_TRUE(second.send_frame("2"));
-    for (int i = 0; i < 6000 && !running.logger.contains("is exceeded"); ++i) ASSERT_FALSE(second.something_to_read(10));
+    for (int i = 0; i < 6000 && !running.logger.contains("is exceeded"); ++i)
+      ASSERT_FALSE(second.something_to_read(10));
     pass_time_until_readable(running, second);
     EXPECT_EQ(second.receive_frame(), is_per_address ? std::nullopt : std::optional<std::string>("2"));
   }

@@ -56,9 +56,9 @@ class SecureConnectionTest : public testing::Test {
       protocol::ApiVersionsResponse versions;
       versions.api_keys = {{protocol::SaslHandshakeRequest::kApiKey, 0, 1},
                            {protocol::SaslAuthenticateRequest::kApiKey, 0, 1}};
-      response = protocol::encode_body(versions, header.api_version);
+      response = protocol::encode_body(versions, header.version);
     } else if (header.api_key == protocol::SaslHandshakeRequest::kApiKey) {
-      response = protocol::encode_body(protocol::SaslHandshakeResponse(), header.api_version);
+      response = protocol::encode_body(protocol::SaslHandshakeResponse(), header.version);
     } else if (header.api_key == protocol::SaslAuthenticateRequest::kApiKey) {
       protocol::SaslAuthenticateResponse outcome;
       outcome.session_lifetime_ms = kSessionLifetimeMs;
@@ -69,7 +69,7 @@ class SecureConnectionTest : public testing::Test {
         outcome.error_code = protocol::ErrorCode::SASL_AUTHENTICATION_FAILED;
         outcome.error_message = "not a friend";
       }
-      response = protocol::encode_body(outcome, header.api_version);
+      response = protocol::encode_body(outcome, header.version);
     }
     ByteWriter correlation_id;
     correlation_id.i32(header.correlation_id);
@@ -89,9 +89,10 @@ class SecureConnectionTest : public testing::Test {
     const auto queued = std::make_shared<std::promise<void>>();
     const std::future<void> is_queued = queued->get_future();
     loop_->post([this, body, outcome, queued] {
-      connection_->send(kEchoApi, kEchoVersion, payload_of(body), {120'000}, [outcome](Result<protocol::ResponseBody> got) {
-        outcome->set_value(got ? std::string(as_text(got->bytes)) : got.error().message());
-      });
+      connection_->send(kEchoApi, kEchoVersion, payload_of(body), {120'000},
+                        [outcome](Result<protocol::ResponseBody> got) {
+                          outcome->set_value(got ? std::string(as_text(got->bytes)) : got.error().message());
+                        });
       queued->set_value();
     });
     is_queued.wait();
@@ -151,7 +152,8 @@ TEST_F(SecureConnectionTest, ReportsARejectedLogin) {
 }
 
 TEST_F(SecureConnectionTest, RenewsItsLoginBetweenRequests) {
-  network_.set_security(NodeRole::broker, {shared_test_keys().client_context(), std::make_shared<FixedLogin>("friend")});
+  network_.set_security(NodeRole::broker,
+                        {shared_test_keys().client_context(), std::make_shared<FixedLogin>("friend")});
   connect(SecurityProtocol::sasl_ssl);
   EXPECT_EQ(send("first").get(), "first");
   std::future<std::string> held = send("hold");

@@ -1,8 +1,8 @@
 // The socket of an HTTP connection, with or without TLS, as a stream for Boost.Beast. Only http_server.cc includes it.
 //
-// The TLS handshake happens inside the first read, so the timeout of the first request covers it. One read and one write
-// may be pending at a time, and their handlers must keep the stream alive.
-// Thread safety: the thread of its io_context.
+// The TLS handshake happens inside the first read, so the timeout of the first request covers it. One read and one
+// write may be pending at a time, and their handlers must keep the stream alive. Thread safety: the thread of its
+// io_context.
 #pragma once
 
 #include <sys/socket.h>
@@ -50,7 +50,8 @@ class HttpStream {
     ByteVector plaintext(std::min(boost::asio::buffer_size(buffers), kMaxWriteBytes));
     boost::asio::buffer_copy(boost::asio::buffer(plaintext), buffers);
     const bool is_encrypted = tls_->encrypt(plaintext);
-    send([done = copyable(std::forward<Handler>(handler)), is_encrypted, size = plaintext.size()](Code error, std::size_t) {
+    send([done = copyable(std::forward<Handler>(handler)), is_encrypted, size = plaintext.size()](Code error,
+                                                                                                  std::size_t) {
       if (!is_encrypted) error = boost::asio::error::connection_aborted;
       done(error, error ? 0 : size);
     });
@@ -75,9 +76,8 @@ class HttpStream {
 
   template <class Handler>
   static Done copyable(Handler&& handler) {
-    return [shared = std::make_shared<std::decay_t<Handler>>(std::forward<Handler>(handler))](Code error, std::size_t count) {
-      (*shared)(error, count);
-    };
+    return [shared = std::make_shared<std::decay_t<Handler>>(std::forward<Handler>(handler))](
+               Code error, std::size_t count) { (*shared)(error, count); };
   }
 
   void decrypt(MutableBytesView into, const Done& done) {
