@@ -34,8 +34,12 @@ std::string_view replication_advice(const std::string& topic, ErrorCode error) {
 
 }  // namespace
 
-metadata::TopicRules topic_rules(Broker& broker) {
-  return {&broker.config(), broker.config().node_id, broker.controller().online_directories(), &broker.random()};
+metadata::TopicRules topic_rules(Broker& broker, metadata::PartitionGate gate) {
+  return {.config = &broker.config(),
+          .us = broker.config().node_id,
+          .directories = broker.controller().online_directories(),
+          .random = &broker.random(),
+          .gate = std::move(gate)};
 }
 
 protocol::CreateTopicsRequest::Topic automatic_topic(const Config& config, const std::string& name) {
@@ -112,7 +116,7 @@ void create_missing_topics(Broker& broker, std::vector<std::string> names, std::
 }
 
 void create_missing_topics(Broker& broker, std::vector<std::string> names, std::size_t max_topics,
-                           const protocol::Peer* client) {
+                           const protocol::Peer* client, metadata::PartitionGate gate) {
   // Internal topics have partition counts of their own.
   std::erase_if(names, [&](const std::string& name) {
     if (!metadata::is_internal_topic(name)) return false;
@@ -125,16 +129,16 @@ void create_missing_topics(Broker& broker, std::vector<std::string> names, std::
   names.shrink_to_fit();
   if (broker.is_cluster_member()) return broker.scratch().topic_creator.create(broker, names, client, {});
   // One decision for all of them, because each decision copies the metadata image.
-  broker.controller().submit([&broker, names = std::move(names)](const metadata::Image& image) {
+  broker.controller().submit([&broker, names = std::move(names), gate = std::move(gate)](const metadata::Image& image) {
     std::vector<protocol::CreateTopicsRequest::Topic> topics;
     for (const std::string& name : names) {
       if (!image.topics.contains(name)) topics.push_back(automatic_topic(broker.config(), name));
     }
     metadata::Controller::Decision decision;
     if (topics.empty()) return decision;
-    metadata::CreateTopicsDecision created = metadata::decide_create_topics(image, topics, topic_rules(broker));
+    metadata::CreateTopicsDecision created = metadata::decide_create_topics(image, topics, topic_rules(broker, gate));
     for (const metadata::CreatedTopic& topic : created.topics) {
-      if (topic.refusal.code == ErrorCode::NONE) continue;
+      if (topic.refusal.code == ErrorCode::NONE || topic.refusal.code == ErrorCode::THROTTLING_QUOTA_EXCEEDED) continue;
       broker.logger().warn("Cannot create topic {}: {}", topic.name, topic.refusal.message.value_or("refused"));
     }
     decision.records = std::move(created.records);

@@ -17,7 +17,7 @@ namespace cordwood::broker {
 class Broker;
 
 // What topic decisions need of this broker. Valid while the broker is. Only for a single node.
-metadata::TopicRules topic_rules(Broker& broker);
+metadata::TopicRules topic_rules(Broker& broker, metadata::PartitionGate gate = nullptr);
 
 // The CreateTopics entry of an automatic creation of `name`: defaults of the broker, or an internal topic's own settings.
 protocol::CreateTopicsRequest::Topic automatic_topic(const Config& config, const std::string& name);
@@ -30,9 +30,10 @@ void create_topic(Broker& broker, const std::string& name, std::function<void(pr
 // Creates the first `max_topics` of `names`, which must be distinct, unless they exist by then. Creates fewer if they
 // would have more partitions than one CreateTopics request may create. Does not wait; failures are logged.
 void create_missing_topics(Broker& broker, std::vector<std::string> names, std::size_t max_topics);
-// The same for a client. A cluster member asks the controller under that client's principal.
+// The same for a client. A cluster member asks the controller under that client's principal. A single node
+// skips the topics that `gate` rejects, without logging them.
 void create_missing_topics(Broker& broker, std::vector<std::string> names, std::size_t max_topics,
-                           const protocol::Peer* client);
+                           const protocol::Peer* client, metadata::PartitionGate gate = nullptr);
 
 // __consumer_offsets, __transaction_state or __share_group_state, for who looks for a coordinator.
 inline void create_internal_topic(Broker& broker, const std::string& name,

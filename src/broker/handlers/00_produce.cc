@@ -26,8 +26,11 @@
 #include "broker/handlers/produced_batch.h"
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/pipeline/request_meter.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/replication/partition.h"
+#include "broker/security/quotas/client_quotas.h"
+#include "broker/security/security.h"
 #include "broker/storage_errors.h"
 #include "record/batch.h"
 
@@ -102,6 +105,7 @@ class ProduceCall final : public StagedProduce {
   }
 
   void validate_entries(std::shared_ptr<StagedProduce> self) {
+    const MeteredWork work(exchange_.meter());
     now_ = broker_.clock().now();
     if (!is_on_worker_) return continue_on_loop(std::move(self));
     run_on_worker(broker_, exchange_.loop(), [this, self = std::move(self)] { complete_on_worker(); });
@@ -126,6 +130,7 @@ class ProduceCall final : public StagedProduce {
 
   // Validates and appends whatever is left, and responds.
   void complete_on_worker() {
+    const MeteredWork work(exchange_.meter());
     is_on_worker_ = true;
     needs_worker_ = false;
     while (has_entries_left()) {
@@ -145,9 +150,16 @@ class ProduceCall final : public StagedProduce {
   }
 
   // A cluster member finds retries in the log, so it may have several unacknowledged batches of a producer.
-  bool may_be_joined() const override { return (broker_.is_cluster_member() && request_.acks == -1) || !is_idempotent(); }
+  // The request after a throttled one must wait for the pause.
+  bool may_be_joined() const override {
+    if (exchange_.min_pause().value > 0) return false;
+    return (broker_.is_cluster_member() && request_.acks == -1) || !is_idempotent();
+  }
+
+  RequestMeter* meter() const override { return exchange_.meter().get(); }
 
   void on_written() override {
+    const MeteredWork work(exchange_.meter());
     if (!has_entries_left()) return finish();
     release_written();
     continue_on_loop(shared_from_this());
@@ -484,6 +496,7 @@ class ProduceCall final : public StagedProduce {
 }  // namespace
 
 void handle_produce(Broker& broker, Exchange exchange) {
+  if (exchange.meter()) exchange.throttle(broker.security().quotas().charge_produce(exchange));
   Executor& loop = exchange.loop();
   auto call = std::make_shared<ProduceCall>(broker, std::move(exchange), broker.scratch().produce.take(&loop));
   if (!call->decode()) return;

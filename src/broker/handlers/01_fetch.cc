@@ -7,7 +7,7 @@
 // Kafka cuts the last one off at the limit.
 //
 // A follower's fetch also tells the leader its position (fetch_followers.h), and skips the idle partitions of its session
-// (replication/fetch_session.h).
+// (replication/fetch_session.h). A consumer that exceeds a quota gets a response without topics, and fetches again.
 #include <algorithm>
 #include <atomic>
 #include <memory>
@@ -24,7 +24,10 @@
 #include "broker/handlers/fetch_reading.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/scratch.h"
+#include "broker/pipeline/request_meter.h"
 #include "broker/replication/delayed_operation.h"
+#include "broker/security/quotas/client_quotas.h"
+#include "broker/security/security.h"
 
 namespace cordwood::broker {
 namespace {
@@ -44,7 +47,15 @@ struct FetchParams {
   std::int64_t min_bytes = 0;
   std::int64_t max_bytes = 0;
   std::int64_t max_wait_ms = 0;
+  bool has_byte_quota = false;
 };
+
+// The size that Kafka charges for a response: its body and the length field, without the header.
+ByteCount charged_size(const FetchResponse& response, std::int16_t version) {
+  protocol::Encoder encoder(FetchResponse::form(version));
+  encode(response, encoder, version);
+  return {encoder.take().size() + std::int64_t{sizeof(std::int32_t)}};
+}
 
 // Offsets that tell, when they differ from those of a reading, that there is something new.
 struct Watched {
@@ -78,6 +89,8 @@ class DelayedFetch final : public DelayedOperation {
 
  private:
   enum class Phase { first_pass, waiting, last_pass };
+  // A response that is only measured leaves the readings and the metrics as they are.
+  enum class Purpose { send, measure };
 
   // The result of a read on the I/O pool, and what it was made for.
   struct DiskRead {
@@ -90,6 +103,7 @@ class DelayedFetch final : public DelayedOperation {
 
   bool is_ready() override {
     if (is_reading_disk_) return false;
+    const MeteredWork work(exchange_.meter());
     if (phase_ == Phase::first_pass) {
       if (!continue_pass()) return false;
       if (params_.max_wait_ms <= 0 || (plan_.partitions.empty() && !plan_.has_idle) || is_enough()) return true;
@@ -108,6 +122,7 @@ class DelayedFetch final : public DelayedOperation {
   }
 
   void on_complete(Completion completion) override {
+    const MeteredWork work(exchange_.meter());
     if (completion == Completion::disconnected) {
       remove_waiters();
       return exchange_.close("disconnected");
@@ -185,8 +200,9 @@ class DelayedFetch final : public DelayedOperation {
   bool read_on_pool(const FetchReading& reading, const storage::ReadOptions& options) {
     // The task may outlive this fetch, so it uses `this` only on the loop, after locking `weak`.
     auto task = [this, weak = weak_from_this(), &broker = broker_, &loop = loop(), partition = reading.partition,
-                 has_divergence = reading.divergence.has_value(), options] {
+                 has_divergence = reading.divergence.has_value(), options, meter = exchange_.meter()] {
       if (weak.expired()) return;
+      const MeteredWork work(meter);
       DiskRead done{partition, has_divergence, read_from_disk(broker, *partition->log(), options)};
       loop.post([this, weak, done = std::move(done)]() mutable {
         const auto alive = weak.lock();
@@ -293,8 +309,26 @@ class DelayedFetch final : public DelayedOperation {
       verdict.has_preferred_replica = reading.preferred_replica.has_value();
       if (plan_.follower) verdict.partition = reading.partition;
     }
-    FetchSessionCache::Conclusion conclusion = broker_.fetch_sessions().finish(plan_, verdicts);
+    if (exchange_.meter() && !params_.reader.is_follower() && answer_if_throttled(verdicts)) return;
+    exchange_.answer(make_response(broker_.fetch_sessions().finish(plan_, verdicts), Purpose::send));
+  }
 
+  // Charges the quotas for the response that is due. If one is exceeded, responds without topics and returns true.
+  bool answer_if_throttled(const std::vector<FetchVerdict>& verdicts) {
+    const FetchSessionCache::Conclusion preview = FetchSessionCache::preview(plan_, verdicts);
+    ByteCount bytes;
+    if (params_.has_byte_quota) bytes = charged_size(make_response(preview, Purpose::measure), exchange_.version());
+    const DurationMs pause = broker_.security().quotas().charge_fetch(exchange_, bytes);
+    if (pause.value == 0) return false;
+    exchange_.throttle(pause);
+    FetchResponse response;
+    response.error_code = preview.error;
+    response.session_id = preview.session_id;
+    exchange_.answer(response);
+    return true;
+  }
+
+  FetchResponse make_response(const FetchSessionCache::Conclusion& conclusion, Purpose purpose) {
     FetchResponse response;
     response.error_code = conclusion.error;
     response.session_id = conclusion.session_id;
@@ -308,12 +342,13 @@ class DelayedFetch final : public DelayedOperation {
         topic.topic_id = asked.key.topic_id;
       }
       last = &asked.key;
-      fill(asked, readings_[i], response, response.responses.back().partitions.emplace_back());
+      fill(asked, readings_[i], response, response.responses.back().partitions.emplace_back(), purpose);
     }
-    exchange_.answer(response);
+    return response;
   }
 
-  void fill(const FetchPartition& asked, FetchReading& reading, FetchResponse& response, FetchResponse::Partition& into) {
+  void fill(const FetchPartition& asked, FetchReading& reading, FetchResponse& response, FetchResponse::Partition& into,
+            Purpose purpose) {
     into.partition_index = asked.key.partition.value;
     into.error_code = reading.error;
     into.high_watermark = -1;
@@ -323,9 +358,13 @@ class DelayedFetch final : public DelayedOperation {
       into.high_watermark = reading.result.high_watermark.value;
       into.last_stable_offset = reading.result.last_stable_offset.value;
       into.log_start_offset = reading.result.log_start_offset.value;
-      if (reading.bytes() > 0) count_sent(*reading.partition, reading.result.range.size);
+      if (reading.bytes() > 0 && purpose == Purpose::send) count_sent(*reading.partition, reading.result.range.size);
       if (reading.preferred_replica) into.preferred_read_replica = reading.preferred_replica->value;
-      into.records->range = std::move(reading.result.range);
+      if (purpose == Purpose::send) {
+        into.records->range = std::move(reading.result.range);
+      } else {
+        into.records->range = reading.result.range;
+      }
       if (reading.divergence) {
         into.diverging_epoch.epoch = reading.divergence->epoch;
         into.diverging_epoch.end_offset = reading.divergence->end_offset.value;
@@ -440,6 +479,14 @@ std::optional<IdleFollower> idle_follower_of(const Broker& broker, const FetchPa
   return IdleFollower{NodeId{params.reader.replica_id}, to_ns(max_idle)};
 }
 
+// Followers are exempt. A consumer's response is capped, because a larger one would be throttled at every attempt.
+void apply_fetch_quotas(Broker& broker, const Exchange& exchange, FetchParams& params) {
+  if (params.reader.is_follower()) return exchange.meter()->settle();
+  const std::optional<ByteCount> allowed = broker.security().quotas().max_fetch_bytes(exchange);
+  params.has_byte_quota = allowed.has_value();
+  if (allowed) params.max_bytes = std::min(params.max_bytes, allowed->value);
+}
+
 struct FetchScratchRelease {
   ~FetchScratchRelease() { release_if_large(request); }
   FetchRequest& request;
@@ -469,6 +516,7 @@ void handle_fetch(Broker& broker, Exchange exchange) {
     params.max_wait_ms = request.max_wait_ms;
     params.max_bytes =
         std::clamp<std::int64_t>(request.max_bytes, 0, std::max<std::int64_t>(0, broker.config().fetch_max_bytes.value));
+    if (exchange.meter()) apply_fetch_quotas(broker, exchange, params);
     params.min_bytes = std::min<std::int64_t>(request.min_bytes, params.max_bytes);
     if (params.reader.is_follower()) {
       identify_follower(broker, request.replica_state.replica_epoch, params.reader);

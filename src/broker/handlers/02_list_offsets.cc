@@ -18,6 +18,7 @@
 #include "broker/handlers/dispatch.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/scratch.h"
+#include "broker/pipeline/request_meter.h"
 #include "broker/storage_errors.h"
 #include "protocol/messages/list_offsets.h"
 
@@ -86,7 +87,10 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
     }
     std::vector<IoPool::Task> tasks;
     for (Search& entry : searches_) {
-      tasks.push_back({entry.partition->read_lane(), [self = shared_from_this(), &entry] { self->search_on_pool(entry); }});
+      tasks.push_back({entry.partition->read_lane(), [self = shared_from_this(), &entry] {
+                         const MeteredWork work(self->exchange_.meter());
+                         self->search_on_pool(entry);
+                       }});
     }
     broker_.io_pool().post_all(std::move(tasks), [self = shared_from_this()] { self->finish(); });
   }

@@ -13,6 +13,9 @@
 #include "broker/handlers/dispatch.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/security/quotas/client_quotas.h"
+#include "broker/security/quotas/mutation_quota.h"
+#include "broker/security/security.h"
 #include "broker/topic_creation.h"
 #include "protocol/messages/metadata.h"
 
@@ -38,7 +41,10 @@ class MetadataAnswer {
     if (auto failure = failure_of_all()) return failed(*failure);
     brokers();
     topics();
-    create_missing_topics(broker_, std::move(missing_), kMaxAutoCreatedTopics, &exchange_.peer());
+    if (!missing_.empty()) {
+      create_missing_topics(broker_, std::move(missing_), kMaxAutoCreatedTopics, &exchange_.peer(),
+                            partition_gate(broker_.security().quotas().mutation_quota(exchange_)));
+    }
     if (request_.include_cluster_authorized_operations) {
       response_.cluster_authorized_operations = cluster_operations(exchange_);
     }

@@ -9,6 +9,9 @@
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/metadata/controller/admin_responses.h"
+#include "broker/security/quotas/client_quotas.h"
+#include "broker/security/quotas/mutation_quota.h"
+#include "broker/security/security.h"
 #include "broker/topic_creation.h"
 #include "protocol/messages/create_topics.h"
 
@@ -46,15 +49,18 @@ void handle_create_topics(Broker& broker, Exchange exchange) {
     exchange.answer(*response);
     return;
   }
+  const std::shared_ptr<MutationQuota> quota = broker.security().quotas().mutation_quota(exchange);
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  submit_to_controller(broker, [&broker, request, response, waiting](const metadata::Image& image) {
-    metadata::CreateTopicsDecision decided = metadata::decide_create_topics(image, request->topics, topic_rules(broker));
+  submit_to_controller(broker, [&broker, request, response, waiting, quota](const metadata::Image& image) {
+    metadata::CreateTopicsDecision decided =
+        metadata::decide_create_topics(image, request->topics, topic_rules(broker, partition_gate(quota)));
     for (const metadata::CreatedTopic& topic : decided.topics) {
       response->topics.push_back(metadata::create_topics_entry(broker.config(), image, topic));
     }
     metadata::Controller::Decision decision;
     if (!request->validate_only) decision.records = std::move(decided.records);
-    decision.done = [request, response, waiting](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
+    decision.done = [request, response, waiting, quota](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
+      waiting->throttle(remaining_pause(quota));
       waiting->answer(outcome ? *response : metadata::failure_response(*request, ErrorCode::KAFKA_STORAGE_ERROR));
     };
     return decision;

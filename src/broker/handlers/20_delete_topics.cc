@@ -10,6 +10,9 @@
 #include "broker/handlers/dispatch.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/controller/topic_decisions.h"
+#include "broker/security/quotas/client_quotas.h"
+#include "broker/security/quotas/mutation_quota.h"
+#include "broker/security/security.h"
 #include "protocol/messages/delete_topics.h"
 
 namespace cordwood::broker {
@@ -39,14 +42,16 @@ void handle_delete_topics(Broker& broker, Exchange exchange) {
     forbidden->push_back({target.name, target.id, {ErrorCode::TOPIC_AUTHORIZATION_FAILED, "Topic authorization failed."}});
     return true;
   });
+  const std::shared_ptr<MutationQuota> quota = broker.security().quotas().mutation_quota(exchange);
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  submit_to_controller(broker, [targets = std::move(targets), forbidden, waiting](const metadata::Image& image) {
-    metadata::DeleteTopicsDecision decided = metadata::decide_delete_topics(image, targets);
+  submit_to_controller(broker, [targets = std::move(targets), forbidden, waiting, quota](const metadata::Image& image) {
+    metadata::DeleteTopicsDecision decided = metadata::decide_delete_topics(image, targets, partition_gate(quota));
     metadata::Controller::Decision decision;
     decision.records = std::move(decided.records);
     auto topics = std::make_shared<std::vector<DeletedTopic>>(std::move(decided.topics));
     topics->insert(topics->end(), forbidden->begin(), forbidden->end());
-    decision.done = [targets, topics, waiting](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
+    decision.done = [targets, topics, waiting, quota](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
+      waiting->throttle(remaining_pause(quota));
       waiting->answer(outcome ? metadata::delete_topics_response(*topics)
                               : metadata::failure_response(targets, ErrorCode::KAFKA_STORAGE_ERROR));
     };

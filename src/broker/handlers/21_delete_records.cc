@@ -17,6 +17,7 @@
 #include "broker/handlers/delete_records_wait.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/pipeline/request_meter.h"
 #include "broker/storage_errors.h"
 #include "protocol/messages/delete_records.h"
 
@@ -116,6 +117,7 @@ void handle_delete_records(Broker& broker, Exchange exchange) {
             {located.partition, call->response.topics.size() - 1, answers.partitions.size() - 1, Offset{offset}});
       }
       deletions.push_back({located.partition->write_lane(), [&broker, call, &answer, held = located.partition, to = offset] {
+                             const MeteredWork work(call->exchange.meter());
                              answer.error_code = delete_records(broker, *held, to, answer.low_watermark);
                            }});
     }

@@ -14,6 +14,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/bounded_response.h"
+#include "broker/pipeline/request_meter.h"
 #include "protocol/messages/describe_log_dirs.h"
 
 namespace cordwood::broker {
@@ -116,6 +117,7 @@ void handle_describe_log_dirs(Broker& broker, Exchange exchange) {
   }
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
   broker.io_pool().post(&kDescribeLogDirsLane, [&broker, request, waiting] {
+    const MeteredWork work(waiting->meter());
     DescribeLogDirsResponse response;
     describe(broker, *request, response);
     respond_within_limit(broker, *waiting, response);

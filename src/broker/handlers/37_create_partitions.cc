@@ -7,6 +7,9 @@
 #include "broker/handlers/dispatch.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/security/quotas/client_quotas.h"
+#include "broker/security/quotas/mutation_quota.h"
+#include "broker/security/security.h"
 #include "broker/topic_creation.h"
 #include "protocol/messages/create_partitions.h"
 
@@ -50,16 +53,18 @@ void handle_create_partitions(Broker& broker, Exchange exchange) {
     forbidden->push_back({topic.name, {ErrorCode::TOPIC_AUTHORIZATION_FAILED, std::nullopt}});
     return true;
   });
+  const std::shared_ptr<MutationQuota> quota = broker.security().quotas().mutation_quota(exchange);
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  submit_to_controller(broker, [&broker, request, forbidden, waiting](const metadata::Image& image) {
+  submit_to_controller(broker, [&broker, request, forbidden, waiting, quota](const metadata::Image& image) {
     metadata::CreatePartitionsDecision decided =
-        metadata::decide_create_partitions(image, request->topics, topic_rules(broker));
+        metadata::decide_create_partitions(image, request->topics, topic_rules(broker, partition_gate(quota)));
     metadata::Controller::Decision decision;
     if (!request->validate_only) decision.records = std::move(decided.records);
     auto topics = std::make_shared<std::vector<GrownTopic>>(std::move(decided.topics));
     topics->insert(topics->end(), forbidden->begin(), forbidden->end());
-    decision.done = [&broker, request, topics, waiting](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
+    decision.done = [&broker, request, topics, waiting, quota](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
       if (outcome && !request->validate_only) warn_if_coordinator_topic_grew(broker.logger(), *topics);
+      waiting->throttle(remaining_pause(quota));
       waiting->answer(outcome ? metadata::create_partitions_response(*topics)
                               : metadata::failure_response(*request, ErrorCode::KAFKA_STORAGE_ERROR));
     };

@@ -11,6 +11,7 @@
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/bounded_response.h"
 #include "broker/handlers/partition_lookup.h"
+#include "broker/pipeline/request_meter.h"
 #include "protocol/messages/describe_producers.h"
 
 namespace cordwood::broker {
@@ -95,6 +96,7 @@ void handle_describe_producers(Broker& broker, Exchange exchange) {
   std::vector<IoPool::Task> listings;
   for (const auto& partition : partitions) {
     listings.push_back({partition->read_lane(), [call, held = partition, entries = std::move(answers_of[partition])] {
+                          const MeteredWork work(call->exchange.meter());
                           for (auto* answer : entries) list_producers(*call, *held, *answer);
                         }});
   }

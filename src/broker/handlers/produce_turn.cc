@@ -6,7 +6,40 @@
 #include <span>
 #include <utility>
 
+#include "broker/pipeline/request_meter.h"
+
 namespace cordwood::broker {
+namespace {
+
+// Divides its lifetime among the produces of one write, by the sizes of their batches.
+class SharedAppendTime {
+ public:
+  explicit SharedAppendTime(std::span<StagedAppend* const> group) : group_(group) {
+    for (const StagedAppend* append : group) {
+      if (const RequestMeter* meter = append->produce->meter()) clock_ = &meter->clock();
+    }
+    if (clock_ != nullptr) start_ = clock_->monotonic();
+  }
+  ~SharedAppendTime() {
+    if (clock_ == nullptr) return;
+    const auto elapsed = static_cast<double>((clock_->monotonic() - start_).value);
+    std::size_t bytes = 0;
+    for (const StagedAppend* append : group_) bytes += append->batch.size();
+    for (const StagedAppend* append : group_) {
+      const double share = static_cast<double>(append->batch.size()) / static_cast<double>(std::max<std::size_t>(1, bytes));
+      if (RequestMeter* meter = append->produce->meter()) meter->add({static_cast<std::int64_t>(elapsed * share)});
+    }
+  }
+  SharedAppendTime(const SharedAppendTime&) = delete;
+  SharedAppendTime& operator=(const SharedAppendTime&) = delete;
+
+ private:
+  std::span<StagedAppend* const> group_;
+  const Clock* clock_ = nullptr;  // null if no produce has a meter
+  MonotonicNs start_;
+};
+
+}  // namespace
 
 // The produces of one event loop. Only that loop uses it.
 class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
@@ -27,6 +60,8 @@ class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
   void run() {
     const std::vector<std::shared_ptr<StagedProduce>> produces = take_staged();
     if (produces.empty()) return;
+    // The request that ends the turn must not pay for the appends of other clients.
+    const UnmeteredWork for_others;
     std::vector<StagedAppend*> appends;
     for (const auto& produce : produces) produce->list(appends);
     // Sorted by name, so that the order of the writes does not depend on addresses. A partition keeps its order.
@@ -43,6 +78,7 @@ class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
         batches.push_back(appends[i]->batch);
       }
       const std::span<StagedAppend* const> group(&appends[first], batches.size());
+      const SharedAppendTime time(group);
       std::vector<storage::TransactionRules> rules = rules_of(group);
       if (auto results = partition.try_append_all(batches, storage::AppendOrigin::client, rules)) {
         for (std::size_t i = 0; i < group.size(); ++i) group[i]->appended = std::move((*results)[i]);

@@ -22,6 +22,7 @@
 
 namespace cordwood::broker {
 
+class RequestMeter;
 class StagedProduce;
 
 // A validated batch on its way into the log, and what became of it.
@@ -45,6 +46,8 @@ class StagedProduce : public std::enable_shared_from_this<StagedProduce> {
   // Whether the connection's next request may be staged too. By default it waits for the response to an idempotent one,
   // because after a crash only the last batch of a producer is recognized as a duplicate.
   virtual bool may_be_joined() const { return !is_idempotent(); }
+  // Gets this produce's share of the time that the appends take. May be null.
+  virtual RequestMeter* meter() const { return nullptr; }
 };
 
 // Threads: safe for all; what is staged is touched on its loop alone.

@@ -2,6 +2,14 @@
 
 namespace cordwood::broker {
 
+RequestMeter* RequestMeter::switch_to(RequestMeter* next) {
+  thread_local RequestMeter* running = nullptr;
+  RequestMeter* const previous = std::exchange(running, next);
+  if (previous != nullptr) previous->end_work();
+  if (next != nullptr) next->begin_work();
+  return previous;
+}
+
 void RequestMeter::begin_work() {
   const MutexLock lock(mu_);
   if (workers_++ == 0) since_ = clock_.monotonic();

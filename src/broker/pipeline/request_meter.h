@@ -13,14 +13,14 @@
 
 namespace cordwood::broker {
 
-// Thread safety: safe for all threads. Work that overlaps or nests counts once.
+// Thread safety: safe for all threads. Work of several threads that overlaps counts once.
 class RequestMeter {
  public:
   // `clock` must outlive every use of the meter.
   explicit RequestMeter(const Clock& clock) : clock_(clock) {}
 
-  void begin_work();
-  void end_work();
+  const Clock& clock() const { return clock_; }
+
   // Adds this request's share of work that was done for several requests together.
   void add(DurationNs share);
   // Includes the work in progress.
@@ -31,6 +31,14 @@ class RequestMeter {
   bool is_settled() const;
 
  private:
+  friend class MeteredWork;
+  friend class UnmeteredWork;
+
+  // Makes `next` the meter that runs on this thread, and returns the previous one. Either may be null.
+  static RequestMeter* switch_to(RequestMeter* next);
+  void begin_work();
+  void end_work();
+
   const Clock& clock_;
   mutable Mutex mu_;
   int workers_ GUARDED_BY(mu_) = 0;
@@ -39,20 +47,34 @@ class RequestMeter {
   bool is_settled_ GUARDED_BY(mu_) = false;
 };
 
-// Counts its own lifetime as work. It does nothing for a null meter, and stays valid when the request ends.
+// Counts its own lifetime as work, and interrupts the MeteredWork around it on this thread. It does nothing for a null
+// meter, and stays valid when the request ends.
 class MeteredWork {
  public:
   explicit MeteredWork(std::shared_ptr<RequestMeter> meter) : meter_(std::move(meter)) {
-    if (meter_) meter_->begin_work();
+    if (meter_) outer_ = RequestMeter::switch_to(meter_.get());
   }
   ~MeteredWork() {
-    if (meter_) meter_->end_work();
+    if (meter_) RequestMeter::switch_to(outer_);
   }
   MeteredWork(const MeteredWork&) = delete;
   MeteredWork& operator=(const MeteredWork&) = delete;
 
  private:
   std::shared_ptr<RequestMeter> meter_;
+  RequestMeter* outer_ = nullptr;
+};
+
+// Interrupts the MeteredWork around it, while the thread waits or works for other requests.
+class UnmeteredWork {
+ public:
+  UnmeteredWork() : outer_(RequestMeter::switch_to(nullptr)) {}
+  ~UnmeteredWork() { RequestMeter::switch_to(outer_); }
+  UnmeteredWork(const UnmeteredWork&) = delete;
+  UnmeteredWork& operator=(const UnmeteredWork&) = delete;
+
+ private:
+  RequestMeter* outer_;
 };
 
 }  // namespace cordwood::broker

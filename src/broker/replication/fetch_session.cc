@@ -277,6 +277,36 @@ void FetchSessionCache::on_resumed(const FetchPlan& plan, std::function<void()> 
   if (session.expected_epoch == plan.next_epoch) session.on_resumed = std::move(wake);
 }
 
+namespace {
+
+bool is_news_for_session(const FetchSession::Known& known, const FetchVerdict& verdict) {
+  return verdict.has_records || verdict.has_diverging_epoch || verdict.has_preferred_replica ||
+         verdict.error != ErrorCode::NONE || known.high_watermark != verdict.high_watermark ||
+         known.log_start_offset != verdict.log_start_offset;
+}
+
+}  // namespace
+
+FetchSessionCache::Conclusion FetchSessionCache::preview(const FetchPlan& plan, std::span<const FetchVerdict> verdicts) {
+  Conclusion conclusion;
+  if (plan.kind != FetchPlan::Kind::incremental) {
+    conclusion.include.assign(plan.partitions.size(), true);
+    return conclusion;
+  }
+  FetchSession& session = *plan.session;
+  MutexLock lock(session.mu);
+  if (session.expected_epoch != plan.next_epoch) {
+    conclusion.error = ErrorCode::INVALID_FETCH_SESSION_EPOCH;
+    return conclusion;
+  }
+  conclusion.session_id = session.id;
+  for (std::size_t i = 0; i < verdicts.size(); ++i) {
+    const auto at = session.index.find(plan.partitions[i].key);
+    conclusion.include.push_back(at != session.index.end() && is_news_for_session(*at->second, verdicts[i]));
+  }
+  return conclusion;
+}
+
 FetchSessionCache::Conclusion FetchSessionCache::finish(const FetchPlan& plan, std::span<const FetchVerdict> verdicts) {
   CHECK(verdicts.size() == plan.partitions.size(), "{} verdicts for {} partitions", verdicts.size(),
         plan.partitions.size());
@@ -302,15 +332,10 @@ FetchSessionCache::Conclusion FetchSessionCache::finish(const FetchPlan& plan, s
     if (at == session.index.end()) continue;
     FetchSession::Known& known = *at->second;
     const FetchVerdict& verdict = verdicts[i];
-    bool say = verdict.has_records || verdict.has_diverging_epoch || verdict.has_preferred_replica;
-    if (std::exchange(known.high_watermark, verdict.high_watermark) != verdict.high_watermark) say = true;
-    if (std::exchange(known.log_start_offset, verdict.log_start_offset) != verdict.log_start_offset) say = true;
-    if (verdict.error != ErrorCode::NONE) {
-      // Told again each time until it is over; and then told that it is.
-      known.high_watermark = -1;
-      say = true;
-    }
-    conclusion.include[i] = say;
+    conclusion.include[i] = is_news_for_session(known, verdict);
+    // An error is reported in every response while it lasts, and so is its end.
+    known.high_watermark = verdict.error == ErrorCode::NONE ? verdict.high_watermark : -1;
+    known.log_start_offset = verdict.log_start_offset;
     if (verdict.has_records) session.partitions.splice(session.partitions.end(), session.partitions, at->second);
     if (plan.follower && verdict.partition && !verdict.has_records && !verdict.has_diverging_epoch) {
       session.suspend_if_idle(at->second, verdict.partition, plan.follower->id);

@@ -140,6 +140,9 @@ class FetchSessionCache {
   };
   // Once per plan without an error, with a verdict for each of its partitions, when the answer goes out.
   Conclusion finish(const FetchPlan& plan, std::span<const FetchVerdict> verdicts);
+  // What finish() would conclude, except that it creates no session and changes none. A throttled fetch calls only
+  // this, so that its session does not take the withheld response for sent.
+  static Conclusion preview(const FetchPlan& plan, std::span<const FetchVerdict> verdicts);
 
   std::size_t size() const;
 

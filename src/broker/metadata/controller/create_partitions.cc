@@ -12,7 +12,7 @@ using protocol::ErrorCode;
 using GrowingTopic = protocol::CreatePartitionsRequest::Topic;
 
 std::optional<Refusal> grow(const Image& image, const GrowingTopic& wanted, Placement& placement,
-                            std::vector<MetadataRecord>& records) {
+                            const PartitionGate& gate, std::vector<MetadataRecord>& records) {
   auto topic = image.topic(wanted.name);
   if (topic == nullptr) return Refusal{ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, std::nullopt};
   auto present = static_cast<std::int32_t>(topic->partitions.size());
@@ -30,6 +30,7 @@ std::optional<Refusal> grow(const Image& image, const GrowingTopic& wanted, Plac
                    fmt::format("Attempted to add {} additional partition(s), but only {} assignment(s) were specified.",
                                additional, wanted.assignments->size())};
   }
+  if (auto refusal = pass_gate(gate, additional)) return refusal;
   std::size_t factor = topic->partitions.empty() ? 1 : topic->partitions.begin()->second.replicas.size();
   std::vector<std::vector<NodeId>> replicas;
   if (wanted.assignments) {
@@ -73,7 +74,7 @@ CreatePartitionsDecision decide_create_partitions(const Image& image, const std:
     } else if (additional > kMostPartitionsPerRequest) {
       refusal = Refusal{ErrorCode::POLICY_VIOLATION, "Excessively large number of additional partitions per request."};
     } else {
-      refusal = grow(image, topic, placement, decision.records);
+      refusal = grow(image, topic, placement, rules.gate, decision.records);
     }
     decision.topics.push_back({topic.name, refusal.value_or(Refusal{})});
   }

@@ -50,6 +50,8 @@ class Creation {
     if (auto refusal = decide()) {
       result_.refusal = *refusal;
       result_.overrides.clear();
+      result_.partitions = kDefault;
+      result_.replication_factor = kDefault;
       return std::move(result_);
     }
     result_.id = id_;
@@ -74,7 +76,8 @@ class Creation {
     if (image_.feature(std::string(kElrVersion)) >= 1 && result_.overrides.contains(kMinInsyncReplicas)) {
       add(ClearElrRecord{topic_.name});
     }
-    return topic_.assignments.empty() ? place_automatically() : place_as_told();
+    if (auto refusal = topic_.assignments.empty() ? place_automatically() : place_as_told()) return refusal;
+    return pass_gate(rules_.gate, result_.partitions);
   }
 
   std::optional<Refusal> place_automatically() {

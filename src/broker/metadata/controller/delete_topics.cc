@@ -9,7 +9,8 @@ namespace cordwood::broker::metadata {
 
 using protocol::ErrorCode;
 
-DeleteTopicsDecision decide_delete_topics(const Image& image, const std::vector<DeletionTarget>& targets) {
+DeleteTopicsDecision decide_delete_topics(const Image& image, const std::vector<DeletionTarget>& targets,
+                                          const PartitionGate& gate) {
   DeleteTopicsDecision decision;
   std::map<std::string, int> times_named;
   std::map<Uuid, int> times_by_id;
@@ -18,6 +19,10 @@ DeleteTopicsDecision decide_delete_topics(const Image& image, const std::vector<
     if (!target.id.is_zero()) ++times_by_id[target.id];
   }
   auto remove = [&](const TopicState& topic) {
+    if (auto refusal = pass_gate(gate, std::ssize(topic.partitions))) {
+      decision.topics.push_back({topic.name, topic.id, *refusal});
+      return;
+    }
     RemoveTopicRecord record;
     record.topic_id = topic.id;
     decision.records.push_back(record_for(image.metadata_version(), std::move(record)));

@@ -4,6 +4,7 @@
 // leaves no record, the others of its request go ahead.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,6 +22,15 @@ namespace cordwood::broker::metadata {
 // More new partitions than this in one request are refused.
 inline constexpr std::int64_t kMostPartitionsPerRequest = 10'000;
 
+// Is called with the number of partitions that a valid topic creates or deletes, and returns whether the client's quota
+// admits them. An empty gate admits everything. See security/quotas/mutation_quota.h.
+using PartitionGate = std::function<bool(std::int64_t partitions)>;
+
+inline std::optional<Refusal> pass_gate(const PartitionGate& gate, std::int64_t partitions) {
+  if (!gate || gate(partitions)) return std::nullopt;
+  return Refusal{protocol::ErrorCode::THROTTLING_QUOTA_EXCEEDED, std::nullopt};
+}
+
 // What a decision needs of the broker besides the image. All must outlive it.
 struct TopicRules {
   const Config* config = nullptr;
@@ -28,6 +38,7 @@ struct TopicRules {
   std::vector<Uuid> directories;  // online ones
   Random* random = nullptr;
   bool has_several_brokers = false;  // then `us` is only a controller, and `directories` is unused
+  PartitionGate gate = nullptr;
 
   Placement placement(const Image& image) const {
     return has_several_brokers ? Placement(image, *random) : Placement(image, us, directories);
@@ -63,7 +74,8 @@ struct DeleteTopicsDecision {
   std::vector<MetadataRecord> records;
   std::vector<DeletedTopic> topics;
 };
-DeleteTopicsDecision decide_delete_topics(const Image& image, const std::vector<DeletionTarget>& targets);
+DeleteTopicsDecision decide_delete_topics(const Image& image, const std::vector<DeletionTarget>& targets,
+                                          const PartitionGate& gate = nullptr);
 
 struct GrownTopic {
   std::string name;

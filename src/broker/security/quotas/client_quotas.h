@@ -1,7 +1,7 @@
 // The quotas of users and client ids: bytes produced, bytes fetched, request time and controller mutations.
 //
-// The pipeline charges each request through record(). Two kinds of request must know the verdict before they respond,
-// so their handlers charge them: Fetch through charge_fetch(), and topic changes through mutation_quota().
+// The pipeline charges the time of each request through record(). The handlers charge the other quotas, because the
+// verdict changes what they do. A request without a RequestMeter arrived while there were no quotas, and is free.
 // docs/internals/quotas.md explains the arithmetic.
 //
 // Thread safety: safe for all threads, but on_image() must not run concurrently with itself. No call waits for I/O.
@@ -39,6 +39,9 @@ class ClientQuotas final : public Throttle {
   bool needs_meter() const override { return has_quotas_.load(std::memory_order_relaxed); }
   DurationMs record(const Exchange& request, const RequestUsage& usage) override;
 
+  // Charges the bytes of a Produce request that has just arrived. Returns the pause that must follow its response.
+  DurationMs charge_produce(const Exchange& request);
+
   // Returns the most bytes that a consumer's fetch can get without being throttled, or nullopt if it has no quota.
   std::optional<ByteCount> max_fetch_bytes(const Exchange& request) const;
   // Charges a consumer's fetch for its time and for the response that it is about to get, in place of record(). If a
@@ -49,6 +52,8 @@ class ClientQuotas final : public Throttle {
   // none. `principal` is like "User:alice". The result must not be used after this object is destroyed.
   std::shared_ptr<MutationQuota> mutation_quota(std::string_view principal, std::string_view client_id,
                                                 std::int16_t api_key, std::int16_t version);
+  // The same for the client of `request`. A Metadata request gets the quota of automatic topic creation.
+  std::shared_ptr<MutationQuota> mutation_quota(const Exchange& request);
 
  private:
   class State;

@@ -70,6 +70,8 @@ std::optional<std::string> resolve_quota_host(const std::string& host_name) {
   if (host_name.find('\0') != std::string::npos) return std::nullopt;
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
+  // No host name has a colon, so a malformed IPv6 address is not sent to a DNS server.
+  if (host_name.find(':') != std::string::npos) hints.ai_flags = AI_NUMERICHOST;
   addrinfo* found = nullptr;
   if (::getaddrinfo(host_name.c_str(), nullptr, &hints, &found) != 0) return std::nullopt;
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(found, &::freeaddrinfo);
