@@ -27,12 +27,12 @@ void submit_quota_alteration(Broker& broker, const std::shared_ptr<QuotaAlterati
     QuotaDecision decided = decide_quota_changes(image, call->request, call->known_hosts);
     metadata::Controller::Decision decision;
     decision.records = std::move(decided.records);
-    decision.done = [call, response = std::move(decided.response)](
-                        const Result<std::shared_ptr<const metadata::Image>>& outcome) {
-      if (outcome) return call->exchange.answer(response);
-      call->exchange.answer(
-          failure_response(call->request, protocol::ErrorCode::KAFKA_STORAGE_ERROR, outcome.error().message()));
-    };
+    decision.done =
+        [call, response = std::move(decided.response)](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
+          if (outcome) return call->exchange.answer(response);
+          call->exchange.answer(
+              failure_response(call->request, protocol::ErrorCode::KAFKA_STORAGE_ERROR, outcome.error().message()));
+        };
     return decision;
   });
 }

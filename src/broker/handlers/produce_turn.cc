@@ -26,7 +26,8 @@ class SharedAppendTime {
     std::size_t bytes = 0;
     for (const StagedAppend* append : group_) bytes += append->batch.size();
     for (const StagedAppend* append : group_) {
-      const double share = static_cast<double>(append->batch.size()) / static_cast<double>(std::max<std::size_t>(1, bytes));
+      const double share =
+          static_cast<double>(append->batch.size()) / static_cast<double>(std::max<std::size_t>(1, bytes));
       if (RequestMeter* meter = append->produce->meter()) meter->add({static_cast<std::int64_t>(elapsed * share)});
     }
   }

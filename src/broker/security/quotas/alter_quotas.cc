@@ -72,7 +72,8 @@ std::optional<metadata::Refusal> check_quota_value(const metadata::QuotaEntity& 
   const bool is_ip = entity.parts.contains(kIpEntity);
   const bool is_known = is_ip ? op.key == kConnectionRateKey : std::ranges::count(kClientQuotaKeys, op.key) > 0;
   if (!is_known) return metadata::invalid_request("Invalid configuration key " + op.key);
-  if (!std::isfinite(op.value)) return metadata::invalid_request(fmt::format("Quota {} must be a finite number", op.key));
+  if (!std::isfinite(op.value))
+    return metadata::invalid_request(fmt::format("Quota {} must be a finite number", op.key));
   if (op.value <= 0) return metadata::invalid_request(fmt::format("Quota {} must be greater than 0", op.key));
   const bool is_byte_rate = op.key == kClientQuotaKeys[index_of(QuotaType::produce)] ||
                             op.key == kClientQuotaKeys[index_of(QuotaType::fetch)];
@@ -81,7 +82,8 @@ std::optional<metadata::Refusal> check_quota_value(const metadata::QuotaEntity& 
     return metadata::invalid_request(
         fmt::format("Proposed value for {} is too large for {}.", op.key, is_ip ? "an INT" : "a LONG"));
   }
-  if (std::fmod(op.value, 1) > kMaxFraction) return metadata::invalid_request(op.key + " cannot be a fractional value.");
+  if (std::fmod(op.value, 1) > kMaxFraction)
+    return metadata::invalid_request(op.key + " cannot be a fractional value.");
   return std::nullopt;
 }
 
@@ -182,7 +184,8 @@ QuotaDecision decide_quota_changes(const metadata::Image& image, const protocol:
 protocol::AlterClientQuotasResponse failure_response(const protocol::AlterClientQuotasRequest& request,
                                                      protocol::ErrorCode code, const std::string& message) {
   protocol::AlterClientQuotasResponse response;
-  for (const QuotaChange& change : request.entries) response.entries.push_back(quota_result(change.entity, {code, message}));
+  for (const QuotaChange& change : request.entries)
+    response.entries.push_back(quota_result(change.entity, {code, message}));
   return response;
 }
 

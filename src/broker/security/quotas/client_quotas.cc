@@ -60,13 +60,16 @@ bool is_exempt_from_request_quota(const Exchange& request) {
       security == protocol::SecurityProtocol::sasl_plaintext || security == protocol::SecurityProtocol::sasl_ssl;
   switch (request.api_key()) {
     case protocol::SaslHandshakeRequest::kApiKey:
-    case protocol::SaslAuthenticateRequest::kApiKey: return has_login;
-    case protocol::ApiVersionsRequest::kApiKey: return has_login && request.peer().principal == "User:ANONYMOUS";
+    case protocol::SaslAuthenticateRequest::kApiKey:
+      return has_login;
+    case protocol::ApiVersionsRequest::kApiKey:
+      return has_login && request.peer().principal == "User:ANONYMOUS";
     case protocol::WriteTxnMarkersRequest::kApiKey:
       return authorize_quietly(request, Operation::cluster_action, Resource::cluster, kClusterResource) ==
                  Verdict::allowed ||
              authorize_quietly(request, Operation::alter, Resource::cluster, kClusterResource) == Verdict::allowed;
-    default: return false;
+    default:
+      return false;
   }
 }
 
@@ -149,7 +152,8 @@ class ClientQuotas::State {
   std::optional<ByteCount> max_fetch_bytes(const Exchange& request) const {
     const std::optional<AppliedQuota> quota = find(QuotaType::fetch, request);
     if (!quota) return std::nullopt;
-    return ByteCount{static_cast<std::int64_t>(std::min<double>(quota->per_second * windows_.free_seconds(), INT32_MAX))};
+    return ByteCount{
+        static_cast<std::int64_t>(std::min<double>(quota->per_second * windows_.free_seconds(), INT32_MAX))};
   }
 
   std::shared_ptr<MutationQuota> mutation_quota(std::string_view principal, std::string_view client_id,
@@ -165,7 +169,8 @@ class ClientQuotas::State {
   }
 
   DurationMs charge(const AppliedQuota& quota, double amount) {
-    return sensors_.update(quota, [&](QuotaSensor& sensor, MonotonicNs now) { return record(sensor, quota, amount, now); });
+    return sensors_.update(quota,
+                           [&](QuotaSensor& sensor, MonotonicNs now) { return record(sensor, quota, amount, now); });
   }
 
   DurationMs record(QuotaSensor& sensor, const AppliedQuota& quota, double amount, MonotonicNs now) {

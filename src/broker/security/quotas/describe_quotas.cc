@@ -28,7 +28,8 @@ std::optional<metadata::Refusal> check_quota_match(const QuotaFilter::Component&
     case kMatchAnyName:
       if (!component.match) return std::nullopt;
       return metadata::invalid_request("Request specified MATCH_TYPE_SPECIFIED, but also specified a match string.");
-    default: return metadata::invalid_request(fmt::format("Unknown match type {}", int{component.match_type}));
+    default:
+      return metadata::invalid_request(fmt::format("Unknown match type {}", int{component.match_type}));
   }
 }
 
@@ -67,7 +68,8 @@ bool may_describe_quotas(const Exchange& request) {
   return authorise(request, Operation::describe_configs, Resource::cluster, kClusterResource) == Verdict::allowed;
 }
 
-protocol::DescribeClientQuotasResponse describe_client_quotas(const metadata::Image& image, const QuotaFilter& request) {
+protocol::DescribeClientQuotasResponse describe_client_quotas(const metadata::Image& image,
+                                                              const QuotaFilter& request) {
   protocol::DescribeClientQuotasResponse response;
   if (const auto error = check_quota_filter(request)) {
     response.error_code = error->code;

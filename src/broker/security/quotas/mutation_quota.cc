@@ -16,11 +16,15 @@ MutationQuota::Mode MutationQuota::mode_of(std::int16_t api_key, std::int16_t ve
   constexpr std::int16_t kStrictCreatePartitionsFrom = 3;
   const auto strict_from = [version](std::int16_t first) { return version >= first ? Mode::strict : Mode::permissive; };
   switch (api_key) {
-    case protocol::CreateTopicsRequest::kApiKey: return strict_from(kStrictCreateTopicsFrom);
-    case protocol::DeleteTopicsRequest::kApiKey: return strict_from(kStrictDeleteTopicsFrom);
-    case protocol::CreatePartitionsRequest::kApiKey: return strict_from(kStrictCreatePartitionsFrom);
+    case protocol::CreateTopicsRequest::kApiKey:
+      return strict_from(kStrictCreateTopicsFrom);
+    case protocol::DeleteTopicsRequest::kApiKey:
+      return strict_from(kStrictDeleteTopicsFrom);
+    case protocol::CreatePartitionsRequest::kApiKey:
+      return strict_from(kStrictCreatePartitionsFrom);
     // Kafka creates a topic automatically with the latest version of CreateTopics.
-    default: return Mode::strict;
+    default:
+      return Mode::strict;
   }
 }
 

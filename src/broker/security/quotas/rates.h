@@ -1,4 +1,5 @@
-// The two ways in which Kafka measures a client against its quota. Both yield Kafka's throttle times to the millisecond.
+// The two ways in which Kafka measures a client against its quota. Both yield Kafka's throttle times to the
+// millisecond.
 //
 // Thread safety: none.
 #pragma once
