@@ -19,7 +19,9 @@ PROGRAMS = {"cmake": "cmake", "ninja": "ninja-build", "strip": "binutils"}
 PAGE_PROGRAMS = {"node": "nodejs", "npm": "npm"}
 HEADERS = {
     "boost/version.hpp": "libboost1.81-dev",
+    "cjose/cjose.h": "libcjose-dev",
     "fmt/format.h": "libfmt-dev",
+    "jansson.h": "libjansson-dev",
     "jemalloc/jemalloc.h": "libjemalloc-dev",
     "lz4frame.h": "liblz4-dev",
     "openssl/evp.h": "libssl-dev",

@@ -1,21 +1,11 @@
-// Parses an HTTP response with Boost.Beast.
+// The HTTP response parser, under the names that the commands use.
 #pragma once
 
-#include <string>
-#include <string_view>
-
-#include "base/result.h"
+#include "security/http/http_reply.h"
 
 namespace cordwood::client {
 
-struct HttpReply {
-  int status = 0;  // 100 to 999
-  std::string body;
-  bool operator==(const HttpReply&) const = default;
-};
-
-// `bytes` is everything that the server sent before it closed the connection. Bytes after the end of the response are
-// ignored. Fails with Errc::corrupt if the response is malformed or incomplete.
-Result<HttpReply> parse_http_reply(std::string_view bytes);
+using security::HttpReply;
+using security::parse_http_reply;
 
 }  // namespace cordwood::client

@@ -1,10 +1,10 @@
-#include "client/http_reply.h"
+#include "security/http/http_reply.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-namespace cordwood::client::http_reply_test {
+namespace cordwood::security::http_reply_test {
 namespace {
 
 TEST(HttpReplyParser, AcceptsABodyAboveTheDefaultLimitOfBeast) {
@@ -29,4 +29,4 @@ TEST(HttpReplyParser, RejectsAStatusBelow100) {
 }
 
 }  // namespace
-}  // namespace cordwood::client::http_reply_test
+}  // namespace cordwood::security::http_reply_test

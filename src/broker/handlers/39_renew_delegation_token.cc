@@ -1,0 +1,20 @@
+// RenewDelegationToken (key 39), versions 1-2: v2 flexible.
+#include <utility>
+
+#include "broker/handlers/api_table.h"
+#include "broker/security/tokens/token_access.h"
+#include "broker/security/tokens/token_submission.h"
+
+namespace cordwood::broker {
+
+void handle_renew_delegation_token(Broker& broker, Exchange exchange) {
+  protocol::RenewDelegationTokenRequest request;
+  if (!exchange.decode(request)) return;
+  if (const auto rejection = reject_token_renewal(exchange)) return exchange.answer(*rejection);
+  submit_token_decision(
+      broker, std::move(exchange),
+      protocol::RenewDelegationTokenResponse{.error_code = protocol::ErrorCode::KAFKA_STORAGE_ERROR},
+      [request = std::move(request)](const TokenContext& context) { return decide_token_renewal(context, request); });
+}
+
+}  // namespace cordwood::broker

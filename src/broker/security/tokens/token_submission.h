@@ -1,0 +1,32 @@
+// Runs a decision about delegation tokens on the controller of a single node, and responds once it is committed.
+#pragma once
+
+#include <memory>
+#include <utility>
+
+#include "broker/broker.h"
+#include "broker/handlers/dispatch.h"
+#include "broker/security/security.h"
+#include "broker/security/tokens/delegation_tokens.h"
+#include "broker/security/tokens/token_decisions.h"
+
+namespace cordwood::broker {
+
+// `decide` takes a TokenContext and returns a TokenDecision. `on_failure` is sent if its records cannot be written.
+template <class Response, class Decide>
+void submit_token_decision(Broker& broker, Exchange exchange, Response on_failure, Decide decide) {
+  auto waiting = std::make_shared<Exchange>(std::move(exchange));
+  submit_to_controller(broker, [&broker, waiting, on_failure, decide](const metadata::Image& image) {
+    TokenDecision<Response> decided = decide(
+        TokenContext{broker.security().tokens().settings(), image, waiting->peer().principal, broker.clock().now()});
+    metadata::Controller::Decision decision;
+    decision.records = std::move(decided.records);
+    decision.done = [waiting, on_failure, response = std::move(decided.response)](
+                        const Result<std::shared_ptr<const metadata::Image>>& outcome) {
+      waiting->answer(outcome ? response : on_failure);
+    };
+    return decision;
+  });
+}
+
+}  // namespace cordwood::broker
