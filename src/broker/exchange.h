@@ -87,7 +87,7 @@ class Exchange {
   // checks itself, such as those on fetches and controller mutations.
   void throttle(DurationMs pause) { min_pause_ = std::max(min_pause_, pause); }
   DurationMs min_pause() const { return min_pause_; }
-  // Null unless quotas existed when the request arrived. See pipeline/request_meter.h.
+  // Null unless quotas existed when the request arrived. See request_meter.h.
   const std::shared_ptr<RequestMeter>& meter() const { return meter_; }
   void set_meter(std::shared_ptr<RequestMeter> meter) { meter_ = std::move(meter); }
   const Admission& admission() const { return admission_; }

@@ -24,8 +24,8 @@
 #include "broker/handlers/fetch_reading.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/scratch.h"
-#include "broker/pipeline/request_meter.h"
 #include "broker/replication/delayed_operation.h"
+#include "broker/request_meter.h"
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/security/security.h"
 

@@ -18,7 +18,7 @@
 #include "broker/handlers/dispatch.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/scratch.h"
-#include "broker/pipeline/request_meter.h"
+#include "broker/request_meter.h"
 #include "broker/storage_errors.h"
 #include "protocol/messages/list_offsets.h"
 

@@ -17,7 +17,7 @@
 #include "broker/handlers/delete_records_wait.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/metadata/topic_name.h"
-#include "broker/pipeline/request_meter.h"
+#include "broker/request_meter.h"
 #include "broker/storage_errors.h"
 #include "protocol/messages/delete_records.h"
 

@@ -14,7 +14,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/bounded_response.h"
-#include "broker/pipeline/request_meter.h"
+#include "broker/request_meter.h"
 #include "protocol/messages/describe_log_dirs.h"
 
 namespace cordwood::broker {

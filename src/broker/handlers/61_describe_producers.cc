@@ -11,7 +11,7 @@
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/bounded_response.h"
 #include "broker/handlers/partition_lookup.h"
-#include "broker/pipeline/request_meter.h"
+#include "broker/request_meter.h"
 #include "protocol/messages/describe_producers.h"
 
 namespace cordwood::broker {

@@ -11,7 +11,7 @@
 #include "broker/handlers/forwarding/forwarded_apis.h"
 #include "broker/handlers/rejection.h"
 #include "broker/handlers/scratch.h"
-#include "broker/pipeline/request_meter.h"
+#include "broker/request_meter.h"
 #include "protocol/request_scan.h"
 
 namespace cordwood::broker {

@@ -6,7 +6,7 @@
 #include <span>
 #include <utility>
 
-#include "broker/pipeline/request_meter.h"
+#include "broker/request_meter.h"
 
 namespace cordwood::broker {
 namespace {
@@ -79,7 +79,7 @@ class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
         batches.push_back(appends[i]->batch);
       }
       const std::span<StagedAppend* const> group(&appends[first], batches.size());
-      const SharedAppendTime time(group);
+      const SharedAppendTime shared_time(group);
       std::vector<storage::TransactionRules> rules = rules_of(group);
       if (auto results = partition.try_append_all(batches, storage::AppendOrigin::client, rules)) {
         for (std::size_t i = 0; i < group.size(); ++i) group[i]->appended = std::move((*results)[i]);

@@ -8,7 +8,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
-#include "broker/pipeline/request_meter.h"
+#include "broker/request_meter.h"
 #include "broker/security/authentication/authenticator.h"
 #include "broker/security/security.h"
 #include "protocol/header.h"

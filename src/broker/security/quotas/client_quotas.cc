@@ -11,7 +11,7 @@
 #include "base/mutex.h"
 #include "broker/authorizer.h"
 #include "broker/exchange.h"
-#include "broker/pipeline/request_meter.h"
+#include "broker/request_meter.h"
 #include "broker/security/quotas/mutation_quota.h"
 #include "broker/security/quotas/quota_metrics.h"
 #include "broker/security/quotas/quota_table.h"

@@ -11,7 +11,7 @@ namespace cordwood::broker {
 class QuotaMetrics {
  public:
   explicit QuotaMetrics(metrics::Registry& registry)
-      : violations_(registry.add_counter({"cordwood_quota_violations_total",
+      : violations_(registry.add_counter({"cordwood_quota_throttled_requests_total",
                                           "Requests that exceeded a quota of their user or client id.",
                                           {{"quota", {kClientQuotaKeys.begin(), kClientQuotaKeys.end()}}}})) {}
 

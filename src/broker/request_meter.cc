@@ -1,4 +1,4 @@
-#include "broker/pipeline/request_meter.h"
+#include "broker/request_meter.h"
 
 namespace cordwood::broker {
 
