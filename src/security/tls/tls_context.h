@@ -1,14 +1,18 @@
 // The keys, trusted certificates and protocol settings of a TLS listener or client, built from Kafka's ssl.* settings.
 //
 // A context is immutable. To reload certificates, build a new one; open connections keep the old one alive.
+// Sessions are never resumed or renegotiated, so every connection has its certificate checked against the current
+// trust store. Design: docs/internals/tls.md.
 // Thread safety: safe for all threads.
 #pragma once
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "security/settings.h"
+#include "security/tls/certificate_info.h"
 
 struct ssl_st;
 
@@ -20,12 +24,29 @@ struct SslDeleter {
 // OpenSSL's SSL object: one side of one connection.
 using SslSession = std::unique_ptr<ssl_st, SslDeleter>;
 
+// The certificates that a context has read from its stores.
+struct TlsCertificates {
+  std::vector<std::vector<CertificateInfo>> chains;  // one for each private key, starting with the key's certificate
+  std::vector<CertificateInfo> trusted;              // empty for the system's CA bundle
+  bool has_trust_store = false;                      // false for the system's CA bundle
+  bool operator==(const TlsCertificates&) const = default;
+};
+
 class TlsContext {
  public:
   // Both read the stores that `settings` names. Errors name the setting, the file and the cause, and contain no secret.
   static Result<std::shared_ptr<const TlsContext>> for_server(const Settings& settings, const Environment& environment);
   static Result<std::shared_ptr<const TlsContext>> for_client(const Settings& settings, const Environment& environment);
   ~TlsContext();
+
+  // Returns a client context with the keys and trusted certificates of this one, without reading its stores again.
+  // `settings` must be those of this context.
+  Result<std::shared_ptr<const TlsContext>> as_client(const Settings& settings, const Environment& environment) const;
+
+  // Runs a handshake in memory, without host name verification. The error says why it failed.
+  static Result<void> try_handshake(const TlsContext& client, const TlsContext& server);
+
+  const TlsCertificates& certificates() const;
 
   // Returns a session in the accept state that has no socket yet. Only for a server context.
   Result<SslSession> accept() const;
@@ -40,6 +61,7 @@ class TlsContext {
  private:
   struct State;
   explicit TlsContext(std::unique_ptr<State> state);
+  static Result<std::shared_ptr<const TlsContext>> create(std::unique_ptr<State> state, const Settings& settings);
 
   std::unique_ptr<State> state_;
 };

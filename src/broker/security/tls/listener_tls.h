@@ -47,7 +47,7 @@ class ListenerTls {
   // short lock and does no I/O, so an event loop may call it for each connection that it accepts.
   Context server_context(std::string_view listener) const;
   // Returns the context for this broker's own connections through `listener`. It is null unless that listener uses TLS
-  // and is the inter-broker listener or the controller listener of a cluster member.
+  // and is the inter-broker listener or the controller listener. On a single node it may be null in any case.
   Context client_context(std::string_view listener) const;
 
   // Adds a function that is called on `io` after each replacement, until this object is destroyed.
