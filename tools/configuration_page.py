@@ -65,9 +65,13 @@ class Key:
     @property
     def dynamic(self) -> str:
         """The Dynamic column of a broker key."""
+        if self.type == "unknown":  # Kafka stores a dynamic value of any key that it does not define
+            return "restart"
         if self.scope == "read_only":
             return "no"
-        return "restart" if self.name in RESTART_ONLY else "yes"
+        if self.name.startswith(("ssl.keystore.", "ssl.truststore.", "ssl.key.")):
+            return "per listener"
+        return "restart" if self.name in RESTART_ONLY or self.name.startswith("sasl.") else "yes"
 
 
 def table_rows(file_name: str, pattern: re.Pattern[str]) -> list[re.Match[str]]:
@@ -160,7 +164,8 @@ def table(keys: dict[str, Key], descriptions: dict[str, str]) -> str:
     for name, description in descriptions.items():
         key = keys[name]
         inherited = f"`{key.broker_key}`" if key.broker_key else ""
-        cells = [f"`{name}`", key.type, format_default(key), key.dynamic if is_broker else inherited, description]
+        shown_type = "string" if key.type == "unknown" else key.type
+        cells = [f"`{name}`", shown_type, format_default(key), key.dynamic if is_broker else inherited, description]
         lines.append(f"| {' | '.join(cells)} |")
     return "\n".join(lines)
 

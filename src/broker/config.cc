@@ -13,7 +13,7 @@
 #include "broker/configs/consumer_group_settings.h"
 #include "broker/configs/listeners.h"
 #include "broker/configs/placeholders.h"
-#include "broker/configs/security_settings.h"
+#include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
 #include "broker/metadata/image.h"
 

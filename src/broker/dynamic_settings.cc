@@ -10,7 +10,7 @@
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/cleaner_options.h"
 #include "broker/configs/config_value.h"
-#include "broker/configs/security_settings.h"
+#include "broker/configs/security/security_settings.h"
 #include "broker/configs/topic_config_keys.h"
 #include "storage/text_number.h"
 

@@ -75,6 +75,8 @@ def test_the_dynamic_column_matches_the_broker(broker):
     warnings = "\n".join(line for line in broker.output().splitlines() if "no effect" in line)
 
     def observed(name):
+        if "only per-listener" in (errors[name] or ""):
+            return "per listener"
         if errors[name]:
             return "no" if "Cannot update these configs dynamically" in errors[name] else errors[name]
         return "restart" if f"'{name}'" in warnings else "yes"

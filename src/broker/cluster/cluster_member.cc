@@ -11,6 +11,7 @@
 #include "broker/replication/leader/isr_manager.h"
 #include "broker/replication/leader/replication_quotas.h"
 #include "broker/security/security.h"
+#include "broker/security/tls/listener_tls.h"
 #include "protocol/messages/allocate_producer_ids.h"
 
 namespace cordwood::broker {
@@ -132,6 +133,7 @@ Result<void> ClusterMember::recover(const std::shared_ptr<const metadata::Image>
   // Before the logs load, because loading drops the producers that have expired.
   apply_dynamic_settings(metadata::Image{}, *image);
   broker().security().on_image(image);
+  broker().security().tls().finish_reload();
   quotas_->on_image(*image);
 
   storage::LogManager::LoadCallbacks callbacks = load_callbacks(image, options_);

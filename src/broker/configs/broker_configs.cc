@@ -7,7 +7,7 @@
 #include <array>
 #include <set>
 
-#include "broker/configs/security_settings.h"
+#include "broker/configs/security/security_settings.h"
 
 namespace cordwood::broker::configs {
 namespace {

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "broker/configs/broker_configs.h"
-#include "broker/configs/security_settings.h"
+#include "broker/configs/security/security_settings.h"
 
 namespace cordwood::broker::configs {
 namespace {

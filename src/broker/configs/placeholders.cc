@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "broker/configs/broker_configs.h"
-#include "broker/configs/security_settings.h"
+#include "broker/configs/security/security_settings.h"
 
 namespace cordwood::broker::configs {
 

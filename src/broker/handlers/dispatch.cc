@@ -81,6 +81,7 @@ void submit_to_controller(Broker& broker, metadata::Controller::Decide decide) {
     decision.done = [reached](const Result<std::shared_ptr<const metadata::Image>>&) { reached->set_value(); };
     return decision;
   });
+  const UnmeteredWork while_waiting;
   done.wait();
 }
 

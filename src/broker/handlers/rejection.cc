@@ -19,7 +19,10 @@ constexpr DurationMs kWarningInterval{60'000};
 // Fills in the parts of a response.
 class Rejection {
  public:
-  Rejection(const protocol::RequestScan& scan, std::string message) : scan_(scan), message_(std::move(message)) {}
+  Rejection(const protocol::RequestScan& scan, protocol::ErrorCode code, std::string message)
+      : scan_(scan), code_(code), message_(std::move(message)) {}
+
+  protocol::ErrorCode code() const { return code_; }
 
   // Depth 1 is the first entry of the request, depth 2 the first entry inside that, and so on.
   std::string name(std::size_t depth = 1) const { return std::string(scan_.first_entries[depth].name.value_or("")); }
@@ -29,7 +32,7 @@ class Rejection {
   // Sets the error code and the message, as far as `part` has fields for them.
   template <class Part>
   Part& mark(Part& part) const {
-    if constexpr (requires { part.error_code; }) part.error_code = protocol::ErrorCode::INVALID_REQUEST;
+    if constexpr (requires { part.error_code; }) part.error_code = code_;
     if constexpr (requires { part.error_message; }) part.error_message = message_;
     return part;
   }
@@ -66,6 +69,7 @@ class Rejection {
 
  private:
   const protocol::RequestScan& scan_;
+  protocol::ErrorCode code_;
   std::string message_;
 };
 
@@ -121,7 +125,7 @@ void add_entry(OffsetForLeaderEpochResponse& response, const Rejection& rejectio
 void add_entry(AddPartitionsToTxnResponse& response, const Rejection& rejection) {
   auto& partitions = rejection.add_topic(response.results_by_topic_v3_and_below).results_by_partition;
   rejection.add_partition(partitions, &AddPartitionsToTxnResponse::Partition::partition_index).partition_error_code =
-      ErrorCode::INVALID_REQUEST;
+      rejection.code();
 }
 void add_entry(WriteTxnMarkersResponse& response, const Rejection& rejection) {
   auto& marker = response.markers.emplace_back();
@@ -185,6 +189,25 @@ void add_entry(DescribeTopicPartitionsResponse& response, const Rejection& rejec
   rejection.add_topic(response.topics);
 }
 
+enum class Entry : std::uint8_t { always, if_request_has_one };
+
+void respond(Exchange& exchange, ErrorCode code, const std::string& message, Entry entry) {
+  const ApiEntry& api = *find_member_api(exchange.api_key());
+  const RequestScan scan = scan_request(api.key, exchange.version(), exchange.body(), api.limits.max_size());
+  const Rejection parts(scan, code, message);
+  // The first number of a Produce request is `acks`.
+  if (api.key == ProduceRequest::kApiKey && parts.number(0) == 0) return exchange.close(message);
+  // Old versions of FindCoordinator have their only entry at the top level.
+  const bool has_entry = entry == Entry::always || scan.size.entries > 0 || api.key == FindCoordinatorRequest::kApiKey;
+  for_each_response([&]<class Response>() {
+    if (Response::kApiKey != api.key) return;
+    Response response;
+    parts.mark(response);
+    if (has_entry) add_entry(response, parts);
+    exchange.answer(response);
+  });
+}
+
 void warn_once_a_minute(Broker& broker, const Exchange& exchange, const std::string& message) {
   std::atomic<std::int64_t>& next = broker.scratch().next_rejection_warning_ns;
   const MonotonicNs now = broker.clock().monotonic();
@@ -201,17 +224,11 @@ void reject_request(Broker& broker, Exchange& exchange, std::string_view reason)
   const std::string message =
       fmt::format("The {} request was rejected because {}. Split it into smaller requests.", api.name, reason);
   rejection_parts::warn_once_a_minute(broker, exchange, message);
-  const protocol::RequestScan scan =
-      protocol::scan_request(api.key, exchange.version(), exchange.body(), api.limits.max_size());
-  const rejection_parts::Rejection parts(scan, message);
-  // The first number of a Produce request is `acks`.
-  if (api.key == protocol::ProduceRequest::kApiKey && parts.number(0) == 0) return exchange.close(message);
-  protocol::for_each_response([&]<class Response>() {
-    if (Response::kApiKey != api.key) return;
-    Response response;
-    rejection_parts::add_entry(parts.mark(response), parts);
-    exchange.answer(response);
-  });
+  rejection_parts::respond(exchange, protocol::ErrorCode::INVALID_REQUEST, message, rejection_parts::Entry::always);
+}
+
+void respond_with_error(Exchange& exchange, protocol::ErrorCode code, const std::string& message) {
+  rejection_parts::respond(exchange, code, message, rejection_parts::Entry::if_request_has_one);
 }
 
 void reject_large_response(Broker& broker, Exchange& exchange) {

@@ -4,6 +4,7 @@
 // API lacks one in some version, the response also has a single entry, which stands for the request's first.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "broker/exchange.h"
@@ -13,6 +14,10 @@ namespace cordwood::broker {
 // Responds and logs a warning, at most once a minute. `reason` completes "The request was rejected because ...".
 // A Produce request with acks=0 has no response, so its connection is closed. Safe for all threads.
 void reject_request(Broker& broker, Exchange& exchange, std::string_view reason);
+
+// Responds in the same layout with another error, and logs nothing. A request without entries gets none back. The API
+// and its version must be in member_api_table().
+void respond_with_error(Exchange& exchange, protocol::ErrorCode code, const std::string& message);
 
 // Rejects a request because its response would be larger than kMaxResponseBytes.
 void reject_large_response(Broker& broker, Exchange& exchange);

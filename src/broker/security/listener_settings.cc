@@ -6,7 +6,7 @@
 
 #include "base/text/strings.h"
 #include "broker/config.h"
-#include "broker/configs/security_settings.h"
+#include "broker/configs/security/security_settings.h"
 #include "broker/metadata/image.h"
 #include "security/sasl/jaas_lookup.h"
 

@@ -5,13 +5,18 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <map>
 #include <utility>
 
 #include "base/text/strings.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/config_providers.h"
+#include "broker/configs/listeners.h"
+#include "broker/configs/security/security_settings.h"
+#include "broker/configs/setting_messages.h"
 #include "server/settings/container_defaults.h"
 #include "server/settings/kafka_variables.h"
+#include "server/settings/secret_files.h"
 #include "server/settings/setting_list.h"
 #include "server/settings/shell_syntax.h"
 #include "storage/directory_files.h"
@@ -168,7 +173,9 @@ bool has_effect(const Setting& setting) {
   // Clients have this setting too, and it acts only together with the other settings of a cluster member.
   if (setting.key == "request.timeout.ms") return false;
   const broker::configs::BrokerKey* key = broker::configs::find_broker_key(setting.key);
-  return key != nullptr && key->effect != broker::configs::Effect::ignored;
+  // Clients have the TLS and SASL settings too, and those act only together with `listeners`.
+  return key != nullptr && key->effect != broker::configs::Effect::ignored &&
+         !broker::configs::needs_secured_listener(*key);
 }
 
 Result<void> choose_cluster_id(const SettingSources& sources, const SettingList& settings, broker::Config& config,
@@ -253,10 +260,12 @@ Result<BrokerSettings> load_broker_settings(const RunBroker& command, const Sett
 
   TRY(complete_settings(command, sources, settings, logger));
   warn_about_shell_syntax(settings, logger);
+  if (reads_environment) TRY(add_secret_files(sources.files, sources.variables, settings));
   if (temporary_directory) settings.push_back({"log.dirs", *temporary_directory, "--ephemeral"});
 
   BrokerSettings result{TRY(broker::Config::from_settings(settings, logger)),
                         has_container_defaults && !chooses_inspector};
+  result.config.java_options = find_variable(sources.variables, kJavaOptionsVariable).value_or("");
   // The everyday flags keep the broker on loopback, so the inspector behaves as it does without them.
   if (has_no_settings && !has_container_defaults) result.config.inspector_actions = true;
   if (reads_environment) TRY(choose_cluster_id(sources, settings, result.config, logger));
@@ -269,10 +278,16 @@ Result<broker::ListenerAddress> first_client_listener(const RunBroker& command, 
   SettingList settings = TRY(read_user_settings(command, sources, quiet));
   std::erase_if(settings, [](const Setting& each) {
     const bool is_needed = each.key.contains("listener") || each.key.starts_with("config.providers");
-    return !is_needed || each.key.starts_with("cordwood.");
+    return !is_needed || each.key.starts_with("cordwood.") || each.key.starts_with("listener.name.");
   });
   TRY(complete_settings(command, sources, settings, quiet));
-  return TRY(broker::Config::from_settings(settings, quiet)).listeners.front();
+  std::map<std::string, std::string> given;
+  for (const Setting& setting : settings) given[setting.key] = setting.value;
+  broker::Config config;
+  if (const Result<void> read = broker::configs::read_listeners(given, config); !read) {
+    return Error{read.error().code, broker::configs::explain_setting_error(read.error().what, settings)};
+  }
+  return config.listeners.front();
 }
 
 std::string local_host_of(const broker::ListenerAddress& listener) {

@@ -4,6 +4,8 @@
 //   2. the properties file; without one, the file mounted into the container, then KAFKA_* and CLUSTER_ID
 //   3. --ephemeral
 //   4. --override, --data-dir and --port
+//
+// As with Kafka, the -D options in KAFKA_OPTS count with or without a properties file.
 #pragma once
 
 #include <functional>

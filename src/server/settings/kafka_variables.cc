@@ -9,7 +9,9 @@
 
 #include "base/text/strings.h"
 #include "broker/configs/broker_configs.h"
+#include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
+#include "server/settings/secret_files.h"
 
 namespace cordwood::server {
 namespace {
@@ -21,6 +23,24 @@ std::string variable_of_key(std::string_view key) {
   std::string name = to_ascii_upper(key);
   std::ranges::replace(name, '.', '_');
   return std::string(kVariablePrefix) + name;
+}
+
+// These variables are not settings themselves, but load_broker_settings() reads them.
+bool is_read_elsewhere(std::string_view name, std::string_view value) {
+  if (name != kJavaOptionsVariable) return is_secret_file_variable(name);
+  return value.contains("-Djava.security.auth.login.config=") || value.contains("-Dorg.apache.kafka.sasl.");
+}
+
+// A PEM text or a JAAS entry in a YAML block has real line breaks, which would end a properties value.
+std::string on_one_line(std::string_view key, std::string value) {
+  const broker::configs::BrokerKey* known = broker::configs::find_prefixed_key(key);
+  constexpr std::string_view kLongKeys[] = {"ssl.keystore.key", "ssl.keystore.certificate.chain",
+                                            "ssl.truststore.certificates", "sasl.jaas.config"};
+  if (known == nullptr || std::ranges::count(kLongKeys, known->name) == 0) return value;
+  boost::replace_all(value, "\r\n", "\n");
+  boost::replace_all(value, "\\\n", "\n");
+  boost::replace_all(value, "\n", "\\n");
+  return value;
 }
 
 bool is_broker_key(std::string_view key) {
@@ -35,7 +55,8 @@ bool is_meant_for_another_program(const broker::Setting& setting) {
   if (broker::configs::read_config_value(*key, setting.value)) return false;
   constexpr std::string_view kAlsoClientKeys[] = {"compression.type", "connections.max.idle.ms", "fetch.max.bytes",
                                                   "request.timeout.ms"};
-  return key->effect == broker::configs::Effect::ignored || std::ranges::count(kAlsoClientKeys, setting.key) > 0;
+  return key->effect == broker::configs::Effect::ignored || key->name.starts_with("sasl.login.") ||
+         std::ranges::count(kAlsoClientKeys, setting.key) > 0;
 }
 
 }  // namespace
@@ -54,6 +75,10 @@ Result<std::vector<broker::Setting>> settings_from_variables(const Variables& va
   std::vector<std::string_view> ignored;
   for (const auto& [name, value] : variables) {
     if (!name.starts_with(kVariablePrefix) || name == kLogLevelVariable) continue;
+    if (is_read_elsewhere(name, value)) {
+      used.push_back(name);
+      continue;
+    }
     const std::string key = key_of_variable(name);
     if (!is_broker_key(key)) {
       if (const broker::configs::BrokerKey* near = broker::configs::nearest_broker_key(key)) {
@@ -64,9 +89,10 @@ Result<std::vector<broker::Setting>> settings_from_variables(const Variables& va
       continue;
     }
     // The image writes KEY=VALUE into a properties file, so escapes apply and a line break ends the value.
-    Result<std::vector<broker::Setting>> lines = broker::read_settings(fmt::format("{}={}", key, value), name);
+    Result<std::vector<broker::Setting>> lines =
+        broker::read_settings(fmt::format("{}={}", key, on_one_line(key, value)), name);
     if (!lines || lines->empty()) {
-      const broker::configs::BrokerKey* known = broker::configs::find_broker_key(key);
+      const broker::configs::BrokerKey* known = broker::configs::find_prefixed_key(key);
       if (known == nullptr || known->effect == broker::configs::Effect::ignored) {
         ignored.push_back(name);
         continue;

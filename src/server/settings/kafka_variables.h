@@ -14,6 +14,8 @@
 
 namespace cordwood::server {
 
+inline constexpr std::string_view kJavaOptionsVariable = "KAFKA_OPTS";
+
 // "KAFKA_A_B__C___D" gives "a.b_c-d". `name` must start with "KAFKA_".
 std::string key_of_variable(std::string_view name);
 

@@ -40,9 +40,11 @@ std::optional<ShellReference> find_shell_reference(const broker::Setting& settin
 void warn_about_shell_syntax(const SettingList& settings, Logger& logger) {
   std::set<std::string_view> seen;
   for (auto setting = settings.rbegin(); setting != settings.rend(); ++setting) {
-    if (!seen.insert(setting->key).second || setting->key == "cordwood.inspector.token") continue;
+    if (!seen.insert(setting->key).second) continue;
     const broker::configs::BrokerKey* key = broker::configs::find_broker_key(setting->key);
     if (key == nullptr || key->effect == broker::configs::Effect::ignored) continue;
+    // The warning quotes a part of the value.
+    if (key->type == broker::configs::ConfigType::password) continue;
     const std::optional<ShellReference> reference = find_shell_reference(*setting);
     if (!reference) continue;
     const auto is_its_source = [&](const auto& each) { return each.text.contains(reference->text.front()); };

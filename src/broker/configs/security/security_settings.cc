@@ -1,4 +1,4 @@
-#include "broker/configs/security_settings.h"
+#include "broker/configs/security/security_settings.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -164,6 +164,7 @@ void warn_about_idle_settings(const Config& config, Logger& logger) {
   for (const auto& [name, value] : config.given) {
     const BrokerKey* key = find_broker_key(name);
     if (key == nullptr || key->effect != Effect::acted) continue;
+    if (key->default_value != nullptr && trim(value) == key->default_value) continue;
     std::string_view missing;
     if (name.starts_with("ssl.") && !has_listener(protocol::uses_tls)) missing = "no listener uses SSL or SASL_SSL";
     if (name.starts_with("sasl.") && !has_listener(protocol::uses_sasl)) missing = "no listener uses SASL";
