@@ -1,0 +1,161 @@
+#include "broker/security/acl/standard_authorizer.h"
+
+#include <atomic>
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+#include "base/log.h"
+#include "base/metrics/registry.h"
+#include "base/text/log_escape.h"
+#include "base/text/strings.h"
+#include "broker/config.h"
+#include "broker/metadata/image.h"
+#include "broker/security/acl/acl_index.h"
+#include "broker/security/acl/denial_log.h"
+#include "storage/published.h"
+
+namespace cordwood::broker {
+namespace {
+
+std::string_view authorizer_setting(const Config& config, const std::string& key) {
+  const auto given = config.given.find(key);
+  return given == config.given.end() ? std::string_view() : java_trimmed(given->second);
+}
+
+// "super.users (server.properties line 3)"
+std::string setting_with_origin(const Config& config, const std::string& key) {
+  const auto origin = config.origins.find(key);
+  return origin == config.origins.end() ? key : fmt::format("{} ({})", key, origin->second);
+}
+
+metrics::Counter& add_denial_counter(metrics::Registry& registry) {
+  std::vector<std::string> types;
+  for (auto type = std::to_underlying(Resource::topic); type <= std::to_underlying(Resource::user); ++type) {
+    types.push_back(to_ascii_lower(acl_name(static_cast<protocol::AclResourceType>(type))));
+  }
+  return registry.add_counter({"cordwood_authorization_denials_total",
+                               "Operations that the authorizer denied, by type of resource.",
+                               {{"resource_type", std::move(types)}}});
+}
+
+AclQuery query_of(const Exchange& request, Operation operation, Resource resource) {
+  return {request.peer().principal, request.peer().remote_host, operation, resource};
+}
+
+}  // namespace
+
+Result<AuthorizerSettings> AuthorizerSettings::from_config(const Config& config) {
+  AuthorizerSettings settings;
+  std::size_t position = 0;
+  for (const std::string_view entry : split_at(authorizer_setting(config, "super.users"), ';')) {
+    ++position;
+    const std::string_view principal = java_trimmed(entry);
+    if (principal.empty()) continue;
+    // DescribeConfigs hides this setting, and it may come from a config provider, so the error does not quote it.
+    if (!principal.contains(':')) {
+      return Error{Errc::invalid,
+                   fmt::format("Entry {} of {} is not of the form TYPE:NAME. Separate principals with semicolons, as "
+                               "in User:admin;User:broker",
+                               position, setting_with_origin(config, "super.users"))};
+    }
+    settings.super_users.emplace(principal);
+  }
+  settings.allow_everyone_if_no_acl_found =
+      equals_ignoring_case(authorizer_setting(config, "allow.everyone.if.no.acl.found"), "true");
+  return settings;
+}
+
+struct StandardAuthorizer::Impl {
+  // Null before the first update(). The index stays valid until the calling thread calls this on any authorizer again.
+  //
+  // Each thread keeps a reference to the index that it used last, so it takes a lock only after the ACLs have changed.
+  // That reference also keeps the address from being reused, which makes the comparison of pointers safe.
+  const AclIndex* index() const {
+    thread_local std::shared_ptr<const AclIndex> last_used;
+    if (last_used.get() != newest.load(std::memory_order_acquire)) [[unlikely]] {
+      last_used = published.load();
+    }
+    return last_used.get();
+  }
+
+  bool is_super_user(const AclQuery& query) const { return settings.super_users.contains(query.principal); }
+
+  AclDecision decide(const AclIndex* acls, const AclQuery& query, std::string_view name) const {
+    if (is_super_user(query)) return {.is_allowed = true};
+    if (acls == nullptr) return {};
+    AclDecision decision = acls->decide(query, name);
+    if (!decision.is_covered) decision.is_allowed = settings.allow_everyone_if_no_acl_found;
+    return decision;
+  }
+
+  void report(const Denial& denial) {
+    denials.add(static_cast<std::size_t>(denial.query.resource) - static_cast<std::size_t>(Resource::topic));
+    denial_log.add(denial);
+  }
+
+  const AuthorizerSettings settings;
+  metrics::Counter& denials;
+  DenialLog denial_log;
+  std::shared_ptr<const metadata::Image> image{};  // of the last update(), and used only there
+  storage::PublishedPointer<AclIndex> published{};
+  std::atomic<const AclIndex*> newest = nullptr;  // set after `published`
+};
+
+Result<std::shared_ptr<StandardAuthorizer>> StandardAuthorizer::open(const Config& config, const Clock& clock,
+                                                                     Logger& logger, metrics::Registry& registry) {
+  const std::string_view class_name = authorizer_setting(config, "authorizer.class.name");
+  if (class_name.empty()) return std::shared_ptr<StandardAuthorizer>();
+  if (class_name != kStandardAuthorizerClass) {
+    return Error{Errc::unsupported,
+                 fmt::format("{} names the class {}, but Cordwood cannot load Java classes. Use {}",
+                             setting_with_origin(config, "authorizer.class.name"), escape_for_log(class_name),
+                             kStandardAuthorizerClass)};
+  }
+  AuthorizerSettings settings = TRY(AuthorizerSettings::from_config(config));
+  return std::make_shared<StandardAuthorizer>(std::move(settings), clock, logger, registry);
+}
+
+StandardAuthorizer::StandardAuthorizer(AuthorizerSettings settings, const Clock& clock, Logger& logger,
+                                       metrics::Registry& registry)
+    : impl_(new Impl{std::move(settings), add_denial_counter(registry), DenialLog(clock, logger)}) {}
+
+StandardAuthorizer::~StandardAuthorizer() = default;
+
+void StandardAuthorizer::update(const std::shared_ptr<const metadata::Image>& image) {
+  const std::shared_ptr<const metadata::Image> before = std::exchange(impl_->image, image);
+  if (before && before->acls == image->acls) return;
+  const auto index = std::make_shared<const AclIndex>(image->acls);
+  // The previous index must outlive the pointer to it, or another authorizer's index could get its address.
+  const std::shared_ptr<const AclIndex> previous = impl_->published.load();
+  impl_->published.store(index);
+  impl_->newest.store(index.get(), std::memory_order_release);
+}
+
+Verdict StandardAuthorizer::authorize(const Exchange& request, Operation operation, Resource resource,
+                                      std::string_view name) const {
+  const AclQuery query = query_of(request, operation, resource);
+  const AclIndex* index = impl_->index();
+  const AclDecision decision = impl_->decide(index, query, name);
+  if (decision.is_allowed) return Verdict::allowed;
+  impl_->report({query, name, request.api_key(), decision.denied_by, index != nullptr});
+  return Verdict::denied;
+}
+
+Verdict StandardAuthorizer::authorize_quietly(const Exchange& request, Operation operation, Resource resource,
+                                              std::string_view name) const {
+  const AclDecision decision = impl_->decide(impl_->index(), query_of(request, operation, resource), name);
+  return decision.is_allowed ? Verdict::allowed : Verdict::denied;
+}
+
+Verdict StandardAuthorizer::authorize_any(const Exchange& request, Operation operation, Resource resource) const {
+  // Kafka first tries this very name. That admits super users, and everyone while resources are open by default.
+  constexpr std::string_view kProbeName = "hardcode";
+  const AclQuery query = query_of(request, operation, resource);
+  const AclIndex* index = impl_->index();
+  const bool is_allowed =
+      impl_->decide(index, query, kProbeName).is_allowed || (index != nullptr && index->allows_any(query));
+  return is_allowed ? Verdict::allowed : Verdict::denied;
+}
+
+}  // namespace cordwood::broker
