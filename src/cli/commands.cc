@@ -4,6 +4,7 @@
 
 namespace cordwood::cli {
 
+extern const Command acls_command;
 extern const Command broker_api_versions_command;
 extern const Command cluster_command;
 extern const Command completion_command;
@@ -32,6 +33,7 @@ extern const Command transactions_command;
 
 std::span<const Command* const> commands() {
   static constexpr const Command* kAll[] = {
+      &acls_command,
       &broker_api_versions_command,
       &cluster_command,
       &completion_command,

@@ -25,9 +25,6 @@ constexpr std::string_view kRunConnect =
     "Kafka Connect needs Java. Run Kafka's own script, and set bootstrap.servers to the address of the Cordwood broker.";
 
 constexpr Command kRefused[] = {
-    refused("acls", "kafka-acls", "not available: Cordwood has no authorizer",
-            "Cordwood has no authorizer, so it has no ACLs to manage. Restrict access with listener addresses and a "
-            "firewall. For an Apache Kafka cluster, use Kafka's own script."),
     refused("client-metrics", "kafka-client-metrics", "not available: Cordwood does not collect client metrics",
             "Cordwood does not collect client metrics. To manage the subscriptions of an Apache Kafka cluster, use "
             "kafka-configs --entity-type client-metrics."),

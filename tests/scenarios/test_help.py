@@ -18,7 +18,7 @@ def test_help_groups_the_commands_that_work(cordwood):
     commands = listed_commands(cordwood)
     assert len(commands) == len(set(commands))
     assert {"broker", "health", "topics", "verify"} <= set(commands)
-    for hidden in ["acls", "connect-standalone", "trogdor"]:
+    for hidden in ["client-metrics", "connect-standalone", "trogdor"]:
         assert hidden not in commands
         done = cordwood(hidden, check=False)
         assert done.returncode == 1

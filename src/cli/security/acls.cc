@@ -38,6 +38,12 @@ std::string acl_entry_lines(const Output& out, const Entries& entries) {
   return lines;
 }
 
+std::string acl_json_string(std::string_view text) {
+  std::string json;
+  append_json_string(json, text, JsonStyle::terminal);
+  return json;
+}
+
 void print_acls(Output& out, const Options& options, const AclsByResource& acls) {
   for (const auto& [pattern, entries] : acls) {
     if (!options.has("json")) {
@@ -48,8 +54,8 @@ void print_acls(Output& out, const Options& options, const AclsByResource& acls)
       out.print(R"({{"resourceType":"{}","resourceName":{},"patternType":"{}","principal":{},"host":{},)"
                 R"("operation":"{}","permissionType":"{}"}})"
                 "\n",
-                acl_name(pattern.resource_type), json_string(pattern.name), acl_name(pattern.pattern_type),
-                json_string(entry.principal), json_string(entry.host), acl_name(entry.operation),
+                acl_name(pattern.resource_type), acl_json_string(pattern.name), acl_name(pattern.pattern_type),
+                acl_json_string(entry.principal), acl_json_string(entry.host), acl_name(entry.operation),
                 acl_name(entry.permission));
     }
   }
@@ -161,7 +167,7 @@ int run_acls(const Command& self, const Words& words, Session& session) {
   if (done) return 0;
   const JavaError& error = done.error();
   if (is_input_error(error)) return print_input_error(session, error);
-  if (error.java_class.empty()) return usage_and_exit_code(self, session, error.message);
+  if (error.java_class == kAclUsageError) return usage_and_exit_code(self, session, error.message);
   session.out.print("Error while executing ACL command: {}\n{}\n", error.message, error.stack_trace());
   return 1;
 }

@@ -19,14 +19,26 @@ using protocol::AclPermission;
 using protocol::AclResourceType;
 
 constexpr std::string_view kAclPatternTypes[] = {"literal", "prefixed", "any", "match"};
-constexpr std::string_view kAclOperations[] = {
-    "All",          "Read",           "Write",         "Create",          "Delete",
-    "Alter",        "Describe",       "ClusterAction", "DescribeConfigs", "AlterConfigs",
-    "IdempotentWrite", "CreateTokens", "DescribeTokens", "TwoPhaseCommit"};
+constexpr std::string_view kAclOperations[] = {"All",
+                                               "Read",
+                                               "Write",
+                                               "Create",
+                                               "Delete",
+                                               "Alter",
+                                               "Describe",
+                                               "ClusterAction",
+                                               "DescribeConfigs",
+                                               "AlterConfigs",
+                                               "IdempotentWrite",
+                                               "CreateTokens",
+                                               "DescribeTokens",
+                                               "TwoPhaseCommit"};
 
 constexpr OptionSpec kAclsOptions[] = {
     {.name = "bootstrap-server", .argument = "HOST:PORT,…", .help = "brokers to connect to"},
-    {.name = "bootstrap-controller", .argument = "HOST:PORT,…", .help = "controllers to connect to, instead of brokers"},
+    {.name = "bootstrap-controller",
+     .argument = "HOST:PORT,…",
+     .help = "controllers to connect to, instead of brokers"},
     {.name = "command-config", .argument = "FILE", .help = "file with client properties", .value_is_optional = true},
     {.name = "list", .help = "list the ACLs of the given resources, or of all"},
     {.name = "add", .help = "add ACLs"},
@@ -34,22 +46,27 @@ constexpr OptionSpec kAclsOptions[] = {
     {.name = "topic", .argument = "TOPIC", .help = "a topic, or '*' for all topics", .repeatable = true},
     {.name = "group", .argument = "GROUP", .help = "a group, or '*' for all groups", .repeatable = true},
     {.name = "cluster", .help = "the cluster"},
-    {.name = "transactional-id", .argument = "ID", .help = "a transactional id, or '*' for all ids", .repeatable = true},
-    {.name = "delegation-token", .argument = "ID", .help = "a delegation token, or '*' for all tokens", .repeatable = true},
+    {.name = "transactional-id",
+     .argument = "ID",
+     .help = "a transactional id, or '*' for all ids",
+     .repeatable = true},
+    {.name = "delegation-token",
+     .argument = "ID",
+     .help = "a delegation token, or '*' for all tokens",
+     .repeatable = true},
     {.name = "user-principal",
      .argument = "PRINCIPAL",
      .help = "a user as the resource of CreateTokens or DescribeTokens",
      .repeatable = true},
     {.name = "resource-pattern-type",
      .argument = "TYPE",
-     .help = "literal or prefixed. With --list and --remove, any selects patterns of both types with exactly this "
-             "name, and match selects every pattern that applies to the name, including '*'",
+     .help = "how names are meant. With --list and --remove, 'any' selects literal and prefixed patterns of exactly "
+             "this name, and 'match' selects every pattern that applies to it",
      .default_text = "literal",
      .choices = kAclPatternTypes},
     {.name = "operation",
      .argument = "OPERATION",
-     .help = "All, Read, Write, Create, Delete, Alter, Describe, ClusterAction, DescribeConfigs, AlterConfigs, "
-             "IdempotentWrite, CreateTokens, DescribeTokens or TwoPhaseCommit",
+     .help = "an operation to allow or deny",
      .default_text = "All",
      .repeatable = true,
      .choices = kAclOperations},
@@ -87,7 +104,7 @@ constexpr OptionSpec kAclsOptions[] = {
 };
 
 JavaError acl_usage_error(std::string message) {
-  return {"", std::move(message)};
+  return {std::string(kAclUsageError), std::move(message)};
 }
 
 client::ResourcePattern cluster_pattern() {
@@ -96,7 +113,8 @@ client::ResourcePattern cluster_pattern() {
 
 Tried<AclPatternType> acl_pattern_type(const Options& options) {
   const std::string text = TRY(tried(options.value("resource-pattern-type"))).value_or("literal");
-  for (const auto type : {AclPatternType::any, AclPatternType::match, AclPatternType::literal, AclPatternType::prefixed}) {
+  for (const auto type :
+       {AclPatternType::any, AclPatternType::match, AclPatternType::literal, AclPatternType::prefixed}) {
     if (equals_ignoring_case(text, acl_name(type))) return type;
   }
   const std::string cause = equals_ignoring_case(text, "unknown")
@@ -289,8 +307,8 @@ Tried<AclsByResource> acls_to_remove(const Options& options) {
 Tried<AclsByResource> acls_to_add(const Options& options) {
   const AclPatternType pattern_type = TRY(acl_pattern_type(options));
   if (pattern_type == AclPatternType::any || pattern_type == AclPatternType::match) {
-    return acl_usage_error(
-        fmt::format("A '--resource-pattern-type' value of '{}' is not valid when adding acls.", acl_name(pattern_type)));
+    return acl_usage_error(fmt::format("A '--resource-pattern-type' value of '{}' is not valid when adding acls.",
+                                       acl_name(pattern_type)));
   }
   AclsByResource acls = TRY(acls_to_remove(options));
   if (std::ranges::any_of(acls, [](const auto& resource) { return resource.second.empty(); })) {

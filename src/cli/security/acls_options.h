@@ -18,7 +18,8 @@ extern const Grammar kAclsGrammar;
 // Prints the error and returns the exit code if options are missing or do not go together.
 std::optional<int> check_acl_options(const Command& self, const Options& options, Session& session);
 
-// The functions below return a JavaError without a class for an error that is printed above the table of options.
+// The functions below put this in place of a Java class if the error is to be printed above the table of options.
+inline constexpr std::string_view kAclUsageError = "usage";
 
 // The resources of --topic, --group and the like. It may be empty.
 Tried<std::set<client::ResourcePattern>> acl_resources(const Options& options);

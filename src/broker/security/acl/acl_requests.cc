@@ -97,7 +97,8 @@ bool has_filter_element(const metadata::AccessControlEntry& acl) {
 std::optional<metadata::Refusal> check_acl_resource(const metadata::AccessControlEntry& acl) {
   if (acl_enum<AclResourceType>(acl.resource_type) == AclResourceType::cluster &&
       acl.resource_name != kClusterResource) {
-    return metadata::invalid_request(fmt::format("The only valid name for the CLUSTER resource is {}", kClusterResource));
+    return metadata::invalid_request(
+        fmt::format("The only valid name for the CLUSTER resource is {}", kClusterResource));
   }
   if (acl.resource_name.empty()) return metadata::invalid_request("Invalid empty resource name");
   return std::nullopt;
@@ -125,14 +126,16 @@ std::optional<metadata::Refusal> check_new_acl(const metadata::AccessControlEntr
   if (acl_enum<AclPatternType>(acl.pattern_type) == AclPatternType::unknown) {
     return invalid_request("Invalid patternType UNKNOWN");
   }
-  if (acl_enum<AclOperation>(acl.operation) == AclOperation::unknown) return invalid_request("Invalid operation UNKNOWN");
+  if (acl_enum<AclOperation>(acl.operation) == AclOperation::unknown)
+    return invalid_request("Invalid operation UNKNOWN");
   if (acl_enum<AclPermission>(acl.permission_type) == AclPermission::unknown) {
     return invalid_request("Invalid permissionType UNKNOWN");
   }
   if (!acl.principal.contains(':')) {
-    return invalid_request(fmt::format("Could not parse principal from `{}` (no colon is present separating the "
-                                       "principal type from the principal name)",
-                                       acl.principal));
+    return invalid_request(
+        fmt::format("Could not parse principal from `{}` (no colon is present separating the "
+                    "principal type from the principal name)",
+                    acl.principal));
   }
   return check_acl_host(acl.host, metadata_version);
 }
@@ -167,9 +170,9 @@ std::vector<metadata::MetadataRecord> records_for_new_acls(const metadata::Image
   for (const metadata::AccessControlEntry& acl : acls) {
     Uuid id = Uuid::random(random);
     while (image.acls.contains(id) || !new_ids.insert(id).second) id = Uuid::random(random);
-    records.push_back({metadata::AccessControlEntryRecord{id, acl.resource_type, acl.resource_name, acl.pattern_type,
-                                                          acl.principal, acl.host, acl.operation,
-                                                          acl.permission_type}});
+    records.push_back(
+        {metadata::AccessControlEntryRecord{id, acl.resource_type, acl.resource_name, acl.pattern_type, acl.principal,
+                                            acl.host, acl.operation, acl.permission_type}});
   }
   return records;
 }
@@ -193,8 +196,9 @@ bool has_unknown_element(const protocol::DeleteAclsRequest& request) {
 std::optional<metadata::Refusal> authorize_acl_request(const Exchange& exchange) {
   const bool is_describe = exchange.api_key() == protocol::DescribeAclsRequest::kApiKey;
   if (exchange.admission().authorizer == nullptr) {
-    return metadata::Refusal{protocol::ErrorCode::SECURITY_DISABLED,
-                             is_describe ? "No Authorizer is configured on the broker" : "No Authorizer is configured."};
+    return metadata::Refusal{protocol::ErrorCode::SECURITY_DISABLED, is_describe
+                                                                         ? "No Authorizer is configured on the broker"
+                                                                         : "No Authorizer is configured."};
   }
   const Operation operation = is_describe ? Operation::describe : Operation::alter;
   if (authorise(exchange, operation, Resource::cluster, kClusterResource) == Verdict::allowed) return std::nullopt;
@@ -292,7 +296,8 @@ AclChange<protocol::DeleteAclsResponse> decide_acl_change(const metadata::Image&
       }
       result.matching_acls.push_back({protocol::ErrorCode::NONE, std::nullopt, acl.resource_type, acl.resource_name,
                                       acl.pattern_type, acl.principal, acl.host, acl.operation, acl.permission_type});
-      response_bytes += sizeof(result.matching_acls[0]) + acl.resource_name.size() + acl.principal.size() + acl.host.size();
+      response_bytes +=
+          sizeof(result.matching_acls[0]) + acl.resource_name.size() + acl.principal.size() + acl.host.size();
       if (std::cmp_greater(response_bytes, kMaxResponseBytes)) {
         return rejected("The filters match too many ACLs for one response. Send fewer filters at a time.");
       }

@@ -32,8 +32,8 @@ bool has_unknown_element(const protocol::DescribeAclsRequest& request);
 bool has_unknown_element(const protocol::CreateAclsRequest& request);
 bool has_unknown_element(const protocol::DeleteAclsRequest& request);
 
-// Rejects with SECURITY_DISABLED if there is no authorizer, and with CLUSTER_AUTHORIZATION_FAILED if the principal lacks
-// DESCRIBE (for DescribeAcls) or ALTER on the cluster. The API is that of `exchange`.
+// Rejects with SECURITY_DISABLED if there is no authorizer, and with CLUSTER_AUTHORIZATION_FAILED if the principal
+// lacks DESCRIBE (for DescribeAcls) or ALTER on the cluster. The API is that of `exchange`.
 std::optional<metadata::Refusal> authorize_acl_request(const Exchange& exchange);
 
 // The response that fails the whole request.

@@ -107,10 +107,9 @@ Result<std::shared_ptr<StandardAuthorizer>> StandardAuthorizer::open(const Confi
   const std::string_view class_name = authorizer_setting(config, "authorizer.class.name");
   if (class_name.empty()) return std::shared_ptr<StandardAuthorizer>();
   if (class_name != kStandardAuthorizerClass) {
-    return Error{Errc::unsupported,
-                 fmt::format("{} names the class {}, but Cordwood cannot load Java classes. Use {}",
-                             setting_with_origin(config, "authorizer.class.name"), escape_for_log(class_name),
-                             kStandardAuthorizerClass)};
+    return Error{Errc::unsupported, fmt::format("{} names the class {}, but Cordwood cannot load Java classes. Use {}",
+                                                setting_with_origin(config, "authorizer.class.name"),
+                                                escape_for_log(class_name), kStandardAuthorizerClass)};
   }
   AuthorizerSettings settings = TRY(AuthorizerSettings::from_config(config));
   return std::make_shared<StandardAuthorizer>(std::move(settings), clock, logger, registry);
