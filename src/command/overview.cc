@@ -20,6 +20,7 @@ constexpr std::pair<std::string_view, std::string_view> kCommandGroups[] = {
     {"Manage a cluster",
      "cluster features log-dirs reassign-partitions leader-election metadata-quorum broker-api-versions "
      "replica-verification"},
+    {"Control access", "acls delegation-tokens"},
     {"Examine data on disk", "inspect explain find du stat dump-log diff verify"},
     {"Back up and repair data", "backup restore import repair storage"},
     {"Maintain logs", "roll retain compact reindex"},
