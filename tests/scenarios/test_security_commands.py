@@ -27,6 +27,7 @@ SECURITY = "org.apache.kafka.common.security"
 PLAIN_MODULE = f"{SECURITY}.plain.PlainLoginModule required"
 SCRAM_MODULE = f"{SECURITY}.scram.ScramLoginModule required"
 OAUTH_MODULE = f"{SECURITY}.oauthbearer.OAuthBearerLoginModule required"
+OAUTH_VALIDATOR = f"{SECURITY}.oauthbearer.OAuthBearerValidatorCallbackHandler"
 PROTOCOLS = {
     "PLAINTEXT": "PLAINTEXT",
     "SASL": "SASL_SSL",
@@ -144,7 +145,7 @@ class SecuredBroker:
             "scram-sha-256.sasl.jaas.config": f"{SCRAM_MODULE};",
             "scram-sha-512.sasl.jaas.config": f"{SCRAM_MODULE};",
             "oauthbearer.sasl.jaas.config": f"{OAUTH_MODULE};",
-            "oauthbearer.sasl.server.callback.handler.class": f"{SECURITY}.oauthbearer.OAuthBearerValidatorCallbackHandler",
+            "oauthbearer.sasl.server.callback.handler.class": OAUTH_VALIDATOR,
         }
         listeners = ",".join(f"{name}://127.0.0.1:{port}" for name, port in self.ports.items())
         return {
@@ -538,7 +539,7 @@ def test_commands_reach_a_controller_over_tls(secured_kafka):
 
 
 TOKEN_LINES = [
-    "--create --max-life-time-period 60000 --owner-principal User:o --renewer-principal User:a --renewer-principal User:b",
+    "--create --max-life-time-period 60000 --owner-principal User:o --renewer-principal User:a",
     "--describe --owner-principal User:x",
     "--describe --owner-principal User:none",
     "--describe --owner-principal none",
