@@ -17,6 +17,7 @@ compared. Both kinds of brokers are asked: a pair of Kafka's and a pair of Cordw
   @remove NAME                                              a file or directory there
   @mask REGEX                                               what it finds becomes ‹masked›, in this file
   @only kafka|cordwood: REASON                              the steps and cases that follow, until  @only both
+  @broker KEY=VALUE ...                                     the whole file runs on brokers of its own, with these settings
   @everyday ends                                            what follows is left out by --everyday, which ctest has
 
   ### what the case is about
@@ -39,6 +40,7 @@ import base64
 import concurrent.futures
 import contextlib
 import difflib
+import itertools
 import json
 import os
 import re
@@ -172,6 +174,12 @@ def logical_lines(path):
             begun = None
 
 
+def broker_settings(path):
+    """The settings of the file's @broker lines, as sorted pairs."""
+    words = [word for _, line in logical_lines(path) if line.startswith("@broker ") for word in line.split()[1:]]
+    return tuple(sorted(tuple(word.split("=", 1)) for word in words))
+
+
 def read_cases(path):
     """The file's steps and cases in order."""
     file = os.path.basename(path)[:-len(".txt")]
@@ -181,6 +189,8 @@ def read_cases(path):
             title, case = line[4:], None
         elif line.startswith("@mask "):
             masks.append(line[len("@mask "):])
+        elif line.startswith("@broker "):
+            continue  # see broker_settings()
         elif line.startswith("@"):
             case = None
             items.append(step_of(file, number, line[1:].split(), line[1:]))
@@ -246,6 +256,7 @@ COMMON = [
 SETS = [r"takes (?:one of these|the following) options: (.*)$", r"takes at most one of these options: (.*)$",
         r"requires one of the following scenarios: \[(.*)\]$", r"only accepts one of (.*)$", r"Valid (?:states|types) are: (.*)$",
         r"^SCRAM credential configs for user-principal '.*' are (.*)$",  # the broker's
+        r"only supports operations \[(.*)\]$",
         r"Option\(s\) \[(.*)\] are unavailable", r'^Option combination "\[(.*)\]" can\'t be used']
 
 
@@ -689,18 +700,17 @@ class Comparison:
 
 
 @contextlib.contextmanager
-def brokers(kind, folder):
+def brokers(kind, folder, settings):
     with contextlib.ExitStack() as stack:
         pair = []
         for number in (1, 2):
-            home = os.path.join(folder, f"{kind}{number}")
-            os.makedirs(home)
+            home = tempfile.mkdtemp(prefix=f"{kind}{number}-", dir=folder)
             if kind == "kafka":
                 broker = harness.Kafka(home, overrides={"offsets.topic.num.partitions": "4", "transaction.state.log.num.partitions": "4",
-                                                        "log.index.size.max.bytes": "65536"})
+                                                        "log.index.size.max.bytes": "65536", **dict(settings)})
                 broker.format(release="4.4-IV2")
             else:
-                broker = harness.Cordwood(home, overrides={"group.initial.rebalance.delay.ms": "0"})
+                broker = harness.Cordwood(home, overrides={"group.initial.rebalance.delay.ms": "0", **dict(settings)})
             pair.append(stack.enter_context(broker))
         both(lambda broker: broker.start(), pair)
         yield pair
@@ -711,12 +721,16 @@ def compare(arguments, paths):
     folder = tempfile.mkdtemp(prefix="cordwood-cli-")
     runner, own = KafkasTools(folder), OwnTools(folder)
     comparison = Comparison(arguments, runner, own)
+    groups = {}  # files by the settings of their brokers
+    for path, items in zip(paths, files):
+        if any(isinstance(item, Case) and comparison.selected(item) for item in items):
+            groups.setdefault(broker_settings(path), {})[path] = items
     try:
-        for kind in ("kafka", "cordwood"):
+        for kind, (settings, group) in itertools.product(("kafka", "cordwood"), groups.items()):
             if arguments.brokers not in (kind, "both"):
                 continue
             dead = harness.free_port()
-            with brokers(kind, folder) as pair:
+            with brokers(kind, folder, settings) as pair:
                 sides = [Side(runner, pair[0], dead), Side(own, pair[1], dead)]
                 warmed = {"step": "warm_up"}
                 both(lambda side: runner.step(side.broker.address(), warmed), sides)
@@ -724,8 +738,8 @@ def compare(arguments, paths):
                 for broker in pair:
                     runner.run(["kafka-console-consumer", "--bootstrap-server", broker.address(), "--topic", "warm", "--from-beginning",
                                 "--max-messages", "1", "--timeout-ms", "20000"], "", 60)
-                comparison.run_together(files, kind, sides)
-                for path, items in zip(paths, files):
+                comparison.run_together(group.values(), kind, sides)
+                for path, items in group.items():
                     print(f"{os.path.basename(path)} [{kind} brokers]", flush=True)
                     comparison.run_file(path, items, kind, sides)
     finally:
