@@ -21,7 +21,7 @@ constexpr std::size_t kHttpPieceBytes = 16 * KiB;
 // A TCP connection whose calls wait until a deadline.
 class HttpSocket {
  public:
-  HttpSocket(const Clock& clock, const std::atomic<bool>& stop) : clock_(clock), stop_(stop) {}
+  HttpSocket(const Clock& clock, std::stop_token stop) : clock_(clock), stop_(std::move(stop)) {}
   HttpSocket(const HttpSocket&) = delete;
   HttpSocket& operator=(const HttpSocket&) = delete;
   ~HttpSocket() { close(); }
@@ -85,7 +85,7 @@ class HttpSocket {
   Result<void> wait_for(std::int16_t events) {
     constexpr int kStopCheckMs = 50;
     pollfd watched{.fd = fd_, .events = events, .revents = 0};
-    while (!stop_) {
+    while (!stop_.stop_requested()) {
       if (clock_.monotonic() >= deadline_) return Error{Errc::io, "the server did not respond in time"};
       if (::poll(&watched, 1, kStopCheckMs) > 0) return {};
     }
@@ -98,7 +98,7 @@ class HttpSocket {
   }
 
   const Clock& clock_;
-  const std::atomic<bool>& stop_;
+  std::stop_token stop_;
   MonotonicNs deadline_;
   int fd_ = -1;
 };
@@ -180,7 +180,7 @@ Result<HttpReply> exchange_http(Stream& stream, std::string_view request) {
 }  // namespace
 
 Result<HttpReply> send_http(const HttpServerAccess& server, const HttpQuery& query, const Clock& clock,
-                            const std::atomic<bool>& stop) {
+                            const std::stop_token& stop) {
   HttpSocket socket(clock, stop);
   TRY(socket.connect(server.url, server.connect_timeout));
   socket.set_timeout(server.reply_timeout);

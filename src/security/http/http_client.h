@@ -3,10 +3,10 @@
 // It blocks, so it must not run on an event loop.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 
 #include "base/clock.h"
@@ -31,9 +31,9 @@ struct HttpQuery {
   std::string authorization;        // the value of that header, or empty
 };
 
-// Errors: limit for an oversized response, corrupt for a malformed one, closed soon after `stop` is set, and otherwise
+// Errors: limit for an oversized response, corrupt for a malformed one, closed soon after a stop request, and otherwise
 // io. They do not name the URL.
 Result<HttpReply> send_http(const HttpServerAccess& server, const HttpQuery& query, const Clock& clock,
-                            const std::atomic<bool>& stop);
+                            const std::stop_token& stop);
 
 }  // namespace cordwood::security

@@ -40,7 +40,7 @@ Result<void> require_or_waive(const Settings& settings, std::string_view key, st
 Result<TimestampMs> check_signed_times(const Jwt& token, TimestampMs now, DurationMs skew) {
   const TimestampMs expires = TRY(token.required_time("exp"));
   const TimestampMs issued = TRY(token.required_time("iat"));
-  const TimestampMs starts = TRY(token.time("nbf")).value_or(TimestampMs{0});
+  const TimestampMs starts = TRY(token.optional_time("nbf")).value_or(TimestampMs{0});
   if (now - skew >= expires) return bad_token("has expired");
   if (now + skew < starts) return bad_token("is not valid yet");
   if (expires < issued || expires < starts) return bad_token("expires before it begins");
@@ -111,7 +111,7 @@ Result<Identity> UnsecuredClaimRules::check(const Jwt& token, TimestampMs now) c
     return bad_token("is signed, but this listener accepts only unsecured tokens");
   }
   const TimestampMs expires = TRY(token.required_time("exp"));
-  const std::optional<TimestampMs> issued = TRY(token.time("iat"));
+  const std::optional<TimestampMs> issued = TRY(token.optional_time("iat"));
   std::string subject = TRY(token.required_text(subject_claim));
   std::vector<std::string_view> scopes = TRY(texts_of_claim(token, scope_claim));
   if (issued && *issued > now + clock_skew) return bad_token("was issued in the future");

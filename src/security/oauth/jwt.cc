@@ -31,7 +31,7 @@ Result<Jwt> Jwt::parse(std::string_view text) {
   return Jwt{std::string(text), std::move(header), std::move(claims), signature->size()};
 }
 
-Result<std::optional<TimestampMs>> Jwt::time(std::string_view claim) const {
+Result<std::optional<TimestampMs>> Jwt::optional_time(std::string_view claim) const {
   // Over 100,000 years. Later times are cut to it, so that arithmetic on them cannot overflow.
   constexpr double kMaxSeconds = 4e12;
   const Json value = claims[claim];
@@ -42,7 +42,7 @@ Result<std::optional<TimestampMs>> Jwt::time(std::string_view claim) const {
 }
 
 Result<TimestampMs> Jwt::required_time(std::string_view claim) const {
-  const std::optional<TimestampMs> value = TRY(time(claim));
+  const std::optional<TimestampMs> value = TRY(optional_time(claim));
   if (!value) return Error{Errc::invalid, fmt::format("the token has no {} claim", claim)};
   return *value;
 }

@@ -28,7 +28,7 @@ struct Jwt {
   static Result<Jwt> parse(std::string_view text);
 
   // Reads a claim in seconds since the epoch. Absent if it is missing; an error if it is not a number or is negative.
-  Result<std::optional<TimestampMs>> time(std::string_view claim) const;
+  Result<std::optional<TimestampMs>> optional_time(std::string_view claim) const;
   Result<TimestampMs> required_time(std::string_view claim) const;
   // Fails unless the claim is a string that is neither blank nor longer than kMaxClaimTextBytes.
   Result<std::string> required_text(std::string_view claim) const;

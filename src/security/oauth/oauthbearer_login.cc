@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <atomic>
+#include <stop_token>
 #include <utility>
 
 #include "base/executor.h"
@@ -48,7 +48,7 @@ class BearerLogin final : public SaslLogin {
       : source_(std::move(source)), policy_(policy), clock_(environment.clock), logger_(environment.logger) {}
 
   ~BearerLogin() override {
-    stop_ = true;
+    stop_.request_stop();
     if (thread_) thread_->stop();
   }
 
@@ -85,7 +85,7 @@ class BearerLogin final : public SaslLogin {
     TRY(jwt.required_text(source_.subject_claim));
     const TimestampMs now = clock_.now();
     const TimestampMs expires = TRY(jwt.required_time("exp"));
-    const TimestampMs issued = TRY(jwt.time("iat")).value_or(now);
+    const TimestampMs issued = TRY(jwt.optional_time("iat")).value_or(now);
     const TimestampMs earliest = now + kTokenRetryDelay;
     if (expires <= earliest) {
       // Our clock may be the wrong one, so the server decides.
@@ -97,7 +97,7 @@ class BearerLogin final : public SaslLogin {
   }
 
   Result<Token> fetch() const {
-    Result<Token> token = inspect(TRY(source_.fetch(stop_)));
+    Result<Token> token = inspect(TRY(source_.fetch(stop_.get_token())));
     if (!token) return Error{Errc::invalid, fmt::format("{}: {}", source_.name, token.error().what)};
     return token;
   }
@@ -106,7 +106,7 @@ class BearerLogin final : public SaslLogin {
     const MutexLock fetching(fetch_mu_);
     if (clock_.now() < next_fetch_) return;
     Result<Token> token = fetch();
-    if (stop_) return;
+    if (stop_.stop_requested()) return;
     if (token) {
       failures_ = 0;
       next_fetch_ = token->refresh_at;
@@ -141,7 +141,7 @@ class BearerLogin final : public SaslLogin {
   const RefreshPolicy policy_;
   const Clock& clock_;
   Logger& logger_;
-  std::atomic<bool> stop_ = false;
+  std::stop_source stop_;
 
   // Held during a fetch, so only callers that may wait for the source take it.
   Mutex fetch_mu_;

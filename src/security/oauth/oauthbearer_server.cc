@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <atomic>
+#include <stop_token>
 #include <utility>
 
 #include "base/executor.h"
@@ -56,15 +56,16 @@ class SignedValidator final : public TokenValidator {
         backoff_(backoff),
         clock_(environment.clock),
         thread_(environment.clock, "oauth-keys"),
-        keys_({endpoint_.describe(), [this] { return endpoint_.read({}, stop_); }, refresh_interval, backoff}, thread_,
-              environment.clock, environment.logger) {}
+        keys_(
+            {endpoint_.describe(), [this] { return endpoint_.read({}, stop_.get_token()); }, refresh_interval, backoff},
+            thread_, environment.clock, environment.logger) {}
 
   ~SignedValidator() override {
-    stop_ = true;
+    stop_.request_stop();
     thread_.stop();
   }
 
-  Result<void> load_keys() { return keys_.start(TRY(endpoint_.read_with_retries({}, backoff_, stop_))); }
+  Result<void> load_keys() { return keys_.start(TRY(endpoint_.read_with_retries({}, backoff_, stop_.get_token()))); }
 
   Result<Identity> validate(const Jwt& token) override {
     TRY(keys_.verify(token));
@@ -76,7 +77,7 @@ class SignedValidator final : public TokenValidator {
   ProviderEndpoint endpoint_;
   Backoff backoff_;
   const Clock& clock_;
-  std::atomic<bool> stop_ = false;
+  std::stop_source stop_;
   ThreadExecutor thread_;
   KeyCache keys_;
 };

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <chrono>
-#include <thread>
 #include <utility>
 
+#include "base/mutex.h"
 #include "base/text/text_encoding.h"
 #include "io/file_system.h"
 #include "security/oauth/json.h"
@@ -34,11 +34,11 @@ Error error_of_reply(const HttpReply& reply) {
   return Error{is_temporary ? Errc::io : Errc::invalid, what};
 }
 
-void sleep_unless_stopped(DurationMs duration, const std::atomic<bool>& stop) {
-  constexpr std::int64_t kSliceMs = 50;
-  for (std::int64_t left = duration.value; left > 0 && !stop; left -= kSliceMs) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(std::min(left, kSliceMs)));
-  }
+// The caller is blocked anyway, but must not delay a shutdown.
+void wait_unless_stopped(DurationMs duration, const std::stop_token& stop) {
+  Mutex mu;
+  const MutexLock lock(mu);
+  ConditionVariable().wait_for(mu, stop, std::chrono::milliseconds(duration.value), [] { return false; });
 }
 
 }  // namespace
@@ -82,7 +82,7 @@ Result<ProviderEndpoint> ProviderEndpoint::open(const Settings& settings, std::s
   return ProviderEndpoint(std::move(server), environment);
 }
 
-Result<std::string> ProviderEndpoint::read(const HttpQuery& query, const std::atomic<bool>& stop) const {
+Result<std::string> ProviderEndpoint::read(const HttpQuery& query, const std::stop_token& stop) const {
   if (is_file()) return read_text_file(environment_.fs, server_.url.target);
   Result<HttpReply> reply = send_http(server_, query, environment_.clock, stop);
   if (reply && (reply->status == 200 || reply->status == 201)) return std::move(reply->body);
@@ -92,7 +92,7 @@ Result<std::string> ProviderEndpoint::read(const HttpQuery& query, const std::at
 }
 
 Result<std::string> ProviderEndpoint::read_with_retries(const HttpQuery& query, const Backoff& backoff,
-                                                        const std::atomic<bool>& stop) const {
+                                                        const std::stop_token& stop) const {
   const MonotonicNs deadline = environment_.clock.monotonic() + to_ns(backoff.max);
   DurationMs left = backoff.max;
   for (int failures = 0;; ++failures) {
@@ -101,7 +101,7 @@ Result<std::string> ProviderEndpoint::read_with_retries(const HttpQuery& query, 
     left = std::min(left, DurationMs{(deadline - environment_.clock.monotonic()).value / 1'000'000});
     const DurationMs wait = backoff.after(failures);
     if (wait > left) return body;
-    sleep_unless_stopped(wait, stop);
+    wait_unless_stopped(wait, stop);
     left -= wait;
   }
 }

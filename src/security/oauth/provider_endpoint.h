@@ -3,8 +3,8 @@
 // Thread safety: immutable. read() and read_with_retries() block.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
@@ -35,11 +35,11 @@ class ProviderEndpoint {
   std::string describe() const { return server_.url.describe(); }
 
   // Returns the file's text or the body of a successful response. Errors name the URL. Errc::invalid means that the
-  // provider has rejected the request, and Errc::closed that `stop` was set.
-  Result<std::string> read(const HttpQuery& query, const std::atomic<bool>& stop) const;
+  // provider has rejected the request, and Errc::closed that a stop was requested.
+  Result<std::string> read(const HttpQuery& query, const std::stop_token& stop) const;
   // Repeats an HTTP request that may succeed later, for at most `backoff.max`.
   Result<std::string> read_with_retries(const HttpQuery& query, const Backoff& backoff,
-                                        const std::atomic<bool>& stop) const;
+                                        const std::stop_token& stop) const;
 
  private:
   ProviderEndpoint(HttpServerAccess server, const Environment& environment);

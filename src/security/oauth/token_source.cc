@@ -81,7 +81,7 @@ Result<TokenSource> open_unsecured_source(const OAuthOptions& options, const Clo
                         fmt::format("an unsecured token needs it. To get tokens from an identity provider, set {}={}{}",
                                     kLoginHandlerKey, kOAuthPackage, kProviderLogin));
   }
-  source.fetch = [given, lifetime, &clock](const std::atomic<bool>& /*stop*/) -> Result<std::string> {
+  source.fetch = [given, lifetime, &clock](const std::stop_token& /*stop*/) -> Result<std::string> {
     // Whole seconds keep "iat" from lying ahead of a server whose clock is slightly behind.
     const std::int64_t now_ms = clock.now().value;
     Json claims = Json::object();
@@ -173,7 +173,7 @@ Result<TokenSource> open_provider_source(const Settings& settings, const OAuthOp
   source.subject_claim = TRY(required_setting(settings, "sasl.oauthbearer.sub.claim.name", "sub"));
   source.extensions = TRY(extensions_of(options, "extension_"));
   if (endpoint.is_file()) {
-    source.fetch = [endpoint](const std::atomic<bool>& stop) -> Result<std::string> {
+    source.fetch = [endpoint](const std::stop_token& stop) -> Result<std::string> {
       const std::string text = TRY(endpoint.read({}, stop));
       return std::string(trim_blanks(text));
     };
@@ -183,7 +183,7 @@ Result<TokenSource> open_provider_source(const Settings& settings, const OAuthOp
   const Grant grant =
       TRY(retriever == "JwtBearerJwtRetriever" ? jwt_bearer_grant(settings, environment)
                                                : client_credentials_grant(settings, options, environment));
-  source.fetch = [endpoint, backoff, grant](const std::atomic<bool>& stop) -> Result<std::string> {
+  source.fetch = [endpoint, backoff, grant](const std::stop_token& stop) -> Result<std::string> {
     const HttpQuery query = TRY(grant());
     const std::string body = TRY(endpoint.read_with_retries(query, backoff, stop));
     return token_of_response(body, endpoint.describe());

@@ -1,9 +1,9 @@
 // Where a client's tokens come from: the JAAS options, a file, or an identity provider.
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <map>
+#include <stop_token>
 #include <string>
 
 #include "base/result.h"
@@ -13,8 +13,8 @@
 namespace cordwood::security::oauth {
 
 struct TokenSource {
-  // Returns a new token, which has not been checked. It ends soon after `stop` is set. Any thread may call it.
-  std::function<Result<std::string>(const std::atomic<bool>& stop)> fetch;
+  // Returns a new token, which has not been checked. It ends soon after a stop request. Any thread may call it.
+  std::function<Result<std::string>(const std::stop_token& stop)> fetch;
   bool blocks = true;
   std::string name;  // for messages
   std::string subject_claim = "sub";
