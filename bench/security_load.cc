@@ -39,7 +39,7 @@ struct Target {
 };
 
 void expect_success(ErrorCode code) {
-  if (code != ErrorCode::NONE) must(Result<void>(Error{Errc::io, protocol::name_of(code)}));
+  if (code != ErrorCode::NONE) must(Result<void>(Error{Errc::io, std::string(protocol::name_of(code))}));
 }
 
 client::Connection connect(const Target& target) {
@@ -98,7 +98,7 @@ int run(const std::vector<std::string>& arguments) {
   }
   io::PosixFileSystem fs;
   const SystemClock clock;
-  NullLogger logger;
+  StderrLogger logger(clock);
   Target target{boost::lexical_cast<std::uint16_t>(arguments[0]), arguments[1], nullptr};
   if (arguments.size() > 4) {
     security::Settings settings;
