@@ -134,14 +134,22 @@ TEST(Config, EveryKeyThatIsActedOnIsReadSomewhere) {
       "controller.listener.names", "log.roll.hours", "log.roll.jitter.hours",
       "log.retention.minutes", "log.retention.hours", "max.connections.per.ip.overrides", "config.providers",
       "process.roles", "controller.quorum.voters", "controller.quorum.bootstrap.servers", "inter.broker.listener.name",
-      "security.inter.broker.protocol", "replica.selector.class"};
+      "security.inter.broker.protocol", "replica.selector.class", "authorizer.class.name", "super.users",
+      "allow.everyone.if.no.acl.found", "principal.builder.class", "max.connection.creation.rate",
+      "connections.max.reauth.ms", "connection.failed.authentication.delay.ms", "cordwood.sasl.jaas.file",
+      "java.security.auth.login.config"};
+  // The parts of broker/security/ read these from Config::given.
+  const std::string_view security_prefixes[] = {
+      "ssl.", "sasl.", "delegation.token.", "quota.window.", "controller.quota.window.", "org.apache.kafka.sasl."};
   for (const configs::BrokerKey& key : configs::broker_keys()) {
     bool bound = std::ranges::count(configs::config_bindings(), key.name, &configs::Binding::key) > 0;
     bool inherited = std::ranges::any_of(configs::topic_keys(), [&](const configs::TopicKey& topic) {
       return topic.broker_key != nullptr && topic.broker_key == key.name;
     });
     bool read_elsewhere = std::ranges::count(elsewhere, key.name) > 0 ||
-                          std::ranges::count(configs::cleaner_keys(), key.name) > 0;
+                          std::ranges::count(configs::cleaner_keys(), key.name) > 0 ||
+                          (!key.name.starts_with("sasl.kerberos.") &&
+                           std::ranges::any_of(security_prefixes, [&](auto each) { return key.name.starts_with(each); }));
     bool acted = key.effect == configs::Effect::acted;
     EXPECT_TRUE(!acted || bound || inherited || read_elsewhere) << key.name;
     EXPECT_TRUE(acted || !(bound || read_elsewhere)) << key.name;
@@ -241,7 +249,7 @@ TEST(Config, OnlyWarnsOfKeysThatNobodyKnows) {
   EXPECT_EQ(warnings_of({{"zookeeper.connect", "x"}, {"zookeeper.connect", "y"}}),
             (std::vector<std::string>{"WARN unknown key 'zookeeper.connect' is ignored"}));
   for (const char* key : {"inter.broker.protocol.version", "log.message.format.version", "foo", "",
-                          "listener.name.internal.ssl.keystore.locatoin", "rlmm.config.x", "confluent.license"}) {
+                          "listener.name.plaintext.ssl.keystore.locatoin", "rlmm.config.x", "confluent.license"}) {
     EXPECT_EQ(warnings_of({{key, "1"}}), (std::vector<std::string>{fmt::format("WARN unknown key '{}' is ignored", key)}));
   }
 }
@@ -317,8 +325,6 @@ TEST(Config, RefusesWhatWouldNotStandAlone) {
   EXPECT_EQ(fault_of({{"controller.quorum.voters", "1@a:1,2@b:1"}}, Errc::unsupported),
             "controller.quorum.voters=1@a:1,2@b:1: Cordwood cannot be one of 2 controllers. To join their cluster as a "
             "broker, set process.roles=broker");
-  EXPECT_EQ(fault_of({{"listeners", "SSL://a:1"}}, Errc::unsupported),
-            "listener SSL uses security protocol SSL, but Cordwood supports only PLAINTEXT");
 }
 
 TEST(Config, ReadsListeners) {

@@ -10,8 +10,10 @@
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/cleaner_options.h"
 #include "broker/configs/config_value.h"
+#include "broker/configs/listeners.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/topic_config_keys.h"
+#include "broker/security/listener_settings.h"
 #include "storage/text_number.h"
 
 namespace cordwood::broker {
@@ -60,9 +62,18 @@ bool is_read_at_startup(std::string_view name) {
          !key->name.starts_with("ssl.") && (key->name != name || key->scope != configs::Scope::read_only);
 }
 
+bool is_for_listener_without_tls(const Config& config, std::string_view name) {
+  if (!configs::without_listener_prefix(name).value_or("").starts_with("ssl.")) return false;
+  const auto reads_it = [&](const ListenerAddress& listener) {
+    return uses_tls(configs::security_protocol_of(listener)) && name.starts_with(listener_prefix(listener.name));
+  };
+  return !reads_it(config.controller_listener) && std::ranges::none_of(config.listeners, reads_it);
+}
+
 std::optional<std::string_view> reason_for_no_effect(const Config& config, const metadata::Image& image,
                                                      const std::string& name) {
   if (admits_no_connection(config, image, name)) return "it would lock out every client permanently; set it above 0";
+  if (is_for_listener_without_tls(config, name)) return "the broker has no such listener that uses TLS";
   if (is_applied_dynamically(name)) return std::nullopt;
   if (is_read_at_startup(name)) return "it is read when the broker starts; restart the broker to apply it";
   const configs::BrokerKey* key = configs::find_broker_key(name);

@@ -53,17 +53,25 @@ TEST(DynamicSettings, ALimitThatLocksEverybodyOutIsSkipped) {
 TEST(DynamicSettings, WarnsOncePerChangeAndShowsNoValue) {
   const std::string key = "listener.name.ext.ssl.keystore.password";
   const Image first = with("1", {{key, "secret"}, {"log.retention.ms", "1000"}, {"log.cleaner.threads", "2"}});
-  const std::string warning = "dynamic setting '" + key + "' of broker 1 has no effect: Cordwood does not implement it";
+  const std::string warning =
+      "dynamic setting '" + key + "' of broker 1 has no effect: the broker has no such listener that uses TLS";
   EXPECT_THAT(dynamic_setting_warnings({}, {}, first), ElementsAre(warning));
   EXPECT_THAT(dynamic_setting_warnings({}, first, first), IsEmpty());
   EXPECT_THAT(dynamic_setting_warnings({}, first, with("1", {{key, "other"}})), ElementsAre(warning));
   EXPECT_THAT(dynamic_setting_warnings({}, first, {}), IsEmpty());
+  Config secured;
+  secured.listeners = {{"EXT", "SSL", "", 1}};
+  EXPECT_THAT(dynamic_setting_warnings(secured, {}, first), IsEmpty());
 }
 
 TEST(DynamicSettings, OnlyProvidersListenersAndThreadCountsNeedTheFile) {
   std::vector<std::string_view> only_from_file;
   for (const configs::BrokerKey& key : configs::broker_keys()) {
     if (key.scope == configs::Scope::read_only || key.effect != configs::Effect::acted) continue;
+    if (key.name.starts_with("sasl.")) {
+      EXPECT_FALSE(is_applied_dynamically(key.name)) << key.name;
+      continue;
+    }
     if (!is_applied_dynamically(key.name)) only_from_file.push_back(key.name);
   }
   EXPECT_THAT(only_from_file,

@@ -8,6 +8,8 @@
 #include "base/log.h"
 #include "base/text/properties.h"
 #include "broker/configs/config_providers.h"
+#include "broker/configs/config_value.h"
+#include "broker/security/acl/standard_authorizer.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/log/metadata_log.h"
 #include "datadir/broker_directories.h"
@@ -170,7 +172,10 @@ Result<broker::Config> read_log_settings(io::FileSystem& fs, const std::string& 
     // The command line names the log directories, so a placeholder in their place does no harm.
     const bool is_replaced = (setting.key == "log.dirs" || setting.key == "log.dir") && setting.value.contains("${");
     const bool is_secret = setting.key == "cordwood.inspector.token";
-    if (concerns_logs(setting.key) && !is_replaced && !is_secret) kept.push_back(std::move(setting));
+    // The preflight check warns about stored ACLs unless they are enforced.
+    const bool enforces_acls = setting.key == "authorizer.class.name" &&
+                               broker::configs::trim(setting.value) == broker::kStandardAuthorizerClass;
+    if ((concerns_logs(setting.key) || enforces_acls) && !is_replaced && !is_secret) kept.push_back(std::move(setting));
   }
   TRY(broker::configs::resolve_placeholders(kept, {fs, broker::configs::process_variable}));
   MemoryLogger quiet;

@@ -305,10 +305,8 @@ def test_nothing_is_lost(features, create_with_kafka, run_cordwood_and_hand_back
         kafka.wait_for_state(committed)
 
 
-def test_authorizer_is_rejected_and_acls_are_preserved(create_with_kafka, run_cordwood_and_hand_back, assert_rejected):
+def test_acls_are_preserved_without_an_authorizer(create_with_kafka, run_cordwood_and_hand_back):
     kafka = create_with_kafka(["acls"], AUTHORIZER)
-    kafka.stop()
-    assert_rejected(kafka, broker_command(kafka, AUTHORIZER), "authorizer.class.name")
     run_cordwood_and_hand_back(kafka)
 
 

@@ -106,6 +106,7 @@ std::vector<Sample> samples() {
   constexpr ErrorCode kGroup = ErrorCode::GROUP_AUTHORIZATION_FAILED;
   constexpr ErrorCode kCluster = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
   constexpr ErrorCode kTransaction = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+  constexpr ErrorCode kNoTokens = ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;  // on a PLAINTEXT listener
   MetadataRequest metadata;
   metadata.topics.emplace().emplace_back().name = "t";
   return {
@@ -122,6 +123,7 @@ std::vector<Sample> samples() {
       {SyncGroupRequest{.group_id = "g"}, kGroup},
       {DescribeGroupsRequest{.groups = {"g"}}, kGroup},
       {ListGroupsRequest{}, ErrorCode::NONE},
+      {SaslHandshakeRequest{.mechanism = "PLAIN"}, ErrorCode::ILLEGAL_SASL_STATE},
       {ApiVersionsRequest{.client_software_name = "test", .client_software_version = "1"}, ErrorCode::NONE, 3},
       {for_partition<CreateTopicsRequest>(), kTopic},
       {DeleteTopicsRequest{.topic_names = {"other"}, .timeout_ms = 60'000}, kTopic, 5},
@@ -135,17 +137,30 @@ std::vector<Sample> samples() {
       {EndTxnRequest{.transactional_id = "x"}, kTransaction},
       {WriteTxnMarkersRequest{.markers = {{.topics = {{.name = "unknown", .partition_indexes = {0}}}}}}, kCluster},
       {for_partition<TxnOffsetCommitRequest>(), kTransaction, 5},
+      {DescribeAclsRequest{.resource_type_filter = 1, .operation = 1, .permission_type = 1}, kCluster},
+      {CreateAclsRequest{.creations = {{2, "t", 3, "User:a", "*", 3, 3}}}, kCluster},
+      {DeleteAclsRequest{.filters = {{.resource_type_filter = 1, .operation = 1, .permission_type = 1}}}, kCluster},
       {for_topic_config<DescribeConfigsRequest>(), kTopic},
       {for_topic_config<AlterConfigsRequest>(), kTopic},
       {AlterReplicaLogDirsRequest{.dirs = {{.path = "/data", .topics = {{.name = "t", .partitions = {0}}}}}}, kCluster},
       {DescribeLogDirsRequest{}, kCluster},
+      {SaslAuthenticateRequest{}, ErrorCode::ILLEGAL_SASL_STATE},
       {for_partition<CreatePartitionsRequest>(), kTopic},
+      {CreateDelegationTokenRequest{}, kNoTokens},
+      {RenewDelegationTokenRequest{}, kNoTokens},
+      {ExpireDelegationTokenRequest{}, kNoTokens},
+      {DescribeDelegationTokenRequest{}, kNoTokens},
       {DeleteGroupsRequest{.groups_names = {"g"}}, kGroup},
       {ElectLeadersRequest{}, kCluster},
       {for_topic_config<IncrementalAlterConfigsRequest>(), kTopic},
       {for_partition<AlterPartitionReassignmentsRequest>(), kCluster},
       {ListPartitionReassignmentsRequest{}, kCluster},
       {for_partition<OffsetDeleteRequest>(), kGroup},
+      {DescribeClientQuotasRequest{}, kCluster},
+      {AlterClientQuotasRequest{.entries = {{.entity = {{"user", "a"}}, .ops = {{"producer_byte_rate", 1, true}}}}},
+       kCluster},
+      {DescribeUserScramCredentialsRequest{}, kCluster},
+      {AlterUserScramCredentialsRequest{.deletions = {{.name = "a", .mechanism = 1}}}, kCluster},
       {DescribeQuorumRequest{}, kCluster},
       {UpdateFeaturesRequest{}, kCluster},
       {DescribeClusterRequest{}, ErrorCode::NONE},
@@ -264,7 +279,8 @@ TEST_F(RequestPipelineTest, EveryApiIsThrottledAndMeasuredOnce) {
     SCOPED_TRACE(api);
     const Decoded response = call(sample);
     const bool has_throttle_time =
-        sample.key != DescribeQuorumRequest::kApiKey && sample.key != WriteTxnMarkersRequest::kApiKey;
+        sample.key != DescribeQuorumRequest::kApiKey && sample.key != WriteTxnMarkersRequest::kApiKey &&
+        sample.key != SaslHandshakeRequest::kApiKey && sample.key != SaslAuthenticateRequest::kApiKey;
     EXPECT_EQ(response.throttle_time_ms, has_throttle_time ? std::optional(kPauseMs) : std::nullopt);
     EXPECT_EQ(throttle_->response_bytes, response.size);
     EXPECT_GT(throttle_->request_bytes, sample.body.size());

@@ -45,7 +45,7 @@ Result<void> ClusterWatch::check_first(const metadata::Image& image) {
   check_tiered_replicas(find_tiered_topics(fs, survey_directories(fs, config_), &image), image, config_.node_id,
                         findings);
   check_stored_settings(config_, image, kClusterMetadataName, findings);
-  report_unserved_state(image, kClusterMetadataName, findings);
+  report_unserved_state(config_, image, kClusterMetadataName, findings);
   return conclude(findings);
 }
 
@@ -53,7 +53,7 @@ Result<void> ClusterWatch::check_change(const metadata::Image& before, const met
   Findings findings;
   check_tiered_replicas(find_tiered_topics(*environment_.fs, {}, &after), after, config_.node_id, findings);
   if (before.configs != after.configs) check_stored_settings(config_, after, kClusterMetadataName, findings);
-  report_unserved_state(after, kClusterMetadataName, findings);
+  report_unserved_state(config_, after, kClusterMetadataName, findings);
   return conclude(findings);
 }
 

@@ -142,8 +142,9 @@ TEST(PreflightOnKafka, LogsEachKindOfPreservedStateOnce) {
   config.log_dirs = {source_path("tests/golden/metadata/static-mv33-clean-and-killed")};
   const Result<void> safe = require_safe_start({&disk, &clock, &random, &logger}, config);
   ASSERT_TRUE(safe) << safe.error().message();
-  for (const char* part : {" client quota", " SCRAM user", " group configuration"}) {
-    EXPECT_THAT(logger.lines(), testing::Contains(HasSubstr(part)).Times(1));
+  EXPECT_THAT(logger.lines(), testing::Contains(HasSubstr(" group configuration")).Times(1));
+  for (const char* served : {" client quota", " SCRAM user"}) {
+    EXPECT_THAT(logger.lines(), testing::Not(testing::Contains(HasSubstr(served))));
   }
   EXPECT_THAT(logger.lines(), testing::Not(testing::Contains(HasSubstr("__transaction_state"))));
 }

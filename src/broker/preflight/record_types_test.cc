@@ -67,7 +67,8 @@ TEST(Classification, DecidesWhichBrokerSettingsAreRejected) {
     if (!findings.empty()) rejected.push_back(key.name);
   }
   EXPECT_THAT(rejected, testing::UnorderedElementsAre("authorizer.class.name", "create.topic.policy.class.name",
-                                                      "alter.config.policy.class.name"));
+                                                      "alter.config.policy.class.name", "client.quota.callback.class",
+                                                      "security.providers"));
 }
 
 TEST(Classification, AgreesBetweenTopicAndGroupKeysAndTheirBrokerDefaults) {
@@ -102,12 +103,6 @@ void expect_treatment(Random& random) {
 
   Record body;
   randomize(body, random, 0);
-  if constexpr (std::is_same_v<Record, metadata::ClientQuotaRecord>) {
-    body = {};
-    body.entity.push_back({"user", "alice"});
-    body.key = "producer_byte_rate";
-    body.value = 1024;
-  }
   const std::vector<metadata::MetadataRecord> records{{body, 0}};
   const metadata::Image image = metadata::apply({}, records, 1).value();
   const bool is_preserved = type->treatment == Treatment::preserved;

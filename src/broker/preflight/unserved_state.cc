@@ -3,21 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "broker/configs/group_configs.h"
-#include "broker/configs/listeners.h"
 #include "broker/preflight/record_types.h"
 
 namespace cordwood::broker::preflight {
 namespace {
-
-std::size_t count_scram_users(const metadata::Image& image) {
-  std::set<std::string_view> users;
-  for (const auto& [user_and_mechanism, credential] : image.scram) users.insert(user_and_mechanism.first);
-  return users.size();
-}
 
 bool has_authorizer(const Config& config) {
   const auto name = config.given.find("authorizer.class.name");
@@ -63,10 +55,6 @@ void report_unserved_state(const Config& config, const metadata::Image& image, c
     report("acls", image.acls.size(), "ACL",
            "not enforced: every client may read, write and delete everything. To enforce ACLs, set "
            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
-  }
-  if (std::ranges::none_of(config.listeners, protocol::uses_sasl, configs::security_protocol_of)) {
-    report("scram_users", count_scram_users(image), "SCRAM user", "not used: no listener uses SASL");
-    report("delegation_tokens", image.tokens.size(), "delegation token", "not used: no listener uses SASL");
   }
   report("group_settings", count_groups_with_ignored_settings(image), "group configuration",
          "not fully applied: only the consumer.* settings of a group take effect");

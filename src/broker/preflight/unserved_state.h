@@ -11,7 +11,7 @@
 namespace cordwood::broker::preflight {
 
 // Adds one warning, with a count, for each kind of such state in the metadata log at `metadata_log`.
-// That includes ACLs, users and tokens that `config` leaves without effect.
+// That includes ACLs if `config` names no authorizer.
 void report_unserved_state(const Config& config, const metadata::Image& image, const io::Path& metadata_log,
                            Findings& findings);
 

@@ -148,11 +148,30 @@ TEST_F(LoadBrokerSettings, AnErrorNamesTheSettingInForce) {
   EXPECT_THAT(load({}, command).error().what, testing::EndsWith("at least 1; change it in /s.properties line 2"));
   command.overrides = {{"num.partitions", "x"}};
   EXPECT_THAT(load({}, command).error().what, testing::EndsWith("; change it in --override"));
-  EXPECT_THAT(load({{"KAFKA_LISTENERS", "SSL://:1"}}).error().what,
-              testing::EndsWith("; change it in KAFKA_LISTENERS"));
+  EXPECT_THAT(load({{"KAFKA_LISTENERS", "SSL://"}}).error().what, testing::EndsWith("; change it in KAFKA_LISTENERS"));
   EXPECT_THAT(load({{"KAFKA_LOG_RETENTION_HOURS", "0"}}).error().what,
               testing::EndsWith("in KAFKA_LOG_RETENTION_HOURS"));
   EXPECT_THAT(load({}, {.properties_file = "/absent"}).error().what, HasSubstr("cannot read the properties file"));
+}
+
+TEST_F(LoadBrokerSettings, SecretFilesOfTheImageCountOnlyWithASecuredListener) {
+  Variables variables = {{"KAFKA_SSL_KEYSTORE_FILENAME", "broker.jks"}, {"KAFKA_SSL_KEY_CREDENTIALS", "key_creds"}};
+  EXPECT_TRUE(config(variables).given.empty());
+  variables["KAFKA_ADVERTISED_LISTENERS"] = "SSL://localhost:9093";
+  EXPECT_THAT(load(variables).error().what, HasSubstr("the file that KAFKA_SSL_KEY_CREDENTIALS names"));
+  write("/etc/kafka/secrets/key_creds", "\xEF\xBB\xBFline one\r\n");
+  const broker::Config loaded = config(variables);
+  EXPECT_EQ(loaded.given.at("ssl.keystore.location"), "/etc/kafka/secrets/broker.jks");
+  EXPECT_EQ(loaded.given.at("ssl.key.password"), "line one");
+  EXPECT_EQ(config(variables, {.overrides = {{"ssl.key.password", "x"}}}).given.at("ssl.key.password"), "x");
+}
+
+TEST_F(LoadBrokerSettings, TheSecurityVariablesOfAClientChangeNothing) {
+  const broker::Config loaded = config({{"KAFKA_SASL_LOGIN_CALLBACK_HANDLER_CLASS", "org.example.Handler"},
+                                        {"KAFKA_SSL_KEY_PASSWORD", "a${SECRET}"},
+                                        {"KAFKA_OPTS", "-Djava.security.auth.login.config=/absent"}});
+  EXPECT_EQ(loaded.inspector_actions, true);
+  EXPECT_FALSE(logger_.contains("SECRET"));
 }
 
 TEST(ApplyLogLevel, SetsTheMinimumSeverity) {

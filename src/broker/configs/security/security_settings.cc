@@ -11,6 +11,7 @@
 #include "base/text/strings.h"
 #include "broker/configs/listeners.h"
 #include "broker/configs/setting_messages.h"
+#include "broker/security/listener_settings.h"
 
 namespace cordwood::broker::configs {
 namespace {
@@ -36,7 +37,7 @@ std::string_view without_first_word(std::string_view name) {
 }
 
 std::string prefix_of(const ListenerAddress& listener) {
-  return fmt::format("listener.name.{}.", to_ascii_lower(listener.name));
+  return listener_prefix(listener.name);
 }
 
 bool is_secured(const ListenerAddress& listener) {

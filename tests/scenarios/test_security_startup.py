@@ -1,0 +1,155 @@
+"""A broker starts from a secured server.properties or from the variables of the container image, or says why not."""
+
+import json
+import socket
+import subprocess
+
+import pytest
+import security_keys as keys
+from broker_process import BrokerProcess, environment
+
+AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule"
+
+
+@pytest.fixture(scope="module")
+def ca(tmp_path_factory):
+    return keys.authority(tmp_path_factory.mktemp("keys"))
+
+
+@pytest.fixture(scope="module")
+def certificate(ca):
+    return ca.server()
+
+
+def write(path, properties):
+    path.write_text(keys.properties_text(properties))
+    return path
+
+
+def base_settings(tmp_path):
+    return {"log.dirs": tmp_path / "data", "cordwood.inspector.listener": "", "num.network.threads": 1}
+
+
+def ports_of(broker):
+    """Maps the names of the listeners in the ready line to their ports."""
+    listeners = broker.line.split(" ms: ")[1].split(", ")[0].split(",")
+    return {each.split(":")[0]: int(each.rsplit(":", 1)[1]) for each in listeners}
+
+
+def kcat(port, options, *arguments, stdin=""):
+    flags = [word for key, value in options.items() for word in ("-X", f"{key}={value}")]
+    command = ["kcat", "-b", f"127.0.0.1:{port}", "-m", "60", *flags, *arguments]
+    return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=120, check=False)
+
+
+def plain_login(ca, user, password):
+    tls = {"security.protocol": "SASL_SSL", "ssl.ca.location": ca.certificate}
+    return {**tls, "sasl.mechanism": "PLAIN", "sasl.username": user, "sasl.password": password}
+
+
+def served_certificate(ca, port):
+    plain = socket.create_connection(("127.0.0.1", port), 60)
+    with ca.client_context().wrap_socket(plain, server_hostname="localhost") as connection:
+        return connection.getpeercert(binary_form=True)
+
+
+def test_a_secured_file_written_for_kafka_works_unchanged(ca, certificate, cordwood, tmp_path):
+    admin, alice_password = ca.client("admin"), keys.password()
+    store = certificate.key_store("JKS", key_password=keys.password())
+    (tmp_path / "jaas.conf").write_text(f'KafkaServer {{ {PLAIN_MODULE} required user_alice="{alice_password}"; }};')
+    settings = {
+        **base_settings(tmp_path),
+        "process.roles": "broker,controller",
+        "listeners": "ADMIN://127.0.0.1:0,CLIENT://127.0.0.1:0,CONTROLLER://127.0.0.1:9093",
+        "listener.security.protocol.map": "ADMIN:SSL,CLIENT:SASL_SSL,CONTROLLER:SASL_SSL",
+        "controller.listener.names": "CONTROLLER",
+        "inter.broker.listener.name": "ADMIN",
+        "sasl.mechanism.controller.protocol": "PLAIN",
+        "sasl.enabled.mechanisms": "PLAIN",
+        **store,
+        **ca.trust_store("JKS"),
+        "listener.name.admin.ssl.client.auth": "required",
+        "authorizer.class.name": AUTHORIZER,
+        "super.users": "User:CN=admin",
+    }
+    file = write(tmp_path / "server.properties", settings)
+    client = write(tmp_path / "admin.properties", {"security.protocol": "SSL", **admin.key_store(), **ca.trust_store()})
+    variables = {"KAFKA_OPTS": f"-Xmx1g -Djava.security.auth.login.config={tmp_path}/jaas.conf"}
+    alice = plain_login(ca, "alice", alice_password)
+
+    with BrokerProcess(tmp_path, file, "--topic", "orders", "--topic", "closed", env=variables) as broker:
+        assert "WARN" not in broker.log
+        ports = ports_of(broker)
+        as_admin = ["--bootstrap-server", f"127.0.0.1:{ports['ADMIN']}", "--command-config", client]
+        grant = ["--add", "--allow-principal", "User:alice", "--operation", "Read", "--operation", "Write"]
+        cordwood("acls", *as_admin, *grant, "--topic", "orders")
+        assert kcat(ports["CLIENT"], alice, "-P", "-t", "orders", stdin="one\n").returncode == 0
+        cordwood("health", file, "--port", ports["ADMIN"])
+        described = cordwood("configs", *as_admin, "--describe", "--all", "--broker", "1").stdout
+        assert store["ssl.keystore.location"] in described
+        broker.stop()
+    for secret in (alice_password, store["ssl.keystore.password"], store["ssl.key.password"]):
+        assert secret not in described + broker.log
+
+    # The ACLs hold from the first request after a restart.
+    with BrokerProcess(tmp_path, file, env=variables) as broker:
+        port = ports_of(broker)["CLIENT"]
+        assert "Topic authorization failed" in kcat(port, alice, "-L", "-t", "closed").stdout
+        assert kcat(port, alice, "-C", "-t", "orders", "-c", "1").stdout == "one\n"
+
+    # The offline tools need neither the key store nor the JAAS file.
+    write(file, {**settings, "ssl.keystore.location": tmp_path / "absent.jks"})
+    assert "not enforced" not in cordwood("verify", "data", "--config", file).stdout
+    explained = cordwood("explain", "start", "data", "--config", file, "--json").stdout
+    assert not json.loads(explained.splitlines()[0])["refused"]
+
+
+def test_the_variables_of_the_container_image_name_stores_and_password_files(ca, certificate, cordwood, tmp_path):
+    store, password = certificate.key_store("PKCS12"), keys.password()
+    (tmp_path / "credentials").write_text(store["ssl.keystore.password"] + "\r\n")
+    variables = {
+        "KAFKA_LISTENERS": "CLIENT://127.0.0.1:0",
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "CLIENT:SASL_SSL",
+        "KAFKA_CORDWOOD_INSPECTOR_LISTENER": "",
+        "KAFKA_SSL_KEYSTORE_FILENAME": store["ssl.keystore.location"],
+        "KAFKA_SSL_KEYSTORE_CREDENTIALS": str(tmp_path / "credentials"),
+        "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN",
+        "KAFKA_LISTENER_NAME_CLIENT_PLAIN_SASL_JAAS_CONFIG": f'{PLAIN_MODULE} required\n  user_bob="{password}";\n',
+    }
+    with BrokerProcess(tmp_path, env=variables) as broker:
+        port = ports_of(broker)["CLIENT"]
+        assert "1 brokers" in kcat(port, plain_login(ca, "bob", password), "-L").stdout
+        cordwood("health", "--port", port, env=environment(**variables))
+    assert password not in broker.log and store["ssl.keystore.password"] not in broker.log
+
+
+@pytest.mark.parametrize("log_format", ["text", "json"])
+def test_a_bad_key_store_stops_the_start_before_anything_is_written(log_format, certificate, cordwood, tmp_path):
+    store = {**certificate.key_store("JKS"), "ssl.keystore.password": keys.password()}
+    file = write(tmp_path / "server.properties", {**base_settings(tmp_path), "listeners": "SSL://127.0.0.1:0", **store})
+    done = cordwood(file, "--log-format", log_format, check=False)
+    assert done.returncode == 1
+    assert store["ssl.keystore.location"] in done.stderr and "server.properties line" in done.stderr
+    assert store["ssl.keystore.password"] not in done.stderr
+    assert not (tmp_path / "data").exists()
+
+
+def test_a_dynamic_key_store_is_checked_first_and_outlives_the_static_one(ca, cordwood, wait_until, tmp_path):
+    old, new = ca.server().key_store(), ca.server()
+    settings = {**base_settings(tmp_path), "listeners": "SSL://127.0.0.1:0", **old}
+    file = write(tmp_path / "server.properties", settings)
+    client = write(tmp_path / "client.properties", {"security.protocol": "SSL", **ca.trust_store()})
+    with BrokerProcess(tmp_path, file) as broker:
+        port = ports_of(broker)["SSL"]
+        alter = ["configs", "--bootstrap-server", f"127.0.0.1:{port}", "--command-config", client, "--alter"]
+        alter += ["--broker", "1", "--add-config"]
+        rejected = cordwood(*alter, f"listener.name.ssl.ssl.keystore.location={tmp_path}/absent.pem", check=False)
+        assert rejected.returncode == 1 and "absent.pem" in rejected.stdout + rejected.stderr
+        cordwood(*alter, f"listener.name.ssl.ssl.keystore.location={new.key_store()['ssl.keystore.location']}")
+        wait_until(lambda: served_certificate(ca, port) == new.der(), "the new certificate")
+        assert "no effect" not in broker.log
+        broker.stop()
+    write(file, {**settings, "ssl.keystore.location": tmp_path / "deleted.pem"})
+    with BrokerProcess(tmp_path, file) as broker:
+        assert served_certificate(ca, ports_of(broker)["SSL"]) == new.der()
