@@ -1,4 +1,4 @@
-"""TLS listeners of the real binary: versions, stores, client certificates, reloads, stalled peers and connection quotas."""
+"""TLS listeners of the real binary: stores, client certificates, reloads, stalled peers and connection quotas."""
 
 import contextlib
 import random
