@@ -4,30 +4,30 @@
 
 #include <map>
 #include <optional>
+#include <utility>
 
-#include "base/sha2.h"
 #include "base/text/base64.h"
 #include "base/text/strings.h"
 #include "offline/dump/java_text.h"
 #include "datadir/rendering.h"
+#include "security/sasl/scram.h"
 
 namespace cordwood::offline {
 namespace {
 
 using broker::metadata::UserScramCredentialRecord;
 
-constexpr std::int64_t kFewestIterations = 4096;
-constexpr std::int64_t kMostIterations = 16384;
+constexpr std::int64_t kFewestIterations = security::kMinScramIterations;
+constexpr std::int64_t kMostIterations = security::kMaxScramIterations;
 constexpr std::size_t kSaltDigits = 25;
 
 struct Mechanism {
   std::string_view name;
   std::string_view shown;
-  std::int8_t number;  // of RFC 5802
-  Sha2 hash;
+  security::ScramMechanism number;
 };
-constexpr Mechanism kMechanisms[] = {{"SCRAM-SHA-256", "SCRAM_SHA_256", 1, Sha2::sha256},
-                                     {"SCRAM-SHA-512", "SCRAM_SHA_512", 2, Sha2::sha512}};
+constexpr Mechanism kMechanisms[] = {{"SCRAM-SHA-256", "SCRAM_SHA_256", security::ScramMechanism::sha256},
+                                     {"SCRAM-SHA-512", "SCRAM_SHA_512", security::ScramMechanism::sha512}};
 
 Error wrong_scram(std::string sentence) {
   return Error{Errc::invalid, std::move(sentence)};
@@ -95,7 +95,7 @@ Result<UserScramCredentialRecord> parse_scram_credential(std::string_view text, 
   auto components = TRY(parse_components(text.substr(equals + 1)));
 
   UserScramCredentialRecord record;
-  record.mechanism = mechanism->number;
+  record.mechanism = std::to_underlying(mechanism->number);
   const auto name = taken(components, "name");
   if (!name) return wrong_scram("You must supply 'name' to add-scram");
   record.name = *name;
@@ -140,9 +140,11 @@ Result<UserScramCredentialRecord> parse_scram_credential(std::string_view text, 
 
   if (password ? password->empty() : salted.empty())
     return Error{Errc::corrupt, "java.lang.IllegalArgumentException: Empty key"};
-  if (password) salted = pbkdf2(mechanism->hash, as_bytes(*password), record.salt, record.iterations);
-  record.stored_key = sha2(mechanism->hash, hmac(mechanism->hash, salted, as_bytes("Client Key")));
-  record.server_key = hmac(mechanism->hash, salted, as_bytes("Server Key"));
+  security::ScramCredential keys =
+      password ? security::derive_scram_credential(mechanism->number, *password, record.salt, record.iterations)
+               : security::scram_credential_from_salted(mechanism->number, salted, record.salt, record.iterations);
+  record.stored_key = std::move(keys.stored_key);
+  record.server_key = std::move(keys.server_key);
   return record;
 }
 
