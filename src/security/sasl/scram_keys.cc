@@ -7,6 +7,7 @@
 #include <span>
 
 #include "base/check.h"
+#include "base/openssl.h"
 #include "base/text/base64.h"
 
 namespace cordwood::security {
@@ -47,6 +48,7 @@ std::optional<ScramMechanism> scram_mechanism_numbered(std::int8_t number) {
 }
 
 std::string random_scram_text() {
+  initialize_openssl();
   std::array<unsigned char, 24> bytes{};
   const int status = RAND_bytes(bytes.data(), static_cast<int>(bytes.size()));
   CHECK(status == 1, "OpenSSL's random number generator failed");

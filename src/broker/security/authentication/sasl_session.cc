@@ -124,8 +124,9 @@ void SaslSession::receive_api_versions(Exchange exchange, const Authenticator::A
 void SaslSession::receive_handshake(Exchange exchange) {
   protocol::SaslHandshakeRequest request;
   if (!decode_login_request(exchange, request)) {
-    return close_now(exchange, fmt::format("unexpected {} before the SASL handshake. Check the client's security.protocol",
-                                           describe_request(exchange)));
+    return close_now(exchange,
+                     fmt::format("unexpected {} before the SASL handshake. Check the client's security.protocol",
+                                 describe_request(exchange)));
   }
   protocol::SaslHandshakeResponse response;
   response.mechanisms = listener_.names();
@@ -203,11 +204,10 @@ SaslSession::Progress SaslSession::evaluate(BytesView token, const protocol::Pee
   const std::string principal = std::string(kUserType) + identity->user;
   if (kind_ == LoginKind::renewal && principal != peer.principal) {
     const std::string_view previous = std::string_view(peer.principal).substr(kUserType.size());
-    // The names are shortened, so that the message fits into a string of the protocol.
-    constexpr std::size_t kMaxNameBytes = 4096;
     const std::string message = fmt::format("Cannot change principals during re-authentication from User.{}: User.{}",
-                                            previous.substr(0, kMaxNameBytes), identity->user.substr(0, kMaxNameBytes));
-    progress.failure = Failure{message, message};
+                                            previous, identity->user);
+    progress.failure = Failure{message, fmt::format("the user must remain {}, not become {}",
+                                                    quote_for_message(previous), quote_for_message(identity->user))};
     return progress;
   }
   auto authenticated = std::make_shared<protocol::Peer>(peer);

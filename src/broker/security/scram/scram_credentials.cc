@@ -94,7 +94,8 @@ template <class Change>
 void add_records(const metadata::Image& image, const std::vector<Change>& changes, const Outcomes& outcomes,
                  std::vector<metadata::MetadataRecord>& records) {
   for (const Change& change : changes) {
-    if (!outcomes.at(change.name)) records.push_back(metadata::record_for(image.metadata_version(), record_body(change)));
+    if (!outcomes.at(change.name))
+      records.push_back(metadata::record_for(image.metadata_version(), record_body(change)));
   }
 }
 
