@@ -234,10 +234,7 @@ def observe_administration(server):
         "unknown key removed": [change(user, unknown=None)],
         "several errors": [change(user, producer_byte_rate=-1, consumer_byte_rate=0.5, x=1, request_percentage=2)],
         "key twice": [{"entity": entity(user=None, client_id="d"), "ops": [{"key": "request_percentage"}] * 2}],
-        "entity twice": [
-            change(entity(user="w"), producer_byte_rate=1),
-            change(entity(user="w"), producer_byte_rate=2),
-        ],
+        "entity twice": [change(entity(user="w"), producer_byte_rate=rate) for rate in (1, 2)],
         "too many": [change(entity(user=f"u{i}"), producer_byte_rate=1, consumer_byte_rate=1) for i in range(5001)],
         "removal": [change(user, request_percentage=None, consumer_byte_rate=None)],
     }
