@@ -1,18 +1,15 @@
 #include "broker/security/quotas/client_quotas.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
-#include <functional>
 #include <string>
-#include <thread>
 #include <utility>
 
-#include "base/mutex.h"
 #include "broker/authorizer.h"
 #include "broker/exchange.h"
 #include "broker/request_meter.h"
 #include "broker/security/quotas/mutation_quota.h"
+#include "broker/security/quotas/published_table.h"
 #include "broker/security/quotas/quota_metrics.h"
 #include "broker/security/quotas/quota_table.h"
 #include "broker/security/quotas/sensors.h"
@@ -73,33 +70,6 @@ bool is_exempt_from_request_quota(const Exchange& request) {
   }
 }
 
-// The current QuotaTable. Each thread reads it through one of several slots, so that readers do not contend.
-class PublishedQuotaTable {
- public:
-  void publish(const std::shared_ptr<const QuotaTable>& table) {
-    for (Slot& slot : slots_) {
-      std::shared_ptr<const QuotaTable> previous = table;
-      const MutexLock lock(slot.mu);
-      slot.table.swap(previous);
-    }
-  }
-
-  std::optional<AppliedQuota> find(QuotaType type, std::string_view principal, std::string_view client_id) const {
-    Slot& slot = slots_.at(std::hash<std::thread::id>()(std::this_thread::get_id()) % slots_.size());
-    const MutexLock lock(slot.mu);
-    return slot.table ? slot.table->find(type, user_of_principal(principal), client_id) : std::nullopt;
-  }
-
- private:
-  static constexpr std::size_t kSlotCount = 64;
-  static constexpr std::size_t kCacheLineBytes = 64;
-  struct alignas(kCacheLineBytes) Slot {
-    Mutex mu;
-    std::shared_ptr<const QuotaTable> table GUARDED_BY(mu);
-  };
-  mutable std::array<Slot, kSlotCount> slots_;
-};
-
 }  // namespace
 
 class ClientQuotas::State {
@@ -158,14 +128,15 @@ class ClientQuotas::State {
 
   std::shared_ptr<MutationQuota> mutation_quota(std::string_view principal, std::string_view client_id,
                                                 MutationQuota::Mode mode) {
-    const std::optional<AppliedQuota> quota = table_.find(QuotaType::controller_mutation, principal, client_id);
+    const std::optional<AppliedQuota> quota =
+        table_.find(QuotaType::controller_mutation, user_of_principal(principal), client_id);
     if (!quota) return nullptr;
     return std::make_shared<MutationQuota>(mode, *quota, mutation_windows_, sensors_, metrics_, clock_);
   }
 
  private:
   std::optional<AppliedQuota> find(QuotaType type, const Exchange& request) const {
-    return table_.find(type, request.peer().principal, request.client_id());
+    return table_.find(type, user_of_principal(request.peer().principal), request.client_id());
   }
 
   DurationMs charge(const AppliedQuota& quota, double amount) {
