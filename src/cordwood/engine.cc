@@ -36,6 +36,7 @@ Result<void> Engine::start(const Settings& settings, Listeners listeners) {
   const storage::LogEnvironment environment{&files_, &clock_, &random_, &logger_};
   broker::Broker::StartOptions options;
   options.max_open_segments = max_open_segments();
+  options.serves_clients = listeners != Listeners::none;
   if (listeners == Listeners::none) {
     broker_ = TRY(broker::Broker::start(environment, std::move(config), std::move(options)));
     return {};
