@@ -78,31 +78,15 @@ const BIO_METHOD* bio_socket_method() {
   return method;
 }
 
-// Call it before OpenSSL's error queue is cleared.
-TlsRejection classify_tls_rejection(const SSL& session) {
-  switch (ERR_GET_REASON(ERR_peek_error())) {
-    case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
-    case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
-    case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
-    case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-    case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-      return TlsRejection::client_certificate;
-    default:
-      break;
+// OpenSSL does not know these causes, because TlsContext verifies certificates itself. security_test.cc checks that the
+// phrases match those of describe_tls_failure().
+TlsRejection classify_tls_rejection(std::string_view cause) {
+  if (cause.starts_with("the server's certificate does not match the host")) return TlsRejection::wrong_host;
+  if (cause.starts_with("the server requires a client certificate") ||
+      cause.starts_with("the peer rejected our certificate")) {
+    return TlsRejection::client_certificate;
   }
-  switch (SSL_get_verify_result(&session)) {
-    case X509_V_ERR_HOSTNAME_MISMATCH:
-    case X509_V_ERR_IP_ADDRESS_MISMATCH:
-      return TlsRejection::wrong_host;
-    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
-    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-      return TlsRejection::unknown_issuer;
-    default:
-      return TlsRejection::other;
-  }
+  return cause.contains(" is not trusted: ") ? TlsRejection::unknown_issuer : TlsRejection::other;
 }
 
 }  // namespace
@@ -124,8 +108,8 @@ struct SocketStream::Tls {
     const int reason = SSL_get_error(session.get(), 0);
     if (reason == SSL_ERROR_ZERO_RETURN) is_notified = true;
     if (reason == SSL_ERROR_SSL && !socket.has_ended && socket.error == 0 && !rejection) {
-      rejection = classify_tls_rejection(*session);
       cause = security::describe_tls_failure(*session);
+      rejection = classify_tls_rejection(cause);
     }
     ERR_clear_error();
   }
