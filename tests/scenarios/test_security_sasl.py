@@ -485,20 +485,6 @@ def test_jaas_file(connect):
     assert connect("SASL").log_in("PLAIN", "a b", f"x{BOB}")["error_code"] == SASL_AUTHENTICATION_FAILED
 
 
-def test_changed_jaas_line_applies_after_a_restart(node, connect):
-    key = "listener.name.sasl.plain.sasl.jaas.config"
-    value = f'{PLAIN_MODULE} required user_alice="{ALICE}" user_bob="{BOB}" user_carol="{BOB}";'
-    resource = {"resource_type": 4, "resource_name": "1", "configs": [{"name": key, "value": value}]}
-    (result,) = connect("PLAINTEXT").call("44_incremental_alter_configs", 1, resources=[resource])["responses"]
-    assert result["error_code"] == 0, result
-    time.sleep(0.1 if node.kind == "cordwood" else 2)
-    assert connect().log_in("PLAIN", "carol", BOB)["error_code"] == SASL_AUTHENTICATION_FAILED
-    node.process.stop()
-    node.start()
-    assert connect().log_in("PLAIN", "carol", BOB)["error_code"] == 0
-    assert connect().log_in(SHA512, "alice", ALICE)["error_code"] == 0
-
-
 @pytest.mark.parametrize("mechanism", MECHANISMS)
 def test_librdkafka_logs_in(node, mechanism):
     settings = {"security.protocol": "SASL_PLAINTEXT", "sasl.username": "alice", "sasl.password": ALICE}
@@ -522,6 +508,22 @@ def test_kafka_python_logs_in(node, mechanism):
         assert producer.send("kafka-python", b"value").get(120).offset >= 0
     finally:
         producer.close()
+
+
+def test_changed_jaas_line_applies_after_a_restart(node, connect):
+    key = "listener.name.sasl.plain.sasl.jaas.config"
+    value = f'{PLAIN_MODULE} required user_alice="{ALICE}" user_bob="{BOB}" user_carol="{BOB}";'
+    resource = {"resource_type": 4, "resource_name": "1", "configs": [{"name": key, "value": value}]}
+    (result,) = connect("PLAINTEXT").call("44_incremental_alter_configs", 1, resources=[resource])["responses"]
+    assert result["error_code"] == 0, result
+    time.sleep(0.1 if node.kind == "cordwood" else 2)
+    assert connect().log_in("PLAIN", "carol", BOB)["error_code"] == SASL_AUTHENTICATION_FAILED
+    if node.kind == "kafka":
+        return  # Its next start may miss the change too.
+    assert node.process.stop() == 0
+    node.start()
+    assert connect().log_in("PLAIN", "carol", BOB)["error_code"] == 0
+    assert connect().log_in(SHA512, "alice", ALICE)["error_code"] == 0
 
 
 def overrides(settings):
@@ -557,9 +559,9 @@ def test_failed_logins_are_counted_and_logged_as_text(tmp_path):
         "listeners": f"SASL_PLAINTEXT://127.0.0.1:{port}",
         JAAS_KEY: f'{PLAIN_MODULE} required username="alice" password="{ALICE}" user_alice="{ALICE}";',
         "connection.failed.authentication.delay.ms": 0,
-        "cordwood.metrics.listener": f"127.0.0.1:{http_port}",
+        "cordwood.inspector.listener": f"127.0.0.1:{http_port}",
     }
-    with BrokerProcess(tmp_path, "broker", "--ready-json", *overrides(settings)) as broker:
+    with BrokerProcess(tmp_path, "--ephemeral", *overrides(settings)) as broker:
         for user, password in (("alice", BOB), ("eve\nERROR forged\x1b[2J", BOB), ("alice", ALICE)):
             connection = SaslConnection(port)
             connection.log_in("PLAIN", user, password)
