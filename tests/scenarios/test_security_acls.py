@@ -300,18 +300,15 @@ def response_of(port, api, version, request):
 def test_the_apis_respond_like_kafka(start_broker, cordwood, wait_until, tmp_path, release, settings):
     ours = start_broker(settings=settings)
     cordwood("features", "--bootstrap-server", ours.address(), "upgrade", "--metadata", release)
-    differences = []
     with harness.Kafka(str(tmp_path), [str(tmp_path / "kafka")], settings).format(release=release) as kafka:
         kafka.start()
         for api, version, request in requests_to_compare():
             expected, actual = (response_of(broker.port, api, version, request) for broker in (kafka, ours))
-            if actual != expected:
-                differences.append(f"{api} {request!s:.500}\nKafka: {expected!s:.500}\nours: {actual!s:.500}")
+            assert actual == expected, f"{api} v{version} {request!s:.500}"
             if api != "DescribeAcls":
                 # Kafka's broker applies a change after its controller has responded.
                 stored = response_of(ours.port, "DescribeAcls", 3, acl_filter())
                 wait_until(
                     lambda stored=stored: response_of(kafka.port, "DescribeAcls", 3, acl_filter()) == stored,
-                    f"the same ACLs after {api} {request!s:.500}\n" + "\n\n".join(differences),
+                    f"the same ACLs after {api} {request!s:.500}",
                 )
-    assert not differences, "\n\n".join(differences)

@@ -69,7 +69,7 @@ Result<IpNetwork> parse_ipv6_cidr(std::string_view cidr, std::string_view addres
   if (!bits) return unparsable_cidr(cidr, " - invalid prefix length");
   if (*bits < 0 || *bits > kIpv6AddressBits) return unparsable_cidr(cidr, " - prefix length must be between 0 and 128");
   const std::optional<IpNetwork> first = IpNetwork::of_address(plain_ipv6_spelling(address));
-  if (!first) return unparsable_cidr(address);
+  if (!first || address.ends_with('%')) return unparsable_cidr(address);
   if (!first->is_ipv6) return unparsable_cidr(address, " - not an IPv6 address");
   return first->widened_to(static_cast<std::uint8_t>(*bits));
 }

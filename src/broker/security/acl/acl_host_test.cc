@@ -49,6 +49,7 @@ TEST(AclHost, DescribesInvalidNetworks) {
       {"10.0.0.0/33", "Value [33] not in range [0,32]"},
       {"::/", "Could not parse [::/] - invalid prefix length"},
       {"::/129", "Could not parse [::/129] - prefix length must be between 0 and 128"},
+      {"fe80::%/64", "Could not parse [fe80::%]"},
       {"::g/64", "Could not parse [::g]"},
       {"::ffff:10.0.0.0/104", "Could not parse [::ffff:10.0.0.0] - not an IPv6 address"},
   };
