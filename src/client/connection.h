@@ -82,7 +82,11 @@ class Connection {
     protocol::encode_request_header({Request::kApiKey, version, ++last_sent_, client_id_, 0}, encoder);
     encode(request, encoder, version);
     TRY(send_frame(encoder.take_bytes()));
-    if (expects_response(request)) ++outstanding_;
+    if (expects_response(request)) {
+      ++outstanding_;
+    } else if (last_received_ + 1 == last_sent_) {
+      last_received_ = last_sent_;
+    }
     return {};
   }
   template <class Response>

@@ -296,6 +296,12 @@ def test_the_console_producer_reports_each_record_that_is_denied(secured, user, 
     assert "TimeoutException" not in done.stderr
 
 
+def test_the_console_producer_notices_a_denial_without_acknowledgements(secured):
+    line = "console-producer --topic t --request-required-acks 0 --request-timeout-ms 30000"
+    assert "acks=0 may be lost" in secured.run(line, secured.login("viewer")).stderr
+    assert secured.succeed(line).stderr == ""
+
+
 def test_every_mechanism_logs_in(secured):
     oauth = {
         **secured.login(mechanism="OAUTHBEARER"),
@@ -492,20 +498,26 @@ def test_clients_outlive_their_sasl_sessions(secured):
         assert "retrying" not in produced.stderr
 
 
-def test_clients_wait_out_their_throttle_times(secured):
-    def metric(output, name):
-        return float(re.search(rf"{name}:\S+ +: ([\d.]+)", output)[1])
-
+def test_throttled_clients_finish_their_work(secured):
     secured.succeed("topics --create --topic throttled")
-    # Each record takes 0.7 s of the quota, and the first second is free.
-    slow = secured.login("slow")
-    produce = "producer-perf-test --topic throttled --num-records 4 --throughput -1 --record-size 70000 --print-metrics"
-    produced = secured.succeed(produce, slow).stdout
-    assert produced.startswith("4 records sent")
-    assert metric(produced, "produce-throttle-time-max") > 0
-    consume = "consumer-perf-test --topic throttled --num-records 4 --fetch-size 1 --timeout 60000 --print-metrics"
-    consumed = secured.succeed(consume, slow).stdout
-    assert metric(consumed, "records-consumed-total") == 4
+    produce = "producer-perf-test --topic throttled --throughput -1 --print-metrics"
+    secured.succeed(f"{produce} --num-records 3 --record-size 70000")
+    consume = "consumer-perf-test --topic throttled --num-records 3 --fetch-size 1 --timeout 60000 --print-metrics"
+    assert re.search(r"records-consumed-total\S+ +: 3\b", secured.succeed(consume, secured.login("slow")).stdout)
+    # One record exceeds the quota by itself.
+    produced = secured.succeed(f"{produce} --num-records 2 --record-size 220000", secured.login("slow")).stdout
+    assert produced.startswith("2 records sent")
+    assert re.search(r"produce-throttle-time-max\S+ +: [1-9]", produced)
+
+
+@pytest.mark.long
+def test_throttle_times_do_not_count_as_request_timeouts(secured):
+    secured.succeed("topics --create --topic patient")
+    # Each record is throttled for 4 s or more.
+    produce = "producer-perf-test --topic patient --throughput -1 --num-records 3 --record-size 500000"
+    done = secured.succeed(produce, {**secured.login("slow"), "request.timeout.ms": 2500})
+    assert done.stdout.splitlines()[-1].startswith("3 records sent")
+    assert done.stderr == ""
 
 
 def test_maintenance_commands_reach_an_inspector_over_https(cordwood, tmp_path):
@@ -566,6 +578,7 @@ def comparable(code, stdout, stderr):
         text = re.sub(
             r"[\w+/]{86}==|(?<![\w./-])(?=[\w-]*[A-Z0-9])[\w-]{22}(?![\w-])|\d{4}-\d\d-\d\dT[\d:]{5}", "value", text
         )
+        text = text.replace("(localhost/", "(/")  # Java has looked up the name of the address
         text = re.sub(r"Request Request\(.*\) needs", "Request needs", text)
         ignored = (
             r"Hint: |Caused by: (javax|sun|java\.security)\.|.*(Fatal error during metadata|Bootstrap broker)"

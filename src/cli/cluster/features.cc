@@ -258,6 +258,10 @@ Tried<Done> print_dependencies(const Options& options, Session& session) {
 Tried<Done> act_on_features(const Arguments& arguments, Session& session) {
   auto config = TRY(tried(arguments.options.value("command-config")));
   auto admin = make_admin_client(session, arguments.options, config.value_or(""));
+  // Kafka's tool prints no cause, but its client has logged the one for a store or JAAS entry that cannot be read.
+  if (!admin && admin.error().cause && !admin.error().root().message.contains("bootstrap")) {
+    session.err.print("Hint: {}\n", admin.error().root().message);
+  }
   if (!admin) return terse_exception(admin.error().message);
   const Options& options = arguments.command_options;
   std::string_view command = arguments.command->name;

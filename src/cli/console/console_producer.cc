@@ -237,6 +237,7 @@ class LineSender {
     }
     producer_.flush();
     if (session_.interrupted) return 130;
+    producer_.check_unacknowledged();
     return code_;
   }
 

@@ -16,6 +16,10 @@ using protocol::ErrorCode;
 // The last version that names topics by name, and the last one that a producer without topic ids needs.
 constexpr std::int16_t kNewestProduceVersion = 12;
 
+constexpr const char* kUnacknowledgedLoss =
+    "A broker has closed the connection, so records that were sent with acks=0 may be lost. Use acks=1 or acks=all to "
+    "see the error, such as a missing permission to write.";
+
 // Doubles from attempt to attempt.
 DurationMs backoff_after(int attempts, DurationMs first, DurationMs longest) {
   return std::min(DurationMs{first.value << std::clamp(attempts - 1, 0, 10)}, longest);
@@ -381,6 +385,7 @@ void Producer::send_request(std::int32_t node, std::vector<UnderWay> batches) {
       }
       return;
     }
+    if (options_.acks == 0 && sent.error().sys_errno != ETIMEDOUT) listener_.hint(kUnacknowledgedLoss);
     failure = {ErrorCode::NETWORK_EXCEPTION, sent.error().message()};
   }
   queue.push_back(std::move(under_way));
@@ -670,6 +675,7 @@ std::vector<Awaited> Producer::descriptors() const {
 }
 
 void Producer::poll(DurationMs patience) {
+  const bool was_idle = idle();
   refresh_metadata();
   while (send_due()) {
   }
@@ -681,13 +687,23 @@ void Producer::poll(DurationMs patience) {
       descriptors.push_back(link->connection().awaited());
     }
   }
-  if (descriptors.empty() && patience.value == 0) return give_up_overdue();
+  if (descriptors.empty() && (patience.value == 0 || (idle() && !was_idle))) return give_up_overdue();
   std::vector<bool> readable = wait_readable(descriptors, std::min(patience, until_due()));
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     if (readable[i]) receive(nodes[i]);
   }
   give_up_overdue();
   while (send_due()) {
+  }
+}
+
+void Producer::check_unacknowledged() {
+  if (options_.acks != 0) return;
+  for (const std::int32_t node : links_.ids()) {
+    const auto response = links_.find(node)->ask<protocol::ApiVersionsResponse>(protocol::ApiVersionsRequest{}, 0);
+    if (response) continue;
+    if (response.error().code == ErrorCode::NETWORK_EXCEPTION) listener_.hint(kUnacknowledgedLoss);
+    links_.drop(node);
   }
 }
 

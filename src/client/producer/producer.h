@@ -81,6 +81,9 @@ class Producer {
 
   // Sends everything and waits until each record was answered, failed or expired, or `go_on` says no.
   void flush();
+  // With acks=0, a broker that rejects a batch only hangs up. This waits until each broker has read all requests, and
+  // gives the listener a hint if one has hung up. Call it after flush().
+  void check_unacknowledged();
   // Records not sent yet, or not answered.
   bool idle() const { return waiting_batches_ == 0 && in_flight_batches_ == 0; }
   const ProducerMetrics& metrics() const { return metrics_; }
