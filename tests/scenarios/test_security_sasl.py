@@ -510,6 +510,23 @@ def test_kafka_python_logs_in(node, mechanism):
         producer.close()
 
 
+def test_our_client_logs_in(node, cordwood, tmp_path):
+    def list_topics(mechanism, password, listener="SASL"):
+        module = PLAIN_MODULE if mechanism == "PLAIN" else SCRAM_MODULE
+        (tmp_path / "client.properties").write_text(
+            f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\n"
+            f'sasl.jaas.config={module} required \\\n  username="alice" \\\n  password="{password}";\n'
+        )
+        arguments = ["--bootstrap-server", f"127.0.0.1:{node.ports[listener]}", "--command-config", "client.properties"]
+        done = cordwood("kafka-topics", *arguments, "--list", check=False)
+        return None if done.returncode == 0 else done.stdout + done.stderr
+
+    for mechanism in MECHANISMS:
+        assert list_topics(mechanism, ALICE) is None
+    assert WRONG_SCRAM in list_topics(SHA256, BOB)
+    assert "not enabled in the server, enabled mechanisms are [PLAIN]" in list_topics(SHA256, ALICE, "SHORT")
+
+
 def test_changed_jaas_line_applies_after_a_restart(node, connect):
     key = "listener.name.sasl.plain.sasl.jaas.config"
     value = f'{PLAIN_MODULE} required user_alice="{ALICE}" user_bob="{BOB}" user_carol="{BOB}";'

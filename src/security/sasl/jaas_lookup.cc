@@ -188,6 +188,8 @@ Result<void> check_default_class(const Settings& settings, std::string_view key)
   };
   const std::string name = settings.text(key);
   if (std::ranges::find(kDefaults, name) != kDefaults.end()) return {};
+  // A listener with several mechanisms may have such a class in a setting without the mechanism's prefix.
+  if (name.starts_with("org.apache.kafka.common.security.oauthbearer.")) return {};
   return settings.error(
       key, fmt::format("Cordwood cannot load the Java class {}. Remove the setting", quote_for_message(name)),
       Errc::unsupported);

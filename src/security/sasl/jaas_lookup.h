@@ -45,7 +45,7 @@ bool is_entry_for(const JaasEntry& entry, std::string_view mechanism);
 // empty.
 Result<JaasEntry> choose_jaas_entry(const std::vector<JaasEntry>& entries, std::string_view mechanism);
 
-// Fails if the setting `key` names a Java class other than those of Kafka's that PLAIN and SCRAM use by default.
+// For PLAIN and SCRAM. Fails if the setting `key` names a Java class that would change how they work.
 Result<void> check_default_class(const Settings& settings, std::string_view key);
 
 }  // namespace cordwood::security
