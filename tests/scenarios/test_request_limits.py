@@ -143,6 +143,8 @@ class Filler:
         self.usual = {"acks": 1, "timeout_ms": 30_000, "session_timeout_ms": 30_000, "resource_type": 2}
         self.usual |= {"resource_types": 2, "client_software_name": "a", "client_software_version": "1"}
         self.usual |= {"member_id": "", "protocol_type": "consumer", "num_partitions": 1, "replication_factor": 1}
+        if api.endswith("Acls"):  # Zero stands for UNKNOWN, which closes the connection.
+            self.usual |= {"resource_type_filter": 2, "operation": 3, "permission_type": 3, "principal": "User:a"}
         if api not in ("Metadata", "DeleteTopics"):
             self.usual["topic_id"] = limited.topic_id
 
@@ -210,7 +212,8 @@ def test_every_api_rejects_one_entry_too_many(limited, versions):
             for path in paths_of(api, version):
                 print(api, version, [field.name for field in path])
                 limited.assert_rejects(api, version, Filler(limited, api, version).request(path, limit + 1))
-        if not paths_of(api, version):
+        # A SaslHandshake request has neither arrays nor tagged fields.
+        if not paths_of(api, version) and api != "SaslHandshake":
             limited.assert_rejects(api, version, {}, unknown_tags=limit + 1)
 
 

@@ -97,8 +97,12 @@ Result<std::vector<broker::Setting>> settings_from_variables(const Variables& va
         ignored.push_back(name);
         continue;
       }
-      return Error{Errc::invalid,
-                   fmt::format("{} is not a valid properties value; use UTF-8 and double each backslash", name)};
+      if (!broker::configs::needs_secured_listener(*known)) {
+        return Error{Errc::invalid,
+                     fmt::format("{} is not a valid properties value; use UTF-8 and double each backslash", name)};
+      }
+      // It may be a client's, so it must not stop the start. But a secured listener must not run without it.
+      lines = std::vector<broker::Setting>{{key, value}};
     }
     broker::Setting& setting = lines->front();
     if (is_meant_for_another_program(setting)) {
