@@ -240,7 +240,12 @@ def test_reloading_certificates(start_tls_broker, ca, server_key, wait_until, tm
 
 
 @pytest.mark.parametrize("limit", ["none", "max.connections", "descriptors"])
-def test_a_thousand_stalled_peers_do_not_affect_clients(start_tls_broker, ca, limit):
+def test_a_thousand_stalled_peers_do_not_affect_clients(start_tls_broker, ca, monkeypatch, limit):
+    if limit == "descriptors":
+        launch = harness.Process.launch
+        monkeypatch.setattr(
+            harness.Process, "launch", lambda self, command, *rest: launch(self, ["prlimit", "-n900", *command], *rest)
+        )
     _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
     settings = {"cordwood.authentication.timeout.ms": "3600000", "cordwood.inspector.listener": "127.0.0.1:0"}
@@ -252,8 +257,6 @@ def test_a_thousand_stalled_peers_do_not_affect_clients(start_tls_broker, ca, li
     with contextlib.ExitStack() as stack:
         user = stack.enter_context(TlsConnection(port, context))
         wire.create_topic(user, "orders")
-        if limit == "descriptors":
-            resource.prlimit(broker.process.pid, resource.RLIMIT_NOFILE, (500, 500))
         for offset in range(20):
             for opening in openings:
                 stack.enter_context(socket.create_connection(("127.0.0.1", port), 120)).sendall(opening)
