@@ -41,7 +41,7 @@ def fetch_request(topic, offset=0, **fields):
 
 
 def records_in(response):
-    return sum(len(wire.batches(p["records"])) for topic in response["responses"] for p in topic["partitions"])
+    return sum(1 for topic in response["responses"] for p in topic["partitions"] for _ in wire.batches(p["records"]))
 
 
 class Server:
@@ -187,7 +187,7 @@ def test_quotas_set_with_kafka_configs_survive_a_restart(start_broker, cordwood)
     broker = start_broker()
 
     def configs(*arguments):
-        return cordwood("kafka-configs", "--bootstrap-server", broker.address, *arguments).stdout
+        return cordwood("kafka-configs", "--bootstrap-server", broker.address(), *arguments).stdout
 
     configs("--user", "ANONYMOUS", "--alter", "--add-config", "producer_byte_rate=100")
     configs("--client-defaults", "--alter", "--add-config", "request_percentage=250.5")
