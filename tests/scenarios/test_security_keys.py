@@ -79,12 +79,11 @@ def test_keys_from_the_openssl_command(ca, server, tmp_path):
         options += ["-inkey", server.key, "-in", server.chain, "-passout", f"pass:{secret}"]
         openssl("pkcs12", "-export", *options, "-out", tmp_path / name)
         listeners[name] = store("keystore", tmp_path / name, secret)
+    given = f"pass:{secret}"
     old_scheme = ["-v1", "PBE-MD5-DES", "-provider", "legacy", "-provider", "default"]
     for name, text in {
-        "BAGS": openssl(
-            "pkcs12", "-in", tmp_path / "SHA512", "-passin", f"pass:{secret}", "-passout", f"pass:{secret}"
-        ),
-        "DES": openssl("pkcs8", "-topk8", *old_scheme, "-in", server.key, "-passout", f"pass:{secret}"),
+        "BAGS": openssl("pkcs12", "-in", tmp_path / "SHA512", "-passin", given, "-passout", given),
+        "DES": openssl("pkcs8", "-topk8", *old_scheme, "-in", server.key, "-passout", given),
         "TRADITIONAL": openssl("ecparam", "-name", "prime256v1") + openssl("ec", "-in", server.key),
     }.items():
         (tmp_path / name).write_bytes(text + server.chain.read_bytes())

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -16,77 +14,12 @@
 #include "base/mutex.h"
 #include "broker/config.h"
 #include "broker/metadata/image.h"
-#include "broker/security/listener_settings.h"
-#include "broker/security/tls/reload_checks.h"
-#include "security/tls/stores/store_loader.h"
+#include "broker/security/tls/listener_contexts.h"
 
 namespace cordwood::broker {
 namespace {
 
-using security::TlsContext;
-
 constexpr DurationMs kCertificateCheckInterval{std::int64_t{24} * 3600 * 1000};
-
-// The dynamic settings of one broker and of all brokers. It is the only part of an image that TLS depends on.
-using BrokerConfigs = std::map<metadata::ConfigResource, metadata::ConfigValues>;
-
-struct TlsListener {
-  std::string name;
-  bool uses_sasl = false;
-  bool is_served = false;
-  bool is_connected_to = false;  // this broker is a client of the listener
-  bool is_inter_broker = false;
-};
-
-struct ListenerContexts {
-  BrokerConfigs configs;  // the dynamic ssl.* settings from which the contexts were built
-  ListenerTls::Context server;
-  ListenerTls::Context client;
-
-  const security::TlsCertificates& certificates() const { return (server ? server : client)->certificates(); }
-};
-
-std::vector<TlsListener> tls_listeners_of(const Config& config) {
-  std::vector<TlsListener> listeners;
-  const auto add = [&](const ListenerAddress& address, bool is_served, bool is_inter_broker) {
-    if (address.protocol != "SSL" && address.protocol != "SASL_SSL") return;
-    // A listener may have two addresses, one for IPv4 and one for IPv6.
-    if (std::ranges::count(listeners, address.name, &TlsListener::name) > 0) return;
-    listeners.push_back(
-        {address.name, address.protocol == "SASL_SSL", is_served, !is_served || is_inter_broker, is_inter_broker});
-  };
-  for (const ListenerAddress& address : config.listeners) {
-    add(address, true, address.name == config.inter_broker_listener_name);
-  }
-  if (config.is_cluster_member) add(config.controller_listener, false, false);
-  return listeners;
-}
-
-std::array<metadata::ConfigResource, 2> broker_resources(const Config& config) {
-  return {
-      {{metadata::ResourceType::broker, std::to_string(config.node_id.value)}, {metadata::ResourceType::broker, ""}}};
-}
-
-BrokerConfigs broker_configs_of(const Config& config, const metadata::Image& image) {
-  BrokerConfigs configs;
-  for (const metadata::ConfigResource& resource : broker_resources(config)) configs[resource] = image.config(resource);
-  return configs;
-}
-
-// Returns the settings whose key, without the listener's prefix, starts with "ssl." and passes `keep`.
-BrokerConfigs tls_configs_of(
-    const BrokerConfigs& configs, const TlsListener& listener,
-    const std::function<bool(std::string_view)>& keep = [](std::string_view) { return true; }) {
-  const std::string prefix = listener_prefix(listener.name);
-  BrokerConfigs selected;
-  for (const auto& [resource, values] : configs) {
-    for (const auto& [key, value] : values) {
-      const std::string_view bare = std::string_view(key).substr(key.starts_with(prefix) ? prefix.size() : 0);
-      if (bare.starts_with("ssl.") && keep(bare)) selected[resource][key] = value;
-    }
-  }
-  return selected;
-}
 
 }  // namespace
 
@@ -94,13 +27,17 @@ class ListenerTls::State : public std::enable_shared_from_this<State> {
  public:
   State(const Config& config, std::vector<TlsListener> listeners, const security::Environment& environment,
         Executor& io)
-      : config_(config), listeners_(std::move(listeners)), environment_(environment), io_(io) {}
+      : config_(config),
+        listeners_(std::move(listeners)),
+        environment_(environment),
+        builder_(config, environment.fs, environment.clock),
+        io_(io) {}
 
   Result<void> start(const metadata::Image* image) {
     const MutexLock reload_lock(reload_mu_);
     const BrokerConfigs configs = image != nullptr ? broker_configs_of(config_, *image) : BrokerConfigs();
     for (const TlsListener& listener : listeners_) {
-      ListenerContexts contexts = TRY(build_at_startup(listener, configs, environment_.logger));
+      ListenerContexts contexts = TRY(builder_.build_at_startup(listener, configs, environment_.logger));
       warn_about_validity(listener, contexts);
       const MutexLock lock(mu_);
       contexts_[listener.name] = std::move(contexts);
@@ -136,7 +73,7 @@ class ListenerTls::State : public std::enable_shared_from_this<State> {
       // A broken store of one listener must not block the alteration of other settings.
       if (tls_configs_of(after, listener) == tls_configs_of(before, listener)) continue;
       MemoryLogger unused;
-      TRY(build_replacement(listener, after, unused));
+      TRY(builder_.build_replacement(listener, current(listener), after, unused));
     }
     return {};
   }
@@ -170,10 +107,11 @@ class ListenerTls::State : public std::enable_shared_from_this<State> {
     if (is_first_image) startup_configs_ = configs;
     for (const TlsListener& listener : listeners_) {
       if (!is_first_image) {
-        reload(listener, configs.value_or(BrokerConfigs()), &State::build_replacement);
+        install(listener, builder_.build_replacement(listener, current(listener), configs.value_or(BrokerConfigs()),
+                                                     environment_.logger));
       } else if (!tls_configs_of(*configs, listener).empty()) {
         // These settings were checked against their predecessors when they were made.
-        reload(listener, *configs, &State::build_at_startup);
+        install(listener, builder_.build_at_startup(listener, *configs, environment_.logger));
       }
     }
   }
@@ -186,14 +124,12 @@ class ListenerTls::State : public std::enable_shared_from_this<State> {
     if (configs == startup_configs_) return;
     for (const TlsListener& listener : listeners_) {
       if (current(listener).configs != tls_configs_of(configs, listener)) {
-        reload(listener, configs, &State::build_at_startup);
+        install(listener, builder_.build_at_startup(listener, configs, environment_.logger));
       }
     }
   }
 
  private:
-  using Builder = Result<ListenerContexts> (State::*)(const TlsListener&, const BrokerConfigs&, Logger&) const;
-
   std::optional<BrokerConfigs> latest_configs() const {
     const MutexLock lock(mu_);
     return configs_;
@@ -204,97 +140,7 @@ class ListenerTls::State : public std::enable_shared_from_this<State> {
     return contexts_.at(listener.name);
   }
 
-  security::Settings settings_of(const TlsListener& listener, const BrokerConfigs& configs) const {
-    metadata::Image image;
-    image.configs = configs;
-    security::Settings settings = listener_settings(config_, &image, listener.name);
-    // There the principal comes from SASL, so a certificate need not match a rule.
-    if (listener.uses_sasl) settings.erase("ssl.principal.mapping.rules");
-    return settings;
-  }
-
-  Result<ListenerContexts> build(const TlsListener& listener, const BrokerConfigs& configs, Logger& logger) const {
-    const security::Settings settings = settings_of(listener, configs);
-    const security::Environment environment{environment_.fs, environment_.clock, logger};
-    ListenerContexts contexts{tls_configs_of(configs, listener), nullptr, nullptr};
-    if (!listener.is_served) {
-      contexts.client = TRY(TlsContext::for_client(settings, environment));
-      return contexts;
-    }
-    contexts.server = TRY(TlsContext::for_server(settings, environment));
-    // A single node never connects to itself, so it does not pay for reading the system's CA bundle.
-    if (listener.is_connected_to && (config_.is_cluster_member || contexts.certificates().has_trust_store)) {
-      contexts.client = TRY(contexts.server->as_client(settings, environment));
-    }
-    return contexts;
-  }
-
-  static Result<void> check_inter_broker(const TlsListener& listener, const ListenerContexts& connecting,
-                                         const ListenerContexts& accepting) {
-    const Result<void> outcome = TlsContext::try_handshake(*connecting.client, *accepting.server);
-    if (outcome) return {};
-    return Error{Errc::invalid, fmt::format("brokers could not connect to each other through the inter-broker "
-                                            "listener {} with these TLS settings: {}",
-                                            listener.name, outcome.error().what)};
-  }
-
-  Result<ListenerContexts> build_first(const TlsListener& listener, const BrokerConfigs& configs,
-                                       Logger& logger) const {
-    ListenerContexts contexts = TRY(build(listener, configs, logger));
-    if (listener.is_inter_broker && config_.is_cluster_member) TRY(check_inter_broker(listener, contexts, contexts));
-    return contexts;
-  }
-
-  // Dynamic settings can only be repaired through a running broker. If they do not work, this drops as few as possible.
-  Result<ListenerContexts> build_at_startup(const TlsListener& listener, const BrokerConfigs& configs,
-                                            Logger& logger) const {
-    Result<ListenerContexts> wanted = build_first(listener, configs, logger);
-    if (wanted || tls_configs_of(configs, listener).empty()) return wanted;
-    struct Fallback {
-      std::string_view dropped;
-      bool (*keeps)(std::string_view key);
-    };
-    static constexpr std::array<Fallback, 4> kFallbacks = {{
-        {"key store", [](std::string_view key) { return !key.starts_with("ssl.key"); }},
-        {"trust store", [](std::string_view key) { return !key.starts_with("ssl.trust"); }},
-        {"key store and trust store",
-         [](std::string_view key) { return !key.starts_with("ssl.key") && !key.starts_with("ssl.trust"); }},
-        {"TLS settings", [](std::string_view key) { return key == "ssl.client.auth"; }},
-    }};
-    for (const Fallback& fallback : kFallbacks) {
-      Result<ListenerContexts> contexts =
-          build_first(listener, tls_configs_of(configs, listener, fallback.keeps), logger);
-      // Neither a listener without a key nor one that trusts all public authorities replaces what was configured.
-      if (!contexts || (listener.is_served && contexts->certificates().chains.empty())) continue;
-      if (security::has_trust_store(settings_of(listener, configs)) && !contexts->certificates().has_trust_store)
-        continue;
-      logger.error("listener {} uses the {} of the static configuration, because its dynamic settings do not work: {}",
-                   listener.name, fallback.dropped, wanted.error().what);
-      return contexts;
-    }
-    return wanted;
-  }
-
-  Result<ListenerContexts> build_replacement(const TlsListener& listener, const BrokerConfigs& configs,
-                                             Logger& logger) const {
-    const ListenerContexts before = current(listener);
-    ListenerContexts after = TRY(build(listener, configs, logger));
-    TRY(check_certificate_change(before.certificates(), after.certificates(), settings_of(listener, configs),
-                                 environment_.clock.now()));
-    if (!listener.is_inter_broker || !before.client || !after.client) return after;
-    // The brokers of a cluster change one at a time, so old and new settings must work together. If the old ones have
-    // stopped working, as after an expiry, only the new ones count.
-    if (check_inter_broker(listener, before, before)) {
-      TRY(check_inter_broker(listener, before, after));
-      TRY(check_inter_broker(listener, after, before));
-    } else if (config_.is_cluster_member) {
-      TRY(check_inter_broker(listener, after, after));
-    }
-    return after;
-  }
-
-  void reload(const TlsListener& listener, const BrokerConfigs& configs, Builder builder) REQUIRES(reload_mu_) {
-    const Result<ListenerContexts> after = (this->*builder)(listener, configs, environment_.logger);
+  void install(const TlsListener& listener, const Result<ListenerContexts>& after) REQUIRES(reload_mu_) {
     if (!after) {
       environment_.logger.error("listener {} keeps its TLS certificates and settings: {}", listener.name,
                                 after.error().what);
@@ -349,6 +195,7 @@ class ListenerTls::State : public std::enable_shared_from_this<State> {
   const Config& config_;
   const std::vector<TlsListener> listeners_;
   const security::Environment environment_;
+  const ListenerContextBuilder builder_;
   Executor& io_;
 
   // Held while files are read, so no event loop may wait for it. It is taken before mu_.

@@ -19,8 +19,10 @@ constexpr std::array<std::string_view, 13> kJavaPosixClasses = {"Lower", "Upper"
                                                                 "Alnum", "Punct",  "Graph", "Print", "Blank",
                                                                 "Cntrl", "XDigit", "Space"};
 
-constexpr bool is_decimal_digit(char c) {
-  return c >= '0' && c <= '9';
+constexpr std::string_view kPatternDigits = "0123456789";
+
+constexpr bool is_pattern_digit(char c) {
+  return kPatternDigits.contains(c);
 }
 
 Error unsupported_in_pattern(std::string_view feature) {
@@ -59,7 +61,7 @@ class JavaPatternTranslator {
 
   Result<void> escape() {
     const char letter = rest_.size() > 1 ? rest_[1] : '\0';
-    if ((is_decimal_digit(letter) && letter != '0') || letter == 'k') return unsupported_in_pattern("backreferences");
+    if ((is_pattern_digit(letter) && letter != '0') || letter == 'k') return unsupported_in_pattern("backreferences");
     if (letter == 'C' || letter == 'v') return unsupported_in_pattern(fmt::format("escapes like \\{}", letter));
     if (letter == 'Q') {
       const std::string_view quoted = rest_.substr(2, rest_.find("\\E", 2) - 2);
@@ -163,12 +165,12 @@ Result<JavaPattern::Replacement> JavaPattern::parse_replacement(std::string_view
       }
       add_group(static_cast<std::size_t>(named->second));
       at = end + 1;
-    } else if (at == text.size() || !is_decimal_digit(text[at])) {
+    } else if (at == text.size() || !is_pattern_digit(text[at])) {
       return Error{Errc::invalid, "a $ in the replacement needs a group number after it, or a backslash before it"};
-    } else if (const auto digit = [&] { return static_cast<std::size_t>(text[at] - '0'); }; digit() <= groups) {
+    } else if (const auto digit = [&] { return kPatternDigits.find(text[at]); }; digit() <= groups) {
       // Java takes as many digits as still give the number of a group.
       std::size_t group = 0;
-      for (; at < text.size() && is_decimal_digit(text[at]) && group * 10 + digit() <= groups; ++at) {
+      for (; at < text.size() && is_pattern_digit(text[at]) && group * 10 + digit() <= groups; ++at) {
         group = group * 10 + digit();
       }
       add_group(group);
