@@ -12,6 +12,15 @@
 #include <utility>
 
 namespace cordwood::client {
+
+// The socket as OpenSSL sees it. OpenSSL's own socket BIO would raise SIGPIPE.
+struct BioSocket {
+  int fd = -1;
+  int receive_flags = 0;
+  int error = 0;  // errno of the last call that failed
+  bool has_ended = false;
+};
+
 namespace {
 
 ssize_t send_uninterrupted(int fd, const void* data, std::size_t size) {
@@ -38,14 +47,6 @@ int poll_one(int fd, short events, DurationMs timeout) {
 Error socket_error(std::string activity, int number) {
   return system_error(std::move(activity), number == EAGAIN ? ETIMEDOUT : number);
 }
-
-// The socket as OpenSSL sees it. OpenSSL's own socket BIO would raise SIGPIPE.
-struct BioSocket {
-  int fd = -1;
-  int receive_flags = 0;
-  int error = 0;  // errno of the last call that failed
-  bool has_ended = false;
-};
 
 int write_to_bio_socket(BIO* bio, const char* data, int size) {
   auto& socket = *static_cast<BioSocket*>(BIO_get_data(bio));
