@@ -153,3 +153,24 @@ def test_a_dynamic_key_store_is_checked_first_and_outlives_the_static_one(ca, co
     write(file, {**settings, "ssl.keystore.location": tmp_path / "deleted.pem"})
     with BrokerProcess(tmp_path, file) as broker:
         assert served_certificate(ca, ports_of(broker)["SSL"]) == new.der()
+
+
+def test_dynamic_sasl_settings_apply_from_the_next_start_and_cannot_prevent_it(cordwood, tmp_path):
+    key, password = "listener.name.sasl_plaintext.plain.sasl.jaas.config", keys.password()
+    listener = {"listeners": "SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms": "PLAIN"}
+    users = {key: f'{PLAIN_MODULE} required user_static="{password}";'}
+    file = write(tmp_path / "server.properties", {**base_settings(tmp_path), **listener, **users})
+
+    def restart_and_set(user, value):
+        login = f'{PLAIN_MODULE} required username="{user}" password="{password}";'
+        client = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.jaas.config": login}
+        arguments = ["--command-config", write(tmp_path / "client.properties", client), "--alter", "--broker", "1"]
+        arguments += ["--add-config-file", write(tmp_path / "change.properties", {key: value})]
+        with BrokerProcess(tmp_path, file) as broker:
+            cordwood("configs", "--bootstrap-server", f"127.0.0.1:{ports_of(broker)['SASL_PLAINTEXT']}", *arguments)
+        assert password not in broker.log
+        return broker.log
+
+    assert "restart the broker" in restart_and_set("static", f'{PLAIN_MODULE} required user_dynamic="{password}";')
+    assert "ERROR" not in restart_and_set("dynamic", f"broken {password}")
+    assert "the dynamic SASL settings are skipped" in restart_and_set("static", users[key])

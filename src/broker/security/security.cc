@@ -47,8 +47,9 @@ std::optional<security::ScramAccount> find_token_account(const DelegationTokens&
 }
 
 bool has_dynamic_sasl_settings(const Config& config, const metadata::Image& image) {
-  return std::ranges::any_of(image.config({metadata::ResourceType::broker, std::to_string(config.node_id.value)}),
-                             [](const auto& setting) { return setting.first.contains("sasl."); });
+  return std::ranges::any_of(
+      image.config({metadata::ResourceType::broker, std::to_string(config.node_id.value)}),
+      [](const auto& setting) { return setting.first.contains("sasl.") || setting.first.contains("reauth"); });
 }
 
 }  // namespace
@@ -66,15 +67,16 @@ Result<std::shared_ptr<Security>> Security::open(const Config& config, const sec
   TRY(self->open_authorizer(config, environment, registry, std::move(options.authorizer)));
   self->tls_ = TRY(ListenerTls::open(served, options.stored_image, environment, io));
   self->tokens_ = TRY(DelegationTokens::open(served, environment));
-  Result<void> opened = self->open_authenticator(served, options.stored_image, environment, registry);
-  // A dynamic setting can only be corrected on a running broker.
-  if (!opened && options.stored_image != nullptr && has_dynamic_sasl_settings(served, *options.stored_image) &&
-      self->open_authenticator(served, nullptr, environment, registry)) {
+  const Result<void> opened = self->open_authenticator(served, options.stored_image, environment, registry);
+  if (!opened) {
+    if (options.stored_image == nullptr || !has_dynamic_sasl_settings(served, *options.stored_image)) {
+      return opened.error();
+    }
+    // A dynamic setting can only be corrected on a running broker.
+    TRY(self->open_authenticator(served, nullptr, environment, registry));
     environment.logger.error("{}; the dynamic SASL settings are skipped until they are corrected",
                              opened.error().message());
-    opened = {};
   }
-  TRY(std::move(opened));
 
   self->quotas_ = std::make_shared<ClientQuotas>(config, environment.clock, registry);
   self->throttle_ = self->quotas_;
