@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <set>
+#include <span>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <utility>
 
@@ -76,11 +78,31 @@ bool filter_matches_acl(const Filter& filter, const metadata::AccessControlEntry
 
 using StoredAcl = std::pair<const Uuid, metadata::AccessControlEntry>;
 
+std::string_view resource_name_of(const StoredAcl* stored) {
+  return stored->second.resource_name;
+}
+
+std::vector<const StoredAcl*> stored_acls(const metadata::Image& image) {
+  std::vector<const StoredAcl*> all;
+  all.reserve(image.acls.size());
+  for (const StoredAcl& stored : image.acls) all.push_back(&stored);
+  return all;
+}
+
+// Narrows the search, so that a request with thousands of filters does not scan all ACLs for each of them.
 template <class Filter>
-std::vector<const StoredAcl*> acls_matching(const metadata::Image& image, const Filter& filter) {
+std::span<const StoredAcl* const> acl_candidates(std::span<const StoredAcl* const> by_name, const Filter& filter) {
+  const auto& name = filter.resource_name_filter;
+  if (!name || acl_enum<AclPatternType>(filter.pattern_type_filter) == AclPatternType::match) return by_name;
+  const auto [first, end] = std::ranges::equal_range(by_name, std::string_view(*name), {}, resource_name_of);
+  return {first, end};
+}
+
+template <class Filter>
+std::vector<const StoredAcl*> acls_matching(std::span<const StoredAcl* const> candidates, const Filter& filter) {
   std::vector<const StoredAcl*> found;
-  for (const StoredAcl& stored : image.acls) {
-    if (filter_matches_acl(filter, stored.second)) found.push_back(&stored);
+  for (const StoredAcl* stored : candidates) {
+    if (filter_matches_acl(filter, stored->second)) found.push_back(stored);
   }
   std::ranges::sort(found, AclOrder{}, &StoredAcl::second);
   return found;
@@ -233,7 +255,7 @@ protocol::DescribeAclsResponse describe_acls(const metadata::Image& image,
   protocol::DescribeAclsResponse response;
   response.error_message = "";
   auto& resources = response.resources;
-  for (const StoredAcl* stored : acls_matching(image, request)) {
+  for (const StoredAcl* stored : acls_matching(stored_acls(image), request)) {
     const metadata::AccessControlEntry& acl = stored->second;
     if (resources.empty() || resources.back().resource_type != acl.resource_type ||
         resources.back().resource_name != acl.resource_name || resources.back().pattern_type != acl.pattern_type) {
@@ -283,13 +305,15 @@ AclChange<protocol::DeleteAclsResponse> decide_acl_change(const metadata::Image&
         {}, acl_error_response(request, metadata::invalid_request(std::move(message)))};
   };
   AclChange<protocol::DeleteAclsResponse> change;
+  std::vector<const StoredAcl*> by_name = stored_acls(image);
+  std::ranges::sort(by_name, {}, resource_name_of);
   std::set<Uuid> deleted;
   std::size_t response_bytes = 0;  // in memory, which is more than on the wire
   for (const auto& filter : request.filters) {
     auto& result = change.response.filter_results.emplace_back();
     set_acl_error(result, check_acl_filter(filter).value_or(metadata::Refusal{}));
     if (result.error_code != protocol::ErrorCode::NONE) continue;
-    for (const StoredAcl* stored : acls_matching(image, filter)) {
+    for (const StoredAcl* stored : acls_matching(acl_candidates(by_name, filter), filter)) {
       const auto& [id, acl] = *stored;
       if (deleted.size() >= kMaxAclChanges) {
         return rejected(fmt::format("Cannot remove more than {} acls in a single delete operation.", kMaxAclChanges));
