@@ -168,7 +168,7 @@ void probe_for_sasl(const Node& node, const ClusterOptions& options, ClusterList
   const auto port = static_cast<std::uint16_t>(node.port);
   const auto addresses = options.resolve(node.host, port);
   if (!addresses) return;
-  const DurationMs timeout = std::min(options.request_timeout, kMinSetupShare);
+  const DurationMs timeout = std::min(options.request_timeout, kMaxSetupTimeout);
   auto connection = Connection::open(node.host, addresses->front(), timeout, options.client_id);
   if (!connection || (has_tls(options) && !connection->start_tls(*options.security->tls, node.host))) return;
   const auto response = connection->call<protocol::SaslHandshakeResponse>(protocol::SaslHandshakeRequest{}, 1);

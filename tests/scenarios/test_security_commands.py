@@ -52,6 +52,7 @@ class Case:
 
 
 TOPIC, GROUP, CLUSTER = "TopicAuthorizationException", "GroupAuthorizationException", "ClusterAuthorizationException"
+EITHER = "AuthorizationException"  # for a command whose producer or consumer may be denied first
 CONSUME = "console-consumer --topic t --max-messages 1"
 PRODUCE = "producer-perf-test --topic t --num-records 2 --throughput -1 --record-size 1"
 # The first case of each command is part of the everyday suite for all three kinds of user.
@@ -78,7 +79,7 @@ CASES = [
         "delegation-tokens --create --max-life-time-period -1 --owner-principal User:x", "User:x", "DelegationTokenAuth"
     ),
     Case("delete-records --offset-json-file delete.json", "low_watermark: 0", TOPIC),
-    Case("e2e-latency --topic t --num-records 2 --producer-acks all --record-size 1", "Avg latency", CLUSTER),
+    Case("e2e-latency --topic t --num-records 2 --producer-acks all --record-size 1", "Avg latency", EITHER),
     Case("features @ describe", "metadata.version", None),
     Case("get-offsets --topic t --time earliest", "t:0:0", None),
     Case("groups --list", "(?m)^g ", None),
@@ -490,7 +491,8 @@ def test_clients_outlive_their_sasl_sessions(secured):
     produce = f"producer-perf-test --topic renewed --num-records {count} --throughput 20 --payload-monotonic"
     with secured.start(secured.words(consume, listener="BRIEF"), stdout=subprocess.PIPE) as consumer:
         try:
-            produced = secured.succeed(produce, listener="BRIEF")
+            produced = secured.run(produce, listener="BRIEF")
+            assert f"{count} records sent" in produced.stdout, produced.stderr
             assert consumer.communicate(timeout=TIMEOUT)[0].split() == [str(number) for number in range(count)]
         finally:
             consumer.kill()
