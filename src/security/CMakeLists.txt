@@ -3,10 +3,18 @@ cordwood_library(security DEPS cordwood_base cordwood_io cordwood_protocol)
 set(OPENSSL_USE_STATIC_LIBS TRUE)
 find_package(OpenSSL 3.0 REQUIRED COMPONENTS Crypto SSL)
 # cjose verifies and signs JWTs, with Jansson for JSON and OpenSSL for cryptography. An archive must precede those that it uses.
-foreach(name cjose jansson)
-  find_library(CORDWOOD_ARCHIVE_${name} NAMES lib${name}.a REQUIRED)
-  mark_as_advanced(CORDWOOD_ARCHIVE_${name})
-  target_link_libraries(cordwood_security PRIVATE $<BUILD_INTERFACE:${CORDWOOD_ARCHIVE_${name}}> $<INSTALL_INTERFACE:-l:lib${name}.a>)
+set(jansson_file libjansson.a)
+if(CMAKE_POSITION_INDEPENDENT_CODE)
+  # Debian compiles both archives for programs. In a shared library, Jansson's cannot be used, and cjose's only with its symbols
+  # hidden. The shared cjose would load a second OpenSSL.
+  set(jansson_file libjansson.so)
+  target_link_options(cordwood_security INTERFACE LINKER:--exclude-libs,libcjose.a)
+endif()
+foreach(file libcjose.a ${jansson_file})
+  string(MAKE_C_IDENTIFIER CORDWOOD_${file} path)
+  find_library(${path} NAMES ${file} REQUIRED)
+  mark_as_advanced(${path})
+  target_link_libraries(cordwood_security PRIVATE $<BUILD_INTERFACE:${${path}}> $<INSTALL_INTERFACE:-l:${file}>)
 endforeach()
 target_link_libraries(cordwood_security PUBLIC OpenSSL::SSL OpenSSL::Crypto PRIVATE Boost::json)
 # Beast is slow to compile, so a change to a neighbouring file should not compile it again.

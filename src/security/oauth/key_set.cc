@@ -13,6 +13,13 @@
 #include "base/text/text_encoding.h"
 
 namespace cordwood::security::oauth {
+
+struct PublicKey {
+  std::shared_ptr<cjose_jwk_t> jwk;
+  std::string_view curve;  // points into kJwsAlgorithms
+  std::size_t signature_bytes = 0;
+};
+
 namespace {
 
 // Bounds the work for one login. Only a token without a key id has several candidates.
@@ -36,12 +43,6 @@ constexpr std::array<JwsAlgorithm, 9> kJwsAlgorithms = {{
     {"ES384", "P-384", CJOSE_JWK_EC_P_384, 48},
     {"ES512", "P-521", CJOSE_JWK_EC_P_521, 66},
 }};
-
-struct PublicKey {
-  std::shared_ptr<cjose_jwk_t> jwk;
-  std::string_view curve;  // points into kJwsAlgorithms
-  std::size_t signature_bytes = 0;
-};
 
 // Returns a big-endian number without leading zeros. It is empty if the member is missing or malformed.
 std::vector<std::uint8_t> key_number(const Json& key, std::string_view member) {

@@ -17,7 +17,6 @@
 #include "security/sasl/scram.h"
 
 namespace cordwood::broker {
-namespace {
 
 // update() derives this many new tokens itself, so that they are ready before their creators get a response. A larger
 // number, as at a start, is left to the thread.
@@ -59,6 +58,8 @@ struct KnownToken {
   std::shared_ptr<TokenKeys> keys;
 };
 using KnownTokens = std::map<std::string, KnownToken, std::less<>>;
+
+namespace {
 
 void remove_expired_tokens(metadata::Controller& controller, const security::Environment& environment) {
   const TimestampMs now = environment.clock.now();
