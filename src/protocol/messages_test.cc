@@ -33,7 +33,7 @@ TEST(Messages, RequestsAndResponsesComeInPairsWithTheFormOfTheirHeader) {
   });
   EXPECT_EQ(requests, responses);
   EXPECT_TRUE(std::ranges::is_sorted(requests));
-  EXPECT_EQ(requests.size(), 60u);
+  EXPECT_EQ(requests.size(), 69u);
 }
 
 TEST(Messages, FieldsThatAVersionLacksAreLeftOutAndReadAsTheirDefault) {
