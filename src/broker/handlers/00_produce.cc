@@ -273,10 +273,9 @@ class ProduceCall final : public StagedProduce {
     }
     PartitionId id{asked.index};
     Located located = by_id() ? locate(broker_, topic.topic_id, id) : locate(broker_, topic.name, id);
-    std::string_view name = located.partition ? std::string_view(located.partition->name().topic) : topic.name;
-    if (authorise(exchange_, Operation::write, Resource::topic, name) == Verdict::denied) {
-      return ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-    }
+    const Verdict verdict = by_id() ? authorize_by_topic_id(broker_, exchange_, Operation::write, topic.topic_id, located)
+                                    : authorise(exchange_, Operation::write, Resource::topic, topic.name);
+    if (verdict == Verdict::denied) return ErrorCode::TOPIC_AUTHORIZATION_FAILED;
     if (!located.partition) {
       if (located.error == ErrorCode::NOT_LEADER_OR_FOLLOWER) {
         hint(by_id() ? leader_hint(broker_, topic.topic_id, id) : leader_hint(broker_, {topic.name, id}), into);
@@ -284,6 +283,7 @@ class ProduceCall final : public StagedProduce {
       return located.error;
     }
     Partition& partition = *located.partition;
+    const std::string_view name = partition.name().topic;
     if (!asked.records) return ErrorCode::INVALID_RECORD;
     storage::TransactionRules transaction_rules;
     if (verification_) {

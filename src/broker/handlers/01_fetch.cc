@@ -378,7 +378,8 @@ class DelayedFetch final : public DelayedOperation {
       }
       return;
     }
-    if (reading.error == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION || reading.error == ErrorCode::UNKNOWN_TOPIC_ID) {
+    if (reading.error == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION || reading.error == ErrorCode::UNKNOWN_TOPIC_ID ||
+        reading.error == ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
       into.aborted_transactions.emplace();
     }
     if (reading.error == ErrorCode::KAFKA_STORAGE_ERROR && exchange_.version() < kStorageErrorFrom) {
@@ -508,7 +509,9 @@ void handle_fetch(Broker& broker, Exchange exchange) {
     params.reader.by_topic_id = exchange.version() >= kFetchByIdFrom;
     if (params.reader.is_follower() &&
         authorise(exchange, Operation::cluster_action, Resource::cluster, kClusterResource) == Verdict::denied) {
-      return refuse(exchange, request, ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
+      // It goes on as a consumer, so that it has a quota, moves no replica and cannot evict other sessions.
+      params.reader.replica_id = -1;
+      params.reader.is_denied = true;
     }
     if (request.isolation_level != 0 && request.isolation_level != 1) {
       return refuse(exchange, request, ErrorCode::UNKNOWN_SERVER_ERROR);

@@ -75,6 +75,12 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
       auto& answers = response_.topics.emplace_back();
       answers.name = topic.name;
       answers.partitions.reserve(topic.partitions.size());  // searches keep references to the entries
+      if (authorise(exchange_, Operation::describe, Resource::topic, topic.name) == Verdict::denied) {
+        for (const auto& asked : topic.partitions) {
+          answers.partitions.push_back({asked.partition_index, ErrorCode::TOPIC_AUTHORIZATION_FAILED});
+        }
+        continue;
+      }
       for (const auto& asked : topic.partitions) {
         TopicPartition name{topic.name, PartitionId{asked.partition_index}};
         bool repeated = duplicates_.contains(name);
@@ -143,9 +149,6 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
 
   ErrorCode look_up(const TopicPartition& name, const ListOffsetsRequest::Partition& asked,
                     ListOffsetsResponse::Partition& into) {
-    if (authorise(exchange_, Operation::describe, Resource::topic, name.topic) == Verdict::denied) {
-      return ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-    }
     if (!timestamp_is_served(asked.timestamp, exchange_.version())) return ErrorCode::UNSUPPORTED_VERSION;
     if (request_.isolation_level != 0 && request_.isolation_level != 1) return ErrorCode::UNKNOWN_SERVER_ERROR;
     Located located = locate(broker_, name.topic, name.partition);

@@ -125,7 +125,9 @@ class MetadataAnswer {
 
   void topics() {
     if (wants_all()) {
-      for (const auto& [name, topic] : image_->topics) known(*topic);
+      for (const auto& [name, topic] : image_->topics) {
+        if (authorize_quietly(exchange_, Operation::describe, Resource::topic, name) == Verdict::allowed) known(*topic);
+      }
       return;
     }
     if (version_ >= kFirstById && asks_by_id()) {
@@ -142,12 +144,13 @@ class MetadataAnswer {
     std::set<Uuid> seen;
     for (const auto& asked : *request_.topics) {
       if (asked.topic_id.is_zero() || !seen.insert(asked.topic_id).second) continue;
-      if (TopicPtr topic = image_->topic(asked.topic_id)) {
+      const TopicPtr topic = image_->topic(asked.topic_id);
+      if (topic && authorise(exchange_, Operation::describe, Resource::topic, topic->name) == Verdict::allowed) {
         known(*topic);
         continue;
       }
       auto& unknown = response_.topics.emplace_back();
-      unknown.error_code = ErrorCode::UNKNOWN_TOPIC_ID;
+      unknown.error_code = topic ? ErrorCode::TOPIC_AUTHORIZATION_FAILED : ErrorCode::UNKNOWN_TOPIC_ID;
       unknown.name.reset();
       unknown.topic_id = asked.topic_id;
     }
@@ -156,21 +159,32 @@ class MetadataAnswer {
   void by_name(const std::string& name) {
     if (authorise(exchange_, Operation::describe, Resource::topic, name) == Verdict::denied) {
       without_partitions(name, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+      response_.topics.back().is_internal = false;
       return;
     }
     if (TopicPtr topic = image_->topic(name)) {
       known(*topic);
       return;
     }
+    const bool creates = (version_ < kFirstWithFlag || request_.allow_auto_topic_creation) &&
+                         broker_.config().auto_create_topics_enable;
+    if (creates && !may_create(name)) {
+      without_partitions(name, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+      return;
+    }
     if (metadata::topic_name_fault(name)) {
       without_partitions(name, ErrorCode::INVALID_TOPIC_EXCEPTION);
       return;
     }
-    bool allowed = version_ < kFirstWithFlag || request_.allow_auto_topic_creation;
-    if (allowed && broker_.config().auto_create_topics_enable && name != kClusterMetadata) {
+    if (creates && name != kClusterMetadata) {
       missing_.push_back(name);
     }
     without_partitions(name, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+  }
+
+  bool may_create(const std::string& name) const {
+    return authorize_quietly(exchange_, Operation::create, Resource::cluster, kClusterResource) == Verdict::allowed ||
+           authorise(exchange_, Operation::create, Resource::topic, name) == Verdict::allowed;
   }
 
   void without_partitions(const std::string& name, ErrorCode code) {
@@ -183,11 +197,8 @@ class MetadataAnswer {
     }
   }
 
+  // The principal must be authorized to describe the topic.
   void known(const metadata::TopicState& state) {
-    if (authorise(exchange_, Operation::describe, Resource::topic, state.name) == Verdict::denied) {
-      if (!wants_all()) without_partitions(state.name, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
-      return;
-    }
     auto& topic = response_.topics.emplace_back();
     topic.name = state.name;
     topic.topic_id = state.id;

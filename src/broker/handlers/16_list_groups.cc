@@ -12,9 +12,9 @@ void handle_list_groups(Broker& broker, Exchange exchange) {
   protocol::ListGroupsRequest request;
   if (!exchange.decode(request)) return;
   auto response = broker.groups().list(request);
-  if (authorise(exchange, Operation::describe, Resource::cluster, kClusterResource) == Verdict::denied) {
+  if (authorize_quietly(exchange, Operation::describe, Resource::cluster, kClusterResource) == Verdict::denied) {
     std::erase_if(response.groups, [&](const auto& group) {
-      return authorise(exchange, Operation::describe, Resource::group, group.group_id) == Verdict::denied;
+      return authorize_quietly(exchange, Operation::describe, Resource::group, group.group_id) == Verdict::denied;
     });
   }
   respond_within_limit(broker, exchange, response);

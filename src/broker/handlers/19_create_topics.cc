@@ -4,11 +4,11 @@
 // answered with 7 and nothing is created; a failed entry has counts of -1 and an empty list of configs.
 #include <memory>
 
-#include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/metadata/controller/admin_responses.h"
+#include "broker/security/acl/topic_access.h"
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/security/quotas/mutation_quota.h"
 #include "broker/security/security.h"
@@ -22,18 +22,6 @@ using protocol::CreateTopicsRequest;
 using protocol::CreateTopicsResponse;
 using protocol::ErrorCode;
 
-// Takes out what the caller may not create; their answers.
-std::vector<CreateTopicsResponse::Topic> forbid(const Exchange& exchange, CreateTopicsRequest& request) {
-  std::vector<CreateTopicsResponse::Topic> forbidden;
-  if (authorise(exchange, Operation::create, Resource::cluster, kClusterResource) == Verdict::allowed) return forbidden;
-  std::erase_if(request.topics, [&](const CreateTopicsRequest::Topic& topic) {
-    if (authorise(exchange, Operation::create, Resource::topic, topic.name) == Verdict::allowed) return false;
-    forbidden.push_back(metadata::failed_creation(topic.name, {ErrorCode::TOPIC_AUTHORIZATION_FAILED, "Authorization failed."}));
-    return true;
-  });
-  return forbidden;
-}
-
 }  // namespace
 
 void handle_create_topics(Broker& broker, Exchange exchange) {
@@ -44,7 +32,7 @@ void handle_create_topics(Broker& broker, Exchange exchange) {
     return;
   }
   auto response = std::make_shared<CreateTopicsResponse>();
-  response->topics = forbid(exchange, *request);
+  response->topics = authorize_topic_creation(exchange, *request);
   if (request->topics.empty()) {
     exchange.answer(*response);
     return;
@@ -56,6 +44,7 @@ void handle_create_topics(Broker& broker, Exchange exchange) {
         metadata::decide_create_topics(image, request->topics, topic_rules(broker, partition_gate(quota)));
     for (const metadata::CreatedTopic& topic : decided.topics) {
       response->topics.push_back(metadata::create_topics_entry(broker.config(), image, topic));
+      hide_unauthorized_configs(*waiting, response->topics.back());
     }
     metadata::Controller::Decision decision;
     if (!request->validate_only) decision.records = std::move(decided.records);

@@ -4,12 +4,12 @@
 // file.delete.delay.ms.
 #include <memory>
 
-#include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/controller/topic_decisions.h"
+#include "broker/security/acl/topic_access.h"
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/security/quotas/mutation_quota.h"
 #include "broker/security/security.h"
@@ -33,23 +33,16 @@ void handle_delete_topics(Broker& broker, Exchange exchange) {
     exchange.answer(metadata::failure_response(targets, code));
     return;
   }
-  auto forbidden = std::make_shared<std::vector<DeletedTopic>>();
-  std::shared_ptr<const metadata::Image> present = broker.image();
-  std::erase_if(targets, [&](const DeletionTarget& target) {
-    std::shared_ptr<const metadata::TopicState> by_id = target.name ? nullptr : present->topic(target.id);
-    std::string name = target.name ? *target.name : by_id ? by_id->name : "";
-    if (authorise(exchange, Operation::remove, Resource::topic, name) == Verdict::allowed) return false;
-    forbidden->push_back({target.name, target.id, {ErrorCode::TOPIC_AUTHORIZATION_FAILED, "Topic authorization failed."}});
-    return true;
-  });
   const std::shared_ptr<MutationQuota> quota = broker.security().quotas().mutation_quota(exchange);
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  submit_to_controller(broker, [targets = std::move(targets), forbidden, waiting, quota](const metadata::Image& image) {
-    metadata::DeleteTopicsDecision decided = metadata::decide_delete_topics(image, targets, partition_gate(quota));
+  submit_to_controller(broker, [targets = std::move(targets), waiting, quota](const metadata::Image& image) {
+    std::vector<DeletionTarget> allowed = targets;
+    const std::vector<DeletedTopic> denied = authorize_topic_deletion(*waiting, image, allowed);
+    metadata::DeleteTopicsDecision decided = metadata::decide_delete_topics(image, allowed, partition_gate(quota));
     metadata::Controller::Decision decision;
     decision.records = std::move(decided.records);
     auto topics = std::make_shared<std::vector<DeletedTopic>>(std::move(decided.topics));
-    topics->insert(topics->end(), forbidden->begin(), forbidden->end());
+    topics->insert(topics->end(), denied.begin(), denied.end());
     decision.done = [targets, topics, waiting, quota](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
       waiting->throttle(remaining_pause(quota));
       waiting->answer(outcome ? metadata::delete_topics_response(*topics)

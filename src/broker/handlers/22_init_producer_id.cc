@@ -23,12 +23,20 @@ using protocol::InitProducerIdResponse;
 constexpr std::int64_t kNoProducerId = -1;
 constexpr std::int16_t kNoProducerEpoch = -1;
 
+// WRITE on any topic is enough (KIP-679).
+bool may_write_idempotently(const Exchange& exchange) {
+  const Authorizer* authorizer = exchange.admission().authorizer;
+  return authorizer == nullptr ||
+         authorizer->authorize_any(exchange, Operation::write, Resource::topic) == Verdict::allowed ||
+         authorizer->authorize(exchange, Operation::idempotent_write, Resource::cluster, kClusterResource) == Verdict::allowed;
+}
+
 ErrorCode check(const Exchange& exchange, const InitProducerIdRequest& request) {
   if (request.transactional_id) {
     if (authorise(exchange, Operation::write, Resource::transactional_id, *request.transactional_id) == Verdict::denied) {
       return ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     }
-  } else if (authorise(exchange, Operation::idempotent_write, Resource::cluster, kClusterResource) == Verdict::denied) {
+  } else if (!may_write_idempotently(exchange)) {
     return ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
   }
   if ((request.producer_id == kNoProducerId) != (request.producer_epoch == kNoProducerEpoch)) {

@@ -34,8 +34,8 @@ void handle_offset_for_leader_epoch(Broker& broker, Exchange exchange) {
   OffsetForLeaderEpochRequest request;
   if (!exchange.decode(request)) return;
   // Brokers need no permission on the topics that they replicate.
-  const bool is_broker = broker.is_cluster_member() &&
-                         authorise(exchange, Operation::cluster_action, Resource::cluster, kClusterResource) != Verdict::denied;
+  const bool is_broker =
+      authorize_quietly(exchange, Operation::cluster_action, Resource::cluster, kClusterResource) == Verdict::allowed;
   OffsetForLeaderEpochResponse response;
   for (const auto& topic : request.topics) {
     auto& answers = response.topics.emplace_back();

@@ -50,7 +50,9 @@ class WriteTxnMarkersCall : public std::enable_shared_from_this<WriteTxnMarkersC
   WriteTxnMarkersCall(Broker& broker, Exchange exchange) : broker_(broker), exchange_(std::move(exchange)) {}
 
   void run(const WriteTxnMarkersRequest& request) {
-    const bool is_authorized = allows(Operation::alter) || allows(Operation::cluster_action);
+    const bool is_authorized =
+        authorize_quietly(exchange_, Operation::alter, Resource::cluster, kClusterResource) == Verdict::allowed ||
+        authorise(exchange_, Operation::cluster_action, Resource::cluster, kClusterResource) == Verdict::allowed;
     for (const WriteTxnMarkersRequest::Marker& marker : request.markers) {
       write(marker, is_authorized ? check(marker) : ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     }
@@ -58,10 +60,6 @@ class WriteTxnMarkersCall : public std::enable_shared_from_this<WriteTxnMarkersC
   }
 
  private:
-  bool allows(Operation operation) const {
-    return authorise(exchange_, operation, Resource::cluster, kClusterResource) == Verdict::allowed;
-  }
-
   // Kafka fails with an unexpected exception on the values that stand for "none".
   static ErrorCode check(const WriteTxnMarkersRequest::Marker& marker) {
     const bool is_valid = marker.producer_id >= 0 && marker.producer_epoch >= 0 && marker.transaction_version != -1;

@@ -17,6 +17,7 @@
 #include "broker/configs/topic_configs.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/bounded_response.h"
+#include "broker/handlers/config_alteration.h"
 #include "broker/metadata/topic_name.h"
 #include "protocol/messages/describe_configs.h"
 
@@ -189,7 +190,7 @@ void handle_describe_configs(Broker& broker, Exchange exchange) {
   for (auto& resource : request.resources) {
     if (resource.configuration_keys) std::ranges::sort(*resource.configuration_keys);
     std::optional<Described> denied;
-    if (!may_describe(exchange, resource)) denied = refused(code_of_denial(resource), "Authorization failed.");
+    if (!may_describe(exchange, resource)) denied = Described{config_denial(code_of_denial(resource)), {}};
     const Described& described = denied ? *denied : descriptions.get(resource);
     result.resource_type = resource.resource_type;
     result.resource_name = resource.resource_name;

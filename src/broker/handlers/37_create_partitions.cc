@@ -1,12 +1,12 @@
 // CreatePartitions (key 37), versions 0-3: the count is the new total; assignments, when given, are for the new ones only.
 #include <memory>
 
-#include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/security/acl/topic_access.h"
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/security/quotas/mutation_quota.h"
 #include "broker/security/security.h"
@@ -47,12 +47,7 @@ void handle_create_partitions(Broker& broker, Exchange exchange) {
     exchange.answer(metadata::failure_response(*request, ErrorCode::REQUEST_TIMED_OUT));
     return;
   }
-  auto forbidden = std::make_shared<std::vector<GrownTopic>>();
-  std::erase_if(request->topics, [&](const CreatePartitionsRequest::Topic& topic) {
-    if (authorise(exchange, Operation::alter, Resource::topic, topic.name) == Verdict::allowed) return false;
-    forbidden->push_back({topic.name, {ErrorCode::TOPIC_AUTHORIZATION_FAILED, std::nullopt}});
-    return true;
-  });
+  auto forbidden = std::make_shared<std::vector<GrownTopic>>(authorize_partition_creation(exchange, *request));
   const std::shared_ptr<MutationQuota> quota = broker.security().quotas().mutation_quota(exchange);
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
   submit_to_controller(broker, [&broker, request, forbidden, waiting, quota](const metadata::Image& image) {

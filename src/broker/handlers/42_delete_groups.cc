@@ -1,4 +1,7 @@
 // DeleteGroups (key 42), versions 0-3: only groups without members go, with all their offsets.
+#include <set>
+#include <string>
+
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
@@ -10,10 +13,10 @@ namespace cordwood::broker {
 void handle_delete_groups(Broker& broker, Exchange exchange) {
   protocol::DeleteGroupsRequest request;
   if (!exchange.decode(request)) return;
-  std::vector<std::string> denied;
+  std::set<std::string> denied;
   std::erase_if(request.groups_names, [&](const auto& group) {
     if (authorise(exchange, Operation::remove, Resource::group, group) == Verdict::allowed) return false;
-    denied.push_back(group);
+    denied.insert(group);
     return true;
   });
   auto waiting = std::make_shared<Exchange>(std::move(exchange));

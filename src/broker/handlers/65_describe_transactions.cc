@@ -33,7 +33,8 @@ void describe_transaction(const transactions::Transaction& transaction, Describe
 std::int64_t hide_unauthorized_topics(const Exchange& exchange, DescribeTransactionsResponse::State& state) {
   std::int64_t hidden_bytes = 0;
   std::erase_if(state.topics, [&](const DescribeTransactionsResponse::Topic& topic) {
-    if (authorise(exchange, Operation::describe, Resource::topic, topic.topic) == Verdict::allowed) return false;
+    if (authorize_quietly(exchange, Operation::describe, Resource::topic, topic.topic) == Verdict::allowed)
+      return false;
     hidden_bytes += static_cast<std::int64_t>(topic.topic.size() + topic.partitions.size() * sizeof(std::int32_t));
     return true;
   });

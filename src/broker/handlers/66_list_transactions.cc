@@ -92,7 +92,7 @@ void handle_list_transactions(Broker& broker, Exchange exchange) {
   std::vector<TransactionView> views =
       broker.transactions().view_if([&](const transactions::Transaction& value) { return filter.accepts(value); });
   std::erase_if(views, [&](const TransactionView& view) {
-    return authorise(exchange, Operation::describe, Resource::transactional_id, view.transactional_id) ==
+    return authorize_quietly(exchange, Operation::describe, Resource::transactional_id, view.transactional_id) ==
            Verdict::denied;
   });
   const std::string regex = std::move(request.transactional_id_pattern).value_or("");

@@ -54,7 +54,7 @@ void handle_consumer_group_heartbeat(Broker& broker, Exchange exchange) {
   groups::consumer::TopicFilter may_describe;
   if (waiting->admission().authorizer != nullptr) {
     may_describe = [waiting](std::string_view topic) {
-      return authorise(*waiting, Operation::describe, Resource::topic, topic) == Verdict::allowed;
+      return authorize_quietly(*waiting, Operation::describe, Resource::topic, topic) == Verdict::allowed;
     };
   }
   broker.groups().runtime().execute(

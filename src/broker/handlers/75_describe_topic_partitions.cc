@@ -27,14 +27,20 @@ class Page {
 
   // False when the page is full.
   bool add(const std::string& name, std::int32_t first, bool named) {
+    // This comes first, because a cursor must not name a topic that the principal may not describe.
+    const Verdict verdict = named ? authorise(exchange_, Operation::describe, Resource::topic, name)
+                                  : authorize_quietly(exchange_, Operation::describe, Resource::topic, name);
+    if (verdict == Verdict::denied) {
+      if (named) response_.topics.push_back({.error_code = ErrorCode::TOPIC_AUTHORIZATION_FAILED, .name = name});
+      return true;
+    }
     if (left_ == 0) {
       stop_at(name, 0);
       return false;
     }
-    bool denied = authorise(exchange_, Operation::describe, Resource::topic, name) == Verdict::denied;
     auto topic = image_.topic(name);
-    if (denied || topic == nullptr) {
-      if (named) without_partitions(name, denied);
+    if (topic == nullptr) {
+      if (named) without_partitions(name);
       return true;
     }
     auto& entry = begin(name);
@@ -61,15 +67,9 @@ class Page {
     return entry;
   }
 
-  void without_partitions(const std::string& name, bool denied) {
-    auto& entry = begin(name);
-    if (denied) {
-      entry.error_code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-      entry.topic_authorized_operations = kOperationsNotAsked;
-    } else {
-      entry.error_code = metadata::topic_name_fault(name) ? ErrorCode::INVALID_TOPIC_EXCEPTION
-                                                          : ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
-    }
+  void without_partitions(const std::string& name) {
+    begin(name).error_code =
+        metadata::topic_name_fault(name) ? ErrorCode::INVALID_TOPIC_EXCEPTION : ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
   }
 
   void stop_at(const std::string& name, std::int32_t partition) {

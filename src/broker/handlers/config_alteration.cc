@@ -24,7 +24,7 @@ using protocol::ErrorCode;
 Refusal may_alter(const Exchange& exchange, const ResourceChange& resource) {
   auto ask = [&](Resource kind, std::string_view name, ErrorCode denial) -> Refusal {
     if (authorise(exchange, Operation::alter_configs, kind, name) == Verdict::allowed) return {};
-    return {denial, "Authorization failed."};
+    return config_denial(denial);
   };
   switch (static_cast<ResourceType>(resource.type)) {
     case ResourceType::topic: return ask(Resource::topic, resource.name, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
@@ -38,6 +38,12 @@ bool is_logger(const ResourceChange& resource) {
 }
 
 }  // namespace
+
+Refusal config_denial(ErrorCode code) {
+  if (code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) return {code, "Topic authorization failed."};
+  if (code == ErrorCode::GROUP_AUTHORIZATION_FAILED) return {code, "Group authorization failed."};
+  return {code, "Cluster authorization failed."};
+}
 
 Refusal may_alter_configs(const Exchange& exchange, const ResourceChange& resource) { return may_alter(exchange, resource); }
 

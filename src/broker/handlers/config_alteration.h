@@ -12,6 +12,9 @@ namespace cordwood::broker {
 
 enum class Commit { yes, no };  // no: validate_only
 
+// Adds Kafka's text to TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED or CLUSTER_AUTHORIZATION_FAILED.
+metadata::Refusal config_denial(protocol::ErrorCode code);
+
 // Returns the error for a resource whose settings the client is not authorized to change.
 metadata::Refusal may_alter_configs(const Exchange& exchange, const configs::ResourceChange& resource);
 

@@ -28,6 +28,16 @@ Offset visible_end(const storage::ReadResult& result, storage::ReadLimit limit) 
   CHECK(false, "ReadLimit {}", static_cast<int>(limit));
 }
 
+// A follower was authorized for the whole request. A consumer is checked for every read, so it also applies to
+// a fetch session or a waiting fetch whose principal has lost the right.
+Verdict authorize_fetch_read(Broker& broker, const Exchange& exchange, const FetchReader& reader, const FetchKey& key,
+                             const Located& located) {
+  if (reader.is_denied) return Verdict::denied;
+  if (reader.is_follower()) return Verdict::allowed;
+  return reader.by_topic_id ? authorize_by_topic_id(broker, exchange, Operation::read, key.topic_id, located)
+                            : authorise(exchange, Operation::read, Resource::topic, key.topic);
+}
+
 }  // namespace
 
 Located locate_for_fetch(Broker& broker, const FetchReader& reader, const FetchKey& key) {
@@ -61,15 +71,14 @@ std::optional<storage::ReadOptions> prepare_fetch_read(Broker& broker, const Exc
                                                        const FetchPartition& asked, FetchBudget budget,
                                                        FetchReading& reading) {
   Located located = locate_for_fetch(broker, reader, asked.key);
+  if (authorize_fetch_read(broker, exchange, reader, asked.key, located) == Verdict::denied) {
+    reading.error = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+    return std::nullopt;
+  }
   reading.partition = std::move(located.partition);
   reading.error = located.error;
   if (!reading.partition) return std::nullopt;
   const Partition& partition = *reading.partition;
-  if (!reader.is_follower() &&
-      authorise(exchange, Operation::read, Resource::topic, partition.name().topic) == Verdict::denied) {
-    reading.error = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-    return std::nullopt;
-  }
   // Kafka has no answer for a negative size but its code for "unknown".
   reading.error = asked.max_bytes < 0 ? ErrorCode::UNKNOWN_SERVER_ERROR
                                       : check_fetch_role(partition, reader, asked);

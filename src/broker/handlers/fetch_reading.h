@@ -20,6 +20,7 @@ struct FetchReader {
   std::int32_t replica_id = -1;  // -1 consumer, -2 debugging consumer (needs no leader), >= 0 follower
   bool read_committed = false;
   bool by_topic_id = false;
+  bool is_denied = false;          // it named a replica id without CLUSTER_ACTION, so it may read nothing
   bool may_read_follower = false;  // a consumer that understands KIP-392, in a cluster
   std::string rack;                // of a consumer; empty unless the replica selector uses it
   // These are set for a follower only.

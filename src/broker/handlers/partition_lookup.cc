@@ -42,6 +42,14 @@ Located locate(Broker& broker, Uuid topic_id, PartitionId partition) {
   return {nullptr, why_not_here(broker, topic->name, partition, state->second)};
 }
 
+Verdict authorize_by_topic_id(Broker& broker, const Exchange& exchange, Operation operation, Uuid topic_id,
+                              const Located& located) {
+  if (exchange.admission().authorizer == nullptr) return Verdict::allowed;
+  if (located.partition) return authorise(exchange, operation, Resource::topic, located.partition->name().topic);
+  const auto topic = broker.image()->topic(topic_id);
+  return topic ? authorise(exchange, operation, Resource::topic, topic->name) : Verdict::allowed;
+}
+
 ErrorCode recheck_leader(Broker& broker, const Partition& partition, std::int32_t current_epoch) {
   const ErrorCode error = partition.check_leader(current_epoch);
   if (error == ErrorCode::NONE) return error;

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/exchange.h"
 #include "broker/replication/partition.h"
@@ -26,6 +27,11 @@ struct Located {
 Located locate(Broker& broker, std::string_view topic, PartitionId partition);
 // Likewise; UNKNOWN_TOPIC_ID (100) for an id that no topic has.
 Located locate(Broker& broker, Uuid topic_id, PartitionId partition);
+
+// Authorizes `operation` on the topic with this id, for which locate() has returned `located`. A denial takes precedence
+// over the error in `located`, which would tell whether the partition exists. As in Kafka, an unknown id is not denied.
+Verdict authorize_by_topic_id(Broker& broker, const Exchange& exchange, Operation operation, Uuid topic_id,
+                              const Located& located);
 
 // For a request that has waited since it found `partition`: NONE if this broker still leads it, and otherwise the error
 // that a new request would get.

@@ -106,8 +106,8 @@ void ProduceVerification::add(const Exchange& exchange, const ProduceScratch& sc
                                                                    : locate(broker_, topic.name, index);
   // The batch stays on the list with its error, because the partition may appear before the handler looks for it.
   Batch batch{.entry = entry, .partition = std::move(located.partition), .verification = {located.error}};
-  if (batch.partition &&
-      authorise(exchange, Operation::write, Resource::topic, batch.partition->name().topic) == Verdict::denied) {
+  if (batch.partition && authorize_quietly(exchange, Operation::write, Resource::topic,
+                                           batch.partition->name().topic) == Verdict::denied) {
     batch.verification.error = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
   }
   batch.write = {

@@ -13,6 +13,7 @@ std::int32_t topic_operations(const Exchange& exchange, std::string_view topic) 
 }
 
 std::int32_t cluster_operations(const Exchange& exchange) {
+  if (authorize_quietly(exchange, Operation::describe, Resource::cluster, kClusterResource) == Verdict::denied) return 0;
   return authorized_operations(exchange, Resource::cluster, kClusterResource, kAllClusterOperations);
 }
 

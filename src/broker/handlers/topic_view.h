@@ -16,7 +16,8 @@ inline constexpr std::int32_t kAllTopicOperations = 0xdf8;
 inline constexpr std::int32_t kAllClusterOperations = 0x1fa0;
 inline constexpr std::int32_t kOperationsNotAsked = INT32_MIN;
 
-// Return the operations that the principal of `exchange` may do, as bits.
+// Return the operations that the principal of `exchange` may do, as bits. Without DESCRIBE on the cluster, it is told
+// of no operation on the cluster.
 std::int32_t topic_operations(const Exchange& exchange, std::string_view topic);
 std::int32_t cluster_operations(const Exchange& exchange);
 
