@@ -61,6 +61,18 @@ Result<SslContext> new_ssl_context(TlsRole role, const TlsOptions& options) {
   return owner;
 }
 
+std::string take_key_error() {
+  switch (ERR_GET_REASON(ERR_peek_error())) {
+    case SSL_R_CA_MD_TOO_WEAK:
+      return "its chain is signed with SHA-1 or MD5; have it issued again with SHA-256";
+    case SSL_R_CA_KEY_TOO_SMALL:
+    case SSL_R_EE_KEY_TOO_SMALL:
+      return "a key in its chain is too short; use at least 2048 bits for RSA";
+    default:
+      return take_openssl_error();
+  }
+}
+
 // OpenSSL keeps one key of each type, and picks the type for each client. The first key of a type wins, as in Java.
 Result<void> install_server_keys(SSL_CTX& context, const std::vector<KeyEntry>& keys, const Settings& settings) {
   for (auto entry = keys.rbegin(); entry != keys.rend(); ++entry) {
@@ -71,7 +83,7 @@ Result<void> install_server_keys(SSL_CTX& context, const std::vector<KeyEntry>& 
     const std::string subject = escape_for_log(distinguished_name(*X509_get_subject_name(certificate)));
     const std::string file = escape_for_log(settings.text("ssl.keystore.location", "the key store"));
     return settings.error(key_store_setting(settings),
-                          fmt::format("cannot use the certificate {} in {}: {}", subject, file, take_openssl_error()));
+                          fmt::format("cannot use the certificate {} in {}: {}", subject, file, take_key_error()));
   }
   return {};
 }

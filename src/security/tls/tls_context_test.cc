@@ -139,6 +139,14 @@ TEST_F(TlsContexts, RejectsSettingsThatItCannotHonour) {
       TlsContext::for_client(with(client_, {{"ssl.endpoint.identification.algorithm", "no"}}), {fs_, clock_, logger_}));
 }
 
+TEST_F(TlsContexts, ACertificateSignedWithSha1IsRejected) {
+  const TestCertificate weak = ca_.issue_server();
+  ASSERT_GT(X509_sign(weak.certificate(), ca_.key(), EVP_sha1()), 0);
+  EXPECT_THAT(
+      server_error({{"ssl.keystore.key", weak.key_pem()}, {"ssl.keystore.certificate.chain", weak.chain_pem()}}),
+      HasSubstr("CN=broker in the key store: its chain is signed with SHA-1"));
+}
+
 TEST_F(TlsContexts, ClientCertificates) {
   const TestCertificate other = TestCertificate::authority("Other CA");
   const TestCertificate impostor = TestCertificate::authority();  // has the name of the trusted one
