@@ -11,7 +11,7 @@
 #include "broker/security/authentication/sasl_session.h"
 
 namespace cordwood::broker {
-namespace {
+namespace authenticator_parts {
 
 // The SCRAM users in the newest metadata image. Only logins take its lock.
 class ScramUsers {
@@ -41,13 +41,13 @@ class ScramUsers {
   std::shared_ptr<const metadata::Image> image_ GUARDED_BY(mu_);
 };
 
-}  // namespace
+}  // namespace authenticator_parts
 
 struct Authenticator::State {
   explicit State(const Clock& broker_clock) : clock(broker_clock) {}
 
   const Clock& clock;
-  ScramUsers users;
+  authenticator_parts::ScramUsers users;
   std::vector<ListenerMechanisms> listeners;
   std::unique_ptr<LoginMonitor> monitor;
 };
