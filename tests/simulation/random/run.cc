@@ -199,7 +199,8 @@ class Run {
     for (const Journal::Entry& entry : cluster_->journal().entries()) {
       if (entry.text.contains("truncated the log")) ++world_.coverage["truncations"];
       // The follower fetches such records again within a millisecond, so the monitor rarely sees that they were gone.
-      if (entry.text.contains("Committed records up to offset")) {
+      if (entry.text.contains("Committed records up to offset") ||
+          (entry.text.contains("lacks committed offsets") && !runs_cleaner(seed_))) {
         world_.history.violated(Invariant::visible_is_final, entry.to_string());
       }
       if (entry.text.contains(" before: ")) ++world_.coverage["crashes at a disk write"];

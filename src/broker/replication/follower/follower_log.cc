@@ -77,9 +77,12 @@ Result<void> FollowerLog::write(storage::PartitionLog& log, const CheckedRecords
 Result<bool> FollowerLog::truncate_diverged(const storage::EpochEndOffset& diverging) {
   return change_position([&](storage::PartitionLog& log) {
     const Offset offset = truncation_offset(diverging, log.end_offset_for_epoch(diverging.epoch), log.log_end_offset());
+    // A leader that copied a compacted log has never seen an epoch whose records the cleaner had all removed.
+    const bool may_be_compacted = log.config().cleanup_compact && diverging.end_offset >= log.log_end_offset();
     return truncate(log, offset,
                     fmt::format("the logs have diverged; epoch {} ends at offset {} on the leader", diverging.epoch,
-                                diverging.end_offset));
+                                diverging.end_offset),
+                    may_be_compacted ? Cause::election_or_compaction : Cause::election);
   });
 }
 
@@ -105,7 +108,7 @@ Result<bool> FollowerLog::change_position(const std::function<Result<void>(stora
   return changed.error();
 }
 
-Result<void> FollowerLog::truncate(storage::PartitionLog& log, Offset offset, std::string_view reason) {
+Result<void> FollowerLog::truncate(storage::PartitionLog& log, Offset offset, std::string_view reason, Cause cause) {
   const Offset old_end = log.log_end_offset();
   const Offset high_watermark = log.high_watermark();
   const bool has_committed = high_watermark > log.log_start_offset();
@@ -115,11 +118,14 @@ Result<void> FollowerLog::truncate(storage::PartitionLog& log, Offset offset, st
   note_truncation(old_end, new_end);
   const std::string line = fmt::format("{}: truncated the log from offset {} to {} to follow broker {} in epoch {}: {}",
                                        log.partition().to_string(), old_end, new_end, leader_, leader_epoch_, reason);
-  if (has_committed && offset < high_watermark) {
-    context_.logger.warn("{}. Committed records up to offset {} were removed, as happens after an unclean election",
+  if (!has_committed || offset >= high_watermark) {
+    context_.logger.info("{}", line);
+  } else if (cause == Cause::election_or_compaction) {
+    context_.logger.warn("{}. The leader lacks committed offsets below {}, after compaction or an unclean election",
                          line, high_watermark);
   } else {
-    context_.logger.info("{}", line);
+    context_.logger.warn("{}. Committed records up to offset {} were removed, as happens after an unclean election",
+                         line, high_watermark);
   }
   return {};
 }

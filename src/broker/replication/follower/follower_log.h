@@ -41,10 +41,14 @@ class FollowerLog {
   Result<bool> move_into_range(const LogBounds& leader);
 
  private:
+  // What can explain a truncation below the high watermark.
+  enum class Cause : std::uint8_t { election, election_or_compaction };
+
   Result<bool> change_position(const std::function<Result<void>(storage::PartitionLog&)>& change);
   // These run inside Partition::change_as_follower().
   Result<void> write(storage::PartitionLog& log, const CheckedRecords& checked);
-  Result<void> truncate(storage::PartitionLog& log, Offset offset, std::string_view reason);
+  Result<void> truncate(storage::PartitionLog& log, Offset offset, std::string_view reason,
+                        Cause cause = Cause::election);
   Result<void> restart(storage::PartitionLog& log, Offset offset, std::string_view reason);
   Result<void> fail_directory_on_error(const storage::PartitionLog& log, Result<void> truncated);
   void note_truncation(Offset old_end, Offset new_end);

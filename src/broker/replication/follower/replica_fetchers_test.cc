@@ -141,6 +141,20 @@ TEST_F(ReplicaFetchersTest, WarnsWhenCommittedRecordsAreTruncated) {
   EXPECT_TRUE(world.logger.contains("WARN t-0: truncated the log from offset 2 to 1"));
 }
 
+TEST_F(ReplicaFetchersTest, NamesCompactionWhenTheLeaderMayNeverHaveSeenAnEpoch) {
+  follow();
+  storage::LogConfig compacted;
+  compacted.cleanup_compact = true;
+  log().update_config(compacted);
+  respond({records({batch(0, 1), batch(1, 1), batch(2, 2)}, 3)});
+  respond({diverging(1, 3)});
+  EXPECT_EQ(log().log_end_offset(), Offset{2});
+  EXPECT_TRUE(world.logger.contains("lacks committed offsets below 3, after compaction or an unclean election"));
+  EXPECT_FALSE(world.logger.contains("Committed records"));
+  respond({diverging(1, 1)});
+  EXPECT_TRUE(world.logger.contains("Committed records up to offset 2 were removed"));
+}
+
 TEST_F(ReplicaFetchersTest, RecordsWithoutAnEpochAreTruncatedToTheHighWatermark) {
   follow();
   respond({records({batch(0, -1), batch(1, -1)}, 1)});
