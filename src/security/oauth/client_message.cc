@@ -64,7 +64,10 @@ Result<ClientMessage> parse_client_message(std::string_view text) {
   std::string_view fields = text.substr(header_end + 1);
   if (fields.size() < 2 || fields.front() != kFieldEnd || fields.back() != kFieldEnd) return malformed();
   fields = fields.substr(1, fields.size() - 2);
-  while (!fields.empty()) {
+  for (std::size_t count = 0; !fields.empty(); ++count) {
+    if (count == kMaxClientFields) {
+      return Error{Errc::invalid, fmt::format("the first message has more than {} fields", kMaxClientFields)};
+    }
     const std::size_t end = fields.find(kFieldEnd);
     const std::size_t equals = fields.find('=');
     if (end == std::string_view::npos || equals > end) return malformed();

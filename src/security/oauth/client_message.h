@@ -3,6 +3,7 @@
 //   n,a=alice,^Aauth=Bearer TOKEN^Akey=value^A^A
 #pragma once
 
+#include <cstddef>
 #include <map>
 #include <string>
 #include <string_view>
@@ -13,6 +14,9 @@ namespace cordwood::security::oauth {
 
 // It ends each field. On its own, it acknowledges the server's error message.
 inline constexpr char kFieldEnd = '\x01';
+
+// The token's field and the extensions together. An event loop parses them before the client has proved anything.
+inline constexpr std::size_t kMaxClientFields = 256;
 
 struct ClientMessage {
   std::string authorization_id;  // may be empty; "=2C" and "=3D" are not decoded, as in Kafka

@@ -106,6 +106,13 @@ TEST(OAuthMessage, RejectsMalformedMessages) {
   }
 }
 
+TEST(OAuthMessage, LimitsTheNumberOfFields) {
+  std::string text = "n,,|auth=Bearer t|";
+  for (std::size_t count = 1; count < kMaxClientFields; ++count) text += "k=v|";
+  EXPECT_TRUE(parse_client_message(fields(text + "|")));
+  EXPECT_THAT(error_of(parse_client_message(fields(text + "k=v||"))), HasSubstr("more than 256 fields"));
+}
+
 TEST(OAuthJwt, BoundsWhatItReads) {
   EXPECT_THAT(error_of(Jwt::parse(std::string(kMaxTokenBytes + 1, '.'))), HasSubstr("128 KiB"));
   EXPECT_FALSE(Jwt::parse(token_with("{\"a\":" + std::string(50'000, '['))));

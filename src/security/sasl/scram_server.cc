@@ -11,8 +11,11 @@
 namespace cordwood::security {
 namespace {
 
-// The state of a login is kept between its messages, so this bounds the memory of a client that has proved nothing.
+// It has room for the longest user name with every character escaped.
 constexpr std::size_t kMaxScramClientFirstBytes = std::size_t{128} << 10;
+// The limit for the nonce and the extensions. A login keeps several copies of them until its final message, and
+// thousands of clients that have proved nothing may be logging in at once.
+constexpr std::size_t kMaxScramBytesAfterName = std::size_t{4} << 10;
 
 class ScramServer final : public SaslServer {
  public:
@@ -21,9 +24,12 @@ class ScramServer final : public SaslServer {
   Result<Step> step(BytesView message) override {
     // Any failure leaves the stage at `ended`.
     switch (std::exchange(stage_, Stage::ended)) {
-      case Stage::client_first: return receive_first(as_text(message));
-      case Stage::client_final: return receive_final(as_text(message));
-      case Stage::ended: break;
+      case Stage::client_first:
+        return receive_first(as_text(message));
+      case Stage::client_final:
+        return receive_final(as_text(message));
+      case Stage::ended:
+        break;
     }
     return fail("a message after the end of the exchange");
   }
@@ -37,6 +43,9 @@ class ScramServer final : public SaslServer {
     if (message.size() > kMaxScramClientFirstBytes) return fail("the first SCRAM message is too large");
     const std::optional<ScramClientFirst> first = parse_scram_client_first(message);
     if (!first) return fail("the first SCRAM message is malformed, or its user name is not ASCII");
+    if (first->bare.size() - first->bare.find(',') > kMaxScramBytesAfterName) {
+      return fail("the nonce and the extensions of the first SCRAM message are larger than 4 KiB");
+    }
     subject_ = fmt::format("{} {}", first->is_token ? "delegation token" : "user", quote_for_message(first->user));
     const FindScramAccount& find = first->is_token ? options_->find_token : options_->find_user;
     std::optional<ScramAccount> account = find ? find(options_->mechanism, first->user) : std::nullopt;
@@ -59,8 +68,9 @@ class ScramServer final : public SaslServer {
     if (!last) return fail("malformed final SCRAM message from " + subject_);
     if (last->nonce != nonce_) {
       const bool repeats_own_part = last->nonce.ends_with(nonce_);
-      return fail(fmt::format("wrong nonce from {}{}", subject_,
-                              repeats_own_part ? ". Old versions of librdkafka send it that way; upgrade the client" : ""));
+      return fail(
+          fmt::format("wrong nonce from {}{}", subject_,
+                      repeats_own_part ? ". Old versions of librdkafka send it that way; upgrade the client" : ""));
     }
     auth_message_ += last->without_proof;
     if (!is_scram_client_proof(options_->mechanism, account_.credential, auth_message_, last->proof)) {

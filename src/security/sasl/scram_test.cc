@@ -96,6 +96,13 @@ TEST(Scram, ServerRejectsMalformedFirstMessages) {
   EXPECT_FALSE(example_server()->step(as_bytes("n,,n=u,r=" + std::string(200'000, 'x'))));
 }
 
+TEST(Scram, OnlyTheUserNameOfAFirstMessageMayBeLong) {
+  const std::string long_text(5'000, 'x');
+  EXPECT_TRUE(example_server()->step(as_bytes("n,,n=" + long_text + ",r=" + std::string(4'000, 'x'))));
+  EXPECT_FALSE(example_server()->step(as_bytes("n,,n=u,r=" + long_text)));
+  EXPECT_FALSE(example_server()->step(as_bytes("n,,n=u,r=x,a=" + long_text)));
+}
+
 TEST(Scram, ClientRejectsAServerThatProvesNothing) {
   const auto error_after = [](const std::string& first, const std::string& last = {}) {
     const auto client = example_client();
