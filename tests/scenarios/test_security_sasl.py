@@ -47,7 +47,9 @@ class Node:
 
     def __init__(self, directory, kind):
         self.kind = kind
-        self.ports = {name: harness.free_port() for name in ("PLAINTEXT", "SASL", "RENEW", "SHORT", "SECTION", "FALLBACK")}
+        self.ports = {
+            name: harness.free_port() for name in ("PLAINTEXT", "SASL", "RENEW", "SHORT", "SECTION", "FALLBACK")
+        }
         self.process = harness.Process(str(directory / "broker.log"))
         self.properties = directory / "server.properties"
         self.jaas = directory / "server.jaas"
@@ -249,7 +251,10 @@ def test_other_requests_after_the_handshake_get_their_own_error_response(connect
     assert response_to("12_heartbeat", 4)["error_code"] == ILLEGAL_SASL_STATE
     assert response_to("16_list_groups", 4)["error_code"] == ILLEGAL_SASL_STATE
     assert response_to("18_api_versions", 0) == {"error_code": ILLEGAL_SASL_STATE, "api_keys": []}
-    assert response_to("17_sasl_handshake", 1, mechanism="PLAIN") == {"error_code": ILLEGAL_SASL_STATE, "mechanisms": []}
+    assert response_to("17_sasl_handshake", 1, mechanism="PLAIN") == {
+        "error_code": ILLEGAL_SASL_STATE,
+        "mechanisms": [],
+    }
 
     for frame in (framed(struct.pack(">hhih", 999, 0, 7, -1)), request_frame("00_produce", 8, {"topic_data": data})):
         connection = connect()
@@ -570,6 +575,20 @@ def test_bad_settings_stop_the_start(cordwood, settings, expected):
     assert ALICE not in done.stdout + done.stderr
 
 
+def test_receive_size_of_minus_one_is_no_limit(tmp_path):
+    port = harness.free_port()
+    settings = {
+        "listeners": f"SASL_PLAINTEXT://127.0.0.1:{port}",
+        JAAS_KEY: f'{PLAIN_MODULE} required user_alice="{ALICE}";',
+        "sasl.server.max.receive.size": -1,
+    }
+    with BrokerProcess(tmp_path, "--ephemeral", *overrides(settings)):
+        for password, error_code in ((ALICE, 0), ("x" * 600_000, SASL_AUTHENTICATION_FAILED)):
+            connection = SaslConnection(port)
+            assert connection.log_in("PLAIN", "alice", password)["error_code"] == error_code
+            connection.close()
+
+
 def test_failed_logins_are_counted_and_logged_as_text(tmp_path):
     port, http_port = harness.free_port(), harness.free_port()
     settings = {
@@ -588,7 +607,9 @@ def test_failed_logins_are_counted_and_logged_as_text(tmp_path):
         broker.stop()
     assert 'cordwood_sasl_authentications_total{listener="SASL_PLAINTEXT",result="success"} 1\n' in metrics
     assert 'cordwood_sasl_authentications_total{listener="SASL_PLAINTEXT",result="failure"} 2\n' in metrics
-    assert re.findall(r"Failed authentication from 127.0.0.1 port \d+ on listener SASL_PLAINTEXT: (.*)", broker.log) == [
+    assert re.findall(
+        r"Failed authentication from 127.0.0.1 port \d+ on listener SASL_PLAINTEXT: (.*)", broker.log
+    ) == [
         'PLAIN: wrong password for user "alice"',
         r'PLAIN: unknown user "eve\u000AERROR forged\u001B[2J"',
     ]

@@ -67,8 +67,9 @@ Result<ListenerMechanisms> ListenerMechanisms::open(const std::string& listener,
   result.listener = listener;
   result.failed_authentication_delay_ms.value =
       TRY(settings.number("connection.failed.authentication.delay.ms", kDefaultFailedAuthenticationDelayMs));
-  result.sasl_server_max_receive_size =
-      TRY(settings.number("sasl.server.max.receive.size", kDefaultSaslServerMaxReceiveSize));
+  const std::int64_t max_size = TRY(settings.number("sasl.server.max.receive.size", kDefaultSaslServerMaxReceiveSize));
+  // With -1, only the transport's socket.request.max.bytes applies.
+  result.sasl_server_max_receive_size = max_size == -1 ? INT32_MAX : max_size;
   for (const std::string& name : TRY(enabled_mechanism_names(settings))) {
     const std::vector<security::JaasEntry> entries =
         TRY(security::find_server_jaas(settings, listener, name, environment));
