@@ -23,6 +23,7 @@ from identity_provider import (
     unsecured_token,
     validator_properties,
 )
+from sasl_client import SaslConnection
 from token_client import BROKERS, Client, running, secured_broker
 
 SASL_AUTHENTICATION_FAILED = 58
@@ -254,6 +255,29 @@ def test_keys_are_replaced_while_the_broker_runs(tmp_path, keys, wait_until):
             provider.interfere = lambda _: None
             wait_until(lambda: outcome(broker, "WEB", new) == "User:alice", "the new key")
             assert outcome(broker, "WEB", old) == INVALID_TOKEN
+
+
+@pytest.mark.parametrize("is_listed", [False, True])
+def test_a_dynamic_key_set_url_must_be_allowed(tmp_path, keys, is_listed):
+    static, dynamic = tmp_path / "static.json", tmp_path / "dynamic.json"
+    static.write_text(key_set(keys.ES256))
+    dynamic.write_text(key_set(keys.ES384))
+    settings = validator_properties("file", static.as_uri())
+    if is_listed:
+        settings["org.apache.kafka.sasl.oauthbearer.allowed.urls"] = f"{static.as_uri()},{dynamic.as_uri()}"
+    change = {"name": "listener.name.file.sasl.oauthbearer.jwks.endpoint.url", "value": dynamic.as_uri()}
+    with running(secured_broker("cordwood", tmp_path, {"FILE": "SASL_PLAINTEXT"}, settings)) as broker:
+        connection = SaslConnection(broker.ports["PLAINTEXT"])
+        resource = {"resource_type": 4, "resource_name": "1", "configs": [change]}
+        (result,) = connection.call("44_incremental_alter_configs", 1, resources=[resource])["responses"]
+        connection.close()
+        assert result["error_code"] == 0, result
+        assert broker.stop() == 0
+        broker.start()
+        trusted, other = (keys.ES384, keys.ES256) if is_listed else (keys.ES256, keys.ES384)
+        assert outcome(broker, "FILE", trusted.token()) == "User:alice"
+        assert outcome(broker, "FILE", other.token()) == INVALID_TOKEN
+        assert ("only static URLs are allowed" in broker.output()) != is_listed
 
 
 HANDLER = "listener.name.web.oauthbearer.sasl.server.callback.handler.class"

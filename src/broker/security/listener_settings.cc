@@ -8,6 +8,7 @@
 #include "broker/config.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/metadata/image.h"
+#include "security/oauth/oauth_settings.h"
 #include "security/sasl/jaas_lookup.h"
 
 namespace cordwood::broker {
@@ -15,12 +16,26 @@ namespace {
 
 constexpr const char* kOwnJaasFileKey = "cordwood.sasl.jaas.file";
 
+constexpr std::string_view kJwksUrlSetting = "sasl.oauthbearer.jwks.endpoint.url";
+
+// Without a list of allowed URLs, the operator's own are the only ones that a client may make the broker read.
+void allow_only_static_urls(const Config& config, security::Settings& settings) {
+  if (settings.find(security::oauth::kAllowedUrlsKey)) return;
+  std::string urls;
+  for (const auto& [key, value] : config.given) {
+    if (key.ends_with(kJwksUrlSetting)) urls += value + ",";
+  }
+  settings.set(std::string(security::oauth::kAllowedUrlsKey), urls, "not set, so only static URLs are allowed");
+}
+
 // AlterConfigs stores any unknown key, but a client must not be able to choose the JAAS file or the allowed URLs.
-void add_dynamic_settings(const metadata::Image& image, const std::string& broker, security::Settings& settings) {
+void add_dynamic_settings(const Config& config, const metadata::Image& image, const std::string& broker,
+                          security::Settings& settings) {
   for (const auto& [name, value] : image.config({metadata::ResourceType::broker, broker})) {
     const configs::BrokerKey* key = configs::find_prefixed_key(name);
     if (key == nullptr || key->type == configs::ConfigType::unknown) continue;
     if (key->name == name && key->scope == configs::Scope::read_only) continue;
+    if (key->name == kJwksUrlSetting) allow_only_static_urls(config, settings);
     settings.set(name, value,
                  broker.empty() ? "dynamic setting of all brokers" : "dynamic setting of broker " + broker);
   }
@@ -50,8 +65,8 @@ security::Settings broker_settings(const Config& config, const metadata::Image* 
   }
   security::add_java_options(settings, config.java_options);
   if (image == nullptr) return settings;
-  add_dynamic_settings(*image, "", settings);
-  add_dynamic_settings(*image, std::to_string(config.node_id.value), settings);
+  add_dynamic_settings(config, *image, "", settings);
+  add_dynamic_settings(config, *image, std::to_string(config.node_id.value), settings);
   return settings;
 }
 
