@@ -36,6 +36,13 @@ Decision writing(Transaction next, std::optional<ProducerIdAndEpoch> producer = 
   return decision;
 }
 
+// Acknowledges a request from before KIP-890 that changes nothing. Such a client keeps its epoch, so a coordinator that
+// has been replaced cannot tell a retry from the same request of a later transaction. Kafka responds from memory, and
+// can thereby lose a commit or merge two transactions. Only the current coordinator can commit the record again.
+Decision acknowledge_retry(const Transaction& current, const Circumstances& circumstances) {
+  return circumstances.is_cluster_member ? writing(current) : Decision{};
+}
+
 bool is_exhausted(ProducerEpoch epoch) {
   return epoch >= kMaxClientEpoch;
 }
@@ -153,15 +160,17 @@ Decision init_idle_id(const Transaction& current, const InitProducer& request, c
 }
 
 // Before KIP-890 a retry looks like the end of the next transaction, so it must not wait for the markers.
-Decision end_with_same_epoch(const Transaction* current, const EndTransaction& request, TimestampMs now) {
+Decision end_with_same_epoch(const Transaction* current, const EndTransaction& request,
+                             const Circumstances& circumstances) {
   if (const ErrorCode error = check_producer(current, request.producer); error != ErrorCode::NONE) {
     return rejected(error);
   }
   if (current->is_completing()) return rejected(ErrorCode::CONCURRENT_TRANSACTIONS);
   if (current->state == TransactionState::ongoing) {
-    return writing(prepared_with_same_epoch(*current, request.result, now));
+    return writing(prepared_with_same_epoch(*current, request.result, circumstances.now));
   }
-  return current->state == complete_state_of(request.result) ? Decision{} : rejected(ErrorCode::INVALID_TXN_STATE);
+  if (current->state != complete_state_of(request.result)) return rejected(ErrorCode::INVALID_TXN_STATE);
+  return acknowledge_retry(*current, circumstances);
 }
 
 Decision end_with_next_epoch(const Transaction* current, const EndTransaction& request,
@@ -211,7 +220,9 @@ Decision decide_on(const Transaction* current, const AddPartitions& request, con
     return rejected(error);
   }
   const bool is_ongoing = current->state == TransactionState::ongoing;
-  if (is_ongoing && contains_all(*current, request.partitions)) return {};
+  if (is_ongoing && contains_all(*current, request.partitions)) {
+    return request.client_version >= TransactionVersion::v2 ? Decision{} : acknowledge_retry(*current, circumstances);
+  }
 
   Transaction next = moved_to(TransactionState::ongoing, *current, circumstances.now);
   next.client_version = request.client_version;
@@ -238,7 +249,7 @@ Decision decide_on(const Transaction* current, const VerifyPartitions& request, 
 
 Decision decide_on(const Transaction* current, const EndTransaction& request, const Circumstances& circumstances) {
   if (request.client_version >= TransactionVersion::v2) return end_with_next_epoch(current, request, circumstances);
-  return end_with_same_epoch(current, request, circumstances.now);
+  return end_with_same_epoch(current, request, circumstances);
 }
 
 Decision decide_on(const Transaction* current, const AbortIfTimedOut& /*unused*/, const Circumstances& circumstances) {

@@ -200,6 +200,21 @@ TEST(TransactionRules, EndWithTheNextEpoch) {
   });
 }
 
+TEST(TransactionRules, AClusterMemberWritesTheSameValueForARetryFromBeforeKip890) {
+  Circumstances circumstances = at_level(TransactionVersion::v2);
+  circumstances.is_cluster_member = true;
+  const auto written = [&](const Transaction& current, const Command& command) {
+    const Decision decision = decide(&current, command, circumstances);
+    EXPECT_EQ(decision.reply.error, ErrorCode::NONE);
+    return decision.next;
+  };
+  EXPECT_EQ(written(in_state(ongoing), add(producer(5), "b")), in_state(ongoing));
+  EXPECT_EQ(written(in_state(complete_commit), end_v0(producer(5), kCommit)), in_state(complete_commit));
+  EXPECT_EQ(written(in_state(complete_abort), end_v0(producer(5), kAbort)), in_state(complete_abort));
+  EXPECT_FALSE(written(in_state(ongoing), AddPartitions{producer(5), {partition("b")}, TransactionVersion::v2}));
+  EXPECT_FALSE(written(in_state(complete_commit), end_v2(producer(4), kCommit)));
+}
+
 TEST(TransactionRules, TheFeatureLevelChoosesTheMarkerOfAFence) {
   const Transaction current = in_state(ongoing, 32766);
   const Transaction old_style = decide(&current, AbortIfTimedOut{}, at_level(TransactionVersion::v1)).next.value();

@@ -48,6 +48,7 @@ Circumstances TransactionShard::circumstances_of(const PendingCommand& pending, 
   Circumstances circumstances;
   circumstances.now = context_.broker.clock().now();
   circumstances.feature_level = context_.feature_level;
+  circumstances.is_cluster_member = context_.broker.is_cluster_member();
   circumstances.unused_producer_id = pending.unused_producer_id;
   if (current != nullptr && std::holds_alternative<InitProducer>(pending.command)) {
     circumstances.epoch_in_partitions = context_.loaded_epochs.find(current->producer.id);
