@@ -325,6 +325,12 @@ class ClusterTransactionsTest : public CoordinatorsTest, public testing::WithPar
     ASSERT_EQ(state_of(producer), state);
   }
   std::vector<std::string> committed(int index) { return cluster.consume(partition(index), Isolation::read_committed); }
+  // Broker 2 becomes the coordinator, while broker 1 still serves clients from its old state.
+  void replace_coordinator_unnoticed() {
+    cluster.isolate(1);
+    cluster.wait_until([&] { return cluster.leader(states) == 2; });
+    cluster.run_for({2'000});
+  }
   void hold_markers() {
     hold(are_markers_held, [](const Message& message) { return message.is_request<WriteTxnMarkersRequest>(); });
     are_markers_held = true;
@@ -409,6 +415,66 @@ TEST_P(ClusterTransactionsTest, ADecisionThatIsNotReplicatedWritesNoMarkerAndIsN
   cluster.heal();
   EXPECT_NE(commit.get()->error_code, ErrorCode::NONE);
   for (const int index : {0, 2}) EXPECT_THAT(committed(index), IsEmpty());
+}
+
+TEST_P(ClusterTransactionsTest, AReplacedCoordinatorDoesNotTakeTheNextCommitForARetry) {
+  Producer producer = init("id");
+  produce(producer, 2, "a");
+  ASSERT_EQ(end(producer, End::commit), ErrorCode::NONE);
+  wait_for_state(producer, "CompleteCommit");
+  replace_coordinator_unnoticed();
+  produce(producer, 2, "b");
+  const EndTxnRequest request = transactional_testing::end_request(producer.identity, End::commit);
+  const auto misdirected = cluster.send<EndTxnResponse>(1, request, GetParam() ? 5 : 3);
+  cluster.run_for({1'000});
+  cluster.heal();
+  EXPECT_NE(misdirected.get()->error_code, ErrorCode::NONE);
+
+  // The current coordinator acknowledges the commit, and also its retry.
+  ASSERT_EQ(send_end(producer, End::commit).get()->error_code, ErrorCode::NONE);
+  wait_for_state(producer, "CompleteCommit");
+  EXPECT_EQ(send_end(producer, End::commit).get()->error_code, ErrorCode::NONE);
+  EXPECT_THAT(committed(2), ElementsAre("a", "b"));
+}
+
+// If it did, the client's next records could be committed by a marker that the previous transaction still lacks.
+TEST_P(ClusterTransactionsTest, AReplacedCoordinatorDoesNotBeginTheNextTransaction) {
+  Producer producer = init("id");
+  produce(producer, 2, "a");
+  replace_coordinator_unnoticed();
+  // Before KIP-890, this adds the partition again.
+  produce(producer, 2, "b");
+  hold_markers();
+  ASSERT_EQ(end(producer, End::commit), ErrorCode::NONE);
+  const auto request = transactional_testing::add_partition_request(producer.identity, partition(2));
+  const auto misdirected = cluster.send<AddPartitionsToTxnResponse>(1, request, 3);
+  cluster.run_for({1'000});
+  cluster.heal();
+  const auto response = misdirected.get();
+  EXPECT_NE(response->results_by_topic_v3_and_below.at(0).results_by_partition.at(0).partition_error_code,
+            ErrorCode::NONE);
+}
+
+// As in Kafka, only the epochs of KIP-890 tell the markers of two transactions apart.
+TEST_P(ClusterTransactionsTest, ALateCopyOfAMarkerEndsTheNextTransactionOnlyBeforeKip890) {
+  Producer producer = init("id");
+  produce(producer, 2, "a");
+  const MonotonicNs before_retry = cluster.scheduler().monotonic() + to_ns(DurationMs{1'000});
+  hold(are_markers_held, [before_retry](const Message& message) {
+    return message.is_request<WriteTxnMarkersRequest>() && message.sent_at < before_retry;
+  });
+  are_markers_held = true;
+  ASSERT_EQ(end(producer, End::commit), ErrorCode::NONE);
+  wait_for_state(producer, "CompleteCommit");
+  produce(producer, 2, "open");
+  EXPECT_THAT(committed(2), ElementsAre("a"));
+  are_markers_held = false;
+  cluster.run_for({100});
+  if (GetParam()) {
+    EXPECT_THAT(committed(2), ElementsAre("a"));
+  } else {
+    EXPECT_THAT(committed(2), ElementsAre("a", "open"));
+  }
 }
 
 TEST_P(ClusterTransactionsTest, TheNextCoordinatorAbortsATransactionThatTimesOut) {

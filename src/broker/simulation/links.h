@@ -26,6 +26,8 @@ struct Message {
   std::int32_t correlation_id = 0;
   std::string client_id;
   ByteVector body;  // without the header
+  MonotonicNs sent_at;
+  bool is_abandoned = false;  // The sender has closed the connection since, after a timeout or by dying.
 
   template <class Request>
   bool is_request() const {

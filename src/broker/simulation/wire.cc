@@ -26,6 +26,7 @@ void Wire::send(Side side, Message message, protocol::Payload payload, std::size
   if (end(side).is_closed) return;
   message.from = node(side);
   message.to = node(opposite(side));
+  message.sent_at = executor_.scheduler().monotonic();
   enqueue(side, {.message = std::move(message), .unread_body = std::move(payload), .header_size = header_size});
 }
 
@@ -93,6 +94,7 @@ bool Wire::deliver_first(Side from) {
   Packet packet = std::move(sender.outgoing.front());
   sender.outgoing.pop_front();
   read_body(packet);
+  packet.message.is_abandoned = sender.is_closed;
   Fate fate = link == LinkState::rejecting ? Fate::reset : Fate::deliver;
   if (fate == Fate::deliver && !packet.closing) fate = links_.decide(packet.message);
   switch (fate) {

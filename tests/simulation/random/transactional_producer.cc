@@ -2,6 +2,7 @@
 #include <map>
 #include <utility>
 
+#include "late_marker_filter.h"
 #include "protocol/messages/add_offsets_to_txn.h"
 #include "protocol/messages/add_partitions_to_txn.h"
 #include "protocol/messages/end_txn.h"
@@ -113,8 +114,10 @@ class TransactionalProducer final : public Actor {
     auto& topic = message.v3_and_below_topics.emplace_back();
     topic.name = world_.data[0].topic;
     for (const TopicPartition& partition : world_.data) topic.partitions.push_back(partition.partition.value);
-    request<protocol::AddPartitionsToTxnResponse>(world_.transactions, message, 3, [](const auto& response) {
-      return response.results_by_topic_v3_and_below.at(0).results_by_partition.at(0).partition_error_code;
+    request<protocol::AddPartitionsToTxnResponse>(world_.transactions, message, 3, [this](const auto& response) {
+      const auto& result = response.results_by_topic_v3_and_below.at(0).results_by_partition.at(0);
+      if (result.partition_error_code == ErrorCode::NONE) late_markers_.transaction_began(producer_id_, epoch_);
+      return result.partition_error_code;
     });
   }
 
@@ -181,6 +184,7 @@ class TransactionalProducer final : public Actor {
   std::map<TopicPartition, std::int32_t> sequences_;
   bool has_lost_request_ = false;  // in this epoch; it may still arrive
   TransactionId transaction_ = 0;
+  LateMarkerFilter late_markers_{world_};  // idle in version 2
 };
 
 }  // namespace
