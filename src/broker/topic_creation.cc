@@ -116,7 +116,7 @@ void create_missing_topics(Broker& broker, std::vector<std::string> names, std::
 }
 
 void create_missing_topics(Broker& broker, std::vector<std::string> names, std::size_t max_topics,
-                           const protocol::Peer* client, metadata::PartitionGate gate) {
+                           const protocol::Peer* client, metadata::PartitionGate gate, const std::string& client_id) {
   // Internal topics have partition counts of their own.
   std::erase_if(names, [&](const std::string& name) {
     if (!metadata::is_internal_topic(name)) return false;
@@ -127,7 +127,7 @@ void create_missing_topics(Broker& broker, std::vector<std::string> names, std::
   const std::int64_t fitting = metadata::kMostPartitionsPerRequest / std::max(broker.config().num_partitions, 1);
   names.resize(std::min({names.size(), max_topics, static_cast<std::size_t>(std::max<std::int64_t>(fitting, 1))}));
   names.shrink_to_fit();
-  if (broker.is_cluster_member()) return broker.scratch().topic_creator.create(broker, names, client, {});
+  if (broker.is_cluster_member()) return broker.scratch().topic_creator.create(broker, names, client, {}, client_id);
   // One decision for all of them, because each decision copies the metadata image.
   broker.controller().submit([&broker, names = std::move(names), gate = std::move(gate)](const metadata::Image& image) {
     std::vector<protocol::CreateTopicsRequest::Topic> topics;

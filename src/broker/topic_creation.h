@@ -30,10 +30,11 @@ void create_topic(Broker& broker, const std::string& name, std::function<void(pr
 // Creates the first `max_topics` of `names`, which must be distinct, unless they exist by then. Creates fewer if they
 // would have more partitions than one CreateTopics request may create. Does not wait; failures are logged.
 void create_missing_topics(Broker& broker, std::vector<std::string> names, std::size_t max_topics);
-// The same for a client. A cluster member asks the controller under that client's principal. A single node
+// The same for a client. A cluster member asks the controller under that client's principal and id. A single node
 // skips the topics that `gate` rejects, without logging them.
 void create_missing_topics(Broker& broker, std::vector<std::string> names, std::size_t max_topics,
-                           const protocol::Peer* client, metadata::PartitionGate gate = nullptr);
+                           const protocol::Peer* client, metadata::PartitionGate gate = nullptr,
+                           const std::string& client_id = {});
 
 // __consumer_offsets, __transaction_state or __share_group_state, for who looks for a coordinator.
 inline void create_internal_topic(Broker& broker, const std::string& name,

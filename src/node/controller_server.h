@@ -1,5 +1,7 @@
 // Runs a broker::ControllerNode on a loopback port, with one event loop for the network and one thread for its work.
 //
+// If is_security_configured(), the port demands a login that only connect_broker() hands out.
+//
 // Thread safety: one thread starts and stops it. The other methods are safe for all threads.
 #pragma once
 
@@ -14,6 +16,8 @@
 #include "storage/log/partition_log.h"
 
 namespace cordwood::node {
+
+class ControllerGate;
 
 class ControllerServer {
  public:
@@ -30,6 +34,8 @@ class ControllerServer {
 
   // The entry for the Config::controllers of a broker.
   const broker::ControllerAddress& address() const { return address_; }
+  // Sets the address of this controller in a broker's settings, and the login for its port if it has one.
+  void connect_broker(broker::Config& broker) const;
   // Valid until the server is destroyed.
   broker::ControllerNode& controller() { return *controller_; }
 
@@ -40,17 +46,19 @@ class ControllerServer {
   class Sink final : public net::RequestSink {
    public:
     explicit Sink(ControllerServer& owner) : owner_(owner) {}
-    void handle(protocol::Request request) override { owner_.controller_->handle(std::move(request)); }
+    void handle(protocol::Request request) override;
     void disconnected(const protocol::Peer& peer) override { owner_.controller_->disconnected(peer); }
 
    private:
     ControllerServer& owner_;
   };
 
-  ControllerServer(storage::LogEnvironment environment, const broker::Config& config);
+  ControllerServer(storage::LogEnvironment environment, const broker::Config& config,
+                   std::unique_ptr<ControllerGate> gate);
 
   storage::LogEnvironment environment_;
   broker::ControllerAddress address_;
+  std::unique_ptr<ControllerGate> gate_;  // null without security
   Sink sink_{*this};
   net::Server server_;  // outlives the requests that the next two members hold
   ThreadExecutor thread_;

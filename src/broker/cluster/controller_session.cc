@@ -12,6 +12,7 @@
 #include "broker/lifecycle/role.h"
 #include "broker/metadata/controller_channel.h"
 #include "broker/metadata/features.h"
+#include "broker/security/node_errors.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/broker_heartbeat.h"
 #include "protocol/messages/broker_registration.h"
@@ -37,7 +38,8 @@ std::string controller_list(const Config& config) {
 }
 
 Error explain_rejection(ErrorCode error, const Config& config, const MemberDirectories& directories) {
-  const std::string rejected = fmt::format("the controller rejected broker {} with {}", config.node_id, name_of(error));
+  const std::string rejected =
+      fmt::format("the controller rejected broker {} with {}", config.node_id, describe_node_error(error));
   switch (error) {
     case ErrorCode::INCONSISTENT_CLUSTER_ID:
       return {Errc::invalid, fmt::format("{}: this broker has the cluster id {}, but the controller at {} belongs to "
@@ -52,9 +54,7 @@ Error explain_rejection(ErrorCode error, const Config& config, const MemberDirec
                                          "directory would; the controller's log has the details",
                                          rejected, io::join(config.log_dirs.front(), storage::kMetaProperties))};
     case ErrorCode::CLUSTER_AUTHORIZATION_FAILED:
-      return {Errc::invalid, fmt::format("{}. Cordwood connects as User:ANONYMOUS, which needs the CLUSTER_ACTION "
-                                         "permission",
-                                         rejected)};
+      return {Errc::invalid, rejected};
     default:
       return {Errc::io, rejected + "; the controller's log has the details"};
   }
@@ -199,8 +199,10 @@ void ControllerSession::on_registration_failure(Membership::Outcome outcome, con
   callbacks_.on_fatal(
       {Errc::io, fmt::format("no controller accepted this broker within "
                              "initial.broker.registration.timeout.ms ({} ms): {}. Check that the "
-                             "controllers are running and that {} are their controller listeners",
-                             config.initial_broker_registration_timeout_ms, cause.message(), controller_list(config))});
+                             "controllers are running and that {} are their controller listeners. This broker connects "
+                             "with the settings of the listener {}, which uses {}",
+                             config.initial_broker_registration_timeout_ms, cause.message(), controller_list(config),
+                             config.controller_listener.name, config.controller_listener.protocol)});
 }
 
 // The rejection does not name the feature, but ApiVersions lists the finalized levels.
@@ -241,7 +243,7 @@ void ControllerSession::send(const Membership::Heartbeat& heartbeat) {
       warn_while_waiting(fmt::format("cannot send a heartbeat: {}", reply.error().message()));
     } else if (outcome != ErrorCode::NONE) {
       const bool registers = membership_.phase() == Membership::Phase::registering;
-      warn_while_waiting(fmt::format("the controller rejected a heartbeat with {}{}", name_of(*outcome),
+      warn_while_waiting(fmt::format("the controller rejected a heartbeat with {}{}", describe_node_error(*outcome),
                                      registers ? "; registering again" : ""));
     } else if (std::exchange(last_warning_, std::nullopt)) {
       broker_.logger().info("the controller accepts heartbeats again");

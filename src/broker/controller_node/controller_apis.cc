@@ -10,6 +10,11 @@
 #include <utility>
 #include <vector>
 
+#include "broker/controller_node/commit.h"
+#include "broker/controller_node/controller_security.h"
+#include "broker/controller_node/security_apis.h"
+#include "broker/handlers/config_alteration.h"
+#include "broker/handlers/forwarding/cluster_access.h"
 #include "broker/handlers/request_limits.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/metadata/controller/admin_responses.h"
@@ -21,6 +26,8 @@
 #include "broker/metadata/controller/feature_updates.h"
 #include "broker/metadata/controller/node_descriptions.h"
 #include "broker/metadata/features.h"
+#include "broker/security/acl/topic_access.h"
+#include "broker/security/quotas/mutation_quota.h"
 #include "protocol/header.h"
 #include "protocol/messages/envelope.h"
 #include "protocol/request_scan.h"
@@ -30,49 +37,45 @@ namespace {
 
 using metadata::Image;
 using metadata::cluster::Changes;
-using metadata::cluster::Decided;
 using protocol::ErrorCode;
 
 constexpr std::int64_t kMaxControllerRequestEntries = 1'000'000;
 // Earlier versions of Fetch have no topic ids.
 constexpr std::int16_t kMetadataFetchFrom = 13;
-constexpr ErrorCode kNotWritten = ErrorCode::KAFKA_STORAGE_ERROR;
-
-// Even a decision without records may rest on records that are not flushed yet.
-template <class Response>
-void respond_when_flushed(const Services& services, Exchange exchange, Response response) {
-  services.committer.when_flushed(
-      [waiting = std::make_shared<Exchange>(std::move(exchange)), response = std::move(response)](bool is_committed) {
-        if (!is_committed) return waiting->close("the controller has stopped");
-        waiting->answer(response);
-      });
-}
-
-// `not_written` is the response if the disk has no space for the records.
-template <class Response>
-void commit(const Services& services, Exchange exchange, Decided<Response> decided, Response not_written) {
-  const bool is_written = services.committer.write(std::move(decided.changes));
-  respond_when_flushed(services, std::move(exchange),
-                       is_written ? std::move(decided.response) : std::move(not_written));
-}
-
-template <class Response>
-void commit(const Services& services, Exchange exchange, Decided<Response> decided) {
-  commit(services, std::move(exchange), std::move(decided), Response{.error_code = kNotWritten});
-}
 
 Changes unless_validating(bool validate_only, std::vector<metadata::MetadataRecord> records) {
   return validate_only ? Changes{} : Changes{.records = std::move(records)};
 }
 
-metadata::TopicRules cluster_topic_rules(const Services& services) {
-  return {.config = &services.config,
-          .us = services.config.node_id,
-          .random = services.environment.random,
-          .has_several_brokers = true};
+metadata::TopicRules cluster_topic_rules(const Services& services, const std::shared_ptr<MutationQuota>& quota) {
+  metadata::TopicRules rules{.config = &services.config,
+                             .us = services.config.node_id,
+                             .random = services.environment.random,
+                             .has_several_brokers = true};
+  rules.gate = partition_gate(quota);
+  return rules;
+}
+
+// As on a single node, the topics that a broker creates for itself are free.
+std::shared_ptr<MutationQuota> client_mutation_quota(const Services& services, const Exchange& exchange) {
+  if (!services.is_forwarded) return nullptr;
+  return services.security.quotas().mutation_quota(exchange.peer().principal, exchange.client_id(), exchange.api_key(),
+                                                   exchange.version());
+}
+
+// The forwarding broker mutes its client for the time in the response.
+template <class Response>
+Response with_throttle_time(Response response, const std::shared_ptr<MutationQuota>& quota) {
+  response.throttle_time_ms =
+      static_cast<std::int32_t>(std::min<std::int64_t>(remaining_pause(quota).value, INT32_MAX));
+  return response;
 }
 
 // The requests of brokers.
+
+bool is_from_broker(const Exchange& exchange) {
+  return authorise(exchange, Operation::cluster_action, Resource::cluster, kClusterResource) == Verdict::allowed;
+}
 
 void serve(const Services& services, const Image& /*image*/, Exchange exchange, const protocol::FetchRequest& request) {
   services.log_service.fetch(std::move(exchange), request);
@@ -113,23 +116,31 @@ void serve(const Services& services, const Image& image, Exchange exchange,
 
 void serve(const Services& services, const Image& image, Exchange exchange,
            const protocol::AllocateProducerIdsRequest& request) {
+  // It may have come in an Envelope.
+  if (!is_from_broker(exchange)) {
+    return exchange.answer(
+        protocol::AllocateProducerIdsResponse{.error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED});
+  }
   commit(services, std::move(exchange), metadata::cluster::decide_producer_ids(image, request));
 }
 
 // The requests of admin clients.
 
-void serve(const Services& services, const Image& image, Exchange exchange,
-           const protocol::CreateTopicsRequest& request) {
+void serve(const Services& services, const Image& image, Exchange exchange, protocol::CreateTopicsRequest& request) {
   if (request.timeout_ms <= 0)
     return exchange.answer(metadata::failure_response(request, ErrorCode::REQUEST_TIMED_OUT));
-  auto [records, topics] = metadata::decide_create_topics(image, request.topics, cluster_topic_rules(services));
+  protocol::CreateTopicsResponse not_written = metadata::failure_response(request, kNotWritten);
   protocol::CreateTopicsResponse response;
+  response.topics = authorize_topic_creation(exchange, request);
+  const std::shared_ptr<MutationQuota> quota = client_mutation_quota(services, exchange);
+  auto [records, topics] = metadata::decide_create_topics(image, request.topics, cluster_topic_rules(services, quota));
   for (const metadata::CreatedTopic& topic : topics) {
     response.topics.push_back(metadata::create_topics_entry(services.config, image, topic));
+    hide_unauthorized_configs(exchange, response.topics.back());
   }
   commit(services, std::move(exchange),
-         {unless_validating(request.validate_only, std::move(records)), std::move(response)},
-         metadata::failure_response(request, kNotWritten));
+         {unless_validating(request.validate_only, std::move(records)), with_throttle_time(std::move(response), quota)},
+         std::move(not_written));
 }
 
 void serve(const Services& services, const Image& image, Exchange exchange,
@@ -139,34 +150,52 @@ void serve(const Services& services, const Image& image, Exchange exchange,
       code != ErrorCode::NONE) {
     return exchange.answer(metadata::failure_response(targets, code));
   }
-  auto [records, topics] = metadata::decide_delete_topics(image, targets);
-  commit(services, std::move(exchange), {{.records = std::move(records)}, metadata::delete_topics_response(topics)},
+  std::vector<metadata::DeletionTarget> allowed = targets;
+  const std::vector<metadata::DeletedTopic> denied = authorize_topic_deletion(exchange, image, allowed);
+  const std::shared_ptr<MutationQuota> quota = client_mutation_quota(services, exchange);
+  auto [records, topics] = metadata::decide_delete_topics(image, allowed, partition_gate(quota));
+  topics.insert(topics.end(), denied.begin(), denied.end());
+  commit(services, std::move(exchange),
+         {{.records = std::move(records)}, with_throttle_time(metadata::delete_topics_response(topics), quota)},
          metadata::failure_response(targets, kNotWritten));
 }
 
 void serve(const Services& services, const Image& image, Exchange exchange,
-           const protocol::CreatePartitionsRequest& request) {
+           protocol::CreatePartitionsRequest& request) {
   if (request.timeout_ms <= 0)
     return exchange.answer(metadata::failure_response(request, ErrorCode::REQUEST_TIMED_OUT));
-  auto [records, topics] = metadata::decide_create_partitions(image, request.topics, cluster_topic_rules(services));
+  protocol::CreatePartitionsResponse not_written = metadata::failure_response(request, kNotWritten);
+  const std::vector<metadata::GrownTopic> denied = authorize_partition_creation(exchange, request);
+  const std::shared_ptr<MutationQuota> quota = client_mutation_quota(services, exchange);
+  auto [records, topics] =
+      metadata::decide_create_partitions(image, request.topics, cluster_topic_rules(services, quota));
+  topics.insert(topics.end(), denied.begin(), denied.end());
   commit(services, std::move(exchange),
-         {unless_validating(request.validate_only, std::move(records)), metadata::create_partitions_response(topics)},
-         metadata::failure_response(request, kNotWritten));
+         {unless_validating(request.validate_only, std::move(records)),
+          with_throttle_time(metadata::create_partitions_response(topics), quota)},
+         std::move(not_written));
 }
 
 template <class Response, class Request>
 void change_configs(const Services& services, const Image& image, Exchange exchange, const Request& request,
                     configs::Alteration alteration) {
-  auto [changes, refusals] =
-      metadata::cluster::decide_config_changes(services.config, image, metadata::resource_changes(request), alteration);
+  Response response;
+  std::vector<configs::ResourceChange> allowed;
+  std::vector<std::size_t> positions;  // of the allowed resources in the response
+  for (configs::ResourceChange& resource : metadata::resource_changes(request)) {
+    const metadata::Refusal denial = may_alter_configs(exchange, resource);
+    response.responses.push_back({denial.code, denial.message, resource.type, resource.name});
+    if (denial.code != ErrorCode::NONE) continue;
+    positions.push_back(response.responses.size() - 1);
+    allowed.push_back(std::move(resource));
+  }
+  auto [changes, refusals] = metadata::cluster::decide_config_changes(services.config, image, allowed, alteration);
   if (!request.validate_only && !services.committer.write(std::move(changes))) {
     std::ranges::fill(refusals, metadata::Refusal{kNotWritten, std::nullopt});
   }
-  Response response;
   for (std::size_t i = 0; i < refusals.size(); ++i) {
-    const auto& resource = request.resources[i];
-    response.responses.push_back(
-        {refusals[i].code, refusals[i].message, resource.resource_type, resource.resource_name});
+    response.responses[positions[i]].error_code = refusals[i].code;
+    response.responses[positions[i]].error_message = refusals[i].message;
   }
   respond_when_flushed(services, std::move(exchange), std::move(response));
 }
@@ -185,6 +214,7 @@ void serve(const Services& services, const Image& image, Exchange exchange,
 
 void serve(const Services& services, const Image& image, Exchange exchange,
            const protocol::ElectLeadersRequest& request) {
+  if (!admit_cluster_request(exchange, request)) return;
   // Version 0 has no top-level error, so the partitions report it too.
   protocol::ElectLeadersResponse not_written{.error_code = kNotWritten};
   auto decided = metadata::cluster::decide_elections(services.config, image, request);
@@ -197,6 +227,7 @@ void serve(const Services& services, const Image& image, Exchange exchange,
 
 void serve(const Services& services, const Image& image, Exchange exchange,
            const protocol::AlterPartitionReassignmentsRequest& request) {
+  if (!admit_cluster_request(exchange, request)) return;
   commit(services, std::move(exchange),
          metadata::cluster::decide_reassignments(services.config, image, *services.environment.random, request),
          metadata::failure_response(request, kNotWritten));
@@ -204,11 +235,13 @@ void serve(const Services& services, const Image& image, Exchange exchange,
 
 void serve(const Services& services, const Image& image, Exchange exchange,
            const protocol::ListPartitionReassignmentsRequest& request) {
+  if (!admit_cluster_request(exchange, request)) return;
   respond_when_flushed(services, std::move(exchange), metadata::list_reassignments(image, request));
 }
 
 void serve(const Services& services, const Image& image, Exchange exchange,
            const protocol::UpdateFeaturesRequest& request) {
+  if (!admit_cluster_request(exchange, request)) return;
   auto [records, refusal] = metadata::decide_feature_updates(services.config, image, request);
   commit(services, std::move(exchange),
          {{.records = std::move(records)}, metadata::update_features_response(request, refusal)},
@@ -217,11 +250,13 @@ void serve(const Services& services, const Image& image, Exchange exchange,
 
 void serve(const Services& services, const Image& image, Exchange exchange,
            const protocol::UnregisterBrokerRequest& request) {
+  if (!admit_cluster_request(exchange, request)) return;
   commit(services, std::move(exchange), metadata::cluster::decide_unregistration(services.config, image, request));
 }
 
 void serve(const Services& services, const Image& /*image*/, Exchange exchange,
            const protocol::DescribeQuorumRequest& request) {
+  if (!admit_cluster_request(exchange, request)) return;
   exchange.answer(services.log_service.describe_quorum(request));
 }
 
@@ -265,12 +300,19 @@ constexpr std::array kControllerApis = {
     api<protocol::ApiVersionsRequest>(kDirect),
     api<protocol::CreateTopicsRequest>(kAlsoForwarded),
     api<protocol::DeleteTopicsRequest>(kAlsoForwarded),
+    api<protocol::CreateAclsRequest>(kAlsoForwarded),
+    api<protocol::DeleteAclsRequest>(kAlsoForwarded),
     api<protocol::AlterConfigsRequest>(kAlsoForwarded),
     api<protocol::CreatePartitionsRequest>(kAlsoForwarded),
+    api<protocol::CreateDelegationTokenRequest>(kAlsoForwarded),
+    api<protocol::RenewDelegationTokenRequest>(kAlsoForwarded),
+    api<protocol::ExpireDelegationTokenRequest>(kAlsoForwarded),
     api<protocol::ElectLeadersRequest>(kAlsoForwarded),
     api<protocol::IncrementalAlterConfigsRequest>(kAlsoForwarded),
     api<protocol::AlterPartitionReassignmentsRequest>(kAlsoForwarded),
     api<protocol::ListPartitionReassignmentsRequest>(kAlsoForwarded),
+    api<protocol::AlterClientQuotasRequest>(kAlsoForwarded),
+    api<protocol::AlterUserScramCredentialsRequest>(kAlsoForwarded),
     api<protocol::DescribeQuorumRequest>(kAlsoForwarded),
     api<protocol::AlterPartitionRequest>(kDirect),
     api<protocol::UpdateFeaturesRequest>(kAlsoForwarded),
@@ -320,7 +362,8 @@ void dispatch_request(const Services& services, protocol::Request request) {
   if (!services.log.is_open()) return request.responder.close("the controller has stopped");
   Result<protocol::RequestHeader> header = protocol::decode_request_header(request.frame->bytes());
   if (!header) return request.responder.close(header.error().message());
-  Exchange exchange(std::move(request), std::move(*header), {});
+  Exchange exchange(std::move(request), std::move(*header), {.authorizer = services.security.authorizer()});
+  if (!is_from_broker(exchange)) return exchange.close("the controller serves only brokers, which need ClusterAction");
   const ControllerApi* served = find_controller_api(exchange.api_key());
   if (served == nullptr) {
     return exchange.close(

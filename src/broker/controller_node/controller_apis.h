@@ -14,6 +14,8 @@
 
 namespace cordwood::broker::controller_node {
 
+class ControllerSecurity;
+
 // What the handlers work with.
 struct Services {
   const storage::LogEnvironment& environment;
@@ -22,10 +24,13 @@ struct Services {
   Committer& committer;
   LogService& log_service;
   metadata::cluster::BrokerSessions& sessions;
+  ControllerSecurity& security;
+  Executor& executor;
+  bool is_forwarded = false;  // the request came in an Envelope
 };
 
 // As Kafka does, it closes the connection for a request that is malformed, too large, or of an API or a version that is
-// not served.
+// not served. It also does so if the sender lacks CLUSTER_ACTION, because this controller serves only brokers.
 void dispatch_request(const Services& services, protocol::Request request);
 
 // The rest is for the handlers.
@@ -45,7 +50,7 @@ const ControllerApi* find_controller_api(std::int16_t key);
 // Whether the body is well formed and within the limits on entries and text.
 bool is_acceptable_body(std::int16_t api_key, std::int16_t version, BytesView body);
 
-// Unwraps a forwarded request, handles it, and wraps its response (KIP-590).
+// Unwraps a forwarded request, handles it under the client's principal, and wraps its response (KIP-590).
 void handle_envelope(const Services& services, Exchange exchange);
 
 }  // namespace cordwood::broker::controller_node

@@ -11,8 +11,11 @@
 #include "broker/configs/broker_configs.h"
 #include "broker/controller_node/closable_executor.h"
 #include "broker/controller_node/controller_apis.h"
+#include "broker/controller_node/controller_security.h"
+#include "broker/controller_node/first_scram_users.h"
 #include "broker/metadata/controller/cluster/fencing.h"
 #include "broker/metadata/controller/cluster/leadership.h"
+#include "broker/security/tokens/token_decisions.h"
 
 namespace cordwood::broker {
 namespace {
@@ -24,23 +27,27 @@ constexpr DurationMs kControllerMaintenanceInterval{60'000};
 class ControllerNode::Impl {
  public:
   Impl(storage::LogEnvironment environment, Executor& executor, Config config,
-       std::unique_ptr<controller_node::ControllerLog> log)
+       std::unique_ptr<controller_node::ControllerLog> log,
+       std::unique_ptr<controller_node::ControllerSecurity> security)
       : environment_(std::move(environment)),
         config_(std::move(config)),
         log_(std::move(log)),
         executor_(executor),
+        security_(std::move(security)),
         log_service_(config_, *log_, executor_, *environment_.clock, *environment_.logger),
-        committer_(*log_, executor_, *environment_.logger, [this] { log_service_.complete_fetches(); }),
+        committer_(*log_, executor_, *environment_.logger, [this] { on_flush(); }),
         sessions_(config_.broker_session_timeout_ms, *log_->newest(), now()) {}
 
   void start() {
+    security_->on_image(log_->committed());
     executor_.post([this] { start_timers(); });
   }
 
   void handle(protocol::Request request) {
     executor_.post([this, request = std::make_shared<protocol::Request>(std::move(request))] {
-      controller_node::dispatch_request({environment_, config_, *log_, committer_, log_service_, sessions_},
-                                        std::move(*request));
+      controller_node::dispatch_request(
+          {environment_, config_, *log_, committer_, log_service_, sessions_, *security_, executor_},
+          std::move(*request));
     });
   }
 
@@ -79,6 +86,19 @@ class ControllerNode::Impl {
  private:
   MonotonicNs now() const { return environment_.clock->monotonic(); }
 
+  void on_flush() {
+    security_->on_image(log_->committed());
+    log_service_.complete_fetches();
+  }
+
+  void remove_expired_tokens() {
+    std::vector<metadata::MetadataRecord> records = decide_token_removals(*log_->newest(), environment_.clock->now());
+    const bool has_more = records.size() == kMaxTokenRemovals;
+    if (committer_.write({.records = std::move(records)}) && has_more) {
+      executor_.post([this] { remove_expired_tokens(); });
+    }
+  }
+
   void start_timers() {
     const auto unclean_interval =
         configs::effective_broker_value(config_, *log_->newest(), "unclean.leader.election.interval.ms");
@@ -90,6 +110,9 @@ class ControllerNode::Impl {
              [this] { committer_.write(metadata::cluster::decide_leader_rebalance(config_, *log_->newest())); });
     }
     repeat(kControllerMaintenanceInterval, [this] { log_->maintain(); });
+    if (const TokenSettings& tokens = security_->tokens(); tokens.is_enabled()) {
+      repeat(tokens.expiry_check_interval, [this] { remove_expired_tokens(); });
+    }
     watch_sessions();
   }
 
@@ -143,6 +166,7 @@ class ControllerNode::Impl {
   const Config config_;
   const std::unique_ptr<controller_node::ControllerLog> log_;
   controller_node::ClosableExecutor executor_;
+  const std::unique_ptr<controller_node::ControllerSecurity> security_;  // its thread posts to executor_
   controller_node::LogService log_service_;
   controller_node::Committer committer_;
   metadata::cluster::BrokerSessions sessions_;
@@ -159,12 +183,16 @@ ControllerNode::~ControllerNode() = default;
 
 Result<std::unique_ptr<ControllerNode>> ControllerNode::open(storage::LogEnvironment environment, Executor& executor,
                                                              Config config, BrokerLocation brokers) {
+  auto security = TRY(controller_node::ControllerSecurity::open(config, *environment.clock, *environment.logger));
   std::unique_ptr<controller_node::ControllerLog> log = TRY(controller_node::ControllerLog::open(environment, config));
   if (brokers == BrokerLocation::same_process) {
     TRY(log->append(metadata::cluster::decide_cluster_restart(config, *log->newest()).records));
+    TRY(log->append(controller_node::first_scram_users(config, *log->newest(),
+                                                       {*environment.fs, *environment.clock, *environment.logger})));
   }
   TRY(log->flush());
-  auto impl = std::make_unique<Impl>(std::move(environment), executor, std::move(config), std::move(log));
+  auto impl =
+      std::make_unique<Impl>(std::move(environment), executor, std::move(config), std::move(log), std::move(security));
   impl->start();
   return std::unique_ptr<ControllerNode>(new ControllerNode(std::move(impl)));
 }

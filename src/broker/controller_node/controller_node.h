@@ -2,7 +2,8 @@
 //
 // It is the sole voter of its quorum, keeps its metadata log in a Kafka-format directory, and serves Kafka's controller
 // protocol to brokers. A response is sent only after its records are flushed, and brokers fetch only flushed records.
-// It starts no thread. See docs/internals/controller.md.
+// It starts no thread, except to look up the host name in a quota. It authorizes requests, but its caller authenticates
+// them. See docs/internals/controller.md.
 //
 // Thread safety: all work runs on the executor. Each method says where it may be called.
 #pragma once
@@ -27,7 +28,7 @@ enum class BrokerLocation : std::uint8_t {
   // As in Kafka: they may have outlived the previous controller, so each unfenced broker gets a new session.
   other_processes,
   // They stopped with the previous controller. They are fenced at once and may register again without waiting, and
-  // each partition returns to its last leader.
+  // each partition returns to its last leader. A cluster without SCRAM users gets those of first_scram_users.h.
   same_process,
 };
 
@@ -37,7 +38,8 @@ class ControllerNode {
   //
   // From `config` it takes node_id (which no broker should share), the directory (metadata_log_dir, or else the first
   // of log_dirs), controller_listener (the address at which brokers reach it), cluster_id (random if absent), the
-  // defaults for topics, broker_session_timeout_ms, and the settings for snapshots and leader rebalancing.
+  // defaults for topics, broker_session_timeout_ms, and the settings for snapshots, leader rebalancing, the
+  // authorizer, mutation quotas and delegation tokens.
   // `executor` may wait for the disk. It and `environment` must outlive the node.
   // Errors: invalid (the directory of another node, cluster or quorum), locked, unsupported, corrupt, io.
   static Result<std::unique_ptr<ControllerNode>> open(storage::LogEnvironment environment, Executor& executor,

@@ -6,6 +6,7 @@
 #include <optional>
 #include <variant>
 
+#include "broker/handlers/forwarding/client_identity.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/log/metadata_log.h"
 #include "io/faulty_file_system.h"
@@ -355,7 +356,8 @@ TEST_F(ControllerNodeTest, AnEnvelopeCarriesOnlyWellFormedAdminRequests) {
   ASSERT_TRUE(open());
   join();
   const auto forward = [&](ByteVector frame) {
-    return call<protocol::EnvelopeResponse>(protocol::EnvelopeRequest{std::move(frame), ByteVector(1), ByteVector(4)});
+    return call<protocol::EnvelopeResponse>(
+        protocol::EnvelopeRequest{std::move(frame), encode_forwarded_principal({}), ByteVector(4)});
   };
   const protocol::EnvelopeResponse response = forward(frame_of(topic_request("a"), 3));
   EXPECT_EQ(parse<protocol::CreateTopicsResponse>(response.response_data.value(), 3).topics.at(0).name, "a");
@@ -381,7 +383,8 @@ TEST_F(ControllerNodeTest, CorruptedRequestsGetAResponseOrAClosedConnection) {
             ErrorCode::UNSUPPORTED_VERSION);
   const std::vector<ByteVector> frames = {
       frame_of(fetch_request(1, 1)), frame_of(protocol::BrokerHeartbeatRequest{1, epoch, epoch}),
-      frame_of(protocol::EnvelopeRequest{frame_of(protocol::DescribeQuorumRequest{}), ByteVector(1), ByteVector(4)})};
+      frame_of(protocol::EnvelopeRequest{frame_of(protocol::DescribeQuorumRequest{}), encode_forwarded_principal({}),
+                                         ByteVector(4)})};
   for (const ByteVector& frame : frames) {
     for (std::size_t i = 0; i < frame.size(); ++i) {
       EXPECT_TRUE(send(ByteVector(frame.begin(), frame.begin() + static_cast<std::ptrdiff_t>(i)))->is_closed) << i;

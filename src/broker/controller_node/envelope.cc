@@ -2,11 +2,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 
 #include "broker/controller_node/controller_apis.h"
+#include "broker/handlers/forwarding/client_identity.h"
 #include "protocol/header.h"
 
 namespace cordwood::broker::controller_node {
@@ -46,13 +48,8 @@ class EnvelopeChannel final : public protocol::ResponseChannel {
 };
 
 ErrorCode check_forwarded(const protocol::EnvelopeRequest& request, const protocol::RequestHeader& header) {
-  if (!request.request_principal) return ErrorCode::PRINCIPAL_DESERIALIZATION_FAILURE;
-  const std::size_t address_bytes = request.client_host_address.size();
   const ControllerApi* api = find_controller_api(header.api_key);
-  if ((address_bytes != 4 && address_bytes != 16) || api == nullptr ||
-      api->route != ControllerApi::Route::also_forwarded) {
-    return ErrorCode::INVALID_REQUEST;
-  }
+  if (api == nullptr || api->route != ControllerApi::Route::also_forwarded) return ErrorCode::INVALID_REQUEST;
   if (header.version < api->min_version || header.version > api->max_version) return ErrorCode::UNSUPPORTED_VERSION;
   const BytesView body = BytesView(request.request_data).subspan(header.body_at);
   return is_acceptable_body(header.api_key, header.version, body) ? ErrorCode::NONE : ErrorCode::INVALID_REQUEST;
@@ -63,16 +60,32 @@ ErrorCode check_forwarded(const protocol::EnvelopeRequest& request, const protoc
 void handle_envelope(const Services& services, Exchange exchange) {
   protocol::EnvelopeRequest request;
   if (!exchange.decode(request)) return;
+  const auto reject = [&](ErrorCode code) { exchange.answer(EnvelopeResponse{.error_code = code}); };
+  std::optional<ForwardedPrincipal> principal =
+      decode_forwarded_principal(request.request_principal.value_or(ByteVector()));
+  if (!principal) return reject(ErrorCode::PRINCIPAL_DESERIALIZATION_FAILURE);
+  std::optional<std::string> host = decode_client_address(request.client_host_address);
   Result<protocol::RequestHeader> header = protocol::decode_request_header(request.request_data);
-  const ErrorCode code = header ? check_forwarded(request, *header) : ErrorCode::INVALID_REQUEST;
-  if (code != ErrorCode::NONE) return exchange.answer(EnvelopeResponse{.error_code = code});
+  if (!host || !header) return reject(ErrorCode::INVALID_REQUEST);
+  if (const ErrorCode code = check_forwarded(request, *header); code != ErrorCode::NONE) return reject(code);
 
+  // Not a copy of the broker's Peer, whose login state belongs to its event loop.
+  auto client = std::make_shared<protocol::Peer>();
+  client->connection_id = exchange.peer().connection_id;
+  client->listener_name = exchange.peer().listener_name;
+  client->loop = exchange.peer().loop;
+  client->remote_host = *std::move(host);
+  client->principal = std::move(principal->principal);
+  client->is_token_authenticated = principal->is_token_authenticated;
+  const Exchange::Admission admission = exchange.admission();
   protocol::Request forwarded{.frame = std::make_unique<ForwardedFrame>(std::move(request.request_data)),
-                              .peer = exchange.peer_ptr(),
+                              .peer = std::move(client),
                               .received = exchange.received()};
   forwarded.responder = protocol::Responder(std::make_shared<EnvelopeChannel>(std::move(exchange)), 0);
+  Services for_client = services;
+  for_client.is_forwarded = true;
   const ControllerApi& api = *find_controller_api(header->api_key);
-  api.handler(services, Exchange(std::move(forwarded), std::move(*header), {}));
+  api.handler(for_client, Exchange(std::move(forwarded), std::move(*header), admission));
 }
 
 }  // namespace cordwood::broker::controller_node

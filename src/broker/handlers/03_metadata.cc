@@ -43,7 +43,7 @@ class MetadataAnswer {
     topics();
     if (!missing_.empty()) {
       create_missing_topics(broker_, std::move(missing_), kMaxAutoCreatedTopics, &exchange_.peer(),
-                            partition_gate(broker_.security().quotas().mutation_quota(exchange_)));
+                            partition_gate(broker_.security().quotas().mutation_quota(exchange_)), exchange_.client_id());
     }
     if (request_.include_cluster_authorized_operations) {
       response_.cluster_authorized_operations = cluster_operations(exchange_);

@@ -4,15 +4,21 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "base/log.h"
+#include "base/text/strings.h"
+#include "broker/configs/cluster_settings.h"
+#include "broker/configs/security/security_settings.h"
 #include "storage/directory_files.h"
 
 namespace cordwood::node {
 namespace {
 
 constexpr std::string_view kControllerFolder = "controller";
+constexpr const char* kInternalBrokerListener = "CORDWOOD_BROKERS";
 constexpr std::int32_t kUsualReplicationFactor = 3;
 constexpr DurationMs kLocalHeartbeatInterval{250};
 
@@ -98,6 +104,21 @@ std::string listener_list(const std::vector<broker::ListenerAddress>& listeners)
   return fmt::format("{}", fmt::join(items, ","));
 }
 
+// The listener that the settings name for the traffic between brokers. It need not exist.
+std::optional<std::string> named_inter_broker_listener(const broker::Config& config) {
+  for (const char* key : {"inter.broker.listener.name", "security.inter.broker.protocol"}) {
+    const auto found = config.given.find(key);
+    if (found != config.given.end() && !java_trimmed(found->second).empty())
+      return to_ascii_upper(java_trimmed(found->second));
+  }
+  return std::nullopt;
+}
+
+bool is_advertised(const broker::Config& config, const std::optional<std::string>& name) {
+  const auto& advertised = broker::configs::effective_advertised_listeners(config);
+  return name && std::ranges::count(advertised, *name, &broker::ListenerAddress::name) > 0;
+}
+
 // DescribeConfigs shows Config::given.
 void record_identity(broker::Config& config, const char* role) {
   for (const char* key : {"broker.id", "log.dir", "metadata.log.dir", "controller.quorum.voters"})
@@ -173,16 +194,39 @@ broker::Config member_config(broker::Config base, NodeId id, const broker::Contr
   shift_ports(base.listeners, id.value - 1);
   if (base.advertised_listeners) shift_ports(*base.advertised_listeners, id.value - 1);
   const auto& advertised = base.advertised_listeners ? *base.advertised_listeners : base.listeners;
-  const auto chosen = base.given.find("inter.broker.listener.name");
-  const bool is_known =
-      chosen != base.given.end() && std::ranges::count(advertised, chosen->second, &broker::ListenerAddress::name) > 0;
-  base.inter_broker_listener_name = is_known ? chosen->second : advertised.front().name;
+  const std::optional<std::string> named = named_inter_broker_listener(base);
+  base.inter_broker_listener_name = is_advertised(base, named) ? *named : advertised.front().name;
 
   record_identity(base, "broker");
   base.given["controller.quorum.bootstrap.servers"] = fmt::format("{}:{}", controller.host, controller.port);
   base.given["listeners"] = listener_list(base.listeners);
   if (base.advertised_listeners) base.given["advertised.listeners"] = listener_list(advertised);
   return base;
+}
+
+Result<void> secure_inter_broker_traffic(broker::Config& member, const InternalLogin& login) {
+  const std::optional<std::string> named = named_inter_broker_listener(member);
+  if (is_advertised(member, named)) {
+    // The warnings were logged when the settings were read. The controller's listener is replaced later.
+    MemoryLogger unused;
+    broker::Config checked = member;
+    checked.controller_listener.protocol = "PLAINTEXT";
+    return broker::configs::check_security_settings(checked, unused);
+  }
+  // --ephemeral replaces the listeners of a file by a plaintext one, and the name means nothing then.
+  const auto is_secured = [](const broker::ListenerAddress& listener) { return listener.protocol != "PLAINTEXT"; };
+  if (named && std::ranges::any_of(member.listeners, is_secured)) {
+    return Error{Errc::invalid,
+                 fmt::format("the inter-broker listener {} is not one of the advertised listeners; correct "
+                             "or remove inter.broker.listener.name and security.inter.broker.protocol",
+                             *named)};
+  }
+  const broker::ListenerAddress internal = login.configure_listener(kInternalBrokerListener, member);
+  member.listeners.push_back(internal);
+  if (member.advertised_listeners) member.advertised_listeners->push_back(internal);
+  member.inter_broker_listener_name = internal.name;
+  login.make_super_user(member);
+  return {};
 }
 
 }  // namespace cordwood::node

@@ -13,6 +13,7 @@
 #include "base/types.h"
 #include "broker/config.h"
 #include "io/file_system.h"
+#include "node/cluster/internal_login.h"
 
 namespace cordwood::node {
 
@@ -35,5 +36,13 @@ broker::Config controller_config(broker::Config base);
 // Broker `id` listens `id - 1` ports above each port of `base`. Port 0 stays 0.
 broker::Config member_config(broker::Config base, NodeId id, const broker::ControllerAddress& controller,
                              const std::string& cluster_id);
+
+// Secures the traffic between the brokers of a cluster with is_security_configured(). `member` comes from
+// member_config().
+//
+// If the settings name an inter-broker listener, the brokers use it with the user's credentials, as in Kafka. Otherwise
+// they get a loopback listener of their own, on which `login` is a super user.
+// Errors: invalid, or unsupported for Kerberos, if the named listener cannot be used.
+Result<void> secure_inter_broker_traffic(broker::Config& member, const InternalLogin& login);
 
 }  // namespace cordwood::node

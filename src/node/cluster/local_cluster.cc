@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <future>
+#include <optional>
 #include <utility>
 
 #include "node/cluster/cluster_layout.h"
@@ -38,9 +39,13 @@ Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(const storage::LogEnvir
                                                          broker::Config base, Options options) {
   TRY(check_cluster_layout(*environment.fs, base, options.brokers));
   base = with_cluster_defaults(std::move(base), options.brokers);
+  const std::optional<InternalLogin> login =
+      is_security_configured(base) ? std::optional(InternalLogin::generate()) : std::nullopt;
   // A trial, because the real settings depend on the controller.
   for (std::int32_t id = 1; id <= options.brokers; ++id) {
-    TRY(Node::bind(environment, member_config(base, NodeId{id}, {}, "")));
+    broker::Config config = member_config(base, NodeId{id}, {}, "");
+    if (login) TRY(secure_inter_broker_traffic(config, *login));
+    TRY(Node::bind(environment, std::move(config)));
   }
 
   std::unique_ptr<LocalCluster> cluster(new LocalCluster(environment, std::move(options.inspector_url)));
@@ -57,6 +62,8 @@ Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(const storage::LogEnvir
   };
   for (std::int32_t id = 1; id <= options.brokers; ++id) {
     broker::Config config = member_config(base, NodeId{id}, cluster->controller_->address(), cluster->cluster_id());
+    if (login) TRY(secure_inter_broker_traffic(config, *login));
+    cluster->controller_->connect_broker(config);
     cluster->members_.push_back(TRY(LocalMember::bind(environment, std::move(config), options.start, options.hooks)));
   }
   return cluster;

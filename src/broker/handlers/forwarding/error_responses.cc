@@ -1,6 +1,12 @@
 #include "broker/handlers/forwarding/error_responses.h"
 
+#include <string>
 #include <vector>
+
+#include "broker/security/acl/acl_requests.h"
+#include "broker/security/quotas/quota_decisions.h"
+#include "broker/security/scram/scram_credentials.h"
+#include "broker/security/tokens/token_decisions.h"
 
 namespace cordwood::broker {
 namespace {
@@ -129,6 +135,41 @@ protocol::RemoveRaftVoterResponse error_response(const protocol::RemoveRaftVoter
 protocol::UnregisterControllerResponse error_response(const protocol::UnregisterControllerRequest& /*request*/,
                                                       const metadata::Refusal& error) {
   return failed_with<protocol::UnregisterControllerResponse>(error);
+}
+
+protocol::CreateAclsResponse error_response(const protocol::CreateAclsRequest& request,
+                                            const metadata::Refusal& error) {
+  return acl_error_response(request, error);
+}
+
+protocol::DeleteAclsResponse error_response(const protocol::DeleteAclsRequest& request,
+                                            const metadata::Refusal& error) {
+  return acl_error_response(request, error);
+}
+
+protocol::AlterClientQuotasResponse error_response(const protocol::AlterClientQuotasRequest& request,
+                                                   const metadata::Refusal& error) {
+  return failure_response(request, error.code, error.message.value_or(std::string(name_of(error.code))));
+}
+
+protocol::AlterUserScramCredentialsResponse error_response(const protocol::AlterUserScramCredentialsRequest& request,
+                                                           const metadata::Refusal& error) {
+  return scram_error_response(request, error);
+}
+
+protocol::CreateDelegationTokenResponse error_response(const protocol::CreateDelegationTokenRequest& request,
+                                                       const metadata::Refusal& error) {
+  return token_creation_error(request, "User:ANONYMOUS", error.code);
+}
+
+protocol::RenewDelegationTokenResponse error_response(const protocol::RenewDelegationTokenRequest& /*request*/,
+                                                      const metadata::Refusal& error) {
+  return failed_with<protocol::RenewDelegationTokenResponse>(error);
+}
+
+protocol::ExpireDelegationTokenResponse error_response(const protocol::ExpireDelegationTokenRequest& /*request*/,
+                                                       const metadata::Refusal& error) {
+  return failed_with<protocol::ExpireDelegationTokenResponse>(error);
 }
 
 }  // namespace cordwood::broker

@@ -3,16 +3,23 @@
 
 #include "broker/metadata/controller/placement.h"
 #include "protocol/messages/add_raft_voter.h"
+#include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/alter_partition_reassignments.h"
+#include "protocol/messages/alter_user_scram_credentials.h"
+#include "protocol/messages/create_acls.h"
+#include "protocol/messages/create_delegation_token.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/create_topics.h"
+#include "protocol/messages/delete_acls.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/describe_quorum.h"
 #include "protocol/messages/elect_leaders.h"
+#include "protocol/messages/expire_delegation_token.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "protocol/messages/list_partition_reassignments.h"
 #include "protocol/messages/remove_raft_voter.h"
+#include "protocol/messages/renew_delegation_token.h"
 #include "protocol/messages/unregister_broker.h"
 #include "protocol/messages/unregister_controller.h"
 #include "protocol/messages/update_features.h"
@@ -47,5 +54,17 @@ protocol::RemoveRaftVoterResponse error_response(const protocol::RemoveRaftVoter
                                                  const metadata::Refusal& error);
 protocol::UnregisterControllerResponse error_response(const protocol::UnregisterControllerRequest& request,
                                                       const metadata::Refusal& error);
+protocol::CreateAclsResponse error_response(const protocol::CreateAclsRequest& request, const metadata::Refusal& error);
+protocol::DeleteAclsResponse error_response(const protocol::DeleteAclsRequest& request, const metadata::Refusal& error);
+protocol::AlterClientQuotasResponse error_response(const protocol::AlterClientQuotasRequest& request,
+                                                   const metadata::Refusal& error);
+protocol::AlterUserScramCredentialsResponse error_response(const protocol::AlterUserScramCredentialsRequest& request,
+                                                           const metadata::Refusal& error);
+protocol::CreateDelegationTokenResponse error_response(const protocol::CreateDelegationTokenRequest& request,
+                                                       const metadata::Refusal& error);
+protocol::RenewDelegationTokenResponse error_response(const protocol::RenewDelegationTokenRequest& request,
+                                                      const metadata::Refusal& error);
+protocol::ExpireDelegationTokenResponse error_response(const protocol::ExpireDelegationTokenRequest& request,
+                                                       const metadata::Refusal& error);
 
 }  // namespace cordwood::broker

@@ -3,12 +3,14 @@
 
 #include <functional>
 #include <memory>
+#include <type_traits>
 #include <utility>
 
 #include "broker/broker.h"
 #include "broker/exchange.h"
 #include "broker/handlers/forwarding/envelope.h"
 #include "broker/handlers/forwarding/error_responses.h"
+#include "broker/security/acl/topic_access.h"
 
 namespace cordwood::broker {
 
@@ -30,7 +32,12 @@ void forward_and_respond(Broker& broker, Exchange exchange, Request request,
       response = error_response(*sent, {timed_out ? ErrorCode::REQUEST_TIMED_OUT : ErrorCode::UNKNOWN_SERVER_ERROR,
                                         "The broker could not forward the request: " + response.error().message()});
     }
+    if constexpr (std::is_same_v<Response, protocol::CreateTopicsResponse>) {
+      for (auto& entry : response->topics) hide_unauthorized_configs(*waiting, entry);
+    }
     if (amend) amend(*response);
+    // The controller enforces the mutation quota, but only this broker can mute the client.
+    if constexpr (requires { response->throttle_time_ms; }) waiting->throttle(DurationMs{response->throttle_time_ms});
     waiting->answer(*response);
   };
   call_in_envelope<Response>(broker.controller_channel(), waiting->peer(), waiting->client_id(), *sent,

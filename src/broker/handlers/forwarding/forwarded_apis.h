@@ -1,8 +1,7 @@
 // The APIs that a cluster member forwards to the controller, and their handlers.
 //
 // A handler takes out of the request what the broker's own Authorizer denies, and the controller authorizes the rest
-// again. ACLs, client quotas, SCRAM credentials and delegation tokens are not forwarded, because this broker would not
-// enforce them.
+// again. Kafka leaves all of this to the controller, so a controller without an authorizer would let anyone in.
 #pragma once
 
 #include <cstdint>

@@ -20,7 +20,7 @@ constexpr DurationMs kAutoCreationWarningInterval{10'000};
 }  // namespace
 
 void RemoteTopicCreator::create(Broker& broker, const std::vector<std::string>& names, const protocol::Peer* client,
-                                const Done& done) {
+                                const Done& done, const std::string& client_id) {
   using protocol::CreateTopicsRequest;
   using protocol::CreateTopicsResponse;
   std::vector<std::string> requested;
@@ -42,9 +42,9 @@ void RemoteTopicCreator::create(Broker& broker, const std::vector<std::string>& 
     on_response(broker, requested, response, deadline);
   };
   if (client != nullptr) {
-    return call_in_envelope<CreateTopicsResponse>(
-        broker.controller_channel(), *client, std::to_string(broker.config().node_id.value), request,
-        CreateTopicsRequest::kMaxVersion, kAutoCreationTimeout, std::move(handle));
+    return call_in_envelope<CreateTopicsResponse>(broker.controller_channel(), *client, client_id, request,
+                                                  CreateTopicsRequest::kMaxVersion, kAutoCreationTimeout,
+                                                  std::move(handle));
   }
   metadata::call_controller<CreateTopicsResponse>(
       broker.controller_channel(), metadata::ControllerLane::forwarding, std::move(request), kAutoCreationTimeout,
@@ -65,7 +65,9 @@ void RemoteTopicCreator::on_response(Broker& broker, const std::vector<std::stri
   for (const auto& topic : response->topics) {
     if (topic.error_code == ErrorCode::NONE || topic.error_code == ErrorCode::TOPIC_ALREADY_EXISTS) continue;
     if (created.erase(topic.name) == 0) continue;
-    warn(broker, topic.name, topic.error_message.value_or(std::string(protocol::name_of(topic.error_code))));
+    if (topic.error_code != ErrorCode::THROTTLING_QUOTA_EXCEEDED) {
+      warn(broker, topic.name, topic.error_message.value_or(std::string(protocol::name_of(topic.error_code))));
+    }
     finish(topic.name, topic.error_code);
   }
   finish_when_visible(broker, {created.begin(), created.end()}, deadline);

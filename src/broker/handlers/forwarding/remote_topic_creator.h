@@ -31,7 +31,9 @@ class RemoteTopicCreator {
   // Creates the topics with the settings of automatic_topic(), under the principal of `client`, or under the broker's
   // if that is null. `done` may be empty. It runs on the control loop once for each topic, with NONE when the broker's
   // image has the topic, or else with an error after a few seconds at most.
-  void create(Broker& broker, const std::vector<std::string>& names, const protocol::Peer* client, const Done& done);
+  // The controller finds the client's mutation quota by its principal and `client_id`.
+  void create(Broker& broker, const std::vector<std::string>& names, const protocol::Peer* client, const Done& done,
+              const std::string& client_id = {});
 
  private:
   void on_response(Broker& broker, const std::vector<std::string>& names,

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/security/node_errors.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/fetch_snapshot.h"
 
@@ -256,7 +257,7 @@ void QuorumFetcher::on_rejection(const LeaderReport& report) {
   try_next_controller(is_quorum_error ? fmt::format("{} is not the active controller", node)
                       : report.error == ErrorCode::UNKNOWN_TOPIC_ID
                           ? fmt::format("{} is a broker's listener, not a controller's", node)
-                          : fmt::format("{} responded with {}", node, protocol::name_of(report.error)));
+                          : fmt::format("{} responded with {}", node, describe_node_error(report.error)));
 }
 
 void QuorumFetcher::on_other_cluster() {

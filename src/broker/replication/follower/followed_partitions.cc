@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "broker/security/node_errors.h"
+
 namespace cordwood::broker {
 namespace {
 
@@ -222,7 +224,7 @@ void FollowedPartitions::on_leader_error(Follower& follower, protocol::ErrorCode
     return log_problem_once(follower);
   }
   retry(follower, is_metadata_race(error) ? Retry::quickly : Retry::after_backoff, FollowerState::retrying,
-        fmt::format("the leader responds with {}", protocol::name_of(error)));
+        fmt::format("the leader responds with {}", describe_node_error(error)));
 }
 
 void FollowedPartitions::on_log_error(Follower& follower, const Error& error) {

@@ -45,6 +45,10 @@ AclQuery query_of(const Exchange& request, Operation operation, Resource resourc
 
 }  // namespace
 
+bool has_authorizer_class(const Config& config) {
+  return !authorizer_setting(config, "authorizer.class.name").empty();
+}
+
 Result<AuthorizerSettings> AuthorizerSettings::from_config(const Config& config) {
   AuthorizerSettings settings;
   std::size_t position = 0;

@@ -34,6 +34,9 @@ struct Image;
 // The only value of authorizer.class.name that is supported, besides the empty one.
 inline constexpr std::string_view kStandardAuthorizerClass = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
+// Whether authorizer.class.name is set.
+bool has_authorizer_class(const Config& config);
+
 struct AuthorizerSettings {
   std::set<std::string, std::less<>> super_users;  // such as "User:admin"
   bool allow_everyone_if_no_acl_found = false;

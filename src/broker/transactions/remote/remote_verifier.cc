@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/broker.h"
+#include "broker/security/node_errors.h"
 
 namespace cordwood::broker::transactions {
 namespace {
@@ -16,6 +17,7 @@ using protocol::ErrorCode;
 constexpr DurationMs kFirstVerificationBackoff{1};
 // The default of add.partitions.to.txn.retry.backoff.ms.
 constexpr DurationMs kMaxVerificationBackoff{20};
+constexpr DurationMs kVerificationDenialWarningInterval{60'000};
 
 // The result for partitions that the response does not name.
 ErrorCode error_of_whole_request(const protocol::AddPartitionsToTxnResponse* response) {
@@ -68,8 +70,19 @@ void RemoteVerifier::Verification::complete(std::vector<Verification>& verificat
       errors.push_back(found == results.end() ? error_of_whole_request(response) : found->second);
     }
     RemoteVerifier& verifier = *verification.verifier;
+    if (response != nullptr && response->error_code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED) {
+      verifier.warn_about_denial(verification.coordinator);
+    }
     verifier.finish_or_retry(std::move(verification), std::move(errors));
   }
+}
+
+void RemoteVerifier::warn_about_denial(NodeId coordinator) {
+  const MonotonicNs now = broker_.clock().monotonic();
+  if (now < next_denial_warning_) return;
+  next_denial_warning_ = now + to_ns(kVerificationDenialWarningInterval);
+  broker_.logger().warn("Transactional writes fail, because their coordinator, broker {}, responds with {}",
+                        coordinator, describe_node_error(ErrorCode::CLUSTER_AUTHORIZATION_FAILED));
 }
 
 // Kafka's coordinator returns CONCURRENT_TRANSACTIONS at once while it writes markers or any record of the same id.

@@ -47,9 +47,11 @@ class RemoteVerifier {
   };
 
   void finish_or_retry(Verification verification, std::vector<protocol::ErrorCode> errors);
+  void warn_about_denial(NodeId coordinator);
 
   Broker& broker_;
   RequestBatcher<Verification> requests_;
+  MonotonicNs next_denial_warning_;  // only the control loop uses it
 };
 
 }  // namespace cordwood::broker::transactions
