@@ -4,6 +4,7 @@
 #include <openssl/ssl.h>
 #include <sys/socket.h>
 
+#include <atomic>
 #include <csignal>
 #include <thread>
 
@@ -290,18 +291,23 @@ TEST(ClientThrottling, DelaysTheNextRequest) {
 }
 
 TEST(ClientThrottling, IsNoTimeoutOfABlockedWrite) {
-  const ScriptedServer server(nullptr, [](ScriptedPeer& peer) {
+  std::atomic<int> client_fd = -1;
+  const ScriptedServer server(nullptr, [&](ScriptedPeer& peer) {
     peer.serve(protocol::HeartbeatResponse{.throttle_time_ms = 60'000});
     (void)::poll(nullptr, 0, 3'500);  // more than two of the client's timeouts: the first write is partial
+    // The throttling is over. If this thread reads slowly from here on, the client must not time out for that reason.
+    const timeval unlimited{};
+    EXPECT_EQ(::setsockopt(client_fd, SOL_SOCKET, SO_SNDTIMEO, &unlimited, sizeof unlimited), 0);
     EXPECT_EQ(peer.read_request(), protocol::HeartbeatRequest::kApiKey);
   });
   Connection connection = server.connect();
+  client_fd = connection.fd();
+  ASSERT_TRUE(connection.set_timeout({1'300}));
   connection.expect_throttling_in<protocol::HeartbeatResponse>(4);
   ASSERT_TRUE(connection.send(protocol::HeartbeatRequest{}, 4));
   while (!connection.wait_readable(kGenerousTimeout).value()) {
   }
   // The socket buffers hold far less than the request.
-  ASSERT_TRUE(connection.set_timeout({1'300}));
   protocol::Encoder header(protocol::Form::flexible);
   protocol::encode_request_header({protocol::HeartbeatRequest::kApiKey, 4, 2, "", 0}, header);
   ByteVector request = header.take_bytes();

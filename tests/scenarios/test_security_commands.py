@@ -55,6 +55,7 @@ TOPIC, GROUP, CLUSTER = "TopicAuthorizationException", "GroupAuthorizationExcept
 EITHER = "AuthorizationException"  # for a command whose producer or consumer may be denied first
 CONSUME = "console-consumer --topic t --max-messages 1"
 PRODUCE = "producer-perf-test --topic t --num-records 2 --throughput -1 --record-size 1"
+TWO_RECORDS_SENT = r"(?m)^2 records sent.* 99\.9th"  # the summary, which a slow run prints after its progress
 # The first case of each command is part of the everyday suite for all three kinds of user.
 CASES = [
     Case("acls --list", "User:viewer", CLUSTER),
@@ -86,8 +87,8 @@ CASES = [
     Case("leader-election --election-type preferred --topic t --partition 0", "already elected", "Not authorized"),
     Case("log-dirs --describe", '"partition":"t-0"', CLUSTER),
     Case("metadata-quorum @ describe --status", "LeaderId", CLUSTER),
-    Case(PRODUCE, "^2 records sent", CLUSTER),
-    Case(f"{PRODUCE} --transactional-id x", "^2 records sent", "TransactionalIdAuthorizationException"),
+    Case(PRODUCE, TWO_RECORDS_SENT, CLUSTER),
+    Case(f"{PRODUCE} --transactional-id x", TWO_RECORDS_SENT, "TransactionalIdAuthorizationException"),
     Case("reassign-partitions --list", "No partition reassignments", CLUSTER),
     Case("topics --create --topic made --if-not-exists", "^(Created topic made.\n)?$", TOPIC),
     Case("topics --describe --topic t", "PartitionCount: 1", TOPIC),
@@ -482,9 +483,10 @@ def test_health_checks_a_secured_listener(secured_cordwood):
         assert f":{broker.ports[name]} is ready" in done.stdout, done.stderr
 
 
+@pytest.mark.long
 def test_clients_outlive_their_sasl_sessions(secured):
-    """A broker closes a connection whose session has expired, which a producer reports. Tests of the client check the
-    renewal itself, so a paused process that misses one fails nothing here."""
+    """A broker closes a connection whose session has expired, which a producer reports. This needs real time;
+    src/client/security_test.cc checks the renewal with a manual clock."""
     count = 20 * (SESSION_SECONDS + 1)
     secured.succeed("topics --create --topic renewed")
     consume = f"console-consumer --topic renewed --group renewed --from-beginning --max-messages {count}"
@@ -496,8 +498,7 @@ def test_clients_outlive_their_sasl_sessions(secured):
             assert consumer.communicate(timeout=TIMEOUT)[0].split() == [str(number) for number in range(count)]
         finally:
             consumer.kill()
-    if harness.LONG:
-        assert "retrying" not in produced.stderr
+    assert "retrying" not in produced.stderr
 
 
 def test_throttled_clients_finish_their_work(secured):
@@ -508,7 +509,7 @@ def test_throttled_clients_finish_their_work(secured):
     assert re.search(r"records-consumed-total\S+ +: 3\b", secured.succeed(consume, secured.login("slow")).stdout)
     # One record exceeds the quota by itself.
     produced = secured.succeed(f"{produce} --num-records 2 --record-size 220000", secured.login("slow")).stdout
-    assert produced.startswith("2 records sent")
+    assert re.search(TWO_RECORDS_SENT, produced), produced
     assert re.search(r"produce-throttle-time-max\S+ +: [1-9]", produced)
 
 

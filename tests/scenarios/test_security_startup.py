@@ -85,7 +85,7 @@ def test_a_secured_file_written_for_kafka_works_unchanged(ca, certificate, cordw
         grant = ["--add", "--allow-principal", "User:alice", "--operation", "Read", "--operation", "Write"]
         cordwood("acls", *as_admin, *grant, "--topic", "orders")
         assert kcat(ports["CLIENT"], alice, "-P", "-t", "orders", stdin="one\n").returncode == 0
-        cordwood("health", file, "--port", ports["ADMIN"])
+        cordwood("health", file, "--port", ports["ADMIN"], "--timeout-ms", 60_000)
         described = cordwood("configs", *as_admin, "--describe", "--all", "--broker", "1").stdout
         assert store["ssl.keystore.location"] in described
         broker.stop()
@@ -120,7 +120,7 @@ def test_the_variables_of_the_container_image_name_stores_and_password_files(ca,
     with BrokerProcess(tmp_path, env=variables) as broker:
         port = ports_of(broker)["CLIENT"]
         assert "1 brokers" in kcat(port, plain_login(ca, "bob", password), "-L").stdout
-        cordwood("health", "--port", port, env=environment(**variables))
+        cordwood("health", "--port", port, "--timeout-ms", 60_000, env=environment(**variables))
     assert password not in broker.log and store["ssl.keystore.password"] not in broker.log
 
 

@@ -106,6 +106,7 @@ def shared(tmp_path_factory, ca, server_key):
         **listeners(**dict.fromkeys(names, "SSL"), SASL="SASL_SSL"),
         **ca.trust_store("PEM"),
         "cordwood.inspector.listener": "",
+        "cordwood.authentication.timeout.ms": "3600000",  # A test that waits for a close must not see this one.
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:CN=dave,O=Acme\\, Inc.,C=DE;User:billing-svc",
         "ssl.client.auth": "required",
@@ -240,7 +241,7 @@ def test_reloading_certificates(start_tls_broker, ca, server_key, wait_until, tm
 
 
 @pytest.mark.parametrize("limit", ["none", "max.connections", "descriptors"])
-def test_a_thousand_stalled_peers_do_not_affect_clients(start_tls_broker, ca, monkeypatch, limit):
+def test_a_thousand_stalled_peers_do_not_affect_clients(start_tls_broker, ca, monkeypatch, wait_until, limit):
     if limit == "descriptors":
         launch = harness.Process.launch
         monkeypatch.setattr(
@@ -264,6 +265,8 @@ def test_a_thousand_stalled_peers_do_not_affect_clients(start_tls_broker, ca, mo
         with TlsConnection(port, context) as newcomer:
             assert wire.fetch(newcomer, "orders", 0, 0)[:2] == (0, 20)
         assert user.works()
+        # Another network thread may have these peers.
+        wait_until(lambda: re.search(r"from 127\.0\.0\.1:\d+ on SSL: .*does not use TLS", broker.output()), "the log")
 
     def counter(name, labels):
         url = re.search(r"http://[\d.]+:\d+", broker.output())[0]
@@ -273,7 +276,6 @@ def test_a_thousand_stalled_peers_do_not_affect_clients(start_tls_broker, ca, mo
 
     assert counter("tls_handshakes", 'result="succeeded"') == 2
     assert (counter("unauthenticated_connections_closed", 'reason="evicted"') > 0) == (limit != "none")
-    assert re.search(r"from 127\.0\.0\.1:\d+ on SSL: .*does not use TLS", broker.output())
     assert broker.output().count("closing the connection") < 300
     assert broker.stop() == 0
 

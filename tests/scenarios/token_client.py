@@ -30,6 +30,7 @@ def secured_broker(kind, directory, listeners, settings, java_option=""):
         "controller.quorum.bootstrap.servers": controller,
         "listener.security.protocol.map": ",".join(f"{n}:{p}" for n, p in protocols.items()) + ",CONTROLLER:PLAINTEXT",
         "connection.failed.authentication.delay.ms": "0",
+        "cordwood.authentication.timeout.ms": "3600000",  # A test that waits for a close must not see this one.
         **settings,
     }
     if kind == "kafka":
