@@ -196,12 +196,14 @@ bool is_known_type(std::int8_t type, Alteration alteration) {
 ResourceOutcome decide_one(const Config& config, const Image& image, ResourceChange resource, bool appears_once,
                            Alteration alteration) {
   ResourceOutcome outcome;
+  outcome.is_malformed = true;
   outcome.refusal = check_form(resource, appears_once, alteration);
   if (is_refused(outcome.refusal)) return outcome;
   if (!is_known_type(resource.type, alteration)) {
     outcome.refusal = invalid_request(fmt::format("Unknown resource type {}", resource.type));
     return outcome;
   }
+  outcome.is_malformed = false;
   if (is(resource.type, ResourceType::broker_logger)) return outcome;
   if (is(resource.type, ResourceType::broker)) {
     outcome.refusal = resolve_broker(config, resource.name);

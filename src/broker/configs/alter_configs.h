@@ -34,6 +34,8 @@ struct ResourceChange {
 struct ResourceOutcome {
   metadata::Refusal refusal;
   std::vector<metadata::ConfigRecord> records;  // none when refused or when nothing changes
+  // The request alone is the reason for the refusal. Kafka reports that before it authorizes.
+  bool is_malformed = false;
 };
 
 // How the changes of a resource count: each for itself (IncrementalAlterConfigs), or as all that shall be set from now on

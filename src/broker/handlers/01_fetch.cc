@@ -392,7 +392,7 @@ class DelayedFetch final : public DelayedOperation {
                                             : leader_hint(broker_, asked.key.topic_id, asked.key.partition);
       into.current_leader.leader_id = leader.leader_id;
       into.current_leader.leader_epoch = leader.leader_epoch;
-      add_node_endpoint(broker_, exchange_.peer(), leader.leader_id, response.node_endpoints);
+      if (!params_.reader.is_follower()) add_node_endpoint(broker_, exchange_.peer(), leader.leader_id, response.node_endpoints);
     }
   }
 

@@ -6,6 +6,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
+#include "broker/groups/offsets/offset_fetch.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/bounded_response.h"
 #include "broker/handlers/dispatch.h"
@@ -62,9 +63,8 @@ bool has_too_much_metadata(Broker& broker, const std::string& group_id, const st
 void fetch_offsets_of_one_group(Broker& broker, Exchange& exchange, const OffsetFetchRequest& request,
                                 const groups::Caller& caller) {
   if (authorise(exchange, Operation::describe, Resource::group, request.group_id) == Verdict::denied) {
-    OffsetFetchResponse response;
-    response.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
-    return exchange.answer(response);
+    return exchange.answer(
+        groups::single_group_error(request, caller.version, protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED));
   }
   if (has_too_much_metadata(broker, request.group_id, request.topics, caller)) {
     return reject_large_response(broker, exchange);
@@ -99,11 +99,13 @@ void fetch_offsets_of_groups(Broker& broker, Exchange& exchange, OffsetFetchRequ
 void handle_offset_fetch(Broker& broker, Exchange exchange) {
   OffsetFetchRequest request;
   if (!exchange.decode(request)) return;
-  if (!RequestWorker::is_current_thread() && asks_for_all_offsets(request, exchange.version())) {
+  const bool is_listing = asks_for_all_offsets(request, exchange.version());
+  if (is_listing && !RequestWorker::is_current_thread()) {
     return run_on_worker(broker, std::move(exchange), handle_offset_fetch);
   }
   const groups::Caller caller{.version = exchange.version(),
-                              .may_use_topic = authorized_topics(exchange, Operation::describe)};
+                              .may_use_topic = is_listing ? listed_topics(exchange)
+                                                          : authorized_topics(exchange, Operation::describe)};
   if (exchange.version() < kSeveralGroupsFrom) return fetch_offsets_of_one_group(broker, exchange, request, caller);
   fetch_offsets_of_groups(broker, exchange, std::move(request), caller);
 }

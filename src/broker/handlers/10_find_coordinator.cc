@@ -103,8 +103,10 @@ std::optional<CoordinatorAddress> address_of_coordinator(const Broker& broker, c
   return std::nullopt;
 }
 
-// Kafka sends the standard text of the code before v4. From v4 on, it does so only for an unknown key type.
+// Kafka sends the standard text of the code before v4. From v4 on, it does so only for an unknown key type and
+// for a denied share key.
 const char* find_coordinator_message(ErrorCode code, std::int8_t type, std::int16_t version) {
+  if (code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED) return "Cluster authorization failed.";
   if (version >= kSeveralKeysFrom && type >= kGroup && type <= kShare) return "";
   switch (code) {
     case ErrorCode::NONE: return "NONE";

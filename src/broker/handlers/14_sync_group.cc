@@ -12,7 +12,10 @@ void handle_sync_group(Broker& broker, Exchange exchange) {
   if (!exchange.decode(request)) return;
   if (authorise(exchange, Operation::read, Resource::group, request.group_id) == Verdict::denied) {
     protocol::SyncGroupResponse response;
-    response.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
+    // Kafka rejects a request without these fields before it authorizes.
+    const bool lacks_protocol = exchange.version() >= 5 && !(request.protocol_type && request.protocol_name);
+    response.error_code = lacks_protocol ? protocol::ErrorCode::INCONSISTENT_GROUP_PROTOCOL
+                                         : protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
     return exchange.answer(response);
   }
   const groups::Caller caller{exchange.version(), exchange.client_id(), exchange.peer().remote_host};

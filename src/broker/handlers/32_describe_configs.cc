@@ -113,9 +113,12 @@ bool may_describe(const Exchange& exchange, const DescribeConfigsRequest::Resour
     case ResourceType::group:
       return authorise(exchange, Operation::describe_configs, Resource::group, resource.resource_name) ==
              Verdict::allowed;
-    default:
+    case ResourceType::broker:
+    case ResourceType::broker_logger:
+    case ResourceType::client_metrics:
       return authorise(exchange, Operation::describe_configs, Resource::cluster, kClusterResource) == Verdict::allowed;
   }
+  return true;  // describe() rejects an unknown type
 }
 
 ErrorCode code_of_denial(const DescribeConfigsRequest::Resource& resource) {

@@ -6,6 +6,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/bounded_response.h"
+#include "broker/handlers/forwarding/error_responses.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "protocol/messages/elect_leaders.h"
 
@@ -25,13 +26,10 @@ metadata::ElectionOutcome elect_on_single_node(const metadata::TopicState& topic
 void handle_elect_leaders(Broker& broker, Exchange exchange) {
   ElectLeadersRequest request;
   if (!exchange.decode(request)) return;
-  ElectLeadersResponse response;
   if (authorise(exchange, Operation::alter, Resource::cluster, kClusterResource) == Verdict::denied) {
-    response.error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
-    exchange.answer(response);
-    return;
+    return exchange.answer(error_response(request, {ErrorCode::CLUSTER_AUTHORIZATION_FAILED, std::nullopt}));
   }
-  response = metadata::elect_each(*broker.image(), request, elect_on_single_node);
+  const ElectLeadersResponse response = metadata::elect_each(*broker.image(), request, elect_on_single_node);
   respond_within_limit(broker, exchange, response);
 }
 

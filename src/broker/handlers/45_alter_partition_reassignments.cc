@@ -5,6 +5,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
+#include "broker/handlers/forwarding/error_responses.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/controller/reassignment.h"
 #include "protocol/messages/alter_partition_reassignments.h"
@@ -21,7 +22,7 @@ void handle_alter_partition_reassignments(Broker& broker, Exchange exchange) {
   auto request = std::make_shared<AlterPartitionReassignmentsRequest>();
   if (!exchange.decode(*request)) return;
   if (authorise(exchange, Operation::alter, Resource::cluster, kClusterResource) == Verdict::denied) {
-    exchange.answer(metadata::failure_response(*request, ErrorCode::CLUSTER_AUTHORIZATION_FAILED));
+    exchange.answer(error_response(*request, {ErrorCode::CLUSTER_AUTHORIZATION_FAILED, std::nullopt}));
     return;
   }
   auto waiting = std::make_shared<Exchange>(std::move(exchange));

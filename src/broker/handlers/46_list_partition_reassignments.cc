@@ -21,6 +21,13 @@ void handle_list_partition_reassignments(Broker& broker, Exchange exchange) {
   ListPartitionReassignmentsResponse response;
   if (authorise(exchange, Operation::describe, Resource::cluster, kClusterResource) == Verdict::denied) {
     response.error_code = protocol::ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
+    if (request.topics) {
+      for (const auto& topic : *request.topics) {
+        auto& entry = response.topics.emplace_back();
+        entry.name = topic.name;
+        for (const std::int32_t index : topic.partition_indexes) entry.partitions.emplace_back().partition_index = index;
+      }
+    }
     exchange.answer(response);
     return;
   }

@@ -31,9 +31,9 @@ void handle_describe_quorum(Broker& broker, Exchange exchange) {
   DescribeQuorumRequest request;
   if (!exchange.decode(request)) return;
   DescribeQuorumResponse response;
-  response.error_message = "";
   if (authorise(exchange, Operation::describe, Resource::cluster, kClusterResource) == Verdict::denied) {
     response.error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
+    response.error_message = "Cluster authorization failed.";
     exchange.answer(response);
     return;
   }

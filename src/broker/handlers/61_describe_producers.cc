@@ -11,6 +11,7 @@
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/bounded_response.h"
 #include "broker/handlers/partition_lookup.h"
+#include "broker/metadata/topic_name.h"
 #include "broker/request_meter.h"
 #include "protocol/messages/describe_producers.h"
 
@@ -40,8 +41,14 @@ ErrorCode check_describable(const Broker& broker, const Partition& partition) {
 // Returns null, and sets the error in `answer`, if the partition cannot be described.
 std::shared_ptr<Partition> find_described(Broker& broker, const Exchange& exchange, const std::string& topic,
                                           DescribeProducersResponse::Partition& answer) {
+  if (auto fault = metadata::topic_name_fault(topic)) {
+    answer.error_code = ErrorCode::INVALID_TOPIC_EXCEPTION;
+    answer.error_message = std::move(fault);
+    return nullptr;
+  }
   if (authorise(exchange, Operation::read, Resource::topic, topic) == Verdict::denied) {
     answer.error_code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+    answer.error_message = "Topic authorization failed.";
     return nullptr;
   }
   const Located located = locate(broker, topic, PartitionId{answer.partition_index});

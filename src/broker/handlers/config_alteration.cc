@@ -24,6 +24,9 @@ using protocol::ErrorCode;
 Refusal may_alter(const Exchange& exchange, const ResourceChange& resource) {
   auto ask = [&](Resource kind, std::string_view name, ErrorCode denial) -> Refusal {
     if (authorise(exchange, Operation::alter_configs, kind, name) == Verdict::allowed) return {};
+    // Kafka's broker rejects these two itself, without a text. Its controller rejects the others.
+    const auto type = static_cast<ResourceType>(resource.type);
+    if (type == ResourceType::broker || type == ResourceType::broker_logger) return {denial, std::nullopt};
     return config_denial(denial);
   };
   switch (static_cast<ResourceType>(resource.type)) {
@@ -59,7 +62,7 @@ void alter_configs(Broker& broker, const Exchange& exchange, std::vector<Resourc
     bool reloads_tls = false;
     for (std::size_t i = 0; i < resources.size(); ++i) {
       Refusal& refusal = (*refusals)[i];
-      if (refusal.code != ErrorCode::NONE) continue;
+      if (refusal.code != ErrorCode::NONE && !outcomes[i].is_malformed) continue;
       refusal = outcomes[i].refusal;
       if (refusal.code == ErrorCode::NONE && is_logger(resources[i])) {
         refusal = configs::check_logger_changes(broker.config().node_id, resources[i].name, resources[i].changes);

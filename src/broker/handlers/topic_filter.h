@@ -16,4 +16,12 @@ inline groups::TopicFilter authorized_topics(const Exchange& exchange, Operation
   };
 }
 
+// The same for DESCRIBE in a listing, where a topic that is left out is not logged as a denial.
+inline groups::TopicFilter listed_topics(const Exchange& exchange) {
+  if (exchange.admission().authorizer == nullptr) return nullptr;
+  return [&exchange](std::string_view topic) {
+    return authorize_quietly(exchange, Operation::describe, Resource::topic, topic) == Verdict::allowed;
+  };
+}
+
 }  // namespace cordwood::broker
