@@ -87,6 +87,7 @@ class Node:
             "listener.security.protocol.map": f"PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,{protocols}",
             "cordwood.inspector.listener": "",
             "connection.failed.authentication.delay.ms": DELAY_MS,
+            "cordwood.authentication.timeout.ms": HOUR_MS,  # A test that waits for a close must not see this one.
             "sasl.enabled.mechanisms": "PLAIN",
             "listener.name.sasl.sasl.enabled.mechanisms": ",".join(MECHANISMS),
             "listener.name.sasl.plain.sasl.jaas.config": plain,
