@@ -44,8 +44,10 @@ EXTRA = {
     ("cli", "broker/transactions/transaction_records.h"),
     # The inspector is a service behind the node's HTTP port. It does not see the Node or its Kafka listeners.
     ("inspector", "net/http/http_server.h"),
+    ("inspector", "node/http/client_route.h"),
     ("inspector", "node/cluster/cluster_control.h"),
     ("inspector", "node/http_endpoint.h"),
+    ("inspector", "node/http/http_settings.h"),
     ("inspector", "node/metrics.h"),
     ("inspector", "node/monitoring_options.h"),
     ("inspector", "node/monitoring_service.h"),

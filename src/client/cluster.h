@@ -86,6 +86,8 @@ struct ClusterOptions {
   std::function<bool(DurationMs)> pause;
   // Looks up the addresses of a host name. Tests replace it.
   std::function<Result<std::vector<net::SocketAddress>>(const std::string&, std::uint16_t)> resolve = net::resolve_all;
+  // If set, every connection uses the socket that this returns, whatever the broker's address. For a single node in this process.
+  std::function<Result<net::UniqueFd>()> connect = {};
 };
 
 // A connection together with what that broker speaks.

@@ -56,6 +56,11 @@ Result<Connection> Connection::open(const std::string& host, const net::SocketAd
   return Connection(std::move(socket), std::move(text), std::move(client_id));
 }
 
+Result<Connection> Connection::adopt(net::UniqueFd socket, std::string address, DurationMs timeout, std::string client_id) {
+  TRY(limit_waits(socket.get(), timeout));
+  return Connection(std::move(socket), std::move(address), std::move(client_id));
+}
+
 Result<void> Connection::send_frame(BytesView body) {
   ByteWriter writer;
   writer.i32(static_cast<std::int32_t>(body.size()));

@@ -42,6 +42,8 @@ class Connection {
   // Connects to one address. `host` is used in messages only.
   static Result<Connection> open(const std::string& host, const net::SocketAddress& address, DurationMs timeout,
                                  std::string client_id);
+  // Takes over a connected, blocking socket. `address` is used in messages only.
+  static Result<Connection> adopt(net::UniqueFd socket, std::string address, DurationMs timeout, std::string client_id);
 
   // Call these before the first request, in this order.
   //

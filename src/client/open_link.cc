@@ -121,10 +121,24 @@ Result<Link> negotiate_versions(const Node& node, const std::string& address, Co
   return Link(node, std::move(connection), std::move(response.message.api_keys), options, clock);
 }
 
+Result<Link> open_link_in_process(const Node& node, const ClusterOptions& options, const Clock& clock,
+                                  ClusterListener& listener) {
+  const std::string address = "the broker in this process";
+  net::UniqueFd socket = TRY(options.connect());
+  Connection connection =
+      TRY(Connection::adopt(std::move(socket), address, options.request_timeout, options.client_id));
+  return negotiate_versions(node, address, connection, options, clock, listener);
+}
+
 }  // namespace
 
 Outcome<Link> open_link(const Node& node, const ClusterOptions& options, const Clock& clock, MonotonicNs deadline,
                         ClusterListener& listener, FailedHandshake handshake) {
+  if (options.connect) {
+    Result<Link> link = open_link_in_process(node, options, clock, listener);
+    if (!link) return Failure{protocol::ErrorCode::NETWORK_EXCEPTION, link.error().message()};
+    return *std::move(link);
+  }
   const auto addresses = options.resolve(node.host, static_cast<std::uint16_t>(node.port));
   if (!addresses) {
     listener.cannot_connect(node, fmt::format("{}/<unresolved>:{}", node.host, node.port));
@@ -164,7 +178,7 @@ Outcome<Link> open_link(const Node& node, const ClusterOptions& options, const C
 }
 
 void probe_for_sasl(const Node& node, const ClusterOptions& options, ClusterListener& listener) {
-  if (has_sasl(options)) return;
+  if (has_sasl(options) || options.connect) return;
   const auto port = static_cast<std::uint16_t>(node.port);
   const auto addresses = options.resolve(node.host, port);
   if (!addresses) return;

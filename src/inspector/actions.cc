@@ -42,6 +42,11 @@ Error error_of(const client::Failure& failure) {
     case ErrorCode::UNKNOWN_MEMBER_ID:
     case ErrorCode::REBALANCE_IN_PROGRESS:
     case ErrorCode::NON_EMPTY_GROUP: return {Errc::locked, failure.message};
+    case ErrorCode::TOPIC_AUTHORIZATION_FAILED:
+    case ErrorCode::GROUP_AUTHORIZATION_FAILED:
+    case ErrorCode::CLUSTER_AUTHORIZATION_FAILED:
+      return {Errc::invalid, fmt::format("the cluster's ACLs do not allow this for the broker's own principal, which the inspector uses: {}",
+                                         failure.message)};
     default: return {Errc::invalid, failure.message};
   }
 }
@@ -107,12 +112,12 @@ bool Actions::pause(DurationMs wait) {
 }
 
 Result<client::ClusterOptions> Actions::cluster_options() {
-  const auto& listeners = view_.config().listeners;
-  const auto plain = std::ranges::find(listeners, std::string("PLAINTEXT"), &broker::ListenerAddress::protocol);
-  if (plain == listeners.end()) return Error{Errc::unsupported, "this action needs a PLAINTEXT listener, and the broker has none"};
+  if (!route_) return Error{Errc::unsupported, "this inspector cannot send requests to its broker"};
+  node::ClientRoute route = TRY(route_());
   client::ClusterOptions options;
-  const bool is_any = plain->host.empty() || plain->host == "0.0.0.0" || plain->host == "::";
-  options.bootstrap.push_back({is_any ? "127.0.0.1" : plain->host, plain->port});
+  options.bootstrap.push_back({route.host, route.port});
+  options.security = std::move(route.security);
+  options.connect = std::move(route.connect);
   options.client_id = "cordwood-inspector";
   options.request_timeout = kRequestTimeout;
   options.api_timeout = kActionTimeout;

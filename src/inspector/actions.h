@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <string>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/mutex.h"
@@ -13,17 +14,19 @@
 #include "client/cluster.h"
 #include "inspector/api.h"
 #include "inspector/sources/source.h"
+#include "node/http/client_route.h"
 
 namespace cordwood::inspector {
 
 // Threads: any, several at once.
 class Actions {
  public:
-  // The broker, `clock` and `random` must outlive it.
-  Actions(broker::View view, broker::Maintenance maintenance, const Clock& clock, Random& random)
-      : view_(view), maintenance_(maintenance), clock_(clock), random_(random) {}
+  // The broker, `clock` and `random` must outlive it. Without `route`, the actions that send Kafka requests fail.
+  Actions(broker::View view, broker::Maintenance maintenance, const Clock& clock, Random& random,
+          std::function<Result<node::ClientRoute>()> route = {})
+      : view_(view), maintenance_(maintenance), clock_(clock), random_(random), route_(std::move(route)) {}
 
-  // One record through a producer of ours, over the broker's own listener. Errors: not_found; invalid for what the broker refuses.
+  // One record through a producer of ours. Errors: not_found; invalid for what the broker refuses.
   Result<api::Done> produce(const api::ProduceQuery& query, const api::ProduceBody& body);
   // Errors: not_found; invalid for what the controller refuses.
   Result<api::Done> add_partitions(const api::AddPartitionsQuery& query, const api::PartitionCount& body);
@@ -55,6 +58,7 @@ class Actions {
   const broker::Maintenance maintenance_;
   const Clock& clock_;
   Random& random_;
+  const std::function<Result<node::ClientRoute>()> route_;
   Mutex mu_;
   ConditionVariable changed_;
   bool stopped_ GUARDED_BY(mu_) = false;

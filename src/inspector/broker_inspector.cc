@@ -18,8 +18,8 @@ bool is_loopback_listener(const broker::ListenerAddress& listener) { return node
 // A base class of BrokerInspector, so that it is constructed before the Service that refers to it.
 struct LiveParts {
   LiveParts(const node::ServiceContext& context, const Clock& clock, Random& random)
-      : view(context.view), source(view, clock, context.started, context.cluster), actions(view, context.maintenance, clock, random),
-        rate_history(view, clock) {}
+      : view(context.view), source(view, clock, context.started, context.cluster),
+        actions(view, context.maintenance, clock, random, context.client_route), rate_history(view, clock) {}
 
   broker::View view;
   LiveSource source;

@@ -5,11 +5,15 @@
 
 #include "base/log.h"
 #include "base/mutex.h"
+#include "broker/config.h"
+#include "broker/configs/config_providers.h"
 #include "command/help.h"
+#include "command/token_option.h"
 #include "inspector/commands.h"
 #include "inspector/sources/directory_source.h"
 #include "inspector/service.h"
 #include "node/http_endpoint.h"
+#include "node/http/http_settings.h"
 
 namespace cordwood::inspector {
 namespace {
@@ -25,6 +29,8 @@ constexpr cli::OptionSpec kInspectOptions[] = {
     {.name = "port", .argument = "PORT", .help = "the port to listen on (default: 9192, or a free port if that is in use)", .letter = 'p', .number = cli::Number::int32},
     {.name = "listen", .argument = "HOST[:PORT]", .help = "the address to listen on (default: 127.0.0.1); other than on loopback, a token is required", .letter = 'l'},
     {.name = "token", .argument = "TOKEN", .help = "the token that requests must carry (default: generated and printed if one is required)"},
+    {.name = "token-file", .argument = "FILE", .help = "read the token from this file, which keeps it out of the process list"},
+    {.name = "tls-config", .argument = "FILE", .help = "serve HTTPS with the key store that this properties file names in cordwood.inspector.ssl.* or ssl.*"},
     {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings", .letter = 'c'},
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
@@ -55,25 +61,46 @@ class QuietLogger final : public Logger {
   void write(Severity, std::string_view) override {}
 };
 
+// Returns null without --tls-config. The file may be a server.properties, whose other settings are skipped.
+Result<std::shared_ptr<const security::TlsContext>> https_context_of(const Options& options, Session& session, Logger& logger) {
+  const auto path = options.value("tls-config");
+  if (!path) return Error{Errc::invalid, path.error().message};
+  if (!*path) return std::shared_ptr<const security::TlsContext>();
+  const ByteVector text = TRY(io::read_file(session.files, **path));
+  std::vector<broker::Setting> settings = TRY(broker::read_settings(as_text(text), **path));
+  std::erase_if(settings, [](const broker::Setting& each) { return !node::is_https_key(each.key) && !each.key.starts_with("config.providers"); });
+  // Without a secured listener, an ssl.* placeholder that cannot be resolved would be kept as text.
+  settings.push_back({"listeners", "SSL://:0"});
+  TRY(broker::configs::resolve_placeholders(settings, {session.files, broker::configs::process_variable}));
+  broker::Config config;
+  for (const broker::Setting& setting : settings) {
+    config.given[setting.key] = setting.value;
+    config.origins[setting.key] = setting.origin;
+  }
+  return node::open_https_context(config, {session.files, session.clock, logger});
+}
+
 Result<int> inspect_directory(const Options& options, Session& session) {
   const auto config = options.value("config");
-  const auto token = options.value("token");
   if (!config) return Error{Errc::invalid, config.error().message};
-  if (!token) return Error{Errc::invalid, token.error().message};
-  if (*token) TRY(node::check_token(**token));
+  const std::optional<std::string> token = TRY(cli::read_token_option(options, session.files));
+  if (token) TRY(node::check_token(*token));
   HttpAddress address = TRY(address_of(options));
   const std::string& dirs = options.words().front();
   const auto source = TRY(DirectorySource::open(session.files, session.clock, session.random, dirs, *config));
 
   QuietLogger logger;
-  auto opened = node::HttpEndpoint::open(address, *token, session.clock, session.random, logger);
+  const auto tls = TRY(https_context_of(options, session, logger));
+  auto opened = node::HttpEndpoint::open(address, token, session.clock, session.random, logger, tls);
   const bool is_default_port = !options.has("port") && address.port == kDefaultPort;
   if (!opened && opened.error().code == Errc::locked && is_default_port) {
     // A broker's inspector has it, most likely.
     address.port = 0;
-    opened = node::HttpEndpoint::open(address, *token, session.clock, session.random, logger);
+    opened = node::HttpEndpoint::open(address, token, session.clock, session.random, logger, tls);
   }
   const auto endpoint = TRY(std::move(opened));
+  // Other local users could otherwise read what the broker and the file permissions deny them.
+  if (source->is_of_secured_broker()) endpoint->require_token();
   const ServiceParts parts{.source = *source, .files = session.files, .clock = session.clock, .version = session.version};
   endpoint->serve(std::make_unique<Service>(parts, endpoint->rules()));
   endpoint->start();
@@ -100,7 +127,8 @@ constexpr cli::Command kInspect{
     .summary = "browse data directories in a web page or through a JSON API",
     .details = "Shows topics, records, segments, indexes, consumer groups and disk usage, and explains retention and compaction. It never changes a "
                "file, so it also works on corrupt directories and on those of a running broker. It follows symbolic links, so anyone who can "
-               "reach the page can see their targets. docs/inspector-api.md describes the API.",
+               "reach the page can see their targets. The data of a broker with ACLs, TLS or SASL requires a token even on loopback. "
+               "docs/inspector-api.md describes the API.",
     .grammar = &kInspectGrammar,
     .run = run_inspect,
 };

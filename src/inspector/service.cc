@@ -126,7 +126,8 @@ HttpAnswer Service::answer_other_route(const GuardedRequest& request) {
     // From now on the browser has it, and the address without it can be shown around.
     HttpAnswer answer = text_answer(303, "");
     answer.headers.emplace_back("Location", place_of_this_site(request.http.target) + query_without_token(request.target));
-    answer.headers.emplace_back("Set-Cookie", fmt::format("{}={}; Path=/; HttpOnly; SameSite=Strict", node::token_cookie_name(rules().port), rules().token));
+    answer.headers.emplace_back("Set-Cookie", fmt::format("{}={}; Path=/; HttpOnly; SameSite=Strict{}", node::token_cookie_name(rules().port),
+                                                          rules().token, rules().uses_tls ? "; Secure" : ""));
     return answer;
   }
   return answer_page(request.http, request.path);

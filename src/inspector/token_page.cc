@@ -27,8 +27,9 @@ input { flex: 1; min-width: 0; }
 <body>
 <main>
 <h1>This inspector requires a token</h1>
-<p>The token is the value of <code>cordwood.inspector.token</code>. If that is not set, the token is printed at startup,
-after <code>?token=</code>. For a container, look in its log.</p>
+<p>The token is the value of <code>cordwood.inspector.token</code>. If that is not set, the line that is printed at startup
+shows the token after <code>?token=</code>, or names the file <code>inspector.token</code> that holds it. For a container, look
+in its log.</p>
 <form>
 <label for="token">Token</label>
 <input id="token" type="password" autocomplete="off" required autofocus>

@@ -1,8 +1,12 @@
 #include "net/server.h"
 
+#include <fcntl.h>
 #include <pthread.h>
+#include <sys/socket.h>
 
 #include <algorithm>
+#include <array>
+#include <cerrno>
 #include <latch>
 #include <string>
 #include <utility>
@@ -175,6 +179,31 @@ void Server::accepted(const Listener& listener, UniqueFd socket, const SocketAdd
   loop.events->post([&loop, transport, peer, tls, max_size = listener.options().sasl_max_receive_size] {
     loop.logins->add({std::move(*transport), peer, tls, max_size});
   });
+}
+
+Result<UniqueFd> Server::connect_in_process(std::string principal) {
+  CHECK(!loops_.empty() && !bound_.empty(), "the server has not started");
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) return system_error("socketpair", errno);
+  UniqueFd client(ends[0]);
+  UniqueFd served(ends[1]);
+  if (::fcntl(served.get(), F_SETFL, O_NONBLOCK) != 0) return system_error("fcntl", errno);
+  auto peer = std::make_shared<protocol::Peer>();
+  peer->listener_name = bound_.front().name;
+  peer->local_host = "127.0.0.1";
+  peer->local_port = bound_.front().port;
+  peer->remote_host = "127.0.0.1";
+  peer->principal = std::move(principal);
+  auto transport = std::make_shared<std::unique_ptr<Transport>>(make_plain_transport(std::move(served)));
+  // Only the first loop assigns connection ids.
+  loops_.front()->events->post([this, transport, peer] {
+    peer->connection_id = ++last_connection_id_;
+    Loop& loop = loop_of(peer->connection_id);
+    peer->loop = loop.events.get();
+    limits_.admit_replacement(peer->remote_host, peer->listener_name);
+    loop.events->post([&loop, transport, peer] { loop.connections->add(std::move(*transport), peer); });
+  });
+  return client;
 }
 
 // As in Kafka, the inter-broker listener takes its slot from the least recently used connection of some loop.

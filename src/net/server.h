@@ -75,6 +75,10 @@ class Server {
   // Optional, before start(). Adds the metrics of LoginMetrics if a listener uses TLS or SASL. `registry` must outlive stop().
   void add_metrics(metrics::Registry& registry);
 
+  // Returns a blocking socket whose other end is a connection of the first listener that needs no TLS and no login, and
+  // has `principal`. No limit on connections rejects it. May be called from any thread between start() and quiesce().
+  Result<UniqueFd> connect_in_process(std::string principal);
+
   std::size_t connections() const { return static_cast<std::size_t>(limits_.count()); }
 
  private:

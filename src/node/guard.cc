@@ -1,6 +1,7 @@
 #include "node/guard.h"
 
 #include <fmt/format.h>
+#include <openssl/crypto.h>
 
 #include <algorithm>
 #include <charconv>
@@ -34,22 +35,19 @@ bool is_loopback_v4(std::string_view host) {
   }
 }
 
-// Takes as long for a wrong one, wherever it differs.
+// Takes the same time for every wrong token. An empty `wanted` matches nothing.
 bool same_secret(std::string_view given, std::string_view wanted) {
-  unsigned differs = given.size() == wanted.size() ? 0 : 1;
-  for (std::size_t i = 0; i < given.size(); ++i) {
-    differs |= static_cast<unsigned char>(given[i]) ^ static_cast<unsigned char>(wanted[i % wanted.size()]);
-  }
-  return differs == 0;
+  const bool has_same_size = given.size() == wanted.size();
+  const bool has_same_bytes = CRYPTO_memcmp((has_same_size ? given : wanted).data(), wanted.data(), wanted.size()) == 0;
+  return has_same_size && has_same_bytes && !wanted.empty();
 }
 
-bool has_token(const GuardRules& rules, const net::HttpRequest& request, std::string_view token_in_query) {
+std::string_view presented_token(const GuardRules& rules, const net::HttpRequest& request, std::string_view token_in_query) {
   constexpr std::string_view kBearer = "bearer ";
   if (to_ascii_lower(std::string_view(request.authorization).substr(0, kBearer.size())) == kBearer) {
-    return same_secret(std::string_view(request.authorization).substr(kBearer.size()), rules.token);
+    return std::string_view(request.authorization).substr(kBearer.size());
   }
-  if (!token_in_query.empty()) return same_secret(token_in_query, rules.token);
-  return same_secret(cookie_value(request.cookie, token_cookie_name(rules.port)), rules.token);
+  return token_in_query.empty() ? cookie_value(request.cookie, token_cookie_name(rules.port)) : token_in_query;
 }
 
 bool is_json(std::string_view content_type) {
@@ -96,8 +94,10 @@ bool names_loopback(std::string_view host_header) {
 std::optional<Refusal> refusal_of(const GuardRules& rules, const net::HttpRequest& request, std::string_view path,
                                   std::string_view token_in_query) {
   if (path == "/live" || path == "/ready") return {};
-  if (!rules.token.empty()) {
-    if (!has_token(rules, request, token_in_query)) {
+  const bool accepts_metrics_token = path == "/metrics" && request.method != "POST" && !rules.metrics_token.empty();
+  if (!rules.token.empty() || accepts_metrics_token) {
+    const std::string_view token = presented_token(rules, request, token_in_query);
+    if (!same_secret(token, rules.token) && !(accepts_metrics_token && same_secret(token, rules.metrics_token))) {
       return Refusal{401, "the token is missing or wrong; send 'Authorization: Bearer TOKEN', or open /?token=TOKEN in a browser"};
     }
   } else if (!names_loopback(request.host) && host_of(request.host) != rules.bound_host) {

@@ -18,6 +18,8 @@ struct GuardRules {
   std::string bound_host;  // the address that is listened on, which Host may name
   std::uint16_t port = 0;  // cookies know no ports: theirs has it in its name
   bool actions = false;    // whether anything may be changed
+  bool uses_tls = false;
+  std::string metrics_token = {};  // if set, /metrics requires it or `token`; it is valid for no other path
 };
 
 struct Refusal {

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "broker/config.h"
+#include "node/http/http_settings.h"
 
 namespace cordwood::node {
 namespace {
@@ -31,7 +32,10 @@ Result<void> check_token(std::string_view token) {
 HttpEndpoint::HttpEndpoint(std::unique_ptr<net::HttpServer> server, const std::optional<std::string>& token,
                            Random& random)
     : server_(std::move(server)),
-      rules_{.token = token.value_or(""), .bound_host = server_->host(), .port = server_->port()},
+      rules_{.token = token.value_or(""),
+             .bound_host = server_->host(),
+             .port = server_->port(),
+             .uses_tls = server_->uses_tls()},
       token_is_generated_(!token && !server_->is_loopback()) {
   if (token_is_generated_) rules_.token = fmt::format("{:016x}{:016x}", random.next(), random.next());
 }
@@ -52,16 +56,17 @@ Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open(net::HttpAddress addres
 Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open_configured(const broker::Config& config, const Clock& clock,
                                                                     Random& random, Logger& logger,
                                                                     std::shared_ptr<const security::TlsContext> tls) {
-  const std::string listener = config.inspector_listener.value_or(kDefaultListener);
-  if (listener.empty()) return std::unique_ptr<HttpEndpoint>();
-  Result<net::HttpAddress> address = net::HttpAddress::parse(listener);
-  if (!address) return Error{Errc::invalid, "cordwood.inspector.listener: " + address.error().what};
-  if (config.inspector_token) {
-    const Result<void> checked = check_token(*config.inspector_token);
-    if (!checked) return Error{Errc::invalid, "cordwood.inspector.token: " + checked.error().what};
+  const HttpSettings settings = TRY(HttpSettings::read(config));
+  if (!settings.address) return std::unique_ptr<HttpEndpoint>();
+  if (settings.uses_tls && !tls) {
+    return Error{Errc::invalid, "the inspector's settings ask for HTTPS; pass the result of open_https_context()"};
   }
-  auto endpoint = open(*std::move(address), config.inspector_token, clock, random, logger, std::move(tls));
-  if (endpoint) return endpoint;
+  auto endpoint = open(*settings.address, config.inspector_token, clock, random, logger, std::move(tls));
+  if (endpoint) {
+    if (is_secured_broker(config)) (*endpoint)->require_token();
+    (*endpoint)->set_metrics_token(settings.metrics_token);
+    return endpoint;
+  }
   const Error& error = endpoint.error();
   if (config.inspector_listener) return Error{error.code, "cannot start the inspector: " + error.what, error.sys_errno};
   logger.info(
@@ -69,6 +74,14 @@ Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open_configured(const broker
       "empty value to turn them off",
       error.message());
   return std::unique_ptr<HttpEndpoint>();
+}
+
+bool HttpEndpoint::require_token() {
+  CHECK(service_ == nullptr, "the service already has its rules");
+  if (!rules_.token.empty()) return false;
+  rules_.token = generate_token();
+  token_is_generated_ = true;
+  return true;
 }
 
 void HttpEndpoint::serve(std::unique_ptr<MonitoringService> service) {

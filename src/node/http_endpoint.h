@@ -1,8 +1,8 @@
 // The HTTP port of a node or of `cordwood inspect`: the listening socket, the token, and the service behind them.
 //
 // The port can be open while the broker still starts. Until serve() is called, /live responds with 200 and every other
-// path with 503. A port on an address other than loopback always requires a token.
-// Thread safety: one thread opens, serves and stops it.
+// path with 503. A port on an address other than loopback always requires a token, and so does that of a secured
+// broker. Thread safety: one thread opens, serves and stops it.
 #pragma once
 
 #include <atomic>
@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -40,10 +41,16 @@ class HttpEndpoint final : private net::HttpService {
 
   // Binds the port that cordwood.inspector.listener names, with cordwood.inspector.token. Returns null if the listener
   // is set to be empty. If it is not set and the default port cannot be bound, that is logged and null is returned.
+  // If the settings ask for HTTPS, `tls` must be given: see open_https_context_if_set() in node/http/http_settings.h.
   static Result<std::unique_ptr<HttpEndpoint>> open_configured(
       const broker::Config& config, const Clock& clock, Random& random, Logger& logger,
       std::shared_ptr<const security::TlsContext> tls = nullptr);
   ~HttpEndpoint() override;
+
+  // Generates a token unless the port has one, and returns whether it did. Call it before serve().
+  bool require_token();
+  // Sets GuardRules::metrics_token. Call it before serve().
+  void set_metrics_token(std::string token) { rules_.metrics_token = std::move(token); }
 
   // Starts to accept connections. Call it once, before or after serve().
   void start() { server_->start(*this); }

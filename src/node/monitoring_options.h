@@ -10,6 +10,7 @@
 #include "broker/maintenance.h"
 #include "broker/view.h"
 #include "node/guard.h"
+#include "node/http/client_route.h"
 #include "node/monitoring_service.h"
 #include "node/storage_usage.h"
 
@@ -26,8 +27,9 @@ struct ServiceContext {
   std::function<std::string()> metrics;  // returns the body of /metrics
   std::string version;
   TimestampMs started;
-  std::function<StorageUsage()> storage = {};  // may wait for a disk
-  ClusterControl* cluster = nullptr;           // set if the broker is one of several in this process
+  std::function<StorageUsage()> storage = {};              // may wait for a disk
+  ClusterControl* cluster = nullptr;                       // set if the broker is one of several in this process
+  std::function<Result<ClientRoute>()> client_route = {};  // for Kafka requests of the service; may read a file
 };
 
 using ServiceFactory = std::function<std::unique_ptr<MonitoringService>(ServiceContext)>;

@@ -10,6 +10,7 @@
 #include "net/client/socket_network.h"
 #include "net/host_name.h"
 #include "node/follow_connection_limits.h"
+#include "node/http/http_settings.h"
 #include "node/listener_options.h"
 #include "node/metrics.h"
 #include "node/outbound_security.h"
@@ -78,6 +79,20 @@ void Node::serve_http(std::unique_ptr<HttpEndpoint> endpoint, MonitoringOptions 
   http_->start();
 }
 
+void Node::protect_http() {
+  if (!is_secured_broker(config_) && !broker_->security().authorizer()) return;
+  Logger& logger = *environment_.logger;
+  if (http_->require_token()) {
+    logger.info("the broker is secured, so its HTTP port requires the generated token in HttpEndpoint::rules()");
+  }
+  if (!http_->is_loopback() && !http_->uses_tls()) {
+    logger.warn(
+        "the inspector on port {} does not use HTTPS, so its token and data cross the network unencrypted; set "
+        "cordwood.inspector.ssl.keystore.location, or bind cordwood.inspector.listener to loopback",
+        http_->rules().port);
+  }
+}
+
 std::unique_ptr<MonitoringService> Node::make_http_service() {
   const broker::View view(*broker_);
   const auto text = [this, view] {
@@ -85,8 +100,12 @@ std::unique_ptr<MonitoringService> Node::make_http_service() {
                                *monitoring_.started);
   };
   if (!monitoring_.make_service) return std::make_unique<MonitoringService>(http_->rules(), text);
+  const auto client_route = [this] {
+    return open_client_route(*broker_, server_, {*environment_.fs, *environment_.clock, *environment_.logger});
+  };
   return monitoring_.make_service({view, broker::Maintenance(*broker_), http_->rules(), http_->is_loopback(), text,
-                                   monitoring_.version, *monitoring_.started, [this] { return storage_->usage(); }});
+                                   monitoring_.version, *monitoring_.started, [this] { return storage_->usage(); },
+                                   nullptr, client_route});
 }
 
 void Node::schedule_storage_sample(DurationMs delay) {
@@ -123,7 +142,10 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
   storage_ = std::make_unique<StorageMonitor>(broker::View(*broker_), *environment_.clock, *environment_.logger);
   storage_thread_ = std::make_unique<ThreadExecutor>(*environment_.clock, "storage-usage");
   schedule_storage_sample(kFirstStorageSampleDelay);
-  if (http_) http_->serve(make_http_service());
+  if (http_) {
+    protect_http();
+    http_->serve(make_http_service());
+  }
   return {};
 }
 

@@ -36,7 +36,8 @@ class Node {
   ~Node();
 
   // Serves /live, /ready and /metrics on `endpoint` until stop(). Call it at most once, before start(). /live responds at once,
-  // and the others once start() has succeeded. Without this call a node has no HTTP port.
+  // and the others once start() has succeeded. Without this call a node has no HTTP port. If the broker has an
+  // authorizer or a secured listener and the endpoint has no token, start() generates one: see http()->rules().token.
   //
   //   node->serve_http(TRY(HttpEndpoint::open({"127.0.0.1", 9192}, std::nullopt, clock, random, logger)));
   void serve_http(std::unique_ptr<HttpEndpoint> endpoint, MonitoringOptions options = {});
@@ -80,6 +81,7 @@ class Node {
   Result<void> join_cluster(StartWaiter& waiter, const std::function<bool()>& stop_requested);
   void hand_over();
   void stop_monitoring();
+  void protect_http();
   std::unique_ptr<MonitoringService> make_http_service();
   void schedule_storage_sample(DurationMs delay);
 

@@ -57,7 +57,7 @@ constexpr cli::Command kBroker{
         "sets num.partitions. Values may contain ${env:NAME} and ${file:PATH:KEY} placeholders.\n\n"
         "With process.roles=broker and controller.quorum.bootstrap.servers, the broker joins the cluster of those Kafka "
         "controllers.\n\n"
-        "The inspector has three settings: cordwood.inspector.listener (HOST:PORT, or empty to turn it off), "
+        "The inspector's main settings are cordwood.inspector.listener (HOST:PORT, or empty to turn it off), "
         "cordwood.inspector.token, and cordwood.inspector.actions (true allows changes from the page).\n\n"
         "SIGTERM or SIGINT stops the broker cleanly, and a second signal, 500 ms or more later, ends it immediately. "
         "If NOTIFY_SOCKET is set, the broker reports its state to systemd.",

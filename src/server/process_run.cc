@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "inspector/broker_inspector.h"
+#include "node/http/http_settings.h"
 #include "server/lifecycle/service_notify.h"
 #include "server/process.h"
 #include "server/settings/kafka_variables.h"
@@ -29,6 +30,11 @@ const char* stop_reason(std::optional<int> signal_number) {
   return signal_number ? signal_name(*signal_number) : "the parent process has exited";
 }
 
+bool needs_generated_token(broker::Config config, const RunBroker& command) {
+  if (command.brokers) config.is_cluster_member = true;
+  return !config.inspector_token && config.inspector_listener != "" && node::is_secured_broker(config);
+}
+
 }  // namespace
 
 ProcessRun::ProcessRun(const RunBroker& command, Clock& clock, MonotonicNs began, Logger& logger)
@@ -47,7 +53,26 @@ Result<BrokerSettings> ProcessRun::load_settings() {
   }
   BrokerSettings settings = TRY(load_broker_settings(command_, {disk_, variables_}, directory, logger_));
   if (command_.properties_file.empty()) apply_log_level(variables_, logger_);
+  if (needs_generated_token(settings.config, command_)) {
+    generated_token_ = node::generate_token();
+    settings.config.inspector_token = generated_token_;
+  }
   return settings;
+}
+
+std::string ProcessRun::publish_generated_token(const broker::Config& config) {
+  if (!generated_token_) return {};
+  // The broker can run with any directory offline except the one that holds its metadata.
+  const std::string& directory = config.metadata_log_dir.empty() ? config.log_dirs.front() : config.metadata_log_dir;
+  Result<std::unique_ptr<TokenFile>> file = TokenFile::create(directory, *generated_token_);
+  if (!file) {
+    logger_.warn(
+        "the inspector stays locked, because its generated token cannot be saved: {}; set cordwood.inspector.token",
+        file.error().message());
+    return {};
+  }
+  token_file_ = *std::move(file);
+  return token_file_->path();
 }
 
 storage::LogEnvironment ProcessRun::environment(const broker::Config& config) {
@@ -91,6 +116,8 @@ void ProcessRun::serve_until_stop_request(const std::string& ready_line) {
   if (!is_abandoned) notify("READY=1");
   logger_.info("{}: stopping", stop_reason(is_abandoned ? std::nullopt : wait_for_stop_request()));
   notify("STOPPING=1");
+  // Before the directory is unlocked, because the next broker writes the same file.
+  token_file_.reset();
 }
 
 void ProcessRun::halt() {

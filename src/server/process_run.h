@@ -19,6 +19,7 @@
 #include "server/command_line.h"
 #include "server/lifecycle/parent_watch.h"
 #include "server/lifecycle/temporary_directory.h"
+#include "server/lifecycle/token_file.h"
 #include "server/lifecycle/unsynced_file_system.h"
 #include "server/settings/broker_settings.h"
 
@@ -36,7 +37,8 @@ class ProcessRun {
   // Whether the ready line is for a program.
   bool prints_json() const { return command_.ephemeral || command_.log_format == LogFormat::json; }
 
-  // Also creates the temporary directory of --ephemeral, which is removed with this object.
+  // Also creates the temporary directory of --ephemeral, which is removed with this object. A secured broker without
+  // cordwood.inspector.token gets a generated one, which then counts as configured and is therefore never printed.
   Result<BrokerSettings> load_settings();
   storage::LogEnvironment environment(const broker::Config& config);
   broker::Broker::StartOptions start_options() const;
@@ -45,6 +47,9 @@ class ProcessRun {
 
   // Returns the exit code if the start failed because the process was told to stop.
   std::optional<int> exit_code_if_interrupted(const Error& start_error);
+  // Writes that token to a file, and returns its path. Returns an empty string if there is no such token, or if the
+  // file cannot be written. Call it once the brokers hold their directories.
+  std::string publish_generated_token(const broker::Config& config);
   // Prints the line, notifies the service manager, and returns when the process is told to stop.
   void serve_until_stop_request(const std::string& ready_line);
   // Removes the temporary directory and exits with code 1, without an orderly stop.
@@ -66,6 +71,8 @@ class ProcessRun {
   io::PosixFileSystem disk_;
   UnsyncedFileSystem unsynced_disk_{disk_};
   std::unique_ptr<TemporaryDirectory> temporary_;
+  std::optional<std::string> generated_token_;
+  std::unique_ptr<TokenFile> token_file_;
 };
 
 }  // namespace cordwood::server

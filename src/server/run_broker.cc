@@ -12,6 +12,7 @@
 #include "broker/broker.h"
 #include "broker/config.h"
 #include "node/cluster/cluster_layout.h"
+#include "node/http/http_settings.h"
 #include "node/node.h"
 #include "server/lifecycle/json_logger.h"
 #include "server/lifecycle/ready_line.h"
@@ -60,8 +61,9 @@ class BrokerRun {
     TRY(create_startup_topics(node_->broker(), process_.command().topics));
     warn_about_replication_factors(node_->broker());
 
-    process_.serve_until_stop_request(process_.prints_json() ? json_ready_line(*node_)
-                                                             : ready_line(process_.elapsed(), *node_));
+    const std::string token_file = node_->http() == nullptr ? "" : process_.publish_generated_token(node_->config());
+    process_.serve_until_stop_request(process_.prints_json() ? json_ready_line(*node_, token_file)
+                                                             : ready_line(process_.elapsed(), *node_, token_file));
     TRY(node_->stop());
     logger_.info("stopped");
     return 0;
@@ -82,7 +84,8 @@ class BrokerRun {
           "cordwood.inspector.listener to another address");
       return {};
     }
-    auto http = node::HttpEndpoint::open_configured(node_->config(), *environment.clock, *environment.random, logger_);
+    const auto tls = TRY(node::open_https_context_if_set(node_->config(), {*environment.fs, *environment.clock, logger_}));
+    auto http = node::HttpEndpoint::open_configured(node_->config(), *environment.clock, *environment.random, logger_, tls);
     if (!http) {
       const Error error = explain_inspector_error(http.error());
       if (!settings.inspector_is_optional || error.code == Errc::invalid) return error;

@@ -16,6 +16,7 @@
 #include "inspector/views/retention_walk.h"
 #include "io/overlay_file_system.h"
 #include "datadir/session_clock.h"
+#include "protocol/security_protocol.h"
 #include "storage/recovery/log_loader.h"
 #include "storage/log/partition_log.h"
 #include "storage/recovery/unfinished_files.h"
@@ -320,6 +321,18 @@ std::shared_ptr<const DirectorySource::Look> DirectorySource::look() {
     why_old_ = fresh.error().message();
   }
   return look_;
+}
+
+bool DirectorySource::is_of_secured_broker() {
+  const auto look = this->look();
+  const broker::metadata::Image& image = *look->data.image;
+  const auto has_secured_endpoint = [](const auto& entry) {
+    return std::ranges::any_of(entry.second.endpoints, [](const broker::metadata::Endpoint& endpoint) {
+      return endpoint.security_protocol != static_cast<std::int16_t>(protocol::SecurityProtocol::plaintext);
+    });
+  };
+  return !image.acls.empty() || !image.scram.empty() || !image.tokens.empty() || std::ranges::any_of(image.brokers, has_secured_endpoint) ||
+         look->data.config.given.contains("authorizer.class.name");
 }
 
 api::About DirectorySource::about() {

@@ -29,6 +29,9 @@ class DirectorySource final : public Source {
                                                        std::optional<std::string> config_file);
   ~DirectorySource() override;
 
+  // Whether the metadata or the config file shows that the data is that of a broker with ACLs, TLS or SASL.
+  bool is_of_secured_broker();
+
   api::Mode mode() const override { return api::Mode::directory; }
   api::About about() override;
   Placement placement() override;

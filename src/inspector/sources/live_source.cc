@@ -6,9 +6,11 @@
 #include <iterator>
 
 #include "broker/config.h"
+#include "broker/configs/listeners.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replication_health.h"
+#include "broker/security/listener_settings.h"
 #include "inspector/cluster/coordinator_coverage.h"
 #include "inspector/sources/group_facts.h"
 #include "inspector/sources/settings_text.h"
@@ -37,6 +39,14 @@ std::string bootstrap_address_of(const broker::Config& config) {
   }
   if (address.host == "0.0.0.0" || address.host == "::") address.host.clear();
   return address.host.contains(':') ? fmt::format("[{}]:{}", address.host, address.port) : fmt::format("{}:{}", address.host, address.port);
+}
+
+api::ListenerSecurity view_listener_security(const broker::View& view, const broker::ListenerAddress& listener) {
+  api::ListenerSecurity shown{.name = listener.name, .protocol = listener.protocol};
+  if (protocol::uses_sasl(broker::configs::security_protocol_of(listener))) {
+    shown.mechanisms = broker::listener_settings(view.config(), view.image().get(), listener.name).list("sasl.enabled.mechanisms");
+  }
+  return shown;
 }
 
 PartitionBounds bounds_of_log(const storage::PartitionLog& log) {
@@ -101,7 +111,9 @@ api::About LiveSource::about() {
   about.node_id = view_.config().node_id.value;
   for (const broker::ListenerAddress& listener : view_.config().listeners) {
     about.listeners.push_back(fmt::format("{}://{}:{}", listener.name, listener.host, listener.port));
+    about.listener_security.push_back(view_listener_security(view_, listener));
   }
+  about.authorizer = !broker::broker_settings(view_.config(), nullptr).text("authorizer.class.name").empty();
   if (!view_.config().listeners.empty()) about.bootstrap_server = bootstrap_address_of(view_.config());
   about.started_ms = started_.value;
   for (const broker::DirectoryTotals& totals : broker::directory_totals(view_)) {

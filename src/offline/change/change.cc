@@ -12,6 +12,7 @@
 #include "broker/directory_claim.h"
 #include "command/command.h"
 #include "command/help.h"
+#include "command/token_option.h"
 #include "offline/change/inspector_client.h"
 #include "io/overlay_file_system.h"
 #include "offline/change/change_report.h"
@@ -39,6 +40,7 @@ constexpr cli::OptionSpec kChangeOptions[] = {
     {.name = "inspector", .argument = "URL", .help = "act on a running Cordwood broker through its inspector; the "
                                                      "broker logs this URL at startup", .letter = 'i'},
     {.name = "token", .argument = "TOKEN", .help = "access token, if the inspector requires one"},
+    {.name = "token-file", .argument = "FILE", .help = "file with that token, such as the broker's inspector.token"},
     {.name = "ca-file", .argument = "FILE", .help = "PEM file with the CA to trust, if the inspector uses https"},
     {.name = "dry-run", .help = "show what would change without changing anything", .letter = 'n'},
     {.name = "json", .help = "print one JSON object per line"},
@@ -50,6 +52,7 @@ constexpr cli::OptionSpec kCompactOptions[] = {
     {.name = "inspector", .argument = "URL", .help = "act on a running Cordwood broker through its inspector; the "
                                                      "broker logs this URL at startup", .letter = 'i'},
     {.name = "token", .argument = "TOKEN", .help = "access token, if the inspector requires one"},
+    {.name = "token-file", .argument = "FILE", .help = "file with that token, such as the broker's inspector.token"},
     {.name = "ca-file", .argument = "FILE", .help = "PEM file with the CA to trust, if the inspector uses https"},
     {.name = "dry-run", .help = "show what would change without changing anything", .letter = 'n'},
     {.name = "json", .help = "print one JSON object per line"},
@@ -273,8 +276,7 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
 }
 
 Result<int> ask_the_broker(const Options& options, Session& session, std::string_view command, const std::string& url) {
-  const auto token = options.value("token");
-  if (!token) return Error{Errc::invalid, token.error().message};
+  const std::optional<std::string> token = TRY(cli::read_token_option(options, session.files));
   if (options.has("config")) return Error{Errc::invalid, "--config cannot be used with --inspector, because a "
                                                          "running broker uses its own settings"};
   RunningChange wanted{.command = command,
@@ -283,7 +285,7 @@ Result<int> ask_the_broker(const Options& options, Session& session, std::string
                        .json = options.has("json"),
                        .force = command == "compact" && options.has("force"),
                        .dry_run = options.has("dry-run")};
-  if (*token) wanted.inspector.token = **token;
+  if (token) wanted.inspector.token = *token;
   if (options.has("ca-file")) {
     if (!wanted.inspector.uses_tls) return Error{Errc::invalid, "--ca-file requires an --inspector URL that starts with https://"};
     wanted.inspector.ca_file = options.values("ca-file").back();
@@ -301,6 +303,7 @@ Result<int> change_anywhere(const Options& options, Session& session, std::strin
   if (!url) return Error{Errc::invalid, url.error().message};
   if (*url) return ask_the_broker(options, session, command, **url);
   if (options.has("token")) return Error{Errc::invalid, "--token requires --inspector"};
+  if (options.has("token-file")) return Error{Errc::invalid, "--token-file requires --inspector"};
   if (options.has("ca-file")) return Error{Errc::invalid, "--ca-file requires --inspector"};
   if (options.words().empty()) return Error{Errc::invalid, "pass a log directory, or --inspector for a running broker"};
   return change_directory(options, session, command, change);

@@ -108,7 +108,8 @@ Result<boost::json::object> InspectorClient::call(client::HttpCall call, Duratio
   const boost::json::value* sentence = value.as_object().if_contains("error");
   std::string text = sentence != nullptr && sentence->is_string() ? std::string(sentence->as_string()) : fmt::format("HTTP status {}", reply->status);
   if (reply->status == 401) text = fmt::format("the inspector at {} requires a token. Pass --token with the token "
-                                               "that the broker was configured with or logged at startup", where);
+                                               "that the broker was configured with or logged at startup, or --token-file with "
+                                               "the file that it named", where);
   return Error{code_of(reply->status), std::move(text)};
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "inspector/broker_inspector.h"
+#include "node/http/http_settings.h"
 #include "server/lifecycle/ready_line.h"
 #include "server/lifecycle/start_errors.h"
 
@@ -25,14 +26,11 @@ ClusterInspectors::ClusterInspectors(ProcessRun& process, const BrokerSettings& 
 
 Result<void> ClusterInspectors::open_ports(std::int32_t brokers) {
   const broker::Config& config = settings_.config;
-  const std::string listener = config.inspector_listener.value_or(node::HttpEndpoint::kDefaultListener);
-  if (listener.empty()) return {};
-  const Result<net::HttpAddress> first = net::HttpAddress::parse(listener);
-  if (!first) return Error{Errc::invalid, "cordwood.inspector.listener: " + first.error().what};
-  if (const auto checked = config.inspector_token ? node::check_token(*config.inspector_token) : Result<void>();
-      !checked) {
-    return Error{Errc::invalid, "cordwood.inspector.token: " + checked.error().what};
-  }
+  const node::HttpSettings http = TRY(node::HttpSettings::read(config));
+  const std::optional<net::HttpAddress>& first = http.address;
+  if (!first) return {};
+  tls_ = TRY(node::open_https_context_if_set(config, {*environment_.fs, *environment_.clock, process_.logger()}));
+  metrics_token_ = http.metrics_token;
   for (std::int32_t id = 1; id <= brokers; ++id) {
     const int port = first->port == 0 ? 0 : first->port + id - 1;
     const bool is_usable = port <= UINT16_MAX && !is_port_of_a_broker(config, brokers, port);
@@ -48,9 +46,16 @@ Result<void> ClusterInspectors::open_ports(std::int32_t brokers) {
   return {};
 }
 
-Result<void> ClusterInspectors::open_port(NodeId id, net::HttpAddress address) {
-  auto endpoint = TRY(node::HttpEndpoint::open(address, settings_.config.inspector_token, *environment_.clock,
-                                               *environment_.random, process_.logger()));
+Result<std::unique_ptr<node::HttpEndpoint>> ClusterInspectors::open_endpoint(
+    const net::HttpAddress& address, const std::optional<std::string>& token) const {
+  auto endpoint =
+      TRY(node::HttpEndpoint::open(address, token, *environment_.clock, *environment_.random, process_.logger(), tls_));
+  endpoint->set_metrics_token(metrics_token_);
+  return endpoint;
+}
+
+Result<void> ClusterInspectors::open_port(NodeId id, const net::HttpAddress& address) {
+  auto endpoint = TRY(open_endpoint(address, settings_.config.inspector_token));
   Port port{.address = {address.host, endpoint->rules().port}, .url = inspector_url(*endpoint)};
   if (!endpoint->rules().token.empty()) port.token = endpoint->rules().token;
   port.endpoint = std::move(endpoint);
@@ -71,8 +76,7 @@ std::unique_ptr<node::HttpEndpoint> ClusterInspectors::take_unused_endpoint(Node
   if (taken.endpoint && !taken.is_serving) return std::move(taken.endpoint);
   // Without the lock, because this waits for running requests, which call url_of().
   taken.endpoint.reset();
-  auto endpoint = node::HttpEndpoint::open(taken.address, taken.token, *environment_.clock, *environment_.random,
-                                           process_.logger());
+  auto endpoint = open_endpoint(taken.address, taken.token);
   if (endpoint) return *std::move(endpoint);
   process_.logger().warn("broker {} has no inspector: {}", id.value, endpoint.error().message());
   return nullptr;

@@ -45,7 +45,9 @@ class ClusterInspectors {
     bool is_serving = false;                       // an endpoint serves only once
   };
 
-  Result<void> open_port(NodeId id, net::HttpAddress address);
+  Result<std::unique_ptr<node::HttpEndpoint>> open_endpoint(const net::HttpAddress& address,
+                                                            const std::optional<std::string>& token) const;
+  Result<void> open_port(NodeId id, const net::HttpAddress& address);
   // Returns the broker's endpoint without a service, or null.
   std::unique_ptr<node::HttpEndpoint> take_unused_endpoint(NodeId id);
 
@@ -53,6 +55,9 @@ class ClusterInspectors {
   const BrokerSettings& settings_;
   const storage::LogEnvironment environment_;
   node::ClusterControl* cluster_ = nullptr;
+  // Set by open_ports().
+  std::shared_ptr<const security::TlsContext> tls_;
+  std::string metrics_token_;
   mutable Mutex mu_;
   std::map<NodeId, Port> ports_ GUARDED_BY(mu_);
 };

@@ -46,8 +46,10 @@ Result<int> serve_cluster(ProcessRun& process, const broker::Config& config, nod
   if (process.command().ephemeral) control = TRY(serve_cluster_control(cluster, process.environment(config)));
 
   const std::string& directory = config.log_dirs.front();
-  process.serve_until_stop_request(process.prints_json() ? json_ready_line(cluster, directory, control.get())
-                                                         : ready_line(process.elapsed(), cluster, directory));
+  const std::string token_file = process.publish_generated_token(config);
+  process.serve_until_stop_request(process.prints_json()
+                                       ? json_ready_line(cluster, directory, control.get(), token_file)
+                                       : ready_line(process.elapsed(), cluster, directory, token_file));
   // Before `control` is destroyed, because its requests may wait for a broker that is starting.
   TRY(cluster.stop());
   process.logger().info("stopped");

@@ -42,6 +42,19 @@ export interface About {
   in_cluster: boolean;
   /** whether this process runs the whole cluster (`--brokers`); in directory mode, the broker is stopped */
   local_cluster: boolean;
+  /** one entry for each of `listeners`, in the same order */
+  listener_security: ListenerSecurity[];
+  /** whether the broker enforces ACLs; null in directory mode */
+  authorizer: boolean | null;
+}
+
+export interface ListenerSecurity {
+  /** the listener's name */
+  name: string;
+  /** PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL */
+  protocol: string;
+  /** its sasl.enabled.mechanisms; empty without SASL */
+  mechanisms: string[];
 }
 
 export interface LogDir {

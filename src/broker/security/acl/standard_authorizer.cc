@@ -13,6 +13,7 @@
 #include "broker/metadata/image.h"
 #include "broker/security/acl/acl_index.h"
 #include "broker/security/acl/denial_log.h"
+#include "broker/security/acl/inspector_principal.h"
 #include "storage/published.h"
 
 namespace cordwood::broker {
@@ -116,6 +117,7 @@ Result<std::shared_ptr<StandardAuthorizer>> StandardAuthorizer::open(const Confi
                                                 escape_for_log(class_name), kStandardAuthorizerClass)};
   }
   AuthorizerSettings settings = TRY(AuthorizerSettings::from_config(config));
+  if (!config.is_cluster_member) settings.super_users.emplace(kInspectorPrincipal);
   return std::make_shared<StandardAuthorizer>(std::move(settings), clock, logger, registry);
 }
 
