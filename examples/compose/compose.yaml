@@ -18,7 +18,7 @@ services:
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: HOST:PLAINTEXT,INTERNAL:PLAINTEXT
       KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
       KAFKA_CORDWOOD_INSPECTOR_ACTIONS: "true"
-    # The broker has no authentication, so only this machine may reach the ports.
+    # These listeners have no authentication, so only this machine may reach the ports.
     ports:
       - 127.0.0.1:9092:9092
       - 127.0.0.1:9192:9192

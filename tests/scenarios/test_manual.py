@@ -89,6 +89,7 @@ def script_of(page):
         ("README.md", ["hello\n", "greetings-0", "no corruption found"]),
         ("docs/getting-started.md", ["1 pear\n", "CURRENT-OFFSET", "6 plums\n", "key=ada", "retention.ms"]),
         ("docs/operations.md", ["Completed updating config for topic orders", "all match the manifest", "Restored"]),
+        ("docs/security.md", ["hello\n", "Authorization failed", "config for broker 1", "iterations=8192", "=DENY"]),
         ("docs/troubleshooting.md", ["no corruption found", "9092", "orders-0"]),
     ],
 )

@@ -1,5 +1,6 @@
 """docs/monitoring.md and the example alert rules agree with /metrics, and the storage metrics with the file system."""
 
+import contextlib
 import os
 import re
 import urllib.request
@@ -8,21 +9,27 @@ from pathlib import Path
 import harness
 import pytest
 import wire
+from sasl_client import SCRAM_MODULE, SaslConnection
+from security_keys import authority, password
 
 PAGE = (Path(harness.ROOT) / "docs/monitoring.md").read_text()
 RULES = (Path(harness.ROOT) / "examples/prometheus/alerts.yml").read_text()
 INSPECTOR = {"cordwood.inspector.listener": "127.0.0.1:0"}
+TOPIC_AUTHORIZATION_FAILED = 29
 
 # Name -> (type, label names)
 DOCUMENTED = {
     name: (kind, set(re.findall(r"`(\w+)`", labels)))
     for name, kind, labels in re.findall(r"^\| `(\w+)` \| (counter|gauge|histogram) \|(.*?)\| \S", PAGE, re.MULTILINE)
 }
+SECURITY_SECTION = PAGE.partition("\n## Security metrics\n")[2].partition("\n## ")[0]
+ONLY_WHEN_SECURED = set(re.findall(r"^\| `(\w+)` \|", SECURITY_SECTION, re.MULTILINE))
 
 
-def scrape(broker):
+def scrape(broker, token=None):
     url = re.search(r"http://[\d.]+:\d+", broker.output())[0]
-    with urllib.request.urlopen(f"{url}/metrics", timeout=60) as response:
+    request = urllib.request.Request(f"{url}/metrics", headers={"Authorization": f"Bearer {token}"} if token else {})
+    with urllib.request.urlopen(request, timeout=60) as response:
         return response.read().decode()
 
 
@@ -51,11 +58,43 @@ def test_the_page_lists_exactly_the_metrics_of_a_broker(start_broker):
         assert connection.is_closed()
 
     served = families(scrape(broker))
-    assert {name: kind for name, (kind, _) in served.items()} == {name: kind for name, (kind, _) in DOCUMENTED.items()}
+    expected = {name: kind for name, (kind, _) in DOCUMENTED.items() if name not in ONLY_WHEN_SECURED}
+    assert {name: kind for name, (kind, _) in served.items()} == expected
     labels = {name: labels for name, (_, labels) in served.items() if labels is not None}
     assert labels == {name: DOCUMENTED[name][1] for name in labels}
     # These need a throttle, 30 seconds of history, or a file system with a fixed number of inodes.
     assert all(re.search("throttle|growth|until_full|inodes", name) for name in served.keys() - labels.keys())
+
+
+def test_the_page_lists_exactly_the_metrics_of_a_secured_broker(start_broker, tmp_path):
+    token = password()
+    settings = {
+        **INSPECTOR,
+        **authority(tmp_path).server().key_store(),
+        "cordwood.inspector.token": token,
+        "listeners": "PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0",
+        "sasl.enabled.mechanisms": "SCRAM-SHA-256",
+        "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config": f"{SCRAM_MODULE} required;",
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    }
+    broker = start_broker(settings=settings)
+    ports = {name: int(port) for name, port in re.findall(r"([A-Z_]+)://127\.0\.0\.1:(\d+)", broker.output())}
+    with wire.Connection(ports["PLAINTEXT"]) as connection:
+        wire.create_topic(connection, "orders", expect=TOPIC_AUTHORIZATION_FAILED)
+    with contextlib.closing(SaslConnection(ports["SASL_PLAINTEXT"])) as connection:
+        assert connection.log_in("SCRAM-SHA-256", "nobody", password())["error_code"] != 0
+    with wire.Connection(ports["SSL"]) as connection, contextlib.suppress(ConnectionResetError):
+        connection.send(wire.request(18, 0, b""))
+        while connection.socket.recv(100):
+            pass
+
+    served = families(scrape(broker, token))
+    assert served.keys() == DOCUMENTED.keys()
+    for name in ONLY_WHEN_SECURED:
+        kind, labels = DOCUMENTED[name]
+        # These have no samples until a session is renewed or expires, or a login times out.
+        is_idle = re.search("reauthentications|expired|unauthenticated", name)
+        assert served[name] == (kind, None if is_idle else labels), name
 
 
 @pytest.mark.parametrize("text", [RULES, PAGE], ids=["rules", "page"])
