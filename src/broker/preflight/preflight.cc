@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 #include "broker/preflight/directory_survey.h"
 #include "broker/preflight/identity_check.h"
@@ -60,7 +61,7 @@ Report examine(io::FileSystem& fs, const Config& config) {
 }
 
 Result<void> require_safe_start(storage::LogEnvironment environment, const Config& config) {
-  TRY(examine_for_start(environment, config));
+  TRY(examine_for_start(std::move(environment), config));
   return {};
 }
 

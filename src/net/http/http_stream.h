@@ -64,8 +64,7 @@ class HttpStream {
       const BytesView output = tls_->output();
       ::send(tcp_.socket().native_handle(), output.data(), output.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
     }
-    Code ignored;
-    tcp_.socket().shutdown(boost::asio::ip::tcp::socket::shutdown_both, ignored);
+    ::shutdown(tcp_.socket().native_handle(), SHUT_RDWR);
     tcp_.close();
   }
 

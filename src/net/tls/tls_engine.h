@@ -30,7 +30,7 @@ class TlsEngine {
     std::size_t count = 0;         // valid with every status
   };
 
-  static constexpr std::size_t kMaxRecordPlaintext = 16 * 1024;
+  static constexpr std::size_t kMaxRecordPlaintext = 16 * KiB;
 
   // `context` may be null. Otherwise the engine keeps it alive. Errors: io (out of memory).
   static Result<std::shared_ptr<TlsEngine>> open(security::SslSession session,

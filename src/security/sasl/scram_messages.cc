@@ -115,9 +115,8 @@ std::optional<ScramServerFirst> parse_scram_server_first(std::string_view messag
   const std::optional<std::string_view> digits = fields.take("i=");
   if (!nonce || !salt || !digits || !fields.skip_extensions()) return std::nullopt;
   std::int32_t iterations = 0;
-  const char* const end = digits->data() + digits->size();
-  const auto [stop, failure] = std::from_chars(digits->data(), end, iterations);
-  if (failure != std::errc() || stop != end || iterations <= 0) return std::nullopt;
+  const auto [stop, failure] = std::from_chars(digits->data(), digits->data() + digits->size(), iterations);
+  if (failure != std::errc() || stop != digits->data() + digits->size() || iterations <= 0) return std::nullopt;
   return ScramServerFirst{*nonce, std::move(*salt), iterations};
 }
 

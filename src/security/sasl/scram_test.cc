@@ -144,8 +144,7 @@ TEST(Scram, LoginNoticesANewSalt) {
   const std::string password = random_scram_text();
   const auto login = make_scram_login({.user = "u", .password = password});
   for (const std::string_view salt : {"one", "two"}) {
-    const ScramAccount account{derive_scram_credential(ScramMechanism::sha256, password, as_bytes(salt)),
-                               {.user = "u"}};
+    ScramAccount account{derive_scram_credential(ScramMechanism::sha256, password, as_bytes(salt)), {.user = "u"}};
     EXPECT_TRUE(log_in(*make_scram_server({.find_user = [&](auto, auto) { return account; }}), *login)) << salt;
   }
 }

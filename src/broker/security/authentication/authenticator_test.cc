@@ -11,6 +11,7 @@
 #include "base/metrics/registry.h"
 #include "broker/handlers/api_table.h"
 #include "broker/security/authentication/login_monitor.h"
+#include "broker/simulation/owned_frame.h"
 #include "io/memory_file_system.h"
 #include "protocol/header.h"
 #include "protocol/messages/every_message.h"
@@ -19,15 +20,7 @@ namespace cordwood::broker::authenticator_test {
 namespace {
 
 using protocol::ErrorCode;
-
-class OwnedFrame final : public protocol::Frame {
- public:
-  explicit OwnedFrame(ByteVector bytes) : bytes_(std::move(bytes)) {}
-  MutableBytesView bytes() override { return bytes_; }
-
- private:
-  ByteVector bytes_;
-};
+using simulation::OwnedFrame;
 
 struct RecordingChannel final : protocol::ResponseChannel {
   void send(std::uint64_t, protocol::Payload payload) override {

@@ -14,7 +14,7 @@ namespace cordwood::broker {
 
 // `decide` takes a TokenContext and returns a TokenDecision. `on_failure` is sent if its records cannot be written.
 template <class Response, class Decide>
-void submit_token_decision(Broker& broker, Exchange exchange, Response on_failure, Decide decide) {
+void submit_token_decision(Broker& broker, Exchange exchange, const Response& on_failure, const Decide& decide) {
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
   submit_to_controller(broker, [&broker, waiting, on_failure, decide](const metadata::Image& image) {
     TokenDecision<Response> decided = decide(
