@@ -31,6 +31,13 @@ TEST_F(EmbeddedClusterTest, BrokersStopAndStart) {
   EXPECT_TRUE(fails_with(Store::open(directory_), Errc::invalid, "holds a cluster of 3 brokers"));
 }
 
+TEST_F(EmbeddedClusterTest, BrokersNeedNoSuperUserOfTheirOwn) {
+  const Settings secured{{"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}};
+  const EmbeddedCluster cluster = EmbeddedCluster::start(directory_, 2, {secured, &logger_}).value();
+  ASSERT_TRUE(cluster.stop_broker(1).has_value());
+  EXPECT_TRUE(cluster.start_broker(1).has_value());
+}
+
 TEST_F(EmbeddedClusterTest, ADirectoryIsOpenedOnce) {
   const EmbeddedCluster cluster = EmbeddedCluster::start(directory_, 1, {.logger = &logger_}).value();
   EXPECT_TRUE(fails_with(EmbeddedCluster::start(directory_, 1, {.logger = &logger_}), Errc::locked, "controller"));

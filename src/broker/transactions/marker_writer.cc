@@ -8,6 +8,7 @@
 
 #include "broker/broker.h"
 #include "broker/replication/marker_channel.h"
+#include "broker/security/node_errors.h"
 #include "broker/transactions/transaction_rules.h"
 
 namespace cordwood::broker::transactions {
@@ -97,7 +98,7 @@ void MarkerWriter::retry(const std::shared_ptr<Delivery>& delivery, ErrorCode fi
     warn(fmt::format("Transaction {} cannot end because its marker for {} failed with {}. It is retried every second. "
                      "Consumers with read_committed wait until the partition accepts writes.",
                      quote_transactional_id(delivery->transactional_id), delivery->partitions.front().to_string(),
-                     protocol::name_of(first_error)),
+                     describe_node_error(first_error)),
          operation);
   }
   const MonotonicNs deadline = context_.broker.clock().monotonic() + to_ns(delivery->backoff);

@@ -102,9 +102,16 @@ protocol::AlterPartitionReassignmentsResponse error_response(
   return response;
 }
 
-protocol::ListPartitionReassignmentsResponse error_response(
-    const protocol::ListPartitionReassignmentsRequest& /*request*/, const metadata::Refusal& error) {
-  return failed_with<protocol::ListPartitionReassignmentsResponse>(error);
+protocol::ListPartitionReassignmentsResponse error_response(const protocol::ListPartitionReassignmentsRequest& request,
+                                                            const metadata::Refusal& error) {
+  auto response = failed_with<protocol::ListPartitionReassignmentsResponse>(error);
+  if (!request.topics) return response;
+  for (const auto& topic : *request.topics) {
+    auto& entry = response.topics.emplace_back();
+    entry.name = topic.name;
+    for (const std::int32_t index : topic.partition_indexes) entry.partitions.emplace_back().partition_index = index;
+  }
+  return response;
 }
 
 protocol::DescribeQuorumResponse error_response(const protocol::DescribeQuorumRequest& /*request*/,

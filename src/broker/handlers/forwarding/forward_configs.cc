@@ -37,6 +37,7 @@ std::optional<metadata::Refusal> decide_on_member(Broker& broker, const Exchange
                                                   const configs::ResourceOutcome& outcome, Commit commit) {
   using metadata::ResourceType;
   using protocol::ErrorCode;
+  if (outcome.is_malformed) return outcome.refusal;
   if (metadata::Refusal denial = may_alter_configs(exchange, resource); denial.code != ErrorCode::NONE) return denial;
   const metadata::Refusal& checked = outcome.refusal;
   const auto type = static_cast<ResourceType>(resource.type);
