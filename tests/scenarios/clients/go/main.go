@@ -1,4 +1,5 @@
 // Runs the commands of ../../client_driver.py with a Go client: go-client-driver franz-go|sarama ADDRESS
+// Runs the jobs of ../../job_driver.py: go-client-driver jobs franz-go|sarama
 package main
 
 import (
@@ -21,6 +22,10 @@ func number(word string) int {
 }
 
 func main() {
+	if os.Args[1] == "jobs" {
+		runJobs(os.Args[2])
+		return
+	}
 	clients := map[string]func(address string) map[string]command{"franz-go": franzCommands, "sarama": saramaCommands}
 	commands := clients[os.Args[1]](os.Args[2])
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
