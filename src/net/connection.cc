@@ -23,6 +23,10 @@ constexpr DurationMs kLongestIdle{INT64_MAX / 2'000'000};
 constexpr std::size_t kLoginReadBytes = 4 * KiB;
 constexpr std::int64_t kLoginBytesPerTurn = 64 * KiB;
 
+// kafka-python discards a response that it reads together with the end of the stream. It would report a wrong password
+// as a lost connection.
+constexpr DurationMs kTimeToReadLastResponse{100};
+
 }  // namespace
 
 template <class Function>
@@ -328,6 +332,8 @@ Connection::Step Connection::end(std::string_view why) {
 
 Connection::Step Connection::end_after_last_request() {
   if (last_request_->sequence + awaited_.size() > sequence_) return Step::wait;
+  if (!std::exchange(last_request_->is_answered, true)) mute(kTimeToReadLastResponse);
+  if (unmute_timer_ != 0 && !peer_shut_down_) return Step::wait;
   // Closing a socket with unread input resets the connection, which may discard the response.
   std::ignore = ::recv(transport_->fd(), set_.scratch().data(), set_.scratch().size(), MSG_DONTWAIT);
   return end(last_request_->why);

@@ -115,6 +115,7 @@ class Connection final : public EventLoop::Handler {
   struct LastRequest {
     std::uint64_t sequence = 0;
     std::string why;
+    bool is_answered = false;
   };
 
   Step write_some();

@@ -74,14 +74,27 @@ TEST(LoginGate, TakesMemoryOnlyAsBytesArrive) {
 
 TEST(LoginGate, RunsNoRequestAfterTheLastOne) {
   TestSink sink(serve_logins);
-  const SecuredServer running(sink, SecurityProtocol::sasl_ssl);
-  TlsTestClient client(running.port);
+  SecuredServer running(sink, SecurityProtocol::sasl_plaintext);
+  TestClient client(running.port);
   ASSERT_TRUE(client.send(as_bytes(std::string(as_text(framed("wrong"))) + std::string(as_text(framed("next"))))));
   EXPECT_EQ(client.receive_frame(), "5 User:ANONYMOUS");
+  EXPECT_FALSE(client.something_to_read(20)) << "the end must not arrive together with the response";
+  pass_time_until_readable(running, client);
   EXPECT_EQ(client.receive_frame(), std::nullopt);
   ASSERT_TRUE(sink.wait_for_disconnects(1));
   EXPECT_EQ(sink.handled(), 1U);
   EXPECT_TRUE(running.logger.contains("wrong password"));
+}
+
+TEST(LoginGate, ClosesAtOnceWhenTheClientLeavesAfterTheLastResponse) {
+  TestSink sink(serve_logins);
+  const SecuredServer running(sink, SecurityProtocol::sasl_ssl);
+  {
+    TlsTestClient client(running.port);
+    ASSERT_TRUE(client.send(framed("wrong")));
+    EXPECT_EQ(client.receive_frame(), "5 User:ANONYMOUS");
+  }
+  EXPECT_TRUE(sink.wait_for_disconnects(1));
 }
 
 TEST(LoginGate, NeitherJoinsNorPipelinesBeforeTheLogin) {
