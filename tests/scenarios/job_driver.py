@@ -76,7 +76,14 @@ class JobDriver(Child):
 def command_of(client, folder, token_url):
     if client == "java":
         compile_java(folder, "JobDriver.java")
-        patterns = ("kafka-clients-4*", "slf4j-*", "jose4j-*", "jackson-core-*", "jackson-databind-*", "jackson-annotations-*")
+        patterns = (
+            "kafka-clients-4*",
+            "slf4j-*",
+            "jose4j-*",
+            "jackson-core-*",
+            "jackson-databind-*",
+            "jackson-annotations-*",
+        )
         jars = [jar for pattern in patterns for jar in Path(harness.kafka_libs()).glob(pattern)]
         java, *arguments = java_command(folder, "JobDriver", jars=jars)
         return [java, java_option(token_url), *arguments]

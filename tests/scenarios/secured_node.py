@@ -112,12 +112,16 @@ class SecuredNode:
             time.sleep(0.3)  # Kafka's broker applies a change after its controller has responded.
 
     def create_topic(self, name):
-        self._change("19_create_topics", 4, "topics", topics=[{"name": name, "num_partitions": 1, "replication_factor": 1}])
+        self._change(
+            "19_create_topics", 4, "topics", topics=[{"name": name, "num_partitions": 1, "replication_factor": 1}]
+        )
 
     def allow(self, user, *permissions):
         """Each permission is (operation, resource type, name)."""
         rule = {"principal": f"User:{user}", "host": "*", "permission_type": 3}
-        rules = [{**rule, "operation": op, "resource_type": kind, "resource_name": name} for op, kind, name in permissions]
+        rules = [
+            {**rule, "operation": op, "resource_type": kind, "resource_name": name} for op, kind, name in permissions
+        ]
         self._change("30_create_acls", 1, "results", creations=rules)
 
     def set_quota(self, user, client_id, key, value):

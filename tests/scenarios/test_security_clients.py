@@ -76,7 +76,9 @@ def drivers(node, tmp_path_factory):
     """drivers(client): the client's driver, which starts on first use."""
     with contextlib.ExitStack() as stack:
         yield functools.cache(
-            lambda client: stack.enter_context(JobDriver(client, tmp_path_factory.mktemp(client), node.provider.token_url))
+            lambda client: stack.enter_context(
+                JobDriver(client, tmp_path_factory.mktemp(client), node.provider.token_url)
+            )
         )
 
 
@@ -105,7 +107,9 @@ class Application:
 
     def consume(self, count, **changes):
         file = self.folder / f"{self.name}.received"
-        self.driver.run(**{**self.job, "action": "consume", "file": file, "group": self.name, "count": count, **changes})
+        self.driver.run(
+            **{**self.job, "action": "consume", "file": file, "group": self.name, "count": count, **changes}
+        )
         return file.read_text().splitlines()
 
     def check_consumes(self, values, **changes):
@@ -149,7 +153,8 @@ def test_a_jwt_with_a_wrong_signature_is_reported(application, node, client, tmp
     other_key = SigningKey(tmp_path)
     other_key.id = node.provider.keys[0].id
     monkeypatch.setattr(node.provider, "keys", [other_key])
-    with pytest.raises(ClientError, match=LOGIN_FAILED[client]):
+    # kafkajs takes the broker's error status for a success, and is disconnected at its next request.
+    with pytest.raises(ClientError, match="Closed connection" if client == "kafkajs" else LOGIN_FAILED[client]):
         app.produce(["value"], jwt=other_key.token(sub=app.user))
     assert node.end_offset(app.name) == 0
 
@@ -171,7 +176,7 @@ def test_a_denied_topic_is_reported(application, node, client, is_visible):
 
 
 @pytest.mark.parametrize("client", [case(c) for c in CLIENTS if c != "kcat"])
-def test_a_transaction_needs_only_its_acls(application, node, wait_until):
+def test_a_transaction_needs_only_its_acls(application, node, client, wait_until):
     source = application("SASL_PLAINTEXT", "PLAIN").allow_all_it_needs()
     target = application("SASL_PLAINTEXT", "PLAIN").allow_all_it_needs()
     values = random_values(10, 10, 10)
@@ -181,7 +186,8 @@ def test_a_transaction_needs_only_its_acls(application, node, wait_until):
     job = {**source.job, **node.endpoint("SASL_SSL"), **credentials, "action": "copy", "count": len(values)}
     job |= {"group": source.name, "target": target.name, "transactional_id": source.name}
     node.allow(user, (READ, TOPIC, source.name), (READ, GROUP, source.name), (WRITE, TOPIC, target.name))
-    with pytest.raises(ClientError, match=TRANSACTIONAL_ID_DENIED):
+    # kafkajs hides the errors of FindCoordinator.
+    with pytest.raises(ClientError, match="Failed to find" if client == "kafkajs" else TRANSACTIONAL_ID_DENIED):
         source.driver.run(**job)
     assert node.end_offset(target.name) == 0
 
@@ -250,7 +256,7 @@ def test_a_quota_slows_a_client_down_without_loss(application, node, quota, seco
     wait_until(run_until_throttled, "a throttled request")
 
 
-@pytest.mark.parametrize("client", [case(c) for c in CLIENTS])
+@pytest.mark.parametrize("client", [case(c, is_everyday=c != "java") for c in CLIENTS])
 def test_large_records_reach_a_slow_reader_intact_over_tls(application, node):
     app = application("SASL_SSL", "PLAIN").allow_all_it_needs()
     values = random_values(10, 3_000_002, 16_384, 5 << 20, 10)
