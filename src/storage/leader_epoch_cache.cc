@@ -37,11 +37,13 @@ Result<void> LeaderEpochCache::assign(LeaderEpoch epoch, Offset start_offset) {
                                             epoch, start_offset)};
   }
   if (!assign_to(entries_, {epoch, start_offset})) return {};
+  if (unwritten_removal_ && unwritten_removal_->epoch <= epoch) unwritten_removal_.reset();
   return changed(io::Fsync::yes);
 }
 
 Result<void> LeaderEpochCache::truncate_from_end(Offset end, io::Fsync fsync) {
   if (entries_.empty() || entries_.back().start_offset < end) return {};
+  if (deferred_ && !unwritten_removal_) unwritten_removal_ = entries_.back();
   while (!entries_.empty() && entries_.back().start_offset >= end) entries_.pop_back();
   return changed(fsync);
 }
@@ -66,6 +68,11 @@ Result<void> LeaderEpochCache::changed(io::Fsync fsync) {
   ++version_;
   if (deferred_) return {};
   return write_epoch_checkpoint(*fs_, path_, entries_, fsync);
+}
+
+void LeaderEpochCache::mark_written(std::uint64_t version) {
+  written_version_ = version;
+  if (!is_unwritten()) unwritten_removal_.reset();
 }
 
 Result<void> LeaderEpochCache::flush() { return write_epoch_checkpoint(*fs_, path_, entries_); }

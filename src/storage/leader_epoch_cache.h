@@ -44,7 +44,10 @@ class LeaderEpochCache {
   void defer_writes() { deferred_ = true; }
   bool is_unwritten() const { return version_ != written_version_; }
   std::uint64_t version() const { return version_; }
-  void mark_written(std::uint64_t version) { written_version_ = version; }
+  void mark_written(std::uint64_t version);
+  // The latest entry that truncate_from_end() has removed and that may still be in the file, unless a later epoch has
+  // been assigned since. A recovery would take it for the epoch of the records that are appended in its place.
+  std::optional<EpochEntry> unwritten_removal() const { return unwritten_removal_; }
 
   std::optional<EpochEntry> latest() const;
   std::optional<EpochEntry> earliest() const;
@@ -63,6 +66,7 @@ class LeaderEpochCache {
   std::uint64_t version_ = 0;
   std::uint64_t written_version_ = 0;
   std::vector<EpochEntry> entries_;  // ascending by epoch and by start
+  std::optional<EpochEntry> unwritten_removal_;
 };
 
 }  // namespace cordwood::storage

@@ -102,6 +102,18 @@ TEST_F(ReplicatedLog, AnEpochWithoutRecordsGivesWayToAnEarlierOneAlsoAfterACrash
   EXPECT_EQ(open_log(world, small_segments(StopKind::unclean))->epochs(), expected);
 }
 
+TEST_F(ReplicatedLog, AnEpochThatALoadHasDroppedDoesNotReturnAfterACrash) {
+  replicate(*log, {batch(0, 1)});
+  log->begin_leader_epoch(LeaderEpoch{5}).value();
+  log->flush().value();
+  log.reset();
+  log = open_log(world, small_segments(StopKind::unclean));
+  replicate(*log, {batch(1, 2)});
+  log.reset();
+  const std::vector<EpochEntry> expected{{{1}, {0}}, {{2}, {1}}};
+  EXPECT_EQ(open_log(world, small_segments(StopKind::unclean))->epochs(), expected);
+}
+
 TEST_F(ReplicatedLog, ATruncationEndsTheLogWithItsLastBatch) {
   replicate(*log, {batch(0, 1, 3), batch(3, 1, 3), batch(20, 2, 3)});
   log->set_high_watermark(Offset{23});

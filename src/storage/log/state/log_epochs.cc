@@ -30,6 +30,12 @@ std::optional<LeaderEpoch> LogEpochs::epoch_of(Offset offset) const {
   return cache_.epoch_of(offset);
 }
 
+std::optional<EpochEntry> LogEpochs::unused(Offset end) const {
+  MutexLock lock(mu_);
+  const std::optional<EpochEntry> latest = cache_.latest();
+  return latest && latest->start_offset >= end ? latest : cache_.unwritten_removal();
+}
+
 EpochEndOffset LogEpochs::end_offset_for(std::int32_t epoch, const LogSegments& segments) const {
   // The end is loaded under the lock, so that it cannot include records of an epoch that this call does not see.
   MutexLock lock(mu_);

@@ -24,6 +24,8 @@ class LogEpochs {
   std::optional<EpochEntry> earliest() const;
   std::vector<EpochEntry> entries() const;
   std::optional<LeaderEpoch> epoch_of(Offset offset) const;
+  // The latest entry, in memory or possibly in the file, that has no records in a log that ends at `end`.
+  std::optional<EpochEntry> unused(Offset end) const;
   // The latest epoch ends at the end of `segments`.
   EpochEndOffset end_offset_for(std::int32_t epoch, const LogSegments& segments) const;
 

@@ -272,9 +272,9 @@ AppendResult LogAppender::append_replicated(std::span<const BatchToAppend> batch
 
 Result<void> LogAppender::drop_unused_epoch(const BatchInfo& next) {
   // An epoch that starts with `next` and is not later is simply replaced, by this append and by a recovery.
-  const std::optional<EpochEntry> latest = ledger_.epochs().latest();
-  if (!latest || latest->start_offset < segments_.end().offset) return {};
-  if (latest->start_offset == next.base_offset && latest->epoch.value <= next.leader_epoch) return {};
+  const std::optional<EpochEntry> unused = ledger_.epochs().unused(segments_.end().offset);
+  if (!unused) return {};
+  if (unused->start_offset == next.base_offset && unused->epoch.value <= next.leader_epoch) return {};
   FilesLock files_lock(segments_.locks());
   {
     AppendLock lock(segments_.locks());
