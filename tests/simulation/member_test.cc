@@ -118,6 +118,28 @@ TEST(MemberStart, ADuplicateNodeIdChangesNothing) {
   EXPECT_THAT(rejection_of(cluster, 1), HasSubstr("another broker with node.id=1 is running"));
 }
 
+TEST(MemberStart, ALateRegistrationOfAKilledProcessDoesNotEndTheStart) {
+  TestCluster cluster({.brokers = 1});
+  cluster.stop(1);
+  cluster.run_for({10'000});
+  std::optional<BrokerRegistrationRequest> late;
+  bool is_held = true;
+  cluster.links().intercept([&](Message& message) {
+    if (!message.is_request<BrokerRegistrationRequest>()) {
+      return is_held && late && message.from == NodeId{1} ? Fate::hold : Fate::deliver;
+    }
+    if (!late) late = message.decode_body<BrokerRegistrationRequest>();
+    return Fate::deliver;
+  });
+  cluster.machine(1).start();
+  cluster.wait_until([&] { return cluster.journal().count("registered with the controller") == 2; });
+  late->incarnation_id = Uuid{1, 1};
+  ASSERT_EQ(cluster.call<protocol::BrokerRegistrationResponse>(kControllerId, *late)->error_code, ErrorCode::NONE);
+  is_held = false;
+  cluster.wait_until([&] { return cluster.machine(1).has_become_ready(); });
+  EXPECT_EQ(cluster.journal().count("registered with the controller"), 3U);
+}
+
 TEST(MemberStart, AnUnsupportedFeatureLevelChangesNothing) {
   TestCluster cluster({.brokers = 1});
   cluster.stop(1);

@@ -106,16 +106,18 @@ void ClusterMember::on_image(const metadata::Image& before, const std::shared_pt
   const NodeId us = broker().config().node_id;
   const auto registration = after->brokers.find(us);
   const bool is_ours = registration != after->brokers.end() && registration->second.incarnation == incarnation_;
+  if (disk_state_ != DiskState::loaded) {
+    // A delayed request of our killed predecessor can replace a registration that has had no heartbeat yet. The next
+    // heartbeat is then rejected, and the session registers again.
+    if (!is_ours) return;
+    if (const Result<void> recovered = recover(after); !recovered) fail(recovered.error());
+    return;
+  }
   // From here on, the leaderships of our node id belong to a process with other logs.
   if (!is_ours && registration != after->brokers.end() && registration->second.epoch > broker_epoch_) {
     return fail({Errc::invalid, fmt::format("another broker has registered with node.id={} while this one was out of "
                                             "touch with the controller. Give each broker its own node.id",
                                             us)});
-  }
-  if (disk_state_ != DiskState::loaded) {
-    if (!is_ours) return;
-    if (const Result<void> recovered = recover(after); !recovered) fail(recovered.error());
-    return;
   }
   if (const Result<void> safe = cluster_watch_.check_change(before, *after); !safe) return fail(safe.error());
   broker().security().on_image(after);
