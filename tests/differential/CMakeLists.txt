@@ -35,6 +35,8 @@ script_test(differential.swap COMMAND tests/with_clients.sh tests/differential/s
 # The beginning of every case file; ./dev test long has the whole.
 script_test(differential.cli_self_test COMMAND ${Python3_EXECUTABLE} tests/differential/cli/cli.py --self-test)
 script_test(differential.cli COMMAND ${Python3_EXECUTABLE} tests/differential/cli/cli.py --everyday TIMEOUT 1500)
+script_test(differential.authorization COMMAND ${Python3_EXECUTABLE} tests/differential/authorization/run.py TIMEOUT 1800
+            LABELS full sampled)
 script_test(differential.topic_admin COMMAND ${Python3_EXECUTABLE} tests/differential/topic_admin.py)
 
 # 4,400 runs of our tool: on the release build, which ./dev test makes as well.

@@ -143,6 +143,54 @@ def test_acls_act_inside_a_fetch_session(secured):
     assert fetch(session, 2)[1]["orders"] == (0, True)
 
 
+def test_a_hidden_topic_looks_like_a_missing_one(secured):
+    broker = secured()
+    alice = broker.alice()
+    assert not broker.admin.create(acl("orders", DESCRIBE))
+    topic_id = broker.admin.call("Metadata", 12, {"topics": [{"name": "other"}]})["topics"][0]["topic_id"]
+    for name in ("other", "missing"):
+        fetch = {"topics": [{"topic": name, "partitions": [{"partition": 0}, {"partition": 7}]}]}
+        assert error_codes(alice.call("Fetch", 12, fetch)) == {TOPIC_AUTHORIZATION_FAILED}
+        deletion = {"topics": [{"name": name}], "timeout_ms": 60_000}
+        assert error_codes(alice.call("DeleteTopics", 6, deletion)) == {TOPIC_AUTHORIZATION_FAILED}
+    by_id = alice.call("Metadata", 12, {"topics": [{"name": None, "topic_id": topic_id}]})["topics"][0]
+    assert (by_id["error_code"], by_id["name"]) == (TOPIC_AUTHORIZATION_FAILED, None)
+    page = alice.call("DescribeTopicPartitions", 0, {"response_partition_limit": 1})
+    assert ([topic["name"] for topic in page["topics"]], page["next_cursor"]) == (["orders"], None)
+
+
+def test_only_real_denials_are_logged(secured):
+    broker = secured()
+    alice = broker.alice()
+    assert not broker.admin.create(acl("new", ALL))
+    creation = {"topics": [{"name": "new", "num_partitions": 1, "replication_factor": 1}]}
+    requests = [
+        ("CreateTopics", 7, creation),
+        ("Metadata", 12, {"topics": None, "include_topic_authorized_operations": True}),
+        ("DescribeTopicPartitions", 0, {}),
+        ("ListGroups", 5, {}),
+        ("InitProducerId", 5, {}),
+        ("OffsetForLeaderEpoch", 4, {"topics": [{"topic": "new", "partitions": [{}]}]}),
+        ("DeleteTopics", 5, {"topic_names": ["new"], "timeout_ms": 60_000}),
+    ]
+    for request in requests:
+        assert not error_codes(alice.call(*request)), request
+    assert alice.produce("orders") == {TOPIC_AUTHORIZATION_FAILED}
+    assert broker.process.output().count("is Denied") == 1
+
+
+def test_a_waiting_fetch_gets_no_records_after_its_acl_is_deleted(secured):
+    broker = secured()
+    alice = broker.alice()
+    assert not broker.admin.create(acl("orders"))
+    topics = [{"topic": "orders", "partitions": [{"partition_max_bytes": 10_000}]}]
+    alice.send(frame("Fetch", 12, {"max_wait_ms": 600_000, "min_bytes": 1, "topics": topics}))
+    assert not broker.admin.delete(acl_filter("orders"))
+    assert not broker.admin.produce("orders")
+    partition = decode("Fetch", 12, alice.receive())["responses"][0]["partitions"][0]
+    assert (partition["error_code"], partition["records"]) == (TOPIC_AUTHORIZATION_FAILED, b"")
+
+
 @pytest.mark.parametrize("source", ["log", "snapshot"])
 def test_acls_hold_from_the_first_request_after_a_kill(secured, wait_until, source):
     settings = {"allow.everyone.if.no.acl.found": "true"}

@@ -147,8 +147,8 @@ def change_token(turn, **period):
     world = turn.world
     # Kafka's controller finds a token by its HMAC only some time after it has created it.
     known = {"retry_on": DELEGATION_TOKEN_NOT_FOUND, **period}
-    turn.change("own", hmac=world.create_token(turn.principal.name), **known)
-    turn.change("of another user", hmac=world.tokens[ZONES[0]], **known)
+    turn.change("own", hmac=world.token_of(turn.principal.name), **known)
+    turn.change("of another user", hmac=world.token_of(f"{ZONES[0]}-owner"), **known)
     turn.change("missing", hmac=b"missing", **period)
 
 

@@ -117,8 +117,6 @@ def metadata(turn):
     response = turn.call("creation", topics=[{"name": name} for name in names], **operations)
     if created := [topic["name"] for topic in response["topics"] if topic["error_code"] == UNKNOWN_TOPIC_OR_PARTITION]:
         world.wait_until_served(*created)
-        world.admin("DeleteTopics", 1, topic_names=created, timeout_ms=TIMEOUT_MS)
-        world.wait_for_metadata()
 
 
 @row("CreateTopics", (TOPIC, CREATE), (CLUSTER, CREATE), (TOPIC, DESCRIBE_CONFIGS))

@@ -179,8 +179,12 @@ class World:
 
         poll(lambda: not state()["transaction_state"].startswith("Prepare"), f"the markers of {transactional_id}")
 
-    def create_token(self, owner):
-        return self.admin("CreateDelegationToken", 3, owner_principal_type="User", owner_principal_name=owner)["hmac"]
+    def token_of(self, owner):
+        """Returns the HMAC of one token for each owner. Kafka needs much CPU time to create a token."""
+        if owner not in self.tokens:
+            request = {"owner_principal_type": "User", "owner_principal_name": owner}
+            self.tokens[owner] = self.admin("CreateDelegationToken", 3, **request)["hmac"]
+        return self.tokens[owner]
 
     def acl_count(self):
         return sum(len(resource["acls"]) for resource in self.admin("DescribeAcls", 1, **EVERY_ACL)["resources"])
@@ -197,7 +201,7 @@ class World:
             self.members[group] = self.stable_member(group)
             self.commit_offsets(group, generation_id_or_member_epoch=1, member_id=self.members[group])
             self.producer(f"{zone}-ongoing", f"{OPEN}-sink", f"{HIDDEN}-sink")
-            self.tokens[zone] = self.create_token(f"{zone}-owner")
+            self.token_of(f"{zone}-owner")
         for group, zones in {f"{OPEN}-consumer": [OPEN], f"{HIDDEN}-consumer": [OPEN], f"{OPEN}-mixed": ZONES}.items():
             request = consumer_join_request(group, subscribed_topic_names=[f"{zone}-log" for zone in zones])
             self.members[group] = self.admin("ConsumerGroupHeartbeat", 1, **request)["member_epoch"]
@@ -207,6 +211,8 @@ class World:
 
     def log_positions(self):
         """Every durable change moves one of these. That includes groups, transactions and metadata."""
+        # The controller works in order, so this waits for a block of producer ids that it reserves in the background.
+        self.inspect("DeleteTopics", 1, topic_names=[f"{OPEN}-missing"], timeout_ms=TIMEOUT_MS)
         data = [f"{zone}-{kind}" for zone in ZONES for kind in ("log", "sink")]
         ends = self.offsets([*data, records.OFFSETS_TOPIC, records.TRANSACTIONS_TOPIC], LATEST)
         return self.metadata_end(), ends, self.offsets(data, EARLIEST)
