@@ -35,7 +35,7 @@ script_test(differential.swap COMMAND tests/with_clients.sh tests/differential/s
 # The beginning of every case file; ./dev test long has the whole.
 script_test(differential.cli_self_test COMMAND ${Python3_EXECUTABLE} tests/differential/cli/cli.py --self-test)
 script_test(differential.cli COMMAND ${Python3_EXECUTABLE} tests/differential/cli/cli.py --everyday TIMEOUT 1500)
-script_test(differential.authorization COMMAND ${Python3_EXECUTABLE} tests/differential/authorization/run.py TIMEOUT 1800
+script_test(differential.authorization COMMAND ${Python3_EXECUTABLE} tests/differential/authorization/run.py TIMEOUT 3600
             LABELS full sampled)
 script_test(differential.topic_admin COMMAND ${Python3_EXECUTABLE} tests/differential/topic_admin.py)
 

@@ -140,7 +140,9 @@ def compare(kafka, cordwood):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("apis", nargs="*", metavar="API", help="play only these rows, such as Fetch")
-    selected = parser.parse_args().apis
+    parser.add_argument("--all-versions", action="store_true", default=harness.LONG, help="not only a sample")
+    args = parser.parse_args()
+    selected = args.apis
     harness.check_equal(set(selected) - set(ROWS), set(), "unknown APIs")
     principals = {api: principals_for(row.rights, harness.LONG) for api, row in ROWS.items()}
     everyone = dict.fromkeys(principal for of_row in principals.values() for principal in of_row)
@@ -156,7 +158,7 @@ def main():
             for api, versions in served.items():
                 if api in (selected or ROWS):
                     sample = sorted({versions[0], versions[-1], *ROWS[api].extra_versions})
-                    plan.append((ROWS[api], versions if harness.LONG else sample, principals[api]))
+                    plan.append((ROWS[api], versions if args.all_versions else sample, principals[api]))
             our_play = pool.submit(play, cordwood, our_port, password, plan)
             theirs = play(kafka, their_port, password, plan)
             ours = our_play.result()
