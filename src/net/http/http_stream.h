@@ -25,7 +25,7 @@ namespace cordwood::net {
 
 class HttpStream {
  public:
-  using executor_type = boost::beast::tcp_stream::executor_type;  // NOLINT(readability-identifier-naming): Asio's name
+  using executor_type = boost::beast::tcp_stream::executor_type;  // the name that Asio requires
 
   // `tls` is null for plain HTTP.
   HttpStream(boost::asio::ip::tcp::socket socket, std::shared_ptr<TlsEngine> tls)

@@ -46,7 +46,7 @@ struct TlsEngine::Callbacks {
     return 1;
   }
 
-  static long control(BIO* /*bio*/, int command, long /*number*/, void* /*pointer*/) {  // NOLINT(google-runtime-int)
+  static long control(BIO* /*bio*/, int command, long /*number*/, void* /*pointer*/) {
     return command == BIO_CTRL_FLUSH ? 1 : 0;
   }
 

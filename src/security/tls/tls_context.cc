@@ -24,7 +24,7 @@ namespace {
 
 using SslContext = OpenSslObject<SSL_CTX, SSL_CTX_free>;
 
-// Java accepts no longer handshake message. For a server, it bounds what an unauthenticated client's chain can take.
+// Java's limit for a handshake message. On a server, it bounds the memory for an unauthenticated client's chain.
 constexpr int kMaxHandshakeMessageSize = 32 * 1024;
 
 std::string_view key_store_setting(const Settings& settings) {
