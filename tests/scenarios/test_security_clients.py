@@ -199,10 +199,11 @@ def test_a_transaction_needs_only_its_acls(application, node, client, wait_until
 
 # franz-go renews a second before the end of a session, and a broker accepts only one renewal per second.
 @needs_metrics
+@pytest.mark.long  # The sessions are short, and run on real time.
 @pytest.mark.parametrize(
     ("client", "mechanism"),
     [
-        case(client, mechanism, is_everyday=SESSION_MS[mechanism] < 2000 and client != "kafka-python")
+        (client, mechanism)
         for client in ("java", "librdkafka", "kafka-python", "franz-go")
         for mechanism in MECHANISMS
         if client != "franz-go" or SESSION_MS[mechanism] > 2000

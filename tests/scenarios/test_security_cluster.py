@@ -248,7 +248,11 @@ def test_python_cluster_uses_the_named_inter_broker_listener(users):
     with package.Cluster({"orders": 1}, settings=settings, **options) as cluster:
         cluster.kill_broker(2)
         cluster.start_broker(2)
-        harness.wait_until(lambda: users.produce(cluster.port, "admin", "orders")[0] == 0, "a replicated write")
+        ports = [int(address.rpartition(":")[2]) for address in cluster.addresses.values()]
+        # Either broker may lead by now.
+        harness.wait_until(
+            lambda: any(users.produce(p, "admin", "orders")[0] == 0 for p in ports), "a replicated write"
+        )
     assert "Sanitizer" not in cluster.log, cluster.log
 
 

@@ -100,6 +100,9 @@ public record JobDriver(JsonNode job) implements Runnable {
         settings.put("auto.offset.reset", "earliest");
         settings.put("enable.auto.commit", "false");
         settings.put("fetch.max.wait.ms", "20");
+        // By default, a client that loses its only broker's connection forgets its metadata. The consumer then rejoins
+        // its group and reads again what it has not committed.
+        settings.put("metadata.recovery.strategy", "none");
         return new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
     }
 
