@@ -19,7 +19,7 @@ FILES = PACKAGING / "container"
 # The user of the apache/kafka image, so that volumes pass between the two images.
 UID = 1000
 # Health checks and init containers written for apache/kafka use bash and the commands of Alpine's BusyBox.
-PACKAGES = ["bash", "busybox", "libc6", "libtinfo6", "netcat-traditional"]
+PACKAGES = ["bash", "busybox", "ca-certificates", "libc6", "libtinfo6", "netcat-traditional"]
 PROGRAMS = ["bash", "busybox", "nc.traditional"]
 # Group root can write here too, because OpenShift runs a container as an arbitrary user in that group.
 WRITABLE_DIRECTORIES = [
@@ -96,6 +96,7 @@ def root_file_system(payload: Payload, settings: Settings) -> FileTree:
     tree.add_file("etc/passwd", f"root:x:0:0::/:/bin/bash\nappuser:x:{UID}:{UID}::/home/appuser:/bin/bash\n")
     tree.add_file("etc/group", f"root:x:0:\nappuser:x:{UID}:\n")
     tree.add_file("etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n")
+    tree.add_file("etc/ssl/certs/ca-certificates.crt", _ca_bundle(debian))
 
     # Every architecture's BusyBox has the same commands, so the native one can list them.
     for command in run("busybox", "--list").split():
@@ -124,6 +125,15 @@ def root_file_system(payload: Payload, settings: Settings) -> FileTree:
         notices.to_text(introduction, notices.of_debian_packages(PACKAGES, debian)),
     )
     return tree
+
+
+def _ca_bundle(debian: Path) -> bytes:
+    """Joins Mozilla's root certificates. The build machine's own bundle may hold private ones, so it is not used."""
+    directory = debian / "usr/share/ca-certificates/mozilla"
+    certificates = sorted(directory.glob("*.crt"))
+    if not certificates:
+        raise PackagingError(f"{directory} has no certificates; run: apt-get install --reinstall ca-certificates")
+    return b"".join(file.read_bytes().rstrip() + b"\n" for file in certificates)
 
 
 def _add_libraries(tree: FileTree, programs: list[Path], debian: Path, architecture: Architecture) -> None:

@@ -8,7 +8,7 @@ import signal
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
-from urllib.parse import urlsplit
+from urllib.parse import parse_qs, urlsplit
 
 from cordwood._binary import binary_path
 from cordwood._process import BrokerProcess
@@ -65,6 +65,7 @@ class Broker:
         self._port = port
         self._chooses_inspector = "cordwood.inspector.listener" not in settings
         self._has_settings = bool(settings)
+        self._given_token = settings.get("cordwood.inspector.token")
         self._timeout = timeout
         self._process: BrokerProcess | None = None  # From start() to stop().
         self._earlier_log = ""
@@ -196,6 +197,20 @@ class Broker:
         """The address of the web inspector, or None if it is turned off. A later start keeps it if it is free."""
         url = self._reported("inspector_url")
         return None if url is None else str(url)
+
+    @property
+    def inspector_token(self) -> str | None:
+        """The token that the inspector requires, or None. A secured broker generates a new one at each start."""
+        url = self.inspector_url
+        if url is None:
+            return None
+        if self._given_token is not None:
+            return str(self._given_token)
+        if file := (self._ready or {}).get("inspector_token_file"):
+            if not self.running:
+                raise BrokerError("the broker is not running, so its generated token has expired")
+            return Path(file).read_text().strip()
+        return parse_qs(urlsplit(url).query).get("token", [""])[0] or None
 
     @property
     def cluster_id(self) -> str:

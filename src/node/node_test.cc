@@ -7,6 +7,7 @@
 #include <chrono>
 #include <future>
 
+#include "broker/authorizer.h"
 #include "io/memory_file_system.h"
 #include "net/net_testing.h"
 
@@ -96,6 +97,28 @@ TEST_F(NodeHttpTest, TokenProtectsEverythingButTheProbes) {
   EXPECT_THAT(get("/metrics?token=secret-token"), StartsWith("200"));
   EXPECT_THAT(get("/metrics", "Host: localhost\r\nAuthorization: Bearer secret-token"), StartsWith("200"));
   EXPECT_THAT(node_->http()->url(), testing::Not(HasSubstr("secret")));
+}
+
+TEST_F(NodeHttpTest, AuthorizerOfTheHostProgramMakesThePortRequireAToken) {
+  struct DenyAll final : broker::Authorizer {
+    broker::Verdict authorize(const broker::Exchange& /*request*/, broker::Operation /*operation*/,
+                              broker::Resource /*resource*/, std::string_view /*name*/) const override {
+      return broker::Verdict::denied;
+    }
+  };
+  serve_http(std::nullopt);
+  broker::Broker::StartOptions options;
+  options.authorizer = std::make_shared<DenyAll>();
+  ASSERT_TRUE(node_->start(std::move(options)).has_value());
+  EXPECT_THAT(get("/ready"), StartsWith("200"));
+  EXPECT_THAT(get("/metrics"), StartsWith("401"));
+  EXPECT_THAT(get("/metrics?token=" + node_->http()->rules().token), StartsWith("200"));
+}
+
+TEST_F(NodeHttpTest, SettingsThatAskForHttpsNeverOpenAPlainPort) {
+  broker::Config config;
+  config.inspector_listener = "https://127.0.0.1:0";
+  EXPECT_EQ(HttpEndpoint::open_configured(config, clock_, random_, logger_).error().code, Errc::invalid);
 }
 
 TEST_F(NodeHttpTest, RejectsAnEmptyOrShortToken) {

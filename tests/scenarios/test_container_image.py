@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shlex
+import ssl
 
 import pytest
 import yaml
@@ -175,6 +176,12 @@ def test_user_owns_the_volume_and_cannot_change_programs(image):
     files = [member for member in members.values() if member.isfile()]
     assert {(member.uid, member.mode & 0o6022) for member in files} == {(0, 0)}
     assert {port.rpartition(":")[2] + "/tcp" for port in EXAMPLE["ports"]} == set(image.config["ExposedPorts"])
+
+
+def test_image_trusts_the_public_certificate_authorities(image, tmp_path):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(unpack(image.layer, tmp_path / "root") / "etc/ssl/certs/ca-certificates.crt")
+    assert "ISRG Root X1" in str(context.get_ca_certs())
 
 
 @needs_root

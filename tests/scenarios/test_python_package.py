@@ -177,6 +177,20 @@ def test_a_failed_start_raises_with_the_reason(options, message):
         _ = broker.bootstrap_servers
 
 
+def test_the_token_of_the_inspector_is_available():
+    authorizer = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+    for settings in (authorizer, {"cordwood.inspector.token": "of-the-test"}, {"cordwood.inspector.listener": ":0"}):
+        with new_broker(settings=settings) as broker:
+            url = broker.inspector_url.partition("?")[0] + "metrics"
+            with pytest.raises(OSError, match="401"):
+                urllib.request.urlopen(url, timeout=120)
+            with urllib.request.urlopen(f"{url}?token={broker.inspector_token}", timeout=120) as response:
+                assert response.status == 200
+            assert broker.inspector_token not in broker.log
+    with new_broker() as broker:
+        assert broker.inspector_token is None
+
+
 def test_a_port_or_directory_in_use_raises(tmp_path):
     with socket.socket() as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # Reserves the port, but lets the broker listen.

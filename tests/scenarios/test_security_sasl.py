@@ -6,6 +6,7 @@ import struct
 import subprocess
 import time
 import urllib.request
+from pathlib import Path
 
 import confluent_kafka
 import harness
@@ -603,7 +604,8 @@ def test_failed_logins_are_counted_and_logged_as_text(tmp_path):
             connection = SaslConnection(port)
             connection.log_in("PLAIN", user, password)
             connection.close()
-        with urllib.request.urlopen(f"http://127.0.0.1:{http_port}/metrics", timeout=120) as page:
+        token = Path(broker.ready["inspector_token_file"]).read_text().strip()
+        with urllib.request.urlopen(f"http://127.0.0.1:{http_port}/metrics?token={token}", timeout=120) as page:
             metrics = page.read().decode()
         broker.stop()
     assert 'cordwood_sasl_authentications_total{listener="SASL_PLAINTEXT",result="success"} 1\n' in metrics

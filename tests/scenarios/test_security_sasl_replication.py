@@ -18,7 +18,7 @@ HOST = "127.0.0.1"
 
 
 def test_follower_logs_in_and_renews_its_session(tmp_path):
-    password, cluster_id = secrets.token_hex(12), random_id()
+    password, token, cluster_id = secrets.token_hex(12), secrets.token_hex(12), random_id()
     controller = ClusterNode(tmp_path, 100, Product.KAFKA, HOST)
     leader, follower = (ClusterNode(tmp_path, node_id, Product.CORDWOOD, HOST) for node_id in (1, 2))
     shared = {
@@ -39,11 +39,12 @@ def test_follower_logs_in_and_renews_its_session(tmp_path):
             "listener.name.internal.scram-sha-512.sasl.jaas.config": jaas,
             "connections.max.reauth.ms": 1500,
             "cordwood.inspector.listener": f"{HOST}:{harness.free_port()}",
+            "cordwood.inspector.metrics.token": token,
         }
         broker.format(cluster_id)
 
     def renewals():
-        url = f"http://{leader.settings['cordwood.inspector.listener']}/metrics"
+        url = f"http://{leader.settings['cordwood.inspector.listener']}/metrics?token={token}"
         with urllib.request.urlopen(url, timeout=120) as page:
             metrics = page.read().decode()
         found = re.search(r'reauthentications_total\{listener="INTERNAL",result="success"\} (\d+)', metrics)

@@ -250,6 +250,7 @@ def test_a_thousand_stalled_peers_do_not_affect_clients(start_tls_broker, ca, mo
     _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
     settings = {"cordwood.authentication.timeout.ms": "3600000", "cordwood.inspector.listener": "127.0.0.1:0"}
+    settings["cordwood.inspector.metrics.token"] = token = secrets.token_hex(8)
     broker = start_tls_broker(settings | ({"max.connections": "400"} if limit == "max.connections" else {}))
     port, context = port_of(broker, "SSL"), ca.client_context()
     hello = client_hello(context)
@@ -270,7 +271,7 @@ def test_a_thousand_stalled_peers_do_not_affect_clients(start_tls_broker, ca, mo
 
     def counter(name, labels):
         url = re.search(r"http://[\d.]+:\d+", broker.output())[0]
-        with urllib.request.urlopen(f"{url}/metrics", timeout=120) as response:
+        with urllib.request.urlopen(f"{url}/metrics?token={token}", timeout=120) as response:
             found = re.search(rf'cordwood_{name}_total{{listener="SSL",{labels}}} (\d+)', response.read().decode())
         return int(found[1]) if found else 0
 

@@ -1,6 +1,7 @@
 <!-- The commands that send a first record to this broker. Without `topic`, they create one first. -->
 <script lang="ts">
   import { subject } from '../lib/about.svelte';
+  import { commandConfigOption, securityLabel } from '../lib/listeners';
 
   const { topic }: { topic?: string } = $props();
 
@@ -9,7 +10,9 @@
     // A broker that listens on all interfaces can be reached under the name that this page came from.
     return advertised.startsWith(':') ? location.hostname + advertised : advertised;
   });
-  const options = $derived(`--bootstrap-server ${address} --topic ${topic ?? 'greetings'}`);
+  const listener = $derived(subject.value?.listener_security[0]);
+  const credentials = $derived(commandConfigOption(listener));
+  const options = $derived(`--bootstrap-server ${address}${credentials} --topic ${topic ?? 'greetings'}`);
   const commands = $derived([
     ...(topic === undefined ? [`cordwood topics ${options} --create`] : []),
     `echo hello | cordwood console-producer ${options}`,
@@ -23,6 +26,12 @@
     <code>{address}</code>, or run:
   </p>
   {#each commands as command (command)}<pre>{command}</pre>{/each}
+  {#if listener !== undefined && credentials !== ''}
+    <p>
+      This listener uses {securityLabel(listener)}. Put the client's settings for it into
+      <code>client.properties</code>.
+    </p>
+  {/if}
 </section>
 
 <style>

@@ -1,8 +1,9 @@
 <!-- A table of open transactions as their partitions see them. The first hanging one is explained below it. -->
 <script lang="ts">
-  import { clock } from '../lib/about.svelte';
+  import { clock, subject } from '../lib/about.svelte';
   import type { OpenTransaction } from '../lib/api';
   import { ago, count, offset } from '../lib/format';
+  import { commandConfigOption } from '../lib/listeners';
   import { href, transactionHref } from '../lib/router';
   import Badge from './common/Badge.svelte';
   import Note from './common/Note.svelte';
@@ -61,6 +62,7 @@
     { id: 'stable', label: 'Last stable offset', width: '150px', wide: true },
     { id: 'standing', label: 'Status', width: '130px', narrow: '30%' },
   ]);
+  const credentials = $derived(commandConfigOption(subject.value?.listener_security[0]));
 </script>
 
 <Table
@@ -96,7 +98,8 @@
     <p>Producer {hanging.producer_id} in {hanging.topic}-{hanging.partition}: {hanging.says} To abort it, run:</p>
     <p>
       <code
-        >kafka-transactions --bootstrap-server HOST:PORT abort --topic {hanging.topic} --partition {hanging.partition} --start-offset
+        >kafka-transactions --bootstrap-server HOST:PORT{credentials} abort --topic {hanging.topic} --partition {hanging.partition}
+        --start-offset
         {hanging.first_offset}</code
       >
     </p>

@@ -1,6 +1,7 @@
 <script lang="ts">
   import { clock, subject } from '../lib/about.svelte';
   import { ago, bytes, capital, count, exactBytes, kUnknown, plural, time } from '../lib/format';
+  import { isSecured, securityLabel } from '../lib/listeners';
   import { grammar, type Kind } from '../lib/grammar';
   import From from '../components/common/From.svelte';
   import Note from '../components/common/Note.svelte';
@@ -53,6 +54,14 @@
           >
         </dd>
       </div>
+      {#if about.listener_security.some(isSecured)}<div>
+          <dt>security</dt>
+          <dd>{about.listener_security.map((each) => `${each.name}: ${securityLabel(each)}`).join('; ')}</dd>
+        </div>{/if}
+      {#if about.authorizer !== null}<div>
+          <dt>ACLs</dt>
+          <dd><From of="authorizer.class.name">{about.authorizer ? 'enforced' : 'not enforced'}</From></dd>
+        </div>{/if}
     </dl>
     <section class="section" aria-labelledby="dirs">
       <div class="section-head">
