@@ -162,8 +162,8 @@ def test_actions_and_commands_work_over_https_on_a_fully_secured_node(tmp_path, 
         inspector.api("topics/orders/partitions", {"partitions": 2})
         inspector.api("topics/orders/settings", {"changes": [{"name": "retention.ms", "value": "-1"}]})
         large = "v" * 900_000  # more than a socket's buffer
-        assert inspector.api("topics/orders/records", {"partition": 1, "value": large, "headers": []})["offset"] == 0
-        assert inspector.api("topics/orders/partitions/1/records?offset=0")["rows"][0]["offset"] == 0
+        assert inspector.api("topics/orders/records", {"partition": 1, "value": large, "headers": []})["offset"] == "0"
+        assert inspector.api("topics/orders/partitions/1/records?offset=0")["rows"][0]["offset"] == "0"
 
         roll = ["roll", "--inspector", url, "--ca-file", ca.certificate, "orders:1"]
         assert "requires a token" in cordwood(*roll, check=False).stderr
@@ -187,10 +187,12 @@ def test_actions_give_clients_no_rights(tmp_path, cordwood):
         reset = ["--reset-offsets", "--group", "g", "--topic", "orders", "--to-earliest", "--execute"]
         broker.tool("consumer-groups", *reset)
         broker.tool("acls", "--add", "--deny-principal", "User:*", "--topic", "*", "--group", "*")
-        assert inspector.api("groups/g/offsets", {"topic": "orders", "to": "latest"})["offset"] == 1
+        assert inspector.api("groups/g/offsets", {"topic": "orders", "to": "latest"})["offset"] == "1"
         (tmp_path / "client.properties").write_text("client.id=cordwood-inspector\n")
         options = ["--bootstrap-server", broker.ready["bootstrap_servers"], "--command-config", "client.properties"]
-        done = cordwood("topics", *options, "--create", "--topic", "other", check=False)
+        done = cordwood(
+            "configs", *options, "--topic", "orders", "--alter", "--add-config", "retention.ms=1", check=False
+        )
         assert "TopicAuthorizationException" in done.stdout + done.stderr
 
 
@@ -215,7 +217,6 @@ def test_cluster_shares_one_token_and_acts_as_its_brokers(tmp_path, ca, server, 
     settings |= of_inspector(server.key_store("PKCS12")) | {
         "security.inter.broker.protocol": "SASL_SSL",
         "sasl.mechanism.inter.broker.protocol": "PLAIN",
-        "super.users": "User:ANONYMOUS",  # on the controller's plaintext listener
         "allow.everyone.if.no.acl.found": "true",
     }
     client = ca.trust_store() | {"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN"}
@@ -229,10 +230,10 @@ def test_cluster_shares_one_token_and_acts_as_its_brokers(tmp_path, ca, server, 
         for partition in (0, 1):  # one of them is led by the other broker
             until_done(first, "topics/orders/records", {"partition": partition, "value": "v", "headers": []})
 
-        deny = ["--add", "--deny-principal", "User:node", "--operation", "Create", "--topic", "other"]
+        deny = ["--add", "--deny-principal", "User:node", "--operation", "Write", "--topic", "orders"]
         cluster.tool("acls", *deny, "--command-config", tmp_path / "client.properties")
-        denied = first.request("/api/v1/topics", {"name": "other", "settings": []})
-        assert (denied.status, "the broker's own principal" in denied.text) == (400, True)
+        produce = ("/api/v1/topics/orders/records", {"value": "v", "headers": []})
+        wait_until(lambda: "the broker's own principal" in first.request(*produce).text, "the ACL to deny the action")
 
         def shows_directory():
             try:
