@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "inspector/broker_inspector.h"
+#include "node/cluster/internal_login.h"
 #include "node/http/http_settings.h"
 #include "server/lifecycle/service_notify.h"
 #include "server/process.h"
@@ -30,9 +31,9 @@ const char* stop_reason(std::optional<int> signal_number) {
   return signal_number ? signal_name(*signal_number) : "the parent process has exited";
 }
 
-bool needs_generated_token(broker::Config config, const RunBroker& command) {
-  if (command.brokers) config.is_cluster_member = true;
-  return !config.inspector_token && config.inspector_listener != "" && node::is_secured_broker(config);
+bool needs_generated_token(const broker::Config& config, const RunBroker& command) {
+  if (config.inspector_token || config.inspector_listener == "") return false;
+  return command.brokers ? node::is_security_configured(config) : node::is_secured_broker(config);
 }
 
 }  // namespace

@@ -114,6 +114,15 @@ def test_generated_token_is_required_on_loopback_and_only_in_a_private_file(prot
     assert planted.read_text() == TOKEN
 
 
+def test_backup_of_a_running_broker_leaves_the_token_out(tmp_path, cordwood):
+    with start(tmp_path, AUTHORIZER) as broker:
+        assert generated_token(broker)
+        cordwood("backup", "data", "backup")
+    copied = [path.name for path in (tmp_path / "backup").rglob("*")]
+    assert "meta.properties" in copied
+    assert "inspector.token" not in copied
+
+
 def test_inspector_stays_locked_if_the_token_cannot_be_saved(tmp_path):
     (tmp_path / "metadata/inspector.token").mkdir(parents=True)
     settings = {"metadata.log.dir": tmp_path / "metadata", "cordwood.inspector.listener": "0.0.0.0:0"}

@@ -11,6 +11,7 @@
 #include "base/text/strings.h"
 #include "broker/config.h"
 #include "broker/configs/listeners.h"
+#include "broker/security/acl/standard_authorizer.h"
 #include "node/http_endpoint.h"
 #include "security/tls/tls_context.h"
 
@@ -102,7 +103,7 @@ bool is_secured_broker(const broker::Config& config) {
     return broker::configs::security_protocol_of(listener) != protocol::SecurityProtocol::plaintext;
   };
   // A single node opens no controller port.
-  return !given_value(config, "authorizer.class.name").empty() || std::ranges::any_of(config.listeners, is_secured) ||
+  return broker::has_authorizer_class(config) || std::ranges::any_of(config.listeners, is_secured) ||
          (config.is_cluster_member && is_secured(config.controller_listener));
 }
 

@@ -10,6 +10,7 @@
 #include "broker/metadata/topic_name.h"
 #include "command/command.h"
 #include "command/help.h"
+#include "datadir/token_file_name.h"
 #include "offline/backup/backup_manifest.h"
 #include "datadir/data_directory.h"
 #include "offline/file_copy.h"
@@ -222,6 +223,7 @@ class Backup {
       if (entry.kind != io::DirectoryEntry::Kind::file) continue;
       const storage::SegmentFileName parsed = storage::parse_segment_file_name(entry.name);
       if (parsed.state != storage::SegmentFileState::current || entry.name.ends_with(".tmp")) continue;
+      if (depth == 0 && entry.name == kInspectorTokenFile) continue;
       if (depth == 0 && (entry.name == storage::kLockFile || (entry.name == storage::kCleanShutdown && data_.log_dirs[log_dir].in_use))) continue;
       const auto status = session_.files.status(path);
       if (!status) continue;

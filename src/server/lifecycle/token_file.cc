@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include "datadir/token_file_name.h"
 #include "io/file_system.h"
 #include "net/unique_fd.h"
 
@@ -17,7 +18,7 @@ Result<std::unique_ptr<TokenFile>> TokenFile::create(const std::string& director
   std::error_code error;
   const std::filesystem::path canonical = std::filesystem::canonical(directory, error);
   if (error) return system_error("cannot find " + directory, error.value());
-  const std::string path = io::join(canonical.string(), kName);
+  const std::string path = io::join(canonical.string(), offline::kInspectorTokenFile);
 
   // An existing file may be a link, or may be readable by others, so it is never reused.
   if (::unlink(path.c_str()) != 0 && errno != ENOENT) return system_error("cannot replace " + path, errno);

@@ -14,9 +14,8 @@ namespace cordwood::server {
 
 class TokenFile {
  public:
-  static constexpr std::string_view kName = "inspector.token";
-
-  // Replaces the file in `directory` by one that only this user can read. The caller must hold the directory's lock.
+  // Replaces inspector.token in `directory` by one that only this user can read. The caller must hold the directory's
+  // lock.
   static Result<std::unique_ptr<TokenFile>> create(const std::string& directory, std::string_view token);
   // Deletes the file.
   ~TokenFile();
