@@ -249,10 +249,11 @@ def test_python_cluster_uses_the_named_inter_broker_listener(users):
         cluster.kill_broker(2)
         cluster.start_broker(2)
         ports = [int(address.rpartition(":")[2]) for address in cluster.addresses.values()]
-        # Either broker may lead by now.
-        harness.wait_until(
-            lambda: any(users.produce(p, "admin", "orders")[0] == 0 for p in ports), "a replicated write"
-        )
+
+        def leader_accepts_write():
+            return any(users.produce(port, "admin", "orders")[0] == 0 for port in ports)
+
+        harness.wait_until(leader_accepts_write, "a replicated write")
     assert "Sanitizer" not in cluster.log, cluster.log
 
 
