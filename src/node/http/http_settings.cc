@@ -60,7 +60,7 @@ Result<security::Settings> https_settings(const broker::Config& config) {
 Result<std::shared_ptr<const security::TlsContext>> load_https_context(const broker::Config& config,
                                                                        const security::Environment& environment) {
   const security::Settings settings = TRY(https_settings(config));
-  const Error no_key{Errc::invalid, "it has no private key; set cordwood.inspector.ssl.keystore.location"};
+  Error no_key{Errc::invalid, "it has no private key; set cordwood.inspector.ssl.keystore.location"};
   const auto is_set = [&](std::string_view key) { return settings.find(key).has_value(); };
   if (!is_set("ssl.keystore.location") && !is_set("ssl.keystore.key")) return no_key;
   auto context = TRY(security::TlsContext::for_server(settings, environment));
