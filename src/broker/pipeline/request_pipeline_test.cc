@@ -120,7 +120,7 @@ std::vector<Sample> samples() {
       {join_request(), kGroup},
       {HeartbeatRequest{.group_id = "g"}, kGroup},
       {LeaveGroupRequest{.group_id = "g"}, kGroup},
-      {SyncGroupRequest{.group_id = "g"}, kGroup},
+      {SyncGroupRequest{.group_id = "g", .protocol_type = "consumer", .protocol_name = "range"}, kGroup},
       {DescribeGroupsRequest{.groups = {"g"}}, kGroup},
       {ListGroupsRequest{}, ErrorCode::NONE},
       {SaslHandshakeRequest{.mechanism = "PLAIN"}, ErrorCode::ILLEGAL_SASL_STATE},
