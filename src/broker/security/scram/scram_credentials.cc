@@ -1,5 +1,6 @@
 #include "broker/security/scram/scram_credentials.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -21,6 +22,8 @@ using metadata::Refusal;
 using protocol::ErrorCode;
 
 constexpr std::int16_t kScramRecordsFrom = 11;  // metadata.version 3.5-IV2
+// The salt is the only field of the record that the protocol does not bound, and Kafka reads no batch above 8 MiB.
+constexpr std::size_t kMaxScramSaltBytes = 64 * KiB;
 
 // The texts of the errors are Kafka's, because kafka-configs prints them.
 std::optional<Refusal> check_name(const metadata::Image& image, const std::string& name, std::int8_t mechanism) {
@@ -47,6 +50,9 @@ std::optional<Refusal> check(const metadata::Image& image, const AlterRequest::U
   }
   if (upsertion.iterations > security::kMaxScramIterations) {
     return Refusal{ErrorCode::UNACCEPTABLE_CREDENTIAL, "Too many iterations"};
+  }
+  if (upsertion.salt.size() > kMaxScramSaltBytes) {
+    return Refusal{ErrorCode::UNACCEPTABLE_CREDENTIAL, "The salt is longer than 64 KiB"};
   }
   // Kafka reports the exception of Java's HMAC.
   if (upsertion.salted_password.empty()) return Refusal{ErrorCode::UNKNOWN_SERVER_ERROR, std::nullopt};

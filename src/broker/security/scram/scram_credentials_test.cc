@@ -51,6 +51,17 @@ TEST(ScramCredentials, OldMetadataVersionHasNoRecordForThem) {
   EXPECT_EQ(alteration.response.results.at(0).error_code, ErrorCode::UNSUPPORTED_VERSION);
 }
 
+TEST(ScramCredentials, AHugeSaltIsNotWritten) {
+  const metadata::Image image = image_at(metadata::kDefaultMetadataVersion);
+  auto request = upsert_alice_and_delete_bob();
+  request.upsertions.at(0).salt.resize(64 * KiB);
+  EXPECT_EQ(decide_scram_alteration(image, request).records.size(), 1U);
+  request.upsertions.at(0).salt.emplace_back();
+  const ScramAlteration alteration = decide_scram_alteration(image, request);
+  EXPECT_TRUE(alteration.records.empty());
+  EXPECT_EQ(alteration.response.results.at(0).error_code, ErrorCode::UNACCEPTABLE_CREDENTIAL);
+}
+
 TEST(ScramCredentials, DescribePermissionDoesNotAllowChanges) {
   const OnlyDescribe authorizer;
   const Exchange exchange({}, protocol::RequestHeader{}, {.authorizer = &authorizer});
