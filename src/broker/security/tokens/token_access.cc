@@ -37,9 +37,14 @@ bool may_request_tokens(const protocol::Peer& peer) {
 }
 
 bool may_create_token(const Exchange& exchange, const protocol::CreateDelegationTokenRequest& request) {
+  const auto may_create_for = [&](const std::string& principal) {
+    return principal == exchange.peer().principal ||
+           authorise(exchange, Operation::create_tokens, Resource::user, principal) == Verdict::allowed;
+  };
   const std::string owner = token_owner(request, exchange.peer().principal);
-  return owner == exchange.peer().principal ||
-         authorise(exchange, Operation::create_tokens, Resource::user, owner) == Verdict::allowed;
+  // A token logs in as User:NAME whatever the type of its owner, so Other:NAME must not evade the ACLs of User:NAME.
+  const std::string login = "User:" + split_token_principal(owner).second;
+  return may_create_for(owner) && (login == owner || may_create_for(login));
 }
 
 std::optional<protocol::CreateDelegationTokenResponse> reject_token_creation(
