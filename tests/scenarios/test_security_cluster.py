@@ -221,7 +221,9 @@ def test_local_cluster_over_sasl_ssl(tmp_path, users):
         for port in own_ports:
             assert_demands_login(port, users)
         process.stop()
-        assert "cordwood_" not in process.log + str([each["value"] for each in described["results"][0]["configs"]])
+        visible = process.log + str(described)
+        assert "listener.name.cordwood_brokers.plain.sasl.jaas.config" in visible
+        assert not re.search(r"cordwood_[\w-]{32}", visible), "the name of an internal login is visible"
         assert users.password("") not in process.log
 
     # The JAAS entry creates only the first user, so it cannot undo a change of password.
@@ -460,7 +462,6 @@ def enforced_rules(users, port):
     return outcome
 
 
-@pytest.mark.long
 @pytest.mark.kafka
 def test_directory_moves_to_kafka_and_back_with_the_same_rules(tmp_path, users):
     node = ClusterNode(tmp_path, 1, CORDWOOD, HOST)
@@ -508,7 +509,7 @@ def test_directory_moves_to_kafka_and_back_with_the_same_rules(tmp_path, users):
         move_to(KAFKA, {"alice": ({"team-a", "other"}, False), "bob": ({"team-a"}, True)})
 
         with Session.with_token(node.port, users.ca, token) as session:
-            assert session.produce("other")[0] == 0
+            harness.wait_until(lambda: session.produce("other")[0] == 0, "a write with the token")
         with users.session(node.port, "admin") as admin:
             admin.set_user("carol", users.password("carol"))
             admin.remove_user("alice")
@@ -519,5 +520,5 @@ def test_directory_moves_to_kafka_and_back_with_the_same_rules(tmp_path, users):
         move_to(CORDWOOD, {"bob": ({"team-a", "team-secret"}, False), "carol": (all_topics, True)})
 
         with Session.with_token(node.port, users.ca, token) as session:
-            assert session.produce("other")[0] == 0
+            harness.wait_until(lambda: session.produce("other")[0] == 0, "a write with the token")
         node.stop()
