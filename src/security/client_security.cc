@@ -58,9 +58,9 @@ Result<ClientSecurity> ClientSecurity::open_for_node(protocol::SecurityProtocol 
     const std::vector<std::string> controller_listeners = settings.list("controller.listener.names");
     const auto is_this_listener = [listener](const std::string& name) { return equals_ignoring_case(name, listener); };
     const bool is_to_controller = std::ranges::any_of(controller_listeners, is_this_listener);
-    TRY(check_mechanism(settings,
-                        is_to_controller ? "sasl.mechanism.controller.protocol" : "sasl.mechanism.inter.broker.protocol",
-                        mechanism));
+    TRY(check_mechanism(
+        settings, is_to_controller ? "sasl.mechanism.controller.protocol" : "sasl.mechanism.inter.broker.protocol",
+        mechanism));
     const std::vector<JaasEntry> entries = TRY(find_server_jaas(settings, listener, mechanism, environment));
     const JaasEntry entry = TRY(choose_jaas_entry(entries, mechanism));
     security.sasl =

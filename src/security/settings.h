@@ -50,7 +50,8 @@ class Settings {
   Result<std::int64_t> number(std::string_view key, std::int64_t fallback) const;
   Result<bool> flag(std::string_view key, bool fallback) const;
 
-  // Names the key as it was written, and its origin: "listener.name.a.ssl.keystore.location (server.properties line 7)".
+  // Names the key as it was written, and its origin: "listener.name.a.ssl.keystore.location (server.properties line
+  // 7)".
   std::string describe(std::string_view key) const;
   // An error whose text is describe(key), a colon and `why`. Never put a secret in `why`.
   Error error(std::string_view key, std::string_view why, Errc code = Errc::invalid) const;

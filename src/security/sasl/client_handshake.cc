@@ -65,7 +65,8 @@ Result<Response> ClientHandshake::read_response(BytesView frame, std::int16_t ve
   Response response;
   decode(response, decoder, version);
   if (decoder.ok() && correlation_id == correlation_id_) return response;
-  return Error{Errc::corrupt, fmt::format("malformed {} during the SASL login. Check security.protocol", Response::kName)};
+  return Error{Errc::corrupt,
+               fmt::format("malformed {} during the SASL login. Check security.protocol", Response::kName)};
 }
 
 Result<ByteVector> ClientHandshake::start() {
@@ -88,10 +89,14 @@ ByteVector ClientHandshake::handshake_frame() {
 
 Result<std::optional<ByteVector>> ClientHandshake::receive(BytesView frame) {
   switch (std::exchange(awaiting_, Awaiting::nothing)) {
-    case Awaiting::api_versions: return receive_api_versions(frame);
-    case Awaiting::handshake: return receive_handshake(frame);
-    case Awaiting::token: return receive_token(frame);
-    case Awaiting::nothing: break;
+    case Awaiting::api_versions:
+      return receive_api_versions(frame);
+    case Awaiting::handshake:
+      return receive_handshake(frame);
+    case Awaiting::token:
+      return receive_token(frame);
+    case Awaiting::nothing:
+      break;
   }
   return Error{Errc::corrupt, "the server sent a response outside of a SASL login"};
 }

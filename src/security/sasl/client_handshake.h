@@ -8,8 +8,8 @@
 //     frame = std::move(*next);
 //   }
 //
-// Frames to write are complete, with their length prefix. Received frames are passed without it. The connection must have
-// no other request outstanding from start() until the login has ended. After an error, close the connection.
+// Frames to write are complete, with their length prefix. Received frames are passed without it. The connection must
+// have no other request outstanding from start() until the login has ended. After an error, close the connection.
 //
 // Before each later request, check is_renewal_due(). If it is, wait for the outstanding responses and run the same loop
 // again (KIP-368). A broker older than 1.0 gets its tokens without request headers, which the caller need not know.

@@ -27,7 +27,8 @@ class JaasParser {
   Result<JaasFile> parse_file() {
     JaasFile file;
     while (token_.kind != JaasToken::Kind::end) {
-      if (token_.is_text() && file.contains(token_.text)) return error_at(token_, "a section with this name is repeated");
+      if (token_.is_text() && file.contains(token_.text))
+        return error_at(token_, "a section with this name is repeated");
       std::vector<JaasEntry>& entries = file[TRY(take_text("the name of a section, such as KafkaServer"))];
       TRY(take_symbol("{", "'{' after the name of the section"));
       while (!token_.is_symbol("}")) {

@@ -5,8 +5,8 @@
 //       user_alice="a secret";
 //   };
 //
-// Errors have Errc::invalid and start with the position. They quote nothing from the text, because any part of a malformed
-// configuration may be a password.
+// Errors have Errc::invalid and start with the position. They quote nothing from the text, because any part of a
+// malformed configuration may be a password.
 #pragma once
 
 #include <cstddef>

@@ -45,11 +45,11 @@ Result<void> check_login_module(const JaasEntry& entry) {
   }
   // Other text in this position could be a misplaced password.
   const std::string shown = entry.module.ends_with("Module") ? quote_for_message(entry.module) + " " : "";
-  return entry.error(fmt::format("the login module {}is not supported, because Cordwood cannot load Java classes. Use {}, "
-                                 "{} or {}",
-                                 shown, login_module_of("PLAIN"), login_module_of("SCRAM-SHA-256"),
-                                 login_module_of("OAUTHBEARER")),
-                     Errc::unsupported);
+  return entry.error(
+      fmt::format("the login module {}is not supported, because Cordwood cannot load Java classes. Use {}, "
+                  "{} or {}",
+                  shown, login_module_of("PLAIN"), login_module_of("SCRAM-SHA-256"), login_module_of("OAUTHBEARER")),
+      Errc::unsupported);
 }
 
 Result<std::vector<JaasEntry>> jaas_entries_in_setting(const Settings& settings, std::string_view key) {
@@ -79,7 +79,8 @@ Result<std::vector<JaasEntry>> jaas_entries_in_file(const Settings& settings, co
   if (path.empty()) return std::vector<JaasEntry>();
   const std::string shown_path = escape_for_log(path);
   const Result<ByteVector> bytes = io::read_file(environment.fs, path, ByteCount{std::int64_t{kMaxJaasBytes}});
-  if (!bytes) return settings.error(kJaasFileKey, "cannot read the JAAS file: " + escape_for_log(bytes.error().message()));
+  if (!bytes)
+    return settings.error(kJaasFileKey, "cannot read the JAAS file: " + escape_for_log(bytes.error().message()));
   const auto property = [&settings](std::string_view name) { return std::optional<std::string>(settings.find(name)); };
   Result<JaasFile> file = parse_jaas_file(as_text(*bytes), property);
   if (!file) return Error{Errc::invalid, fmt::format("JAAS file {} {}", shown_path, file.error().what)};
@@ -127,7 +128,8 @@ Result<void> check_mechanism(const Settings& settings, std::string_view key, std
   if (!login_module_of(mechanism).empty()) return {};
   std::string why = fmt::format("the SASL mechanism {} is not supported", quote_for_message(mechanism));
   if (mechanism == "GSSAPI") {
-    why = settings.find(key) ? "Kerberos (GSSAPI) is not supported" : "the default is Kerberos (GSSAPI), which is not supported";
+    why = settings.find(key) ? "Kerberos (GSSAPI) is not supported"
+                             : "the default is Kerberos (GSSAPI), which is not supported";
   }
   return settings.error(key, fmt::format("{}. Use {}", why, kSupportedMechanisms), Errc::unsupported);
 }

@@ -1,7 +1,7 @@
 // Finds the JAAS entries that apply to a client or a listener, in the order in which Kafka looks for them.
 //
-// Errors name the setting or the file and line, and contain no secret. Kerberos and login modules that Cordwood does not
-// have are Errc::unsupported.
+// Errors name the setting or the file and line, and contain no secret. Kerberos and login modules that Cordwood does
+// not have are Errc::unsupported.
 #pragma once
 
 #include <string_view>
@@ -17,8 +17,8 @@ namespace cordwood::security {
 inline constexpr std::string_view kJaasFileKey = "java.security.auth.login.config";
 
 // Sets NAME to VALUE for each -DNAME=VALUE in `options`, which is the value of the environment variable KAFKA_OPTS. It
-// skips keys that are already set, and keys that start with "ssl.", "sasl.", "security." or "listener.", which Kafka does
-// not read from system properties.
+// skips keys that are already set, and keys that start with "ssl.", "sasl.", "security." or "listener.", which Kafka
+// does not read from system properties.
 void add_java_options(Settings& settings, std::string_view options);
 
 // Fails unless `mechanism` is PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER. The error names the setting `key`.

@@ -35,8 +35,8 @@ class JaasTokenizer {
 
   JaasToken next();
 
-  // The first string so far that ended with its line instead of a quote. Java accepts such a string, but it is the likely
-  // cause of any error after it.
+  // The first string so far that ended with its line instead of a quote. Java accepts such a string, but it is the
+  // likely cause of any error after it.
   const std::optional<JaasToken>& first_unclosed_string() const { return first_unclosed_string_; }
 
  private:

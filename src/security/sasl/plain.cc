@@ -38,7 +38,8 @@ class PlainServer final : public SaslServer {
     const std::string_view password = parts[2];
     if (user.empty()) return Error{Errc::invalid, "Authentication failed: username not specified"};
     if (password.empty()) return Error{Errc::invalid, "Authentication failed: password not specified"};
-    if (!is_password_of(user, password)) return Error{Errc::invalid, "Authentication failed: Invalid username or password"};
+    if (!is_password_of(user, password))
+      return Error{Errc::invalid, "Authentication failed: Invalid username or password"};
     if (!authorization_id.empty() && authorization_id != user) {
       return Error{Errc::invalid, std::string(kForeignAuthorizationId)};
     }

@@ -1,5 +1,5 @@
-// SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677) as Kafka uses them: without channel binding or SASLprep, and with
-// the extension "tokenauth=true" for delegation tokens (KIP-48).
+// SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677) as Kafka uses them: without channel binding or SASLprep, and
+// with the extension "tokenauth=true" for delegation tokens (KIP-48).
 #pragma once
 
 #include <cstdint>

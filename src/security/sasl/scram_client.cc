@@ -53,10 +53,15 @@ class ScramClient final : public SaslClient {
 
   Result<std::optional<ByteVector>> step(BytesView reply) override {
     switch (std::exchange(stage_, Stage::ended)) {
-      case Stage::start: return to_vector(as_bytes(first_message()));
-      case Stage::server_first: return to_vector(as_bytes(TRY(final_message(as_text(reply)))));
-      case Stage::server_final: TRY(verify_server(as_text(reply))); return std::optional<ByteVector>();
-      case Stage::ended: break;
+      case Stage::start:
+        return to_vector(as_bytes(first_message()));
+      case Stage::server_first:
+        return to_vector(as_bytes(TRY(final_message(as_text(reply)))));
+      case Stage::server_final:
+        TRY(verify_server(as_text(reply)));
+        return std::optional<ByteVector>();
+      case Stage::ended:
+        break;
     }
     return fail("the exchange has already ended");
   }
