@@ -5,6 +5,7 @@
 #include <set>
 
 #include "offline/file_copy.h"
+#include "offline/file_modes.h"
 #include "storage/check/finished_directory.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
@@ -108,7 +109,7 @@ class Repairer {
   }
 
   Result<void> copy_to(const io::Path& directory, const std::vector<std::string>& names) {
-    TRY(fs_.create_directories(directory));
+    TRY(create_directory_like(fs_, directory_, directory));
     for (const std::string& name : names) {
       const io::Path from = io::join(directory_, name);
       const io::Path to = io::join(directory, name);

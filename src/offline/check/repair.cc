@@ -14,6 +14,7 @@
 #include "datadir/broker_directories.h"
 #include "datadir/data_directory.h"
 #include "offline/file_copy.h"
+#include "offline/file_modes.h"
 #include "datadir/named_paths.h"
 #include "offline/check/partition_repair.h"
 #include "offline/preflight_gate.h"
@@ -187,6 +188,7 @@ class Repair {
     const Inside inside = place.is_whole ? Inside::log_dir : Inside::partition;
     for (const io::Path& root : roots) TRY(expect_outside(fs_, to, root));
     for (const io::Path& root : roots) total += TRY(size_below(root, inside));
+    if (!TRY(fs_.exists(to))) TRY(create_directory_like(fs_, place.log_dir, to));
     Progress progress(session_, "copy", total);
     for (const io::Path& root : roots) TRY(copy_tree(root, place.is_whole ? to : io::join(to, io::file_name(root)), inside, progress));
     for (io::Path& partition : place.partitions) partition = io::join(to, io::file_name(partition));
@@ -209,7 +211,7 @@ class Repair {
   }
 
   Result<void> copy_tree(const io::Path& from, const io::Path& to, Inside inside, Progress& progress) {
-    TRY(fs_.create_directories(to));
+    if (!TRY(fs_.exists(to))) TRY(create_directory_like(fs_, from, to));
     for (const io::DirectoryEntry& entry : TRY(fs_.list(from))) {
       if (session_.interrupted) return Error{Errc::closed, "interrupted: the copy is incomplete"};
       const io::Path source = io::join(from, entry.name);
@@ -555,7 +557,7 @@ class Repair {
         io::Path candidate = io::join(all, fmt::format("{:06}", number));
         if (!TRY(fs_.exists(candidate))) quarantine_root_ = std::move(candidate);
       }
-      TRY(fs_.create_directories(*quarantine_root_));
+      TRY(create_directory_like(fs_, log_dir, *quarantine_root_));
       TRY(fs_.sync_directory(all));
       tell(place.log_dir, fmt::format("the original files are saved in {}", *quarantine_root_), [&](JsonLine& line) { line.text("action", "quarantine").text("path", *quarantine_root_); });
     }

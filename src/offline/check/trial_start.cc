@@ -137,6 +137,8 @@ std::vector<std::string> TrialStart::warnings(Phase phase) const {
   const std::vector<std::string> lines = logger_.lines();
   std::vector<std::string> warnings;
   for (std::size_t i = phase == Phase::after_loading ? lines_until_loaded_ : 0; i < lines.size(); ++i) {
+    // The trial has none of the broker's listeners, so it cannot tell whether their settings have an effect.
+    if (lines[i].starts_with("WARN dynamic setting 'listener.name.")) continue;
     const bool is_warning = lines[i].starts_with("WARN") || lines[i].starts_with("ERROR");
     if (is_warning && seen.insert(lines[i]).second) warnings.push_back(lines[i]);
   }

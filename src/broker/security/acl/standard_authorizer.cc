@@ -1,5 +1,6 @@
 #include "broker/security/acl/standard_authorizer.h"
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <utility>
@@ -117,6 +118,13 @@ Result<std::shared_ptr<StandardAuthorizer>> StandardAuthorizer::open(const Confi
                                                 escape_for_log(class_name), kStandardAuthorizerClass)};
   }
   AuthorizerSettings settings = TRY(AuthorizerSettings::from_config(config));
+  // The subject of a certificate contains commas, so a comma alone is no sign of an error.
+  if (std::ranges::any_of(settings.super_users, [](const std::string& principal) {
+        return principal.contains(",User:") || principal.contains(", User:");
+      })) {
+    logger.warn("{} has principals that are separated by a comma, so they count as one name. Use semicolons",
+                setting_with_origin(config, "super.users"));
+  }
   if (!config.is_cluster_member) settings.super_users.emplace(kInspectorPrincipal);
   return std::make_shared<StandardAuthorizer>(std::move(settings), clock, logger, registry);
 }
