@@ -175,7 +175,7 @@ def test_a_denied_topic_is_reported(application, node, client, is_visible):
     assert node.end_offset(app.name) == 0
 
 
-@pytest.mark.parametrize("client", [case(c) for c in CLIENTS if c != "kcat"])
+@pytest.mark.parametrize("client", [case(c, is_everyday=c == "java") for c in CLIENTS if c != "kcat"])
 def test_a_transaction_needs_only_its_acls(application, node, client, wait_until):
     source = application("SASL_PLAINTEXT", "PLAIN").allow_all_it_needs()
     target = application("SASL_PLAINTEXT", "PLAIN").allow_all_it_needs()
@@ -235,7 +235,7 @@ def test_reauthentication_under_load_loses_and_duplicates_nothing(application, n
 @pytest.mark.parametrize("quota", ["producer_byte_rate", "consumer_byte_rate"])
 @pytest.mark.parametrize(
     ("client", "seconds"),
-    [case(c, 1.5) for c in ("java", "librdkafka")] + [case(c, 4, is_everyday=False) for c in CLIENTS],
+    [case("librdkafka", 1.5), *(case(c, 4, is_everyday=False) for c in CLIENTS)],
 )
 def test_a_quota_slows_a_client_down_without_loss(application, node, quota, seconds, wait_until):
     rate = 200_000
@@ -257,7 +257,7 @@ def test_a_quota_slows_a_client_down_without_loss(application, node, quota, seco
     wait_until(run_until_throttled, "a throttled request")
 
 
-@pytest.mark.parametrize("client", [case(c, is_everyday=c != "java") for c in CLIENTS])
+@pytest.mark.parametrize("client", [case(c, is_everyday=c == "librdkafka") for c in CLIENTS])
 def test_large_records_reach_a_slow_reader_intact_over_tls(application, node):
     app = application("SASL_SSL", "PLAIN").allow_all_it_needs()
     values = random_values(10, 3_000_002, 16_384, 5 << 20, 10)
