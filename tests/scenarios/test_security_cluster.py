@@ -187,6 +187,10 @@ def test_local_cluster_over_sasl_ssl(tmp_path, users):
             admin.set_user("bob", users.password("bob"))
             admin.add_acls(*ALICE_ACLS, acl("bob", WRITE, "orders"))
             admin.set_quota("bob", "producer_byte_rate", LOW_BYTE_RATE)
+            host_quota = quota_entry("localhost", "connection_creation_rate", 1000)
+            host_quota["entity"][0]["entity_type"] = "ip"
+            looked_up = admin.call("49_alter_client_quotas", 1, entries=[host_quota], validate_only=True)
+            assert looked_up["entries"][0]["error_code"] == 0
             described = admin.call("32_describe_configs", 4, resources=[{"resource_type": 4, "resource_name": "1"}])
         rules = wait_for_same_rules(users, ports, 9)
         commit_and_read_transaction(users, ports, 3)
