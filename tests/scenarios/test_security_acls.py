@@ -9,6 +9,7 @@ from pathlib import Path
 import harness
 import pytest
 import wire
+from broker_process import BrokerProcess
 from bulk_requests import BulkConnection, decode, error_codes, frame
 
 ANY = 1
@@ -360,3 +361,11 @@ def test_the_apis_respond_like_kafka(start_broker, cordwood, wait_until, tmp_pat
                     lambda stored=stored: response_of(kafka.port, "DescribeAcls", 3, acl_filter()) == stored,
                     f"the same ACLs after {api} {request!s:.500}",
                 )
+
+
+@pytest.mark.parametrize(("users", "warns"), [("User:a, User:b", True), ("User:CN=a,O=b;User:c", False)])
+def test_super_users_separated_by_a_comma_cause_a_warning(users, warns, tmp_path):
+    settings = {**AUTHORIZER, "super.users": users, "cordwood.inspector.listener": ""}
+    overrides = [word for key, value in settings.items() for word in ("--override", f"{key}={value}")]
+    with BrokerProcess(tmp_path, "--ephemeral", *overrides) as broker:
+        assert ("Use semicolons" in broker.log) == warns
