@@ -10,6 +10,7 @@ from broker_process import BrokerProcess, environment
 
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule"
+SCRAM_MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule"
 
 
 @pytest.fixture(scope="module")
@@ -174,3 +175,14 @@ def test_dynamic_sasl_settings_apply_from_the_next_start_and_cannot_prevent_it(c
     assert "restart the broker" in restart_and_set("static", f'{PLAIN_MODULE} required user_dynamic="{password}";')
     assert "ERROR" not in restart_and_set("dynamic", f"broken {password}")
     assert "the dynamic SASL settings are skipped" in restart_and_set("static", users[key])
+
+
+def test_a_listener_on_which_nobody_can_log_in_gets_a_warning(tmp_path):
+    settings = {
+        **base_settings(tmp_path),
+        "listeners": "SASL_PLAINTEXT://127.0.0.1:0",
+        "sasl.enabled.mechanisms": "SCRAM-SHA-256",
+        "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config": f"{SCRAM_MODULE} required;",
+    }
+    with BrokerProcess(tmp_path, write(tmp_path / "server.properties", settings), "--topic", "t") as broker:
+        assert broker.log.count("nobody can log in on the listener SASL_PLAINTEXT") == 1

@@ -53,7 +53,8 @@ void report_unserved_state(const Config& config, const metadata::Image& image, c
   };
   if (!has_authorizer(config)) {
     report("acls", image.acls.size(), "ACL",
-           "not enforced: every client may read, write and delete everything. To enforce ACLs, set "
+           "not enforced with these settings: every client may read, write and delete everything. To enforce ACLs, "
+           "the broker's server.properties needs "
            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
   }
   report("group_settings", count_groups_with_ignored_settings(image), "group configuration",

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/log.h"
 #include "base/mutex.h"
 #include "broker/metadata/image.h"
 #include "broker/security/authentication/listener_mechanisms.h"
@@ -44,9 +45,11 @@ class ScramUsers {
 }  // namespace authenticator_parts
 
 struct Authenticator::State {
-  explicit State(const Clock& broker_clock) : clock(broker_clock) {}
+  explicit State(const security::Environment& environment) : clock(environment.clock), logger(environment.logger) {}
 
   const Clock& clock;
+  Logger& logger;
+  std::vector<std::string> scram_only_listeners;  // emptied by the first image
   authenticator_parts::ScramUsers users;
   std::vector<ListenerMechanisms> listeners;
   std::unique_ptr<LoginMonitor> monitor;
@@ -57,7 +60,7 @@ Authenticator::~Authenticator() = default;
 
 Result<std::unique_ptr<Authenticator>> Authenticator::open(Options options, const security::Environment& environment,
                                                            metrics::Registry& registry) {
-  auto state = std::make_unique<State>(environment.clock);
+  auto state = std::make_unique<State>(environment);
   const ScramAccounts accounts{
       .find_user = [users = &state->users](security::ScramMechanism mechanism,
                                            std::string_view name) { return users->find(mechanism, name); },
@@ -66,6 +69,10 @@ Result<std::unique_ptr<Authenticator>> Authenticator::open(Options options, cons
   for (const Listener& listener : options.listeners) {
     state->listeners.push_back(TRY(ListenerMechanisms::open(listener.name, listener.settings, accounts, environment)));
     names.push_back(listener.name);
+    if (std::ranges::all_of(listener.settings.list("sasl.enabled.mechanisms"),
+                            [](const std::string& mechanism) { return mechanism.starts_with("SCRAM-"); })) {
+      state->scram_only_listeners.push_back(listener.name);
+    }
   }
   state->monitor = std::make_unique<LoginMonitor>(names, registry, environment.clock, environment.logger);
   return std::unique_ptr<Authenticator>(new Authenticator(std::move(state)));
@@ -73,6 +80,13 @@ Result<std::unique_ptr<Authenticator>> Authenticator::open(Options options, cons
 
 void Authenticator::apply(const std::shared_ptr<const metadata::Image>& image) {
   state_->users.apply(image);
+  for (const std::string& listener : std::exchange(state_->scram_only_listeners, {})) {
+    if (!image->scram.empty()) break;
+    state_->logger.warn(
+        "nobody can log in on the listener {}: it accepts only SCRAM, and there is no SCRAM user. Add one with "
+        "kafka-configs on another listener, or format a new directory with `storage format --add-scram`",
+        listener);
+  }
 }
 
 bool Authenticator::admit(protocol::Request& request, const ApiVersionsHandler& api_versions) const {

@@ -50,7 +50,8 @@ class Authenticator {
                                                      metrics::Registry& registry);
   ~Authenticator();
 
-  // Makes later logins use the SCRAM credentials in `image`. Until the first call there are none.
+  // Makes later logins use the SCRAM credentials in `image`. Until the first call there are none. The first call warns
+  // about listeners on which nobody can log in. Calls must not overlap.
   void apply(const std::shared_ptr<const metadata::Image>& image);
 
   // Call this first for every frame from a SASL listener, on the connection's loop, and before its header is decoded:
