@@ -73,6 +73,7 @@ def measure_produce(cluster: Cluster, args: argparse.Namespace) -> Figures:
     user_before, system_before = cpu_seconds(cluster)
     written = run_load(cluster, topic, "throughput", args.megabytes)
     user, system = cpu_seconds(cluster)
+    os.sync()  # or the kernel's writeback of that load would be measured
     latency = run_load(cluster, topic, "latency", LATENCY_SAMPLES)
     delete_topic(cluster, topic)
     gigabytes = written["bytes"] / 1e9
@@ -91,6 +92,7 @@ def measure_catch_up(cluster: Cluster, args: argparse.Namespace) -> Figures:
     topic = new_topic(cluster, PARTITIONS, replicas=(1, 2))
     written = run_load(cluster, topic, "throughput", 2 * args.megabytes)
     states = cluster.metadata().partitions
+    os.sync()
     began = time.monotonic()
     cluster.reassign({(topic, index): [*states[topic, index].replicas, 3] for index in range(PARTITIONS)})
     seconds = time.monotonic() - began
@@ -136,7 +138,7 @@ def compare(
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--megabytes", type=int, default=500, help="produced in a round")
     parser.add_argument("--partitions", type=int, default=1000, help="of the restarted broker; 0 skips the restarts")
     # Three JVMs share the cores, so they need longer than one.
