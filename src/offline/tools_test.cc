@@ -370,8 +370,7 @@ TEST(Change, WantsADirectoryOrAnInspector) {
   } kCases[] = {
       {{}, "pass a log directory, or --inspector for a running broker"},
       {{"/data", "--token", "x"}, "--token requires --inspector"},
-      {{"--inspector", "https://localhost"}, "the inspector does not support https. Use http://HOST:PORT"},
-      {{"--inspector", "localhost:nine"}, "'localhost:nine' is not a valid inspector address. Use http://HOST:PORT"},
+      {{"--inspector", "localhost:nine"}, "'localhost:nine' is not a valid inspector address. Use http://HOST:PORT or https://HOST:PORT"},
       {{"--inspector", "localhost", "/data"}, "with --inspector, pass only topics and no directory: '/data' is not a topic name"},
       {{"--inspector", "localhost", "--config", "x"}, "--config cannot be used with --inspector, because a running broker uses its own settings"},
       {{"--inspector", "localhost", "--dry-run"}, "with --inspector, only 'retain' and 'compact' support --dry-run"},
