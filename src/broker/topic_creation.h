@@ -17,7 +17,8 @@ namespace cordwood::broker {
 class Broker;
 
 // What topic decisions need of this broker. Valid while the broker is. Only for a single node.
-metadata::TopicRules topic_rules(Broker& broker, metadata::PartitionGate gate = nullptr);
+metadata::TopicRules topic_rules(Broker& broker, metadata::PartitionGate gate);
+inline metadata::TopicRules topic_rules(Broker& broker) { return topic_rules(broker, nullptr); }
 
 // The CreateTopics entry of an automatic creation of `name`: defaults of the broker, or an internal topic's own settings.
 protocol::CreateTopicsRequest::Topic automatic_topic(const Config& config, const std::string& name);

@@ -40,10 +40,12 @@ class ConnectionLimits {
   // Whether `listener` is the exempt one, and there are more connections than max_connections.
   bool is_exceeded_by(const std::string& listener) const;
   // False when the address has as many as it may have.
-  bool admit(const std::string& address, const std::string& listener = {});
+  bool admit(const std::string& address, const std::string& listener);
+  bool admit(const std::string& address) { return admit(address, {}); }
   // Admits a connection regardless of the limits, because another one is about to leave.
   void admit_replacement(const std::string& address, const std::string& listener);
-  void leave(const std::string& address, const std::string& listener = {});
+  void leave(const std::string& address, const std::string& listener);
+  void leave(const std::string& address) { leave(address, {}); }
   // Calls `wake` once, when a connection has left or the limits have changed.
   void when_one_leaves(std::function<void()> wake);
   std::int64_t count() const;

@@ -36,7 +36,10 @@ class ConnectionSet {
   // Takes over a connected socket that the limits have admitted under the peer's remote_host and listener_name. With
   // `login`, the client must authenticate first.
   void add(std::unique_ptr<Transport> transport, std::shared_ptr<const protocol::Peer> peer,
-           std::optional<SaslLimits> login = std::nullopt);
+           std::optional<SaslLimits> login);
+  void add(std::unique_ptr<Transport> transport, std::shared_ptr<const protocol::Peer> peer) {
+    add(std::move(transport), std::move(peer), std::nullopt);
+  }
   // Makes TLS connections read files that are not cached on `pool` instead of the loop. The loop must outlive its tasks.
   void set_disk_pool(IoPool& pool) { disk_pool_ = &pool; }
   // Closes the connection that has been idle longest, on any listener but this one. Returns false if there is none.

@@ -36,7 +36,8 @@ class PayloadWriter {
   void start(protocol::Payload payload);
   bool busy() const { return busy_; }
   // `mode` applies under TLS. Only with ReadMode::cached_only can the result be cold_file.
-  Progress write(Transport& transport, ByteCount at_most, ReadMode mode = ReadMode::may_wait);
+  Progress write(Transport& transport, ByteCount at_most, ReadMode mode);
+  Progress write(Transport& transport, ByteCount at_most) { return write(transport, at_most, ReadMode::may_wait); }
 
   // After cold_file: the next bytes to send, at most kMaxColdBytes.
   FileRange cold_range() const;

@@ -75,7 +75,10 @@ struct DeleteTopicsDecision {
   std::vector<DeletedTopic> topics;
 };
 DeleteTopicsDecision decide_delete_topics(const Image& image, const std::vector<DeletionTarget>& targets,
-                                          const PartitionGate& gate = nullptr);
+                                          const PartitionGate& gate);
+inline DeleteTopicsDecision decide_delete_topics(const Image& image, const std::vector<DeletionTarget>& targets) {
+  return decide_delete_topics(image, targets, nullptr);
+}
 
 struct GrownTopic {
   std::string name;
