@@ -30,11 +30,14 @@ bool is_reported_lost(const metadata::PartitionState& state, NodeId node) {
   return index < state.directories.size() && state.directories[index] == kLostDirectory;
 }
 
-// Whether the partition only lacks a leader because another replica with all committed records is not running.
+// Whether the partition only lacks a leader because another replica, which the controller will elect, is not running.
 bool awaits_other_replica(const metadata::PartitionState& state, NodeId node) {
+  if (state.leader) return false;
   const auto is_other = [node](NodeId replica) { return replica != node; };
-  return !state.leader &&
-         (std::ranges::any_of(state.isr, is_other) || std::ranges::any_of(state.eligible_leader_replicas, is_other));
+  if (state.isr.empty() && state.eligible_leader_replicas.empty()) {
+    return !state.last_known_elr.empty() && is_other(state.last_known_elr.front());
+  }
+  return std::ranges::any_of(state.isr, is_other) || std::ranges::any_of(state.eligible_leader_replicas, is_other);
 }
 
 }  // namespace
