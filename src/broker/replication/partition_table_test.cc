@@ -32,6 +32,11 @@ TEST_F(MemberPartitionTable, AWipedReplicaNeverLeadsAndIsRefilledOnceAnotherDoes
   EXPECT_EQ(table->withheld(), (PartitionTable::Withheld{{kTopicId, PartitionId{0}}}));
   EXPECT_FALSE(world.logger.contains("t-0 is offline on this broker")) << "broker 2 will lead when it is back";
   leaderless.isr.clear();
+  leaderless.last_known_elr = {NodeId{2}, NodeId{3}};
+  set_partition(0, leaderless);
+  publish();
+  EXPECT_FALSE(world.logger.contains("t-0 is offline on this broker")) << "broker 2 is the last known replica";
+  leaderless.last_known_elr.clear();
   set_partition(0, leaderless);
   publish();
   EXPECT_TRUE(world.logger.contains("t-0 is offline on this broker"));
