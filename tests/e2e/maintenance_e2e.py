@@ -94,7 +94,8 @@ def says_what_is_wrong(broker, url):
     check("support --dry-run" in err and code == 1, err)
     # The broker's own port speaks another language, which ends the connection.
     code, _, err = ask("roll", "--inspector", f"http://{broker.address()}")
-    check_equal((code, err), (1, f"cordwood roll: the server at {broker.address()} is not a Cordwood inspector\n"), "a port of Kafka's protocol")
+    check_equal((code, err), (1, f"cordwood roll: the server at {broker.address()} is not a Cordwood inspector, or its URL must start with https://\n"),
+                "a port of Kafka's protocol")
     nobody = harness.free_port()
     code, _, err = ask("roll", "--inspector", f"127.0.0.1:{nobody}")
     check(code == 1 and "Connection refused" in err and "Apache Kafka has no inspector" in err, err)
