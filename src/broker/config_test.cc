@@ -137,10 +137,11 @@ TEST(Config, EveryKeyThatIsActedOnIsReadSomewhere) {
       "security.inter.broker.protocol", "replica.selector.class", "authorizer.class.name", "super.users",
       "allow.everyone.if.no.acl.found", "principal.builder.class", "max.connection.creation.rate",
       "connections.max.reauth.ms", "connection.failed.authentication.delay.ms", "cordwood.sasl.jaas.file",
-      "java.security.auth.login.config"};
-  // The parts of broker/security/ read these from Config::given.
+      "java.security.auth.login.config", "cordwood.inspector.metrics.token"};
+  // The parts of broker/security/, and node/http/http_settings.cc, read these from Config::given.
   const std::string_view security_prefixes[] = {
-      "ssl.", "sasl.", "delegation.token.", "quota.window.", "controller.quota.window.", "org.apache.kafka.sasl."};
+      "ssl.", "sasl.", "delegation.token.", "quota.window.", "controller.quota.window.", "org.apache.kafka.sasl.",
+      "cordwood.inspector.ssl."};
   for (const configs::BrokerKey& key : configs::broker_keys()) {
     bool bound = std::ranges::count(configs::config_bindings(), key.name, &configs::Binding::key) > 0;
     bool inherited = std::ranges::any_of(configs::topic_keys(), [&](const configs::TopicKey& topic) {
