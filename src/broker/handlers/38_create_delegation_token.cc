@@ -12,7 +12,7 @@ void handle_create_delegation_token(Broker& broker, Exchange exchange) {
   if (!exchange.decode(request)) return;
   if (const auto rejection = reject_token_creation(exchange, request)) return exchange.answer(*rejection);
   auto on_failure = token_creation_error(request, exchange.peer().principal, protocol::ErrorCode::KAFKA_STORAGE_ERROR);
-  submit_token_decision(broker, std::move(exchange), std::move(on_failure),
+  submit_token_decision(broker, std::move(exchange), on_failure,
                         [request = std::move(request), id = Uuid::random(broker.random())](
                             const TokenContext& context) { return decide_token_creation(context, request, id); });
 }
