@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 
+#include "base/per_thread.h"
 #include "base/result.h"
 #include "base/types.h"
 
@@ -22,14 +23,39 @@ class Headroom {
   // More than can be written until the next look. Then nothing is counted, and appends share no line of the cache.
   static constexpr ByteCount kPlenty{32 * GiB};
 
-  void set(ByteCount bytes) { bytes_.store(bytes.value, std::memory_order_relaxed); }
+  void set(ByteCount bytes) {
+    collect_unreported();
+    bytes_.store(bytes.value, std::memory_order_relaxed);
+  }
   // Whether there is still some after these bytes.
   bool take(ByteCount bytes) {
-    return bytes_.load(std::memory_order_relaxed) >= kPlenty.value ||
-           bytes_.fetch_sub(bytes.value, std::memory_order_relaxed) >= bytes.value;
+    const std::int64_t left = bytes_.load(std::memory_order_relaxed);
+    if (left >= kPlenty.value) return true;
+    std::int64_t taken = bytes.value;
+    if (left - taken < kMaxUnreported) {
+      taken += collect_unreported();
+    } else {
+      std::atomic<std::int64_t>& unreported = unreported_.local();
+      if (unreported.fetch_add(taken, std::memory_order_relaxed) + taken < kReportBytes) return true;
+      taken = unreported.exchange(0, std::memory_order_relaxed);
+    }
+    return bytes_.fetch_sub(taken, std::memory_order_relaxed) >= taken;
   }
 
  private:
+  // Far from the floor, each thread subtracts its bytes from the shared counter in steps of this size.
+  static constexpr std::int64_t kReportBytes = 4 * MiB;
+  static constexpr std::int64_t kMaxUnreported = kReportBytes * std::int64_t{ThreadSlot::kCount};
+
+  std::int64_t collect_unreported() {
+    std::int64_t sum = 0;
+    unreported_.for_each([&sum](std::atomic<std::int64_t>& bytes) {
+      if (bytes.load(std::memory_order_relaxed) != 0) sum += bytes.exchange(0, std::memory_order_relaxed);
+    });
+    return sum;
+  }
+
+  PerThread<std::atomic<std::int64_t>> unreported_;
   std::atomic<std::int64_t> bytes_{kPlenty.value};
 };
 

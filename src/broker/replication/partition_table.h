@@ -1,6 +1,6 @@
 // broker/replication/partition_table.h — every partition this broker holds; follows the Image.
 //
-// Threads: lookups are safe for all and take a shared lock briefly; apply_image() comes from the controller's thread.
+// Threads: lookups are safe for all and do not contend with each other; apply_image() comes from the controller's thread.
 #pragma once
 
 #include <atomic>
@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/read_mostly_mutex.h"
 #include "broker/metadata/image.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/partition_warnings.h"
@@ -105,7 +106,7 @@ class PartitionTable {
   std::map<TopicPartition, IsNew> failed_creations_;
   Withheld withheld_;
   std::map<TopicPartition, Offset> gaps_;  // see RecoveryReport::unflushed_gap; until the partition has a leader
-  mutable std::shared_mutex mu_;
+  mutable ReadMostlyMutex mu_;
   // Each key's text points into its Partition's name.
   std::unordered_map<ByName, std::shared_ptr<Partition>, Hash> by_name_;
   std::unordered_map<ById, std::shared_ptr<Partition>, Hash> by_id_;
