@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/bound_function.h"
 #include "base/clock.h"
 #include "base/mutex.h"
 
@@ -24,6 +25,12 @@ class Executor {
   virtual TimerId schedule(MonotonicNs deadline, std::function<void()> function) = 0;
   // A function that already runs is not stopped; an unknown or expired id is ignored.
   virtual void cancel(TimerId id) = 0;
+
+  // The same as post() and schedule(). An event loop runs these without allocating.
+  virtual void post_bound(BoundFunction function) { post(std::move(function).to_function()); }
+  virtual TimerId schedule_bound(MonotonicNs deadline, BoundFunction function) {
+    return schedule(deadline, std::move(function).to_function());
+  }
 };
 
 // Runs nothing by itself: a test calls run_ready() after posting or after moving the clock.

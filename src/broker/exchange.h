@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/spares.h"
 #include "protocol/error_code.h"
 #include "protocol/exchange.h"
 #include "protocol/header.h"
@@ -111,9 +112,7 @@ class Exchange {
   // In the layout of another version than the request's.
   template <class Message>
   void answer_as(const Message& message, std::int16_t version) {
-    constexpr std::size_t kTypicalResponseBytes = 128;
-    protocol::Encoder encoder(Message::form(version));
-    encoder.reserve(kTypicalResponseBytes);
+    protocol::Encoder encoder = protocol::Encoder::for_response(Message::form(version));
     encoder.i32(correlation_id_);
     const bool has_tags = protocol::response_header_form(Message::kApiKey, version) == protocol::Form::flexible;
     if (has_tags) encoder.uvarint(0);
@@ -150,7 +149,7 @@ class Exchange {
   std::int16_t api_key_;
   std::int16_t version_;
   std::int32_t correlation_id_;
-  std::string client_id_;
+  Reused<std::string, Exchange> client_id_;
   std::size_t body_at_;
   Admission admission_;
   ByteCount released_bytes_;

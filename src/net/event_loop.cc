@@ -35,7 +35,8 @@ EventLoop::~EventLoop() { refuse_and_drop(); }
 void EventLoop::refuse_and_drop() {
   // Destroyed after the lock, and with closed_ set: destroying a function may post another one (a responder that closes
   // its connection).
-  std::vector<std::function<void()>> posted;
+  const std::vector<BoundFunction> deferred = std::exchange(deferred_, {});
+  std::vector<BoundFunction> posted;
   TimerHeap timers;
   MutexLock lock(mu_);
   closed_ = true;
@@ -43,7 +44,11 @@ void EventLoop::refuse_and_drop() {
   std::swap(timers, timers_);
 }
 
-void EventLoop::post(std::function<void()> function) {
+void EventLoop::defer(std::function<void()> function) { deferred_.emplace_back(std::move(function)); }
+
+void EventLoop::post(std::function<void()> function) { post_bound(BoundFunction(std::move(function))); }
+
+void EventLoop::post_bound(BoundFunction function) {
   bool must_wake = false;
   {
     MutexLock lock(mu_);
@@ -56,13 +61,17 @@ void EventLoop::post(std::function<void()> function) {
 }
 
 TimerId EventLoop::schedule(MonotonicNs deadline, std::function<void()> function) {
+  return schedule_bound(deadline, BoundFunction(std::move(function)));
+}
+
+TimerId EventLoop::schedule_bound(MonotonicNs deadline, BoundFunction function) {
   TimerId id = 0;
   bool must_wake = false;
   {
     MutexLock lock(mu_);
     if (closed_) return 0;
     auto before = timers_.earliest();
-    id = timers_.add(deadline, std::move(function));
+    id = timers_.add_bound(deadline, std::move(function));
     must_wake = (!before || deadline < *before) && !wake_written_ && !on_loop_thread();
     wake_written_ = wake_written_ || must_wake;
   }
@@ -71,9 +80,9 @@ TimerId EventLoop::schedule(MonotonicNs deadline, std::function<void()> function
 }
 
 void EventLoop::cancel(TimerId id) {
-  std::function<void()> cancelled;  // destroyed after the lock
+  BoundFunction cancelled;  // destroyed after the lock
   MutexLock lock(mu_);
-  cancelled = timers_.cancel(id);
+  cancelled = timers_.cancel_bound(id);
 }
 
 Result<EventLoop::WatchId> EventLoop::watch(int fd, std::uint32_t epoll_events, Handler& handler) {
@@ -148,6 +157,7 @@ void EventLoop::stop() {
 }
 
 int EventLoop::wait_ms(std::int64_t at_most_ms) {
+  if (!deferred_.empty()) return 0;
   MutexLock lock(mu_);
   if (!posted_.empty() || stopping_.load(std::memory_order_relaxed)) return 0;
   std::int64_t wait = at_most_ms;
@@ -183,10 +193,17 @@ std::size_t EventLoop::turn(std::int64_t wait_at_most_ms) {
     wake_written_ = false;
     std::swap(running_, posted_);
   }
-  for (auto& function : running_) {
+  ran += run_all();
+
+  std::swap(running_, deferred_);
+  return ran + run_all();
+}
+
+std::size_t EventLoop::run_all() {
+  const std::size_t ran = running_.size();
+  for (BoundFunction& function : running_) {
     function();
-    function = nullptr;
-    ++ran;
+    function = {};
   }
   running_.clear();
   return ran;
@@ -201,13 +218,13 @@ std::size_t EventLoop::run_due_timers() {
     most = timers_.size();
   }
   for (; ran < most; ++ran) {
-    std::optional<std::function<void()>> due;
+    BoundFunction due;
     {
       MutexLock lock(mu_);
-      due = timers_.take_due(now);
+      due = timers_.take_due_bound(now);
     }
     if (!due) break;
-    (*due)();
+    due();
   }
   return ran;
 }

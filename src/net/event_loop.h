@@ -42,6 +42,12 @@ class EventLoop final : public Executor {
   void post(std::function<void()> function) override;
   TimerId schedule(MonotonicNs deadline, std::function<void()> function) override;
   void cancel(TimerId id) override;
+  void post_bound(BoundFunction function) override;
+  TimerId schedule_bound(MonotonicNs deadline, BoundFunction function) override;
+
+  // Runs `function` at the end of this iteration, after the posted functions. It must be called on the loop's thread. If
+  // a deferred function calls it, `function` runs in the next iteration.
+  void defer(std::function<void()> function);
 
   // Calls `handler` when `fd` has one of `epoll_events`. The handler must be unwatched before it or the descriptor goes;
   // once unwatched it is not called again, not even for events of the turn that is under way.
@@ -71,6 +77,8 @@ class EventLoop final : public Executor {
   Watch* find(WatchId id);
   int wait_ms(std::int64_t at_most_ms);
   std::size_t run_due_timers();
+  // Runs and empties running_.
+  std::size_t run_all();
   void refuse_and_drop();
   void wake();
 
@@ -82,10 +90,11 @@ class EventLoop final : public Executor {
 
   std::vector<Watch> watches_;
   std::vector<std::uint32_t> free_watches_;
-  std::vector<std::function<void()>> running_;
+  std::vector<BoundFunction> running_;
+  std::vector<BoundFunction> deferred_;
 
   Mutex mu_;
-  std::vector<std::function<void()>> posted_ GUARDED_BY(mu_);
+  std::vector<BoundFunction> posted_ GUARDED_BY(mu_);
   TimerHeap timers_ GUARDED_BY(mu_);
   bool wake_written_ GUARDED_BY(mu_) = false;
   bool closed_ GUARDED_BY(mu_) = false;

@@ -5,6 +5,10 @@
 namespace cordwood::net {
 
 TimerId TimerHeap::add(MonotonicNs deadline, std::function<void()> function) {
+  return add_bound(deadline, BoundFunction(std::move(function)));
+}
+
+TimerId TimerHeap::add_bound(MonotonicNs deadline, BoundFunction function) {
   std::uint32_t index;
   if (free_.empty()) {
     index = static_cast<std::uint32_t>(slots_.size());
@@ -23,7 +27,9 @@ TimerId TimerHeap::add(MonotonicNs deadline, std::function<void()> function) {
   return (static_cast<TimerId>(slot.generation) << 32) | (index + 1);
 }
 
-std::function<void()> TimerHeap::cancel(TimerId id) {
+std::function<void()> TimerHeap::cancel(TimerId id) { return cancel_bound(id).to_function(); }
+
+BoundFunction TimerHeap::cancel_bound(TimerId id) {
   auto low = static_cast<std::uint32_t>(id);
   if (low == 0 || low > slots_.size()) return {};
   const Slot& slot = slots_[low - 1];
@@ -33,6 +39,11 @@ std::function<void()> TimerHeap::cancel(TimerId id) {
 
 std::optional<std::function<void()>> TimerHeap::take_due(MonotonicNs now) {
   if (heap_.empty() || heap_.front().deadline > now) return std::nullopt;
+  return remove(0).to_function();
+}
+
+BoundFunction TimerHeap::take_due_bound(MonotonicNs now) {
+  if (heap_.empty() || heap_.front().deadline > now) return {};
   return remove(0);
 }
 
@@ -70,7 +81,7 @@ void TimerHeap::sift_down(std::size_t at) {
   put(at, node);
 }
 
-std::function<void()> TimerHeap::remove(std::size_t at) {
+BoundFunction TimerHeap::remove(std::size_t at) {
   std::uint32_t index = heap_[at].slot;
   Node last = heap_.back();
   heap_.pop_back();
@@ -82,7 +93,7 @@ std::function<void()> TimerHeap::remove(std::size_t at) {
   Slot& slot = slots_[index];
   slot.used = false;
   free_.push_back(index);
-  return std::exchange(slot.function, nullptr);
+  return std::exchange(slot.function, {});
 }
 
 }  // namespace cordwood::net

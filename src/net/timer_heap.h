@@ -26,6 +26,11 @@ class TimerHeap {
   // Takes out the earliest function when its deadline is at or before `now`.
   std::optional<std::function<void()>> take_due(MonotonicNs now);
 
+  // The same three for functions with an owner. take_due_bound() returns an empty function if none is due.
+  TimerId add_bound(MonotonicNs deadline, BoundFunction function);
+  BoundFunction cancel_bound(TimerId id);
+  BoundFunction take_due_bound(MonotonicNs now);
+
   std::optional<MonotonicNs> earliest() const;
   std::size_t size() const { return heap_.size(); }
 
@@ -39,7 +44,7 @@ class TimerHeap {
     }
   };
   struct Slot {
-    std::function<void()> function;
+    BoundFunction function;
     std::uint32_t generation = 0;  // counts the uses of the slot, so that an old id does not hit its next user
     std::uint32_t at = 0;          // where in heap_
     bool used = false;
@@ -48,7 +53,7 @@ class TimerHeap {
   void put(std::size_t at, Node node);
   void sift_up(std::size_t at);
   void sift_down(std::size_t at);
-  std::function<void()> remove(std::size_t at);
+  BoundFunction remove(std::size_t at);
 
   std::vector<Node> heap_;
   std::vector<Slot> slots_;

@@ -34,8 +34,13 @@ Form response_header_form(std::int16_t api_key, std::int16_t version) {
 }
 
 Result<RequestHeader> decode_request_header(BytesView frame) {
-  Decoder decoder(frame, Form::classic);
   RequestHeader header;
+  TRY(decode_request_header(frame, header));
+  return header;
+}
+
+Result<void> decode_request_header(BytesView frame, RequestHeader& header) {
+  Decoder decoder(frame, Form::classic);
   header.api_key = decoder.i16();
   header.version = decoder.i16();
   header.correlation_id = decoder.i32();
@@ -43,7 +48,7 @@ Result<RequestHeader> decode_request_header(BytesView frame) {
   if (decoder.ok() && request_form(header.api_key, header.version) == Form::flexible) decoder.skip_tagged_fields();
   if (!decoder.ok()) return Error{Errc::invalid, "the request header is truncated or malformed"};
   header.body_at = decoder.position();
-  return header;
+  return {};
 }
 
 void encode_request_header(const RequestHeader& header, Encoder& encoder) {

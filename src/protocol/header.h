@@ -34,6 +34,8 @@ Form response_header_form(std::int16_t api_key, std::int16_t version);
 
 // `frame` without its length. Errors: invalid when it is cut short.
 Result<RequestHeader> decode_request_header(BytesView frame);
+// The same, but reuses the capacity of the client id in `header`.
+Result<void> decode_request_header(BytesView frame, RequestHeader& header);
 
 // The client's side; the body follows in request_form().
 void encode_request_header(const RequestHeader& header, Encoder& encoder);

@@ -38,4 +38,7 @@ struct Payload {
   }
 };
 
+// Empties a payload that has been sent, and keeps its buffers for this thread's next Encoder::for_response().
+void recycle(Payload& payload);
+
 }  // namespace cordwood::protocol

@@ -1,9 +1,12 @@
 #include "protocol/wire.h"
 
+#include <algorithm>
+#include <cstring>
 #include <limits>
 #include <utility>
 
 #include "base/check.h"
+#include "base/spares.h"
 
 namespace cordwood::protocol {
 namespace {
@@ -22,6 +25,8 @@ std::string_view cut(std::string_view text) {
   while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xc0) == 0x80) --end;
   return text.substr(0, end);
 }
+
+struct ResponseBuffers;  // the tag of their spares
 }  // namespace
 
 // Negative for null.
@@ -86,37 +91,71 @@ std::int64_t Decoder::array_count() {
 
 bool Decoder::struct_is_present() { return reader_.i8() >= 0; }
 
+void recycle(Payload& payload) {
+  // In reverse, so that the next response of the same shape finds each buffer in its old place.
+  for (auto piece = payload.pieces.rbegin(); piece != payload.pieces.rend(); ++piece) {
+    if (auto* bytes = std::get_if<ByteVector>(&*piece)) keep_spare<ResponseBuffers>(*bytes);
+  }
+  keep_spare(payload.pieces);
+  payload = {};
+}
+
+Encoder Encoder::for_response(Form form) {
+  Encoder encoder(form);
+  encoder.uses_spares_ = true;
+  encoder.done_.pieces = take_spare<std::vector<Payload::Piece>>();
+  return encoder;
+}
+
+void Encoder::extend_buffer() {
+  constexpr std::size_t kMinStep = 32;
+  constexpr std::size_t kMaxStep = 256;
+  if (uses_spares_ && buffer_.capacity() == 0) buffer_ = take_spare<ByteVector, ResponseBuffers>();
+  buffer_.resize(size_ + std::clamp(buffer_.capacity() - size_, uses_spares_ ? kMaxStep / 2 : kMinStep, kMaxStep));
+}
+
+void Encoder::raw(BytesView bytes) {
+  if (bytes.empty()) return;
+  if (bytes.size() <= buffer_.size() - size_) {
+    std::memcpy(buffer_.data() + size_, bytes.data(), bytes.size());
+  } else {
+    buffer_.resize(size_);
+    buffer_.insert(buffer_.end(), bytes.begin(), bytes.end());
+  }
+  size_ += bytes.size();
+}
+
 void Encoder::string(std::string_view v) {
   v = cut(v);
   if (form_ == Form::flexible) {
-    writer_.uvarint(v.size() + 1);
+    uvarint(v.size() + 1);
   } else {
-    writer_.i16(static_cast<std::int16_t>(v.size()));
+    i16(static_cast<std::int16_t>(v.size()));
   }
-  writer_.text(v);
+  raw(as_bytes(v));
 }
 
 void Encoder::nullable_string(const std::optional<std::string>& v) {
   if (v) return string(*v);
   if (form_ == Form::flexible) {
-    writer_.uvarint(0);
+    uvarint(0);
   } else {
-    writer_.i16(-1);
+    i16(-1);
   }
 }
 
 void Encoder::length(std::int64_t size) {
   CHECK(size <= std::numeric_limits<std::int32_t>::max(), "a field of {} bytes cannot be sent", size);
   if (form_ == Form::flexible) {
-    writer_.uvarint(static_cast<std::uint64_t>(size + 1));
+    uvarint(static_cast<std::uint64_t>(size + 1));
   } else {
-    writer_.i32(static_cast<std::int32_t>(size));
+    i32(static_cast<std::int32_t>(size));
   }
 }
 
 void Encoder::bytes(BytesView v) {
   length(static_cast<std::int64_t>(v.size()));
-  writer_.bytes(v);
+  raw(v);
 }
 
 void Encoder::nullable_bytes(const std::optional<ByteVector>& v) {
@@ -130,10 +169,9 @@ void Encoder::nullable_bytes(const std::optional<ByteVector>& v) {
 void Encoder::records(const Records& v) {
   length(v.size());
   if (v.range.size.value == 0) {
-    writer_.bytes(v.bytes);
+    raw(v.bytes);
     return;
   }
-  if (done_.pieces.empty()) done_.pieces.reserve(3);  // the bytes before the range, the range, and the bytes after it
   finish_piece();
   done_.pieces.emplace_back(v.range);
 }
@@ -152,9 +190,12 @@ void Encoder::null_array() { length(-1); }
 
 // The bytes written since the last file range become a piece of their own.
 void Encoder::finish_piece() {
-  if (writer_.size() == 0) return;
-  done_.pieces.emplace_back(writer_.take());
-  writer_ = ByteWriter();
+  if (size_ > 0) done_.pieces.emplace_back(take_buffer());
+}
+
+ByteVector Encoder::take_buffer() {
+  buffer_.resize(std::exchange(size_, 0));
+  return std::exchange(buffer_, {});
 }
 
 Payload Encoder::take() {
@@ -164,9 +205,9 @@ Payload Encoder::take() {
 
 ByteVector Encoder::take_bytes() {
   CHECK(done_.pieces.empty(), "{} pieces where one vector is asked for", done_.pieces.size());
-  return std::exchange(writer_, {}).take();
+  return take_buffer();
 }
 
-std::size_t Encoder::bytes_so_far() const { return static_cast<std::size_t>(done_.size()) + writer_.size(); }
+std::size_t Encoder::bytes_so_far() const { return static_cast<std::size_t>(done_.size()) + size_; }
 
 }  // namespace cordwood::protocol

@@ -4,6 +4,7 @@
 // kLargestArray (a limit of Kafka 4.4's own decoder), and one ok() at the end decides.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -81,22 +82,30 @@ class Decoder {
 class Encoder {
  public:
   explicit Encoder(Form form) : form_(form) {}
+  // Writes into buffers that this thread has passed to recycle(). They may be much larger than the message.
+  static Encoder for_response(Form form);
   Form form() const { return form_; }
 
-  // Allocates space for the first `size` bytes at once. Otherwise the buffer grows in steps, starting at one byte.
-  void reserve(std::size_t size) { writer_.buffer().reserve(size); }
+  // Allocates space for the first `size` bytes at once. Otherwise the buffer grows in steps.
+  void reserve(std::size_t size) { buffer_.reserve(size); }
 
-  void boolean(bool v) { writer_.i8(v ? 1 : 0); }
-  void i8(std::int8_t v) { writer_.i8(v); }
-  void i16(std::int16_t v) { writer_.i16(v); }
-  void u16(std::uint16_t v) { writer_.u16(v); }
-  void i32(std::int32_t v) { writer_.i32(v); }
-  void u32(std::uint32_t v) { writer_.u32(v); }
-  void i64(std::int64_t v) { writer_.i64(v); }
-  void f64(double v) { writer_.f64(v); }
-  void uuid(Uuid v) { writer_.uuid(v); }
-  void uvarint(std::uint64_t v) { writer_.uvarint(v); }
-  void raw(BytesView bytes) { writer_.bytes(bytes); }
+  void boolean(bool v) { i8(v ? 1 : 0); }
+  void i8(std::int8_t v) { fixed(v); }
+  void i16(std::int16_t v) { fixed(v); }
+  void u16(std::uint16_t v) { fixed(v); }
+  void i32(std::int32_t v) { fixed(v); }
+  void u32(std::uint32_t v) { fixed(v); }
+  void i64(std::int64_t v) { fixed(v); }
+  void f64(double v) { fixed(std::bit_cast<std::uint64_t>(v)); }
+  void uuid(Uuid v) {
+    fixed(v.high);
+    fixed(v.low);
+  }
+  void uvarint(std::uint64_t v) {
+    for (; v >= 0x80; v >>= 7) fixed(static_cast<std::uint8_t>(v | 0x80));
+    fixed(static_cast<std::uint8_t>(v));
+  }
+  void raw(BytesView bytes);
 
   void string(std::string_view v);
   void nullable_string(const std::optional<std::string>& v);
@@ -106,7 +115,7 @@ class Encoder {
   void nullable_records(const std::optional<Records>& v);
   void array_count(std::size_t count);
   void null_array();
-  void struct_mark(bool present) { writer_.i8(present ? 1 : -1); }
+  void struct_mark(bool present) { i8(present ? 1 : -1); }
 
   // Everything written so far, as pieces. The encoder is empty afterwards.
   Payload take();
@@ -118,8 +127,20 @@ class Encoder {
   void length(std::int64_t size);  // of bytes and records, and the count of an array; -1 for null
   void finish_piece();
 
-  ByteWriter writer_;
+  template <class T>
+  void fixed(T value) {
+    const std::size_t at = size_;
+    if (buffer_.size() - at < sizeof(T)) [[unlikely]] extend_buffer();
+    size_ = at + sizeof(T);
+    store_be<T>(buffer_, at, value);
+  }
+  void extend_buffer();
+  ByteVector take_buffer();
+
+  ByteVector buffer_;     // is extended ahead of the writes, because appending to a vector costs far more than a store
+  std::size_t size_ = 0;  // how much of buffer_ is written
   Form form_;
+  bool uses_spares_ = false;
   Payload done_;
 };
 

@@ -45,20 +45,22 @@ RequestPipeline::RequestPipeline(const Clock& clock, metrics::Registry& registry
 
 void RequestPipeline::handle(Broker& broker, protocol::Request request) {
   if (uses_sasl(request.peer->security_protocol) && !passes_authentication(broker, request)) return;
-  Result<protocol::RequestHeader> header = protocol::decode_request_header(request.frame->bytes());
-  if (!header) return close_unserved(request, UnservedReason::malformed_header, header.error().what);
-  const ApiEntry* api = broker.is_cluster_member() ? find_member_api(header->api_key) : find_api(header->api_key);
+  protocol::RequestHeader header{.client_id = take_spare<std::string, Exchange>()};
+  if (const Result<void> decoded = protocol::decode_request_header(request.frame->bytes(), header); !decoded) {
+    return close_unserved(request, UnservedReason::malformed_header, decoded.error().what);
+  }
+  const ApiEntry* api = broker.is_cluster_member() ? find_member_api(header.api_key) : find_api(header.api_key);
   if (api == nullptr) {
     return close_unserved(request, UnservedReason::unknown_api,
-                          fmt::format("API key {} is not supported", header->api_key));
+                          fmt::format("API key {} is not supported", header.api_key));
   }
-  if (!handler_accepts_version(*api, header->version)) {
+  if (!handler_accepts_version(*api, header.version)) {
     return close_unserved(request, UnservedReason::unsupported_version,
-                          fmt::format("{} version {} is not supported", api->name, header->version));
+                          fmt::format("{} version {} is not supported", api->name, header.version));
   }
   const Exchange::Admission admission{this, authorizer_.get(), index_in_api_table(*api)};
   metrics_.record_received(admission.api_index);
-  Exchange exchange(std::move(request), *std::move(header), admission);
+  Exchange exchange(std::move(request), std::move(header), admission);
   if (throttle_ && throttle_->needs_meter()) exchange.set_meter(std::make_shared<RequestMeter>(clock_));
   const MeteredWork work(exchange.meter());
   dispatch(*api, broker, std::move(exchange));
