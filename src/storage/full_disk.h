@@ -4,7 +4,7 @@
 #include <atomic>
 #include <cstdint>
 
-#include "base/per_thread.h"
+#include "base/threads/per_thread.h"
 #include "base/result.h"
 #include "base/types.h"
 

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/log.h"
-#include "base/read_mostly_mutex.h"
+#include "base/threads/read_mostly_mutex.h"
 #include "broker/metadata/image.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/partition_warnings.h"

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "base/mutex.h"
-#include "base/per_thread.h"
+#include "base/threads/per_thread.h"
 #include "broker/security/quotas/quota_table.h"
 
 namespace cordwood::broker {

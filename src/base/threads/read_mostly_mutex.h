@@ -13,7 +13,7 @@
 #include <mutex>
 #include <thread>
 
-#include "base/per_thread.h"
+#include "base/threads/per_thread.h"
 
 namespace cordwood {
 
