@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/bound_function.h"
+#include "base/threads/bound_function.h"
 #include "base/clock.h"
 #include "base/mutex.h"
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/spares.h"
+#include "base/threads/spares.h"
 #include "protocol/error_code.h"
 #include "protocol/exchange.h"
 #include "protocol/header.h"

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/spares.h"
+#include "base/threads/spares.h"
 
 namespace cordwood::protocol {
 namespace {
