@@ -9,6 +9,7 @@
 #include <array>
 #include <bit>
 #include <cerrno>
+#include <ctime>
 #include <optional>
 
 #include "io/mapping_guard.h"
@@ -17,6 +18,8 @@ namespace cordwood::io {
 namespace {
 
 constexpr std::int64_t kJustWrittenBytes = 1 * MiB;
+// In a small memory limit, the kernel may write back and evict pages at once to make room for the next ones.
+constexpr std::int64_t kMaxFreshBytes = 4 * MiB;
 // How far beyond a cache miss the kernel is assumed to read ahead.
 constexpr std::int64_t kMaxReadaheadBytes = 32 * MiB;
 constexpr std::size_t kPagesPerWord = 64;
@@ -61,6 +64,13 @@ bool file_pages_are_loaded(int fd, FilePosition position, FilePosition end) {
   return loaded;
 }
 
+// The kernel's page cache lives in real time, whatever clock the caller uses. The coarse clock needs no system call.
+std::int64_t coarse_time_ms() {
+  timespec now{};
+  ::clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+  return now.tv_sec * 1000 + now.tv_nsec / 1'000'000;
+}
+
 // Only files in memory support seals. Unlike fstatfs, this call never waits for a file server.
 bool is_on_tmpfs(int fd) {
   return ::fcntl(fd, F_GET_SEALS) >= 0;
@@ -71,6 +81,7 @@ bool is_on_tmpfs(int fd) {
 bool PageCacheProbe::is_cached(int fd, FilePosition position, ByteCount size) {
   if (size <= ByteCount{0} || is_in_memory_.load(std::memory_order_relaxed)) return true;
   const FilePosition end = position + size;
+  if (is_fresh(position, end)) return true;
   if (method_.load(std::memory_order_relaxed) == Method::cachestat) {
     const std::optional<bool> has_entries = has_cache_entries(fd, position, end);
     if (!has_entries) method_.store(Method::nowait_read, std::memory_order_relaxed);
@@ -103,6 +114,25 @@ bool PageCacheProbe::try_read(int fd, FilePosition position, MutableBytesView in
   return is_cached(fd, position, size) && ::pread(fd, into.data(), into.size(), position.value) == size.value;
 }
 
+void PageCacheProbe::note_write(FilePosition from, FilePosition end) {
+  const bool is_new_run = from.value != written_end_.load(std::memory_order_relaxed);
+  if (is_new_run) written_from_.store(from.value, std::memory_order_relaxed);
+  // Starting again at half of the time leaves every write the other half.
+  const std::int64_t now = coarse_time_ms();
+  if (is_new_run || now - fresh_since_ms_.load(std::memory_order_relaxed) > kMaxFreshTime.value / 2) {
+    fresh_from_.store(from.value, std::memory_order_relaxed);
+    fresh_since_ms_.store(now, std::memory_order_release);
+  }
+  written_end_.store(end.value, std::memory_order_relaxed);
+}
+
+bool PageCacheProbe::is_fresh(FilePosition position, FilePosition end) const {
+  const std::int64_t since_ms = fresh_since_ms_.load(std::memory_order_acquire);
+  const std::int64_t written_end = written_end_.load(std::memory_order_relaxed);
+  const std::int64_t from = std::max(fresh_from_.load(std::memory_order_relaxed), written_end - kMaxFreshBytes);
+  return position.value >= from && end.value <= written_end && coarse_time_ms() - since_ms <= kMaxFreshTime.value;
+}
+
 bool PageCacheProbe::was_just_written(FilePosition position, FilePosition end) const {
   const std::int64_t written_end = written_end_.load(std::memory_order_relaxed);
   const std::int64_t from = std::max(written_from_.load(std::memory_order_relaxed), written_end - kJustWrittenBytes);
@@ -126,6 +156,7 @@ void PageCacheProbe::note_miss(FilePosition end) {
   }
   // The kernel is evicting this file, so earlier writes prove nothing.
   written_from_.store(written_end_.load(std::memory_order_relaxed), std::memory_order_relaxed);
+  forget_fresh_writes();
 }
 
 ResidentPages::ResidentPages(BytesView mapping)

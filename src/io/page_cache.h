@@ -19,8 +19,9 @@ namespace cordwood::io {
 //   overlayfs, NFS, FUSE            mincore, then pread      mincore
 //   tmpfs                           pread                    always true
 //
-// mincore needs a temporary mapping and so costs three system calls. Where it is the only method, the last MiB written
-// through this descriptor is assumed to be cached, which keeps reads at the tail of a log free of them.
+// Bytes that were written through this descriptor a moment ago, and not synced since, count as cached without a system
+// call: the kernel cannot evict a page before it has written it back. mincore needs a temporary mapping and so costs
+// three system calls. Where it is the only method, the last MiB written counts as cached at any age.
 //
 // Thread safety: safe for all threads. Every call must pass the same descriptor.
 class PageCacheProbe {
@@ -36,15 +37,18 @@ class PageCacheProbe {
   // Fills all of `into` from the page cache. Returns false if it cannot, including at the end of the file and after an
   // I/O error, which is left for a blocking read to report.
   bool try_read(int fd, FilePosition position, MutableBytesView into);
-  // Records that [from, end) was written through the descriptor.
-  void note_write(FilePosition from, FilePosition end) {
-    if (from.value != written_end_.load(std::memory_order_relaxed)) {
-      written_from_.store(from.value, std::memory_order_relaxed);
-    }
-    written_end_.store(end.value, std::memory_order_relaxed);
-  }
+  // Records that [from, end) was written through the descriptor. One thread at a time may write.
+  void note_write(FilePosition from, FilePosition end);
+  // Call it before the file is synced, which lets the kernel evict the written pages, or truncated.
+  void forget_fresh_writes() { fresh_since_ms_.store(kNever, std::memory_order_relaxed); }
+
+  // How long after a write its bytes may count as cached.
+  static constexpr DurationMs kMaxFreshTime{500};
 
  private:
+  static constexpr std::int64_t kNever = INT64_MIN / 2;
+
+  bool is_fresh(FilePosition position, FilePosition end) const;
   bool was_just_written(FilePosition position, FilePosition end) const;
   bool last_page_is_loaded(int fd, FilePosition position, FilePosition end);
   void note_miss(FilePosition end);
@@ -54,6 +58,9 @@ class PageCacheProbe {
   // The latest run of consecutive writes.
   std::atomic<std::int64_t> written_from_{0};
   std::atomic<std::int64_t> written_end_{0};
+  // The part of that run from this position on was written at or after this time.
+  std::atomic<std::int64_t> fresh_from_{0};
+  std::atomic<std::int64_t> fresh_since_ms_{kNever};
   // Below this position, reads from the disk may be in progress.
   std::atomic<std::int64_t> loading_end_{0};
 };

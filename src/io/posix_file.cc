@@ -185,6 +185,7 @@ Result<ByteCount> PosixFile::size() const {
 }
 
 Result<void> PosixFile::truncate(ByteCount size) {
+  cache_.forget_fresh_writes();
   if (retried([&] { return ::ftruncate(fd_.get(), size.value); }) != 0) return call_failed("ftruncate", path_);
   return {};
 }
@@ -216,14 +217,19 @@ void PosixFile::expect_no_writes() {
 }
 
 // As nothing is waited for, an error of the disk stays for the sync to find.
-void PosixFile::start_writeback() { ::sync_file_range(fd_.get(), 0, 0, SYNC_FILE_RANGE_WRITE); }
+void PosixFile::start_writeback() {
+  cache_.forget_fresh_writes();
+  ::sync_file_range(fd_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
+}
 
 Result<void> PosixFile::sync_data() {
+  cache_.forget_fresh_writes();
   if (retried([&] { return ::fdatasync(fd_.get()); }) != 0) return call_failed("fdatasync", path_);
   return {};
 }
 
 Result<void> PosixFile::sync() {
+  cache_.forget_fresh_writes();
   if (retried([&] { return ::fsync(fd_.get()); }) != 0) return call_failed("fsync", path_);
   return {};
 }

@@ -2,11 +2,18 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
+#include <numeric>
+
 namespace cordwood::storage {
 namespace {
 
 // As much as the disk hands out at a time.
 constexpr std::int64_t kReserveStep = 4 * KiB;
+
+// A search reads this many entries at a time.
+constexpr std::int64_t kTxnBlockEntries = 32;
 
 FilePosition position_of(std::int64_t entry) { return {entry * TxnIndex::kEntrySize}; }
 
@@ -16,6 +23,28 @@ void write_entry(ByteWriter& writer, const AbortedEntry& entry) {
   writer.i64(entry.first_offset.value);
   writer.i64(entry.last_offset.value);
   writer.i64(entry.last_stable_offset.value);
+}
+
+// Reads the entries from number `first` on through `buffer`, which has the size of `into` in the file. Returns how many
+// there were.
+Result<std::size_t> read_txn_entries(const io::File& file, std::int64_t first, ReadMode mode, MutableBytesView buffer,
+                                     std::span<AbortedEntry> into) {
+  const std::size_t size = TRY(mode == ReadMode::may_wait ? file.read_at(position_of(first), buffer)
+                                                          : file.read_at_if_cached(position_of(first), buffer));
+  ByteReader reader(buffer.first(size));
+  const std::size_t count = size / TxnIndex::kEntrySize;
+  for (std::size_t i = 0; i < count; ++i) {
+    const std::int16_t version = reader.i16();
+    if (version != 0) {
+      return Error{Errc::unsupported, fmt::format("unsupported version {} in entry {} of {}", version,
+                                                  static_cast<std::size_t>(first) + i, file.path())};
+    }
+    into[i].producer_id = reader.i64();
+    into[i].first_offset = {reader.i64()};
+    into[i].last_offset = {reader.i64()};
+    into[i].last_stable_offset = {reader.i64()};
+  }
+  return count;
 }
 
 }  // namespace
@@ -37,23 +66,45 @@ Result<std::vector<AbortedEntry>> TxnIndex::entries() const { return entries(Rea
 Result<std::vector<AbortedEntry>> TxnIndex::entries(ReadMode mode) const {
   std::vector<AbortedEntry> entries;
   ByteVector bytes(static_cast<std::size_t>(position_of(count_.load(std::memory_order_acquire)).value));
-  bytes.resize(TRY(mode == ReadMode::may_wait ? file_->read_at(FilePosition{0}, bytes)
-                                              : file_->read_at_if_cached(FilePosition{0}, bytes)));
-  ByteReader reader(bytes);
-  while (reader.remaining() >= static_cast<std::size_t>(kEntrySize)) {
-    const std::int16_t version = reader.i16();
-    if (version != 0) {
-      return Error{Errc::unsupported,
-                   fmt::format("unsupported version {} in entry {} of {}", version, entries.size(), file_->path())};
-    }
-    AbortedEntry entry;
-    entry.producer_id = reader.i64();
-    entry.first_offset = {reader.i64()};
-    entry.last_offset = {reader.i64()};
-    entry.last_stable_offset = {reader.i64()};
-    entries.push_back(entry);
-  }
+  entries.resize(bytes.size() / kEntrySize);
+  entries.resize(TRY(read_txn_entries(*file_, 0, mode, bytes, entries)));
   return entries;
+}
+
+Result<std::size_t> TxnIndex::read_entries(std::int64_t first, ReadMode mode, std::span<AbortedEntry> into) const {
+  std::array<std::byte, kTxnBlockEntries * kEntrySize> buffer;
+  return read_txn_entries(*file_, first, mode, MutableBytesView(buffer).first(into.size() * kEntrySize), into);
+}
+
+// Most readers are near the tail, so the first probe is at the start of the last block.
+Result<std::int64_t> TxnIndex::search_start(Offset from, std::int64_t count, ReadMode mode) const {
+  std::int64_t low = 0;
+  std::int64_t high = count;
+  for (std::int64_t probe = count - kTxnBlockEntries; high - low > kTxnBlockEntries; probe = std::midpoint(low, high)) {
+    AbortedEntry entry;
+    const bool is_below = TRY(read_entries(probe, mode, {&entry, 1})) == 1 && entry.last_offset < from;
+    (is_below ? low : high) = probe;
+  }
+  return low;
+}
+
+Result<void> TxnIndex::visit_from(Offset from, ReadMode mode, const Visitor& visit) const {
+  if (from.value > max_marker_.load(std::memory_order_acquire)) return {};
+  const std::int64_t count = count_.load(std::memory_order_acquire);
+  std::array<AbortedEntry, kTxnBlockEntries> block;
+  for (std::int64_t first = TRY(search_start(from, count, mode)); first < count; first += kTxnBlockEntries) {
+    const auto wanted = static_cast<std::size_t>(std::min(kTxnBlockEntries, count - first));
+    const std::span entries = std::span(block).first(TRY(read_entries(first, mode, std::span(block).first(wanted))));
+    if (first + std::ssize(entries) == count) {
+      // This fails if an append has stored a newer value meanwhile.
+      std::int64_t unknown = kUnknownMarker;
+      max_marker_.compare_exchange_strong(unknown, entries.back().last_offset.value);
+    }
+    for (const AbortedEntry& entry : entries) {
+      if (entry.last_offset >= from && !visit(entry)) return {};
+    }
+  }
+  return {};
 }
 
 Result<void> TxnIndex::reserve(std::int64_t entries) {
@@ -79,6 +130,7 @@ Result<void> TxnIndex::append(const AbortedEntry& entry) {
   ByteWriter writer;
   write_entry(writer, entry);
   TRY(file_->write_at(position_of(count), writer.view()));
+  max_marker_.store(entry.last_offset.value, std::memory_order_release);
   count_.store(count + 1, std::memory_order_release);
   return {};
 }

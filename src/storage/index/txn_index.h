@@ -9,10 +9,11 @@
 //   26..33  i64 BE  last stable offset when the marker was appended, own transaction not counted
 // A trailing partial entry is ignored. Format: docs/formats/partition_log.md, "transaction index".
 //
-// Threads: one writer; entries() may run beside it.
+// Threads: one writer; entries() and visit_from() may run beside it.
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <span>
 #include <vector>
@@ -49,6 +50,11 @@ class TxnIndex {
   Result<std::vector<AbortedEntry>> entries() const;
   // The same. With ReadMode::cached_only it may also fail with would_wait().
   Result<std::vector<AbortedEntry>> entries(ReadMode mode) const;
+  // Calls `visit` in order for each entry whose marker is at or above `from`, until it returns false. The entries must
+  // be in the order of their markers, as in a verified index. It allocates nothing, and reads nothing if `from` is
+  // above the last marker. Errors: as for entries().
+  using Visitor = std::function<bool(const AbortedEntry&)>;
+  Result<void> visit_from(Offset from, ReadMode mode, const Visitor& visit) const;
   Result<void> truncate_to(Offset target);  // drops from the first entry whose last offset is at or above `target`
   Result<void> reset();
   Result<void> sync();
@@ -56,9 +62,17 @@ class TxnIndex {
  private:
   explicit TxnIndex(std::shared_ptr<io::File> file, std::int64_t count) : file_(std::move(file)), count_(count) {}
 
+  // Fills `into` with the entries from number `first` on, and returns how many the file has.
+  Result<std::size_t> read_entries(std::int64_t first, ReadMode mode, std::span<AbortedEntry> into) const;
+  // A number at most one block before that of the first of `count` entries whose marker is at or above `from`.
+  Result<std::int64_t> search_start(Offset from, std::int64_t count, ReadMode mode) const;
+
   const std::shared_ptr<io::File> file_;
   ByteCount reserved_;  // the writer's: the disk has room for so much of the file
   std::atomic<std::int64_t> count_;
+  // No marker is above this offset. The first append or search that sees the last entry replaces kUnknownMarker.
+  static constexpr std::int64_t kUnknownMarker = INT64_MAX;
+  mutable std::atomic<std::int64_t> max_marker_ = kUnknownMarker;
 };
 
 }  // namespace cordwood::storage

@@ -176,7 +176,13 @@ Result<ReadResult> PartitionLog::read(const ReadOptions& options, LookupTrace* t
 }
 
 Result<std::optional<ReadResult>> PartitionLog::read_if_cached(const ReadOptions& options, LookupTrace* trace) const {
-  return impl_->reader.read_if_cached(options, trace);
+  ReadResult result;
+  if (!TRY(impl_->reader.read_if_cached(options, trace, result))) return std::optional<ReadResult>();
+  return result;
+}
+
+Result<bool> PartitionLog::read_if_cached(const ReadOptions& options, ReadResult& into) const {
+  return impl_->reader.read_if_cached(options, nullptr, into);
 }
 
 Result<std::optional<FoundRecord>> PartitionLog::find_by_timestamp(TimestampMs target, LookupTrace* trace) const {

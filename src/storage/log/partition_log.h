@@ -266,6 +266,8 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // verified or rebuilt. Call read() on another thread then. The returned range is in the page cache.
   // Errors: out_of_range, closed. Any other problem gives nullopt, and read() reports it.
   Result<std::optional<ReadResult>> read_if_cached(const ReadOptions& options, LookupTrace* trace = nullptr) const;
+  // The same, but reuses the memory of `into.aborted`. Returns false in place of nullopt.
+  Result<bool> read_if_cached(const ReadOptions& options, ReadResult& into) const;
   // First record with timestamp >= target at or after the log start. Not limited by the high watermark: the caller is.
   Result<std::optional<FoundRecord>> find_by_timestamp(TimestampMs target, LookupTrace* trace = nullptr) const;
   // The record with the largest timestamp (the first one of equals, as Kafka finds it).

@@ -44,6 +44,7 @@ class BatchScan {
   // Where the next batch starts: after a walk that ended without error, the end of the last whole batch.
   FilePosition position() const { return position_; }
   void go_to(FilePosition batch_start) { position_ = batch_start; }
+  void set_end(FilePosition end) { end_ = end; }
   // Like go_to(), but also discards the bytes read so far, as a new scan would.
   void restart_at(FilePosition batch_start) {
     position_ = batch_start;

@@ -88,6 +88,11 @@ Result<std::vector<AbortedEntry>> Segment::aborted_entries(ReadMode mode) const 
   return TRY(files_.txn_index(mode))->entries(mode);
 }
 
+Result<void> Segment::visit_aborted_from(Offset from, ReadMode mode, const TxnIndex::Visitor& visit) const {
+  if (!has_txn_index()) return {};
+  return TRY(files_.txn_index(mode))->visit_from(from, mode, visit);
+}
+
 Result<TimestampMs> Segment::largest_timestamp() const {
   const MaxTimestamp max = TRY(max_timestamp());
   if (max.timestamp >= TimestampMs{0} || is_missing()) return max.timestamp;

@@ -124,6 +124,11 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   Result<std::optional<BatchInfo>> find_readable_batch(Offset target, FilePosition end) const {
     return find_readable_batch(target, end, ReadMode::may_wait);
   }
+  // The position of the batch with exactly this base offset, if one of the latest appends began with it. It reads no
+  // file. The position may lie beyond an end that the caller loaded earlier.
+  std::optional<FilePosition> find_recent_append(Offset offset) const {
+    return writer_.recent_appends().find(offset - base_offset());
+  }
   // The last batch boundary in [from, limit]. `from` must be a boundary.
   Result<FilePosition> last_boundary(FilePosition from, FilePosition limit, ReadMode mode) const {
     return search(mode).last_boundary(from, limit);
@@ -143,6 +148,12 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   Result<FileRange> range_from(const BatchInfo& first, FilePosition end, ReadMode mode) const {
     return search(mode).range_from(first, end);
   }
+  // The bytes in [from, end), which are all in the page cache. Errors: only would_wait().
+  Result<FileRange> cached_range(FilePosition from, FilePosition end) const {
+    return search(ReadMode::cached_only).cached_range(from, end);
+  }
+  // See TxnIndex::visit_from().
+  Result<void> visit_aborted_from(Offset from, ReadMode mode, const TxnIndex::Visitor& visit) const;
   // The entries of the transaction index.
   Result<std::vector<AbortedEntry>> aborted_entries(ReadMode mode) const;
   Result<std::vector<AbortedEntry>> aborted_entries() const { return aborted_entries(ReadMode::may_wait); }

@@ -118,13 +118,15 @@ Result<std::optional<BatchInfo>> SegmentSearch::find_readable_batch(Offset targe
 
 Result<FilePosition> SegmentSearch::last_boundary(FilePosition from, FilePosition limit) const {
   return with_log<FilePosition>([&](const ByteSource& log) -> Result<FilePosition> {
-    FilePosition start = from;
+    BatchScan scan(log, from, files_.end());
     const std::optional<IndexEntry> entry = TRY(indexes_.neighbors_of(limit, mode_)).at_or_before;
     if (entry && entry->position > from) {
-      BatchScan check(log, entry->position, files_.end());
-      if (TRY(read_indexed_batch(check, *entry))) start = entry->position;
+      scan.go_to(entry->position);
+      const std::optional<BatchInfo> indexed = TRY(read_indexed_batch(scan, *entry));
+      if (indexed && indexed->end() > limit) return entry->position;
+      if (!indexed) scan.restart_at(from);
     }
-    BatchScan scan(log, start, limit);
+    scan.set_end(limit);
     while (TRY(scan.next())) {
     }
     return scan.position();
@@ -152,6 +154,12 @@ Result<FileRange> SegmentSearch::range_from(const BatchInfo& first, FilePosition
   constexpr std::int64_t kMinPageBytes = 4 * KiB;
   const bool is_in_header_page = first.position.value / kMinPageBytes == (end.value - 1) / kMinPageBytes;
   if (!is_in_header_page && !range.source->is_cached(range.position, range.size)) return would_wait();
+  return range;
+}
+
+Result<FileRange> SegmentSearch::cached_range(FilePosition from, FilePosition end) const {
+  FileRange range{TRY(files_.log_file(ReadMode::cached_only)), from, end - from};
+  if (!range.source->is_cached(range.position, range.size)) return would_wait();
   return range;
 }
 

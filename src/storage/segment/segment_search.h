@@ -38,6 +38,7 @@ class SegmentSearch {
   Result<FilePosition> last_boundary(FilePosition from, FilePosition limit) const;
   Result<std::optional<Offset>> indexed_offset_at_or_after(FilePosition position) const;
   Result<FileRange> range_from(const BatchInfo& first, FilePosition end) const;
+  Result<FileRange> cached_range(FilePosition from, FilePosition end) const;
   // Needs ReadMode::may_wait.
   Result<FilePosition> search_start(TimestampMs target, Offset from) const;
 

@@ -115,6 +115,8 @@ Result<void> SegmentWriter::append(std::span<const BytesView> pieces, std::span<
     indexes_.note_batch(batch);
     TRY(index_if_due(batch));
   }
+  if (!batches.empty())
+    recent_appends_.add(batches.front().base_offset - files_.base_offset(), batches.front().position);
   files_.set_size(files_.size() + added);
   return {};
 }
@@ -159,6 +161,7 @@ Result<ByteCount> SegmentWriter::truncate_to(Offset target, TimestampMs now) {
       TRY(SegmentSearch(files_, indexes_).find_readable_batch(target, files_.end()));
   const ByteCount old_size = files_.size();
   const ByteCount new_size = first_removed ? ByteCount{first_removed->position.value} : old_size;
+  recent_appends_.clear();
   // The size shrinks first, so that new readers stay out of the bytes that are being removed.
   files_.set_size(new_size);
   TRY(indexes_.truncate_to(target));
@@ -218,6 +221,7 @@ Result<void> SegmentWriter::begin_rebuild() {
     files_.mark_txn_index_unsynced();
   }
   indexes_.set_txn_index_trusted(true);
+  recent_appends_.clear();
   forget_first_batch();
   rebuilding_ =
       std::make_unique<IndexBuilder>(files_.base_offset(), indexes_.index_interval_bytes(), indexes_.index_bytes());

@@ -1,8 +1,8 @@
 // Changes the contents of one segment: appends, truncation, closing and recovery. It decides when a batch gets an index
 // entry and in which order the files change. Segment documents the methods.
 //
-// Thread safety: the log's locks serialize all calls except append_may_wait(), so the class has no lock of its
-// own. Readers see a change when the size of the .log is published, which an append does last.
+// Thread safety: the log's locks serialize all calls except append_may_wait() and recent_appends(), so the class has no
+// lock of its own. Readers see a change when the size of the .log is published, which an append does last.
 #pragma once
 
 #include <atomic>
@@ -16,6 +16,7 @@
 #include "storage/index/index_builder.h"
 #include "storage/index/txn_index.h"
 #include "storage/segment/batch_scan.h"
+#include "storage/segment/recent_appends.h"
 #include "storage/segment/roll_rules.h"
 #include "storage/segment/segment_files.h"
 #include "storage/segment/segment_indexes.h"
@@ -45,6 +46,7 @@ class SegmentWriter {
   bool append_may_wait() const;
   Result<RollCandidate> roll_candidate();
   Result<void> append(std::span<const BytesView> pieces, std::span<const BatchInfo> batches);
+  const RecentAppends& recent_appends() const { return recent_appends_; }
   Result<void> become_inactive();
   Result<ByteCount> truncate_to(Offset target, TimestampMs now);
 
@@ -82,6 +84,7 @@ class SegmentWriter {
   std::atomic<bool> has_rolling_timestamp_{false};
 
   const bool preallocate_;
+  RecentAppends recent_appends_;
 };
 
 }  // namespace cordwood::storage::segment_parts

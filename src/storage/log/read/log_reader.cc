@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <span>
 #include <utility>
 
@@ -26,8 +27,24 @@ Result<FilePosition> read_limit_position(const SegmentList& list, std::size_t in
   const FilePosition whole = log_end.position_in(segment);
   if (limit >= log_end.offset) return whole;
   if (index + 1 < list.size() && list[index + 1]->base_offset() <= limit) return whole;
+  if (mode == ReadMode::cached_only) {
+    if (const std::optional<FilePosition> position = segment.find_recent_append(limit))
+      return std::min(*position, whole);
+  }
   const std::optional<BatchInfo> first_hidden = TRY(segment.find_readable_batch(limit, whole, mode));
   return first_hidden ? first_hidden->position : whole;
+}
+
+// Serves a read at the tail of the log without looking at any batch header. Returns an empty range unless the read
+// starts at one of the latest appends and everything up to `limit` fits. A read that may wait never comes here, so it
+// still finds whatever has happened to the file.
+Result<FileRange> read_recent_appends(const SegmentList& list, std::size_t index, const LogEnd& log_end, Offset limit,
+                                      const ReadOptions& options) {
+  const std::optional<FilePosition> start = list[index]->find_recent_append(options.from);
+  if (!start) return FileRange();
+  const FilePosition end = TRY(read_limit_position(list, index, log_end, limit, ReadMode::cached_only));
+  if (*start >= end || end - *start > options.max_bytes) return FileRange();
+  return list[index]->cached_range(*start, end);
 }
 
 bool may_index_aborts(const std::shared_ptr<Segment>& segment) {
@@ -80,6 +97,11 @@ Result<void> LogReader::read(const ReadOptions& options, ReadMode mode, LookupTr
   result.in_older_segment = list[index]->base_offset() < log_end.segment_base;
   if (from >= limit) return {};
 
+  if (mode == ReadMode::cached_only && trace == nullptr) {
+    result.range = TRY(read_recent_appends(list, index, log_end, limit, options));
+    if (result.range.size.value > 0) return finish(options, index, mode, read);
+  }
+
   // Batches may be missing at the end of a segment. A later segment then holds the first batch after `from`.
   std::optional<BatchInfo> first;
   for (; index < list.size(); ++index) {
@@ -113,13 +135,19 @@ Result<void> LogReader::read(const ReadOptions& options, ReadMode mode, LookupTr
     }
   }
   result.range = TRY(segment.range_from(*first, range_end, mode));
+  return finish(options, index, mode, read);
+}
 
+Result<void> LogReader::finish(const ReadOptions& options, std::size_t index, ReadMode mode, LogRead& read) const {
+  const SegmentList& list = *read.search.list;
+  const Segment& segment = *list[index];
   if (options.limit == ReadLimit::last_stable &&
       std::ranges::any_of(std::span(list).subspan(index), may_index_aborts)) {
     // Kafka's rule: the end comes from the sparse index and may lie beyond the range. Extra transactions are allowed.
-    const Offset segment_end = index + 1 < list.size() ? list[index + 1]->base_offset() : log_end.offset;
+    const Offset segment_end = index + 1 < list.size() ? list[index + 1]->base_offset() : read.result.log_end_offset;
+    const FilePosition range_end = read.result.range.position + read.result.range.size;
     read.search.end = TRY(segment.indexed_offset_at_or_after(range_end, mode)).value_or(segment_end);
-    read.search.from = from;
+    read.search.from = options.from;
     read.search.first = index;
     read.search.next = index;
     TRY(resume(read, mode));
@@ -142,15 +170,14 @@ Result<void> LogReader::resume(LogRead& read, ReadMode mode) const {
       read.unverified = &segment;
       return {};
     }
-    for (const AbortedEntry& entry : TRY(segment.aborted_entries(mode))) {
-      if (entry.last_offset >= search.from && entry.first_offset < search.end) {
-        aborted.push_back({entry.producer_id, entry.first_offset});
-      }
+    const auto collect = [&](const AbortedEntry& entry) {
+      if (entry.first_offset < search.end) aborted.push_back({entry.producer_id, entry.first_offset});
       is_complete = entry.last_stable_offset >= search.end;
-      if (is_complete) break;
-    }
+      return !is_complete;
+    };
+    TRY(segment.visit_aborted_from(search.from, mode, std::cref(collect)));
   }
-  std::ranges::stable_sort(aborted, {}, &AbortedTransaction::first_offset);
+  std::ranges::sort(aborted, {}, &AbortedTransaction::first_offset);
   return {};
 }
 

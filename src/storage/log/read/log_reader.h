@@ -50,7 +50,7 @@ class LogReader {
   LogReader(const TopicPartition& partition, const LogSegments& segments)
       : partition_(partition), segments_(segments) {}
 
-  // `read` must be newly constructed, and `trace` may be null.
+  // `read` must be as if newly constructed, and `trace` may be null.
   // Errors: out_of_range, corrupt, io; not_found if a file is being renamed or is gone; would_wait() in
   // ReadMode::cached_only.
   Result<void> read(const ReadOptions& options, ReadMode mode, LookupTrace* trace, LogRead& read) const;
@@ -58,6 +58,9 @@ class LogReader {
   Result<void> resume(LogRead& read, ReadMode mode) const;
 
  private:
+  // Completes a read whose range lies in segment number `index` of its list.
+  Result<void> finish(const ReadOptions& options, std::size_t index, ReadMode mode, LogRead& read) const;
+
   const TopicPartition& partition_;
   const LogSegments& segments_;
 };

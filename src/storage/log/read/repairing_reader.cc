@@ -33,21 +33,23 @@ Result<ReadResult> RepairingReader::read_and_verify(const ReadOptions& options, 
   return std::move(read.result);
 }
 
-Result<std::optional<ReadResult>> RepairingReader::read_if_cached(const ReadOptions& options,
-                                                                  LookupTrace* trace) const {
+Result<bool> RepairingReader::read_if_cached(const ReadOptions& options, LookupTrace* trace, ReadResult& into) const {
   TRY(context_.lifecycle().check_not_failed());
   // An attempt that is given up must leave no steps in the caller's trace.
   std::optional<LookupTrace> steps;
   if (trace != nullptr) steps = *trace;
   LogRead read;
+  into.aborted.clear();
+  read.result.aborted.swap(into.aborted);
   Result<void> found =
       LogReader(context_.partition(), segments_).read(options, ReadMode::cached_only, steps ? &*steps : nullptr, read);
   const bool is_final = found ? read.unverified == nullptr && !read.index_is_suspect && !read.skipped_to
                               : found.error().code == Errc::out_of_range;
-  if (!is_final) return std::optional<ReadResult>();
+  if (!is_final) return false;
   if (trace != nullptr) *trace = std::move(*steps);
   TRY(std::move(found));
-  return std::move(read.result);
+  into = std::move(read.result);
+  return true;
 }
 
 Result<std::optional<FoundRecord>> RepairingReader::find_by_timestamp(TimestampMs target, LookupTrace* trace,

@@ -23,8 +23,8 @@ class RepairingReader {
       : context_(context), segments_(segments), verifier_(verifier), missing_files_(missing_files) {}
 
   Result<ReadResult> read(const ReadOptions& options, LookupTrace* trace) EXCLUDES(kFilesLock, kAppendLock);
-  // Repairs nothing. It returns nullopt if there is something to repair or to report.
-  Result<std::optional<ReadResult>> read_if_cached(const ReadOptions& options, LookupTrace* trace) const;
+  // Repairs nothing. It returns false if there is something to repair or to report.
+  Result<bool> read_if_cached(const ReadOptions& options, LookupTrace* trace, ReadResult& into) const;
   // See TimeLookup for `max_batch_bytes`.
   Result<std::optional<FoundRecord>> find_by_timestamp(TimestampMs target, LookupTrace* trace,
                                                        std::optional<ByteCount> max_batch_bytes = {})
