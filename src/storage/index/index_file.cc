@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "io/mapping_guard.h"
+#include "storage/full_disk.h"
 
 namespace cordwood::storage {
 
@@ -224,6 +225,28 @@ Result<void> IndexFile::reset() {
   TRY(set_length_locked(capacity_));
   max_entries_ = capacity_.value / entry_size();
   return {};
+}
+
+// The file is not emptied first: ext4 starts to write a file out when it is closed after a truncation to zero.
+Result<bool> IndexFile::rewrite(BytesView entries) {
+  CHECK(entries.size() % entry_size_ == 0, "entries of {} bytes in {}", entry_size_, entries.size());
+  ReadersGate::Closure alone(gate_);
+  Descriptor until_the_end{*this};
+  unmap_locked();
+  count_ = 0;
+  max_entries_ = 0;
+  changed_ = true;
+  reserved_ = {};
+  ready_for_appends_ = false;
+  TRY(open_for_change_locked());
+  const bool fits = entries.empty() || TRY(found_room(file_->write_at({0}, entries)));
+  const ByteCount written{std::ssize(entries)};
+  length_ = std::max(length_, written);  // a failed write may have extended the file too
+  TRY(set_length_locked(fits ? written : ByteCount{0}));
+  count_ = length_.value / entry_size();
+  max_entries_ = count_.load();
+  restarted_ = false;
+  return fits;
 }
 
 Result<void> IndexFile::resize_to_capacity() {

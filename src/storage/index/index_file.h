@@ -100,6 +100,9 @@ class IndexFile {
   Result<void> reset();                  // no entries, all bytes zero, as long as the capacity
   Result<void> resize_to_capacity();     // ready for appends: as long as the capacity
   Result<void> trim();                   // as long as its entries; full for appends until resized
+  // Overwrites the file with `entries` and trims it, without mapping it. Not atomic. Returns false, and leaves the index
+  // empty, if the disk is full.
+  Result<bool> rewrite(BytesView entries);
   // Moves the file, if it was made yet. What was not mapped yet is found under the new name from now on.
   Result<void> rename_to(io::Path path);
   // The file was moved by somebody else: its directory was renamed.

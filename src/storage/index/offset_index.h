@@ -65,6 +65,8 @@ class OffsetIndex {
 
   // Entries as IndexBuilder makes them, all or none, of an index that has none. Errors: limit when they do not fit; io, no_space.
   Result<void> fill(BytesView entries);
+  // Replaces all entries by those from an IndexBuilder. See IndexFile::rewrite().
+  Result<bool> rewrite(BytesView entries) { return file_->rewrite(entries); }
 
   std::int64_t entries() const { return file_->entries(); }
   std::int64_t max_entries() const { return file_->max_entries(); }

@@ -47,6 +47,8 @@ class TimeIndex {
   Result<void> maybe_append(TimestampMs timestamp, Offset offset, Slot slot = Slot::ordinary);
 
   Result<void> fill(BytesView entries);  // as OffsetIndex::fill
+  // As OffsetIndex::rewrite.
+  Result<bool> rewrite(BytesView entries) { return file_->rewrite(entries); }
 
   std::int64_t entries() const { return file_->entries(); }
   std::int64_t max_entries() const { return file_->max_entries(); }

@@ -16,7 +16,9 @@ UnsyncedFiles mark_unsynced_after_load(const LoadedLog& loaded, StopKind last_st
   for (std::size_t i = first == list.size() ? 0 : first; i < list.size(); ++i) list[i]->mark_unsynced();
   // That process may have created the directory. Even segments below the recovery point may lack a durable name,
   // because the point passes deleted records without a flush.
-  return {.file_names = true, .directory_name = true};
+  UnsyncedFiles files{.file_names = true, .directory_name = true};
+  if (loaded.unsynced_snapshot) files.snapshots.push_back(*loaded.unsynced_snapshot);
+  return files;
 }
 
 }  // namespace

@@ -132,10 +132,21 @@ class Loader {
                               return keep_what_a_cut_takes(environment_, directory_, report_, cut, later);
                             }};
     context.unsaved_producers = &unsaved_producers_;
+    if (may_defer_sync(log, segment)) context.unsynced_snapshot = &log.unsynced_snapshot;
     Result<ByteCount> cut = recover_segment(context, segment, log.segments);
     if (context.overflowed) overflowed_ = segment.base_offset();
     return cut;
   }
+
+  // The snapshot at the log end needs no fsync yet. Until a flush or a clean shutdown has synced it, every start
+  // recovers the last segment again and deletes that snapshot unread, in Kafka too. The snapshot of an earlier segment is
+  // synced, because retention may delete the batches that it stands for. A load that has removed or repaired a file
+  // syncs too, so that a power cut cannot undo a part of that work.
+  bool may_defer_sync(const LoadedLog& log, const Segment& segment) const {
+    const bool is_last = !log.segments.empty() && log.segments.back().get() == &segment;
+    return !clean() && is_last && report_.removed_files.empty() && report_.verdicts.empty();
+  }
+
   Segment::Settings settings() {
     return Segment::Settings::from(options_.config, *environment_.random, environment_.open_files);
   }

@@ -31,6 +31,8 @@ struct LoadedLog {
   FilePosition active_end;
   std::optional<Uuid> topic_id;
   bool directory_is_new = false;  // its name in the log directory is not synced yet
+  // The producer snapshot that recovery wrote at the log end. The first flush must sync it and the directory.
+  std::optional<Offset> unsynced_snapshot = std::nullopt;
 };
 
 Result<LoadedLog> load_log(const LogEnvironment& environment, const io::Path& directory, const OpenOptions& options,
@@ -62,6 +64,8 @@ struct RecoveryContext {
   // Kept from one segment to the next: the producer state at the end of the last one, if its snapshot could not be
   // written. Without it, each segment would replay the log from the last snapshot that exists.
   std::optional<ProducerState>* unsaved_producers = nullptr;
+  // If this is set and the segment is intact, its snapshot is not synced, and the snapshot's offset is stored here.
+  std::optional<Offset>* unsynced_snapshot = nullptr;
 };
 Result<ByteCount> recover_segment(RecoveryContext& context, Segment& segment, const SegmentList& segments);
 

@@ -54,8 +54,7 @@ class SegmentRecovery {
   Result<ByteCount> run(const SegmentList& segments) {
     context_.snapshots.start_over();
     TRY(resume_unsaved_producers(segments));
-    TRY(rebuild_producer_state(state_, context_.snapshots, segments, context_.options.log_start_checkpoint,
-                               segment_.base_offset(), context_.environment.clock->now(), Reload::replay));
+    TRY(load_producers_at_base(segments));
     TRY(segment_.begin_rebuild());
     const ByteCount old_size = segment_.size();
     const std::shared_ptr<io::File> log = TRY(segment_.file());
@@ -87,7 +86,7 @@ class SegmentRecovery {
       context_.report.cut_reason = reason;
     }
     TRY(segment_.end_rebuild(reader.position()));
-    TRY(context_.snapshots.take_if_there_is_room(state_, io::Fsync::yes));
+    TRY(take_snapshot(cut));
     keep_unsaved_producers();
     ++context_.report.segments_recovered;
     context_.report.bytes_checked += old_size;
@@ -97,6 +96,29 @@ class SegmentRecovery {
   }
 
  private:
+  Result<void> load_producers_at_base(const SegmentList& segments) {
+    const Offset log_start = context_.options.log_start_checkpoint;
+    const Offset base = segment_.base_offset();
+    const TimestampMs now = context_.environment.clock->now();
+    if (segments.empty() || segments.front().get() != &segment_) {
+      return rebuild_producer_state(state_, context_.snapshots, segments, log_start, base, now, Reload::replay);
+    }
+    // Nothing precedes the first segment, and the load would delete a new snapshot at its base again.
+    TRY(context_.snapshots.truncate_and_reload(state_, log_start, base, now));
+    state_.set_map_end_offset(base);
+    return {};
+  }
+
+  Result<void> take_snapshot(ByteCount cut) {
+    // If the log has lost flushed records, the next start may not recover this segment.
+    const bool is_intact = cut == ByteCount{0} && next_offset_ >= context_.options.recovery_point_checkpoint;
+    const bool defers_sync = is_intact && context_.unsynced_snapshot != nullptr;
+    const bool is_taken =
+        TRY(context_.snapshots.take_if_there_is_room(state_, defers_sync ? io::Fsync::no : io::Fsync::yes));
+    if (is_taken && defers_sync) *context_.unsynced_snapshot = state_.map_end_offset();
+    return {};
+  }
+
   Result<void> resume_unsaved_producers(const SegmentList& segments) {
     if (context_.unsaved_producers == nullptr) return {};
     std::optional<ProducerState> unsaved = std::exchange(*context_.unsaved_producers, std::nullopt);

@@ -256,6 +256,19 @@ Result<void> SegmentIndexes::seal() {
   return {};
 }
 
+Result<void> SegmentIndexes::rewrite(const IndexBuilder& builder) {
+  TRY(offset_index(IndexGrowth::as_it_is));
+  TRY(time_index(IndexGrowth::as_it_is));
+  set_max_timestamp(builder.max_timestamp());
+  const bool offsets_fit = TRY(files_.with_descriptors([&] { return offsets().rewrite(builder.offset_index()); }));
+  const bool times_fit =
+      TRY(files_.with_descriptors([&] { return times().rewrite(builder.time_index(IndexBuilder::Closing::yes)); }));
+  mark_unsynced();
+  suspect_.store(!offsets_fit || !times_fit, std::memory_order_relaxed);
+  set_has_offset_index(true);
+  return {};
+}
+
 Result<void> SegmentIndexes::replace(const IndexBuilder& builder, State state) {
   const bool is_active = state == State::active;
   io::FileSystem& fs = files_.file_system();

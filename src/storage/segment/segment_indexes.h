@@ -128,6 +128,9 @@ class SegmentIndexes {
 
   // Adds the closing time entry and trims both files to their entries. Missing files are created.
   Result<void> seal();
+  // Overwrites both files with what `builder` holds, and leaves them as seal() does. For recovery: a crash may leave a
+  // mix of old and new entries. On a full disk an index stays empty and becomes suspect.
+  Result<void> rewrite(const IndexBuilder& builder);
   // Replaces each file that differs from what `builder` holds, while readers go on. The old file is kept in damaged/.
   enum class State { active, sealed };
   Result<void> replace(const IndexBuilder& builder, State state);
