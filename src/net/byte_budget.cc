@@ -4,20 +4,23 @@
 
 namespace cordwood::net {
 
+ByteCount ByteBudget::used() const {
+  ByteCount sum;
+  used_.for_each([&](const std::atomic<std::int64_t>& part) { sum.value += part.load(); });
+  return sum;
+}
+
 ByteBudget::Taken ByteBudget::try_take(ByteCount bytes, const void* taker) {
-  std::int64_t used = used_.load();
-  while (used + bytes.value <= limit_.value) {
-    if (used_.compare_exchange_weak(used, used + bytes.value)) return Taken::yes;
-  }
   MutexLock lock(mu_);
-  if (overdraft_ != nullptr && overdraft_ != taker) return Taken::no;
-  overdraft_ = taker;
-  used_.fetch_add(bytes.value);
-  return Taken::overdrawn;
+  const bool fits = used() + bytes <= limit_;
+  if (!fits && overdraft_ != nullptr && overdraft_ != taker) return Taken::no;
+  if (!fits) overdraft_ = taker;
+  take(bytes);
+  return fits ? Taken::yes : Taken::overdrawn;
 }
 
 void ByteBudget::give_back(ByteCount bytes) {
-  used_.fetch_sub(bytes.value);
+  used_.local().fetch_sub(bytes.value);
   if (somebody_waits_.load()) wake_those_with_a_chance();
 }
 
@@ -51,7 +54,7 @@ void ByteBudget::wake_those_with_a_chance() {
   std::vector<Waiter> chosen;
   {
     MutexLock lock(mu_);
-    std::int64_t used = used_.load();
+    std::int64_t used = this->used().value;
     bool overdraft_free = overdraft_ == nullptr;
     std::erase_if(waiters_, [&](Waiter& waiter) {
       bool fits = used + waiter.bytes.value <= limit_.value;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "base/threads/per_thread.h"
 #include "base/types.h"
 
 namespace cordwood::net {
@@ -20,7 +21,7 @@ class ByteBudget {
  public:
   explicit ByteBudget(ByteCount limit) : limit_(limit) {}
 
-  void take(ByteCount bytes) { used_.fetch_add(bytes.value); }
+  void take(ByteCount bytes) { used_.local().fetch_add(bytes.value); }
   enum class Taken { yes, overdrawn, no };
   // Takes the bytes when they fit, or when `taker` has or can get the overdraft, which then stays with the taker until
   // end_overdraft().
@@ -34,7 +35,7 @@ class ByteBudget {
   // Nobody is woken for what was waited for so far.
   void forget_waiters();
 
-  ByteCount used() const { return {used_.load()}; }
+  ByteCount used() const;
 
  private:
   struct Waiter {
@@ -44,7 +45,8 @@ class ByteBudget {
   void wake_those_with_a_chance();
 
   const ByteCount limit_;
-  std::atomic<std::int64_t> used_{0};
+  // Only the sum has a meaning, because a frame may be freed on another thread.
+  mutable PerThread<std::atomic<std::int64_t>> used_;
   std::atomic<bool> somebody_waits_{false};
   mutable Mutex mu_;
   const void* overdraft_ GUARDED_BY(mu_) = nullptr;

@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/threads/spares.h"
 #include "net/connection_set.h"
 
 namespace cordwood::net {
@@ -137,7 +138,8 @@ void Connection::drive() {
   }
   driving_ = true;
   turn_left_ = login_ ? kLoginBytesPerTurn : ConnectionSet::kBytesPerTurn;
-  input_ = leftover_;
+  is_drive_deferred_ = false;
+  input_ = BytesView(leftover_).subspan(leftover_used_);
   Step step = Step::again;
   while (step == Step::again && !over_) step = writer_.busy() ? write_some() : is_answered() ? begin_answer() : read_some();
   driving_ = false;
@@ -147,6 +149,10 @@ void Connection::drive() {
     return;
   }
   keep_leftover();
+}
+
+void Connection::drive_if_deferred() {
+  if (is_drive_deferred_) drive();
 }
 
 Connection::Step Connection::write_some() {
@@ -304,15 +310,26 @@ void Connection::answered(std::uint64_t sequence, Answer answer) {
   Awaited* const request = find_awaited(sequence);
   if (request == nullptr) return;
   request->answer = std::move(answer);
-  if (!driving_) drive();
+  if (driving_) return;
+  // The later requests were probably handled together with this one, and then their responses come next.
+  if (sequence == sequence_ || !set_.loop().on_loop_thread()) return drive();
+  if (!std::exchange(is_drive_deferred_, true)) set_.drive_deferred(id_);
 }
 
 Connection::Step Connection::begin_answer() {
-  Answer answer = std::move(*awaited_.front().answer);
-  awaited_.erase(awaited_.begin());
-  if (const auto* refusal = std::get_if<Refusal>(&answer)) return end(refusal->why);
-  if (auto* payload = std::get_if<protocol::Payload>(&answer)) writer_.start(std::move(*payload));
-  return Step::again;
+  Step step = Step::again;
+  auto next = awaited_.begin();
+  Answer& first = *(next++)->answer;
+  if (const auto* refusal = std::get_if<Refusal>(&first)) step = end(refusal->why);
+  if (auto* payload = std::get_if<protocol::Payload>(&first)) {
+    writer_.start(std::move(*payload));
+    for (; next != awaited_.end() && next->answer; ++next) {
+      auto* const further = std::get_if<protocol::Payload>(&*next->answer);
+      if (further == nullptr || !writer_.join(*further)) break;
+    }
+  }
+  awaited_.erase(awaited_.begin(), next);
+  return step;
 }
 
 bool Connection::next_joins() const {
@@ -351,14 +368,18 @@ Connection::Step Connection::end_for_bad_size() {
 }
 
 void Connection::keep_leftover() {
-  if (input_.empty()) {
+  const BytesView input = std::exchange(input_, {});
+  if (input.empty()) {
+    keep_spare<Connection>(leftover_);
     leftover_ = ByteVector();
-  } else if (input_.data() >= leftover_.data() && input_.data() < leftover_.data() + leftover_.size()) {
-    leftover_.erase(leftover_.begin(), leftover_.end() - static_cast<std::ptrdiff_t>(input_.size()));
+    leftover_used_ = 0;
+  } else if (input.data() >= leftover_.data() && input.data() < leftover_.data() + leftover_.size()) {
+    leftover_used_ = leftover_.size() - input.size();
   } else {
-    leftover_.assign(input_.begin(), input_.end());
+    if (leftover_.capacity() == 0) leftover_ = take_spare<ByteVector, Connection>();
+    leftover_.assign(input.begin(), input.end());
+    leftover_used_ = 0;
   }
-  input_ = {};
 }
 
 void Connection::check_idle() {

@@ -9,6 +9,8 @@
 // Requests that only wait for their responses can allow pipelining (ResponseChannel::allow_pipelining()). The connection
 // then keeps reading, and hands over requests of the same API until kMaxPipelinedRequests wait.
 //
+// Responses that become ready in one loop iteration leave in one system call.
+//
 // Until a SASL login has succeeded, requests are handed over strictly one at a time, and SaslLimits apply to them.
 #pragma once
 
@@ -79,6 +81,8 @@ class Connection final : public EventLoop::Handler {
 
   // Does all that can be done now. Destroys the connection when it is over: nobody touches it after this call.
   void drive();
+  // See ConnectionSet::drive_deferred(). Does nothing if the connection has been driven since.
+  void drive_if_deferred();
   void on_events(std::uint32_t epoll_events) override;
 
   // From the channel. An answer to a request that waits for none is ignored.
@@ -148,6 +152,7 @@ class Connection final : public EventLoop::Handler {
   FrameReader reader_;
   PayloadWriter writer_;
   ByteVector leftover_;  // read, but belonging to frames that must wait
+  std::size_t leftover_used_ = 0;  // so many of its first bytes have been consumed
   BytesView input_;      // what of the scratch or of leftover_ is not consumed; inside of drive() only
 
   EventLoop::WatchId watch_ = 0;
@@ -172,6 +177,7 @@ class Connection final : public EventLoop::Handler {
   bool memory_wake_set_ = false;
   bool is_reading_cold_range_ = false;
   bool driving_ = false;
+  bool is_drive_deferred_ = false;
   bool over_ = false;
 };
 

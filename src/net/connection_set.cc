@@ -74,6 +74,13 @@ void ConnectionSet::drive_later(std::uint64_t id) {
   });
 }
 
+void ConnectionSet::drive_deferred(std::uint64_t id) {
+  loop_.defer([this, id] {
+    const auto entry = connections_.find(id);
+    if (entry != connections_.end()) entry->second->drive_if_deferred();
+  });
+}
+
 void ConnectionSet::wake_when_memory_is_there(std::uint64_t id, ByteCount wanted, ByteBudget& budget) {
   budget.wait(wanted, [this, loop = &loop_, id] {
     loop->post([this, id] {

@@ -68,6 +68,8 @@ class ConnectionSet {
   bool begin_driving();
   void end_driving() { driving_ = false; }
   void drive_later(std::uint64_t id);
+  // Drives the connection at the end of this loop iteration.
+  void drive_deferred(std::uint64_t id);
   void wake_when_memory_is_there(std::uint64_t id, ByteCount wanted) { wake_when_memory_is_there(id, wanted, *budget_); }
   void wake_when_memory_is_there(std::uint64_t id, ByteCount wanted, ByteBudget& budget);
   ReadMode read_mode() const { return disk_pool_ == nullptr ? ReadMode::may_wait : ReadMode::cached_only; }

@@ -1,5 +1,7 @@
 #include "net/frame_memory.h"
 
+#include <algorithm>
+#include <bit>
 #include <cstdlib>
 #include <utility>
 
@@ -47,6 +49,38 @@ void FramePool::give_back(MemoryBlock block) {
   if (bytes_kept_ + block.capacity() > keep_at_most_) return;
   bytes_kept_ += block.capacity();
   kept_.push_back(std::move(block));
+}
+
+std::size_t FramePool::small_size_index(std::size_t at_least) {
+  return static_cast<std::size_t>(std::bit_width((std::max<std::size_t>(at_least, 1) - 1) / kMinSmallBytes));
+}
+
+MemoryBlock FramePool::take_small(std::size_t at_least) {
+  const std::size_t index = small_size_index(at_least);
+  {
+    MutexLock lock(mu_);
+    if (std::vector<MemoryBlock>& blocks = small_.at(index); !blocks.empty()) {
+      MemoryBlock block = std::move(blocks.back());
+      blocks.pop_back();
+      small_bytes_ -= block.capacity();
+      return block;
+    }
+  }
+  return MemoryBlock(kMinSmallBytes << index);
+}
+
+void FramePool::give_back_small(MemoryBlock block) {
+  const std::size_t index = small_size_index(block.capacity());
+  if (index >= kSmallSizes || block.capacity() != kMinSmallBytes << index) return;
+  MutexLock lock(mu_);
+  // Starting afresh keeps sizes that are no longer in use from filling the pool.
+  if (small_bytes_ + block.capacity() > keep_at_most_ / 2) {
+    for (std::vector<MemoryBlock>& blocks : small_) blocks.clear();
+    small_bytes_ = 0;
+    return;
+  }
+  small_bytes_ += block.capacity();
+  small_[index].push_back(std::move(block));
 }
 
 std::size_t FramePool::bytes_kept() const {

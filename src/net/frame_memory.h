@@ -1,6 +1,7 @@
 // net/frame_memory.h — where the bytes of a request lie: memory that grows as they arrive, and the pool it comes from.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <memory>
 #include <vector>
@@ -30,8 +31,8 @@ class MemoryBlock {
   std::size_t capacity_ = 0;
 };
 
-// Keeps a few large blocks, so that a steady stream of large requests neither allocates nor touches fresh pages. Small
-// ones are left to malloc, which is as good at them. Safe for all threads: a frame is freed by its last holder.
+// Keeps blocks, so that a steady stream of requests neither allocates nor touches fresh pages. Each event loop has a pool.
+// Safe for all threads: a frame is freed by its last holder.
 class FramePool {
  public:
   explicit FramePool(ByteCount keep_at_most) : keep_at_most_(static_cast<std::size_t>(keep_at_most.value)) {}
@@ -40,16 +41,29 @@ class FramePool {
   MemoryBlock take(std::size_t at_least);
   // Kept when there is room for it, else freed.
   void give_back(MemoryBlock block);
-  std::size_t bytes_kept() const;
+  std::size_t bytes_kept() const;  // without the small blocks
+
+  // The same for frames of up to kSmallestKept bytes. Their blocks come in powers of two, and have a limit of their own.
+  MemoryBlock take_small(std::size_t at_least);
+  // Any other block is freed.
+  void give_back_small(MemoryBlock block);
 
   static constexpr std::size_t kSmallestKept = 64 * KiB;
   static constexpr std::size_t kLargestKept = 4 * MiB;
 
  private:
+  static constexpr std::size_t kMinSmallBytes = 256;
+  static constexpr std::size_t kSmallSizes = 9;
+  static_assert(kMinSmallBytes << (kSmallSizes - 1) == kSmallestKept);
+
+  static std::size_t small_size_index(std::size_t at_least);
+
   const std::size_t keep_at_most_;
   mutable Mutex mu_;
   std::vector<MemoryBlock> kept_ GUARDED_BY(mu_);
   std::size_t bytes_kept_ GUARDED_BY(mu_) = 0;
+  std::array<std::vector<MemoryBlock>, kSmallSizes> small_ GUARDED_BY(mu_);
+  std::size_t small_bytes_ GUARDED_BY(mu_) = 0;
 };
 
 }  // namespace cordwood::net

@@ -5,46 +5,60 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/threads/spares.h"
 
 namespace cordwood::net {
-namespace {
 
-class PooledFrame final : public protocol::Frame {
- public:
-  PooledFrame(MemoryBlock block, std::size_t size, std::size_t charged, std::shared_ptr<FramePool> pool,
-              std::shared_ptr<ByteBudget> budget)
-      : block_(std::move(block)), size_(size), charged_(charged), pool_(std::move(pool)), budget_(std::move(budget)) {}
-  ~PooledFrame() override {
-    pool_->give_back(std::move(block_));
-    budget_->give_back({static_cast<std::int64_t>(charged_)});
+// One for each reader, so that a frame does not write to a use count that all connections share.
+struct FrameReader::Sources {
+  void give_back(MemoryBlock block, std::size_t frame_size, std::size_t charged) const {
+    if (frame_size <= kFirstPiece) {
+      pool->give_back_small(std::move(block));
+    } else {
+      pool->give_back(std::move(block));
+    }
+    budget->give_back({static_cast<std::int64_t>(charged)});
   }
+
+  std::shared_ptr<FramePool> pool;
+  std::shared_ptr<ByteBudget> budget;
+};
+
+class FrameReader::PooledFrame final : public protocol::Frame {
+ public:
+  PooledFrame(MemoryBlock block, std::size_t size, std::size_t charged, std::shared_ptr<const Sources> sources)
+      : block_(std::move(block)), size_(size), charged_(charged), sources_(std::move(sources)) {}
+  ~PooledFrame() override { sources_->give_back(std::move(block_), size_, charged_); }
   MutableBytesView bytes() override { return {block_.data(), size_}; }
+
+  static void* operator new(std::size_t /*size*/) { return ReusingAllocator<PooledFrame>().allocate(1); }
+  static void operator delete(void* memory) {
+    ReusingAllocator<PooledFrame>().deallocate(static_cast<PooledFrame*>(memory), 1);
+  }
 
  private:
   MemoryBlock block_;
   std::size_t size_;
   std::size_t charged_;
-  std::shared_ptr<FramePool> pool_;
-  std::shared_ptr<ByteBudget> budget_;
+  std::shared_ptr<const Sources> sources_;
 };
 
-}  // namespace
-
 FrameReader::FrameReader(std::shared_ptr<FramePool> pool, std::shared_ptr<ByteBudget> budget, ByteCount largest)
-    : pool_(std::move(pool)), budget_(std::move(budget)), largest_(largest.value) {}
+    : sources_(std::make_shared<Sources>(Sources{std::move(pool), std::move(budget)})), largest_(largest.value) {}
 
 FrameReader::~FrameReader() {
-  pool_->give_back(std::move(block_));
-  budget_->give_back({static_cast<std::int64_t>(charged_)});
-  if (overdrawn_) budget_->end_overdraft(this);
+  sources_->give_back(std::move(block_), static_cast<std::size_t>(size_), charged_);
+  if (overdrawn_) budget().end_overdraft(this);
 }
 
 void FrameReader::set_limits(std::shared_ptr<ByteBudget> budget, ByteCount largest, Advance advance) {
   CHECK(!inside_frame(), "the limits changed inside a frame");
-  budget_ = std::move(budget);
+  sources_ = std::make_shared<Sources>(Sources{sources_->pool, std::move(budget)});
   largest_ = largest.value;
   advance_ = advance;
 }
+
+ByteBudget& FrameReader::budget() const { return *sources_->budget; }
 
 FrameReader::State FrameReader::take(BytesView& input) {
   if (size_bytes_ < 4) {
@@ -84,9 +98,8 @@ FrameReader::State FrameReader::filled(std::size_t count) {
 
 std::unique_ptr<protocol::Frame> FrameReader::frame() {
   CHECK(size_bytes_ == 4 && filled_ == static_cast<std::size_t>(size_), "no frame is complete");
-  auto whole = std::make_unique<PooledFrame>(std::move(block_), filled_, std::exchange(charged_, 0), pool_, budget_);
-  if (std::exchange(overdrawn_, false)) budget_->end_overdraft(this);
-  block_ = MemoryBlock();
+  auto whole = std::make_unique<PooledFrame>(std::move(block_), filled_, std::exchange(charged_, 0), sources_);
+  if (std::exchange(overdrawn_, false)) budget().end_overdraft(this);
   size_bytes_ = 0;
   size_ = 0;
   filled_ = 0;
@@ -98,18 +111,18 @@ bool FrameReader::make_room() {
   if (advance_ == Advance::minimal) return make_minimal_room();
   auto size = static_cast<std::size_t>(size_);
   if (size <= kFirstPiece) {
-    budget_->take({size_});
+    budget().take({size_});
     charged_ = size;
-    block_ = MemoryBlock(size);
+    block_ = sources_->pool->take_small(size);
     return true;
   }
   std::size_t capacity = std::min(size, std::max(kFirstPiece, 2 * block_.capacity()));
   wanted_ = capacity - charged_;
   if (block_.capacity() == 0) {
-    budget_->take({static_cast<std::int64_t>(wanted_)});
-    block_ = pool_->take(capacity);
+    budget().take({static_cast<std::int64_t>(wanted_)});
+    block_ = sources_->pool->take(capacity);
   } else {
-    auto taken = budget_->try_take({static_cast<std::int64_t>(wanted_)}, this);
+    auto taken = budget().try_take({static_cast<std::int64_t>(wanted_)}, this);
     if (taken == ByteBudget::Taken::no) return false;
     overdrawn_ = overdrawn_ || taken == ByteBudget::Taken::overdrawn;
     block_.grow(capacity);
@@ -122,9 +135,9 @@ bool FrameReader::make_minimal_room() {
   const std::size_t capacity = std::min(static_cast<std::size_t>(size_), std::max(kMinimalPiece, 2 * block_.capacity()));
   wanted_ = capacity - charged_;
   if (capacity <= kMinimalGuarantee) {
-    budget_->take(memory_wanted());
+    budget().take(memory_wanted());
   } else {
-    const ByteBudget::Taken taken = budget_->try_take(memory_wanted(), this);
+    const ByteBudget::Taken taken = budget().try_take(memory_wanted(), this);
     if (taken == ByteBudget::Taken::no) return false;
     overdrawn_ = overdrawn_ || taken == ByteBudget::Taken::overdrawn;
   }

@@ -33,7 +33,7 @@ class FrameReader {
   enum class Advance : std::uint8_t { normal, minimal };
   // Replaces the arguments of the constructor. Call it between frames.
   void set_limits(std::shared_ptr<ByteBudget> budget, ByteCount largest, Advance advance);
-  ByteBudget& budget() const { return *budget_; }
+  ByteBudget& budget() const;
 
   // Takes bytes off the front of `input` until one frame is complete or nothing is left.
   State take(BytesView& input);
@@ -58,11 +58,13 @@ class FrameReader {
   static constexpr std::size_t kMinimalGuarantee = 16 * KiB;
 
  private:
+  struct Sources;
+  class PooledFrame;
+
   bool make_room();
   bool make_minimal_room();
 
-  std::shared_ptr<FramePool> pool_;
-  std::shared_ptr<ByteBudget> budget_;
+  std::shared_ptr<const Sources> sources_;
   std::int64_t largest_;
   Advance advance_ = Advance::normal;
 

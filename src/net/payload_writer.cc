@@ -5,21 +5,25 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <memory>
 #include <utility>
 
 #include "base/check.h"
+#include "base/threads/spares.h"
 
 namespace cordwood::net {
 namespace {
 
-// The largest piece that this thread has sent, up to kReadPiece. Reading a range into it saves clearing a new buffer.
-thread_local ByteVector spare_piece;
-// Clearing less than this costs next to nothing.
-constexpr std::int64_t kReuseFrom = 4 * KiB;
+constexpr std::size_t kMaxJoinedResponseBytes = 4 * KiB;
 
 MutableBytesView joined_pieces_scratch() {
-  thread_local ByteVector scratch(PayloadWriter::kGatherAtMost);
-  return scratch;
+  // Not cleared, so that a thread with small responses touches only its first page.
+  thread_local const auto scratch = std::make_unique_for_overwrite<std::byte[]>(PayloadWriter::kGatherAtMost);
+  return {scratch.get(), PayloadWriter::kGatherAtMost};
+}
+
+bool goes_by_sendfile(const FileRange& range, const Transport& transport) {
+  return range.size.value >= PayloadWriter::kSendFileFrom && transport.can_send_file() && range.source->native_fd() >= 0;
 }
 
 Result<void> read_whole_range(const ByteSource& source, FilePosition position, MutableBytesView into, ReadMode mode) {
@@ -49,156 +53,93 @@ void PayloadWriter::start(protocol::Payload payload) {
   busy_ = true;
 }
 
-bool PayloadWriter::goes_by_sendfile(const FileRange& range, const Transport& transport) const {
-  return range.size.value >= kSendFileFrom && transport.can_send_file() && range.source->native_fd() >= 0;
-}
-
-// Collects the memory pieces that come next, up to the next range that goes by sendfile. False when a file failed.
-bool PayloadWriter::gather(const Transport& transport) {
-  gathered_.clear();
-  file_follows_ = false;
-  std::int64_t total = 0;
-  if (length_sent_ < sizeof length_) {
-    gathered_.push_back(BytesView(length_).subspan(length_sent_));
-  }
-  std::size_t skip = piece_at_;
-  for (std::size_t i = piece_; i < payload_.pieces.size(); ++i, skip = 0) {
-    if (gathered_.size() == Transport::kMostPieces || total >= kGatherAtMost) break;
-    if (const auto* range = std::get_if<FileRange>(&payload_.pieces[i])) {
-      if (range->size.value == 0) continue;
-      if (goes_by_sendfile(*range, transport)) {
-        file_follows_ = true;
-        break;
-      }
-      if (!read_into_memory(i)) return false;
-    }
-    BytesView bytes = BytesView(std::get<ByteVector>(payload_.pieces[i])).subspan(skip);
-    if (bytes.empty()) continue;
-    gathered_.push_back(bytes);
-    total += static_cast<std::int64_t>(bytes.size());
-  }
+bool PayloadWriter::join(protocol::Payload& payload) {
+  if (!error_.empty() || payload_.pieces.size() != 1 || payload.pieces.size() != 1) return false;
+  auto* const first = std::get_if<ByteVector>(&payload_.pieces.front());
+  const auto* const next = std::get_if<ByteVector>(&payload.pieces.front());
+  if (first == nullptr || next == nullptr || next->size() > kMaxJoinedResponseBytes) return false;
+  const std::size_t at = first->size();
+  if (std::cmp_greater(at, kReadPiece)) return false;
+  first->resize(at + sizeof length_ + next->size());
+  store_be<std::int32_t>(*first, at, static_cast<std::int32_t>(next->size()));
+  std::ranges::copy(*next, first->begin() + static_cast<std::ptrdiff_t>(at + sizeof length_));
+  protocol::recycle(payload);
   return true;
-}
-
-// Replaces a range by its bytes, or by its first kReadPiece bytes and the rest as a range.
-bool PayloadWriter::read_into_memory(std::size_t index) {
-  FileRange range = std::get<FileRange>(payload_.pieces[index]);
-  std::int64_t size = std::min(range.size.value, kReadPiece);
-  ByteVector bytes = size >= kReuseFrom ? std::exchange(spare_piece, {}) : ByteVector();
-  bytes.resize(static_cast<std::size_t>(size));
-  auto count = range.source->read_at(range.position, bytes);
-  if (!count) {
-    fail(count.error().message());
-    return false;
-  }
-  if (*count != bytes.size()) {
-    fail(fmt::format("cannot send the response: a file ended after {} of the {} expected bytes", *count,
-                     range.size.value));
-    return false;
-  }
-  ByteCount read{size};
-  payload_.pieces[index] = std::move(bytes);
-  if (range.size > read) {
-    payload_.pieces.insert(payload_.pieces.begin() + static_cast<std::ptrdiff_t>(index) + 1,
-                           FileRange{std::move(range.source), range.position + read, range.size - read});
-  }
-  return true;
-}
-
-void PayloadWriter::advance(std::size_t count) {
-  std::size_t of_length = std::min(count, sizeof length_ - length_sent_);
-  length_sent_ += of_length;
-  count -= of_length;
-  while (piece_ < payload_.pieces.size()) {
-    auto& piece = payload_.pieces[piece_];
-    if (auto* range = std::get_if<FileRange>(&piece)) {
-      if (range->size.value > 0) return;
-    } else {
-      auto& bytes = std::get<ByteVector>(piece);
-      std::size_t step = std::min(count, bytes.size() - piece_at_);
-      piece_at_ += step;
-      count -= step;
-      if (piece_at_ < bytes.size()) return;
-      if (bytes.size() > spare_piece.size() && std::cmp_less_equal(bytes.capacity(), kReadPiece)) spare_piece.swap(bytes);
-      bytes = ByteVector();
-    }
-    ++piece_;
-    piece_at_ = 0;
-  }
 }
 
 PayloadWriter::Progress PayloadWriter::write(Transport& transport, ByteCount at_most, ReadMode mode) {
   if (!error_.empty()) return Progress::failed;
-  if (transport.is_tls()) return write_joined(transport, at_most, mode);
-  for (std::int64_t written = 0;;) {
-    advance(0);
-    if (length_sent_ == sizeof length_ && piece_ == payload_.pieces.size()) {
-      payload_ = {};
-      busy_ = false;
-      return Progress::done;
-    }
-    if (written >= at_most.value) return Progress::used_turn;
-    if (!gather(transport)) return Progress::failed;
-
-    Moved moved;
-    FileRange* range = nullptr;
-    if (!gathered_.empty()) {
-      moved = transport.write(gathered_, file_follows_ ? More::yes : More::no);
-    } else {
-      range = &std::get<FileRange>(payload_.pieces[piece_]);
-      ByteCount piece{std::min(range->size.value, at_most.value - written)};
-      moved = transport.send_file(range->source->native_fd(), range->position, piece);
-    }
-
-    switch (moved.status) {
-      case Moved::Status::would_block: return Progress::blocked;
-      case Moved::Status::end:
-        return fail(fmt::format("cannot send the response: a file ended {} bytes early",
-                                range != nullptr ? range->size.value : 0));
-      case Moved::Status::failed: return fail_to_send(moved, transport);
-      case Moved::Status::some: break;
-    }
-    written += static_cast<std::int64_t>(moved.count);
-    bytes_sent_ += moved.count;
-    if (range != nullptr) {
-      ByteCount count{static_cast<std::int64_t>(moved.count)};
-      range->position += count;
-      range->size -= count;
-    } else {
-      advance(moved.count);
-    }
-  }
-}
-
-PayloadWriter::Progress PayloadWriter::write_joined(Transport& transport, ByteCount at_most, ReadMode mode) {
-  for (std::int64_t written = 0;;) {
+  const std::uint64_t sent_before = bytes_sent_;
+  for (;;) {
     // This comes first, so that no file is read for a socket that is full.
-    Moved moved = transport.flush();
+    Moved moved = send_rest(transport);
     if (moved.status == Moved::Status::some) {
       advance(0);
-      if (length_sent_ == sizeof length_ && piece_ == payload_.pieces.size()) {
-        payload_ = {};
+      const bool is_length_sent = length_sent_ == sizeof length_;
+      if (is_length_sent && piece_ == payload_.pieces.size()) {
+        protocol::recycle(payload_);
         busy_ = false;
         return Progress::done;
       }
-      if (written >= at_most.value) return Progress::used_turn;
-      const MutableBytesView scratch = joined_pieces_scratch();
-      const Result<std::size_t> size = join_pieces(scratch, mode);
-      if (!size) return fail(size.error().message());
-      if (*size == 0) return Progress::cold_file;
-      const BytesView joined = scratch.first(*size);
-      moved = transport.write(std::span(&joined, 1), More::no);
+      const ByteCount allowed = at_most - ByteCount{static_cast<std::int64_t>(bytes_sent_ - sent_before)};
+      if (allowed.value <= 0) return Progress::used_turn;
+      FileRange* const range = is_length_sent ? std::get_if<FileRange>(&payload_.pieces[piece_]) : nullptr;
+      if (range != nullptr && goes_by_sendfile(*range, transport)) {
+        moved = send_range(transport, *range, allowed);
+        if (moved.status == Moved::Status::end) {
+          return fail(fmt::format("cannot send the response: a file ended {} bytes early", range->size));
+        }
+      } else {
+        const Result<Joined> joined = join_pieces(transport, transport.is_tls() ? mode : ReadMode::may_wait);
+        if (!joined) return fail(joined.error().message());
+        if (joined->bytes.empty()) return Progress::cold_file;
+        moved = send_joined(transport, *joined);
+      }
     }
     if (moved.status == Moved::Status::would_block) return Progress::blocked;
     if (moved.status != Moved::Status::some) return fail_to_send(moved, transport);
-    written += static_cast<std::int64_t>(moved.count);
-    bytes_sent_ += moved.count;
-    advance_joined(moved.count);
   }
 }
 
-// Copies the next bytes to send, up to the first range that is not cached. Returns their number.
-Result<std::size_t> PayloadWriter::join_pieces(MutableBytesView into, ReadMode mode) const {
+// Returns `some` once nothing is left of earlier writes, here or in the transport.
+Moved PayloadWriter::send_rest(Transport& transport) {
+  while (rest_sent_ < rest_.size()) {
+    const BytesView rest = BytesView(rest_).subspan(rest_sent_);
+    const Moved moved = transport.write(std::span(&rest, 1), More::no);
+    if (moved.status != Moved::Status::some) return moved;
+    bytes_sent_ += moved.count;
+    rest_sent_ += moved.count;
+  }
+  if (!rest_.empty()) {
+    keep_spare<PayloadWriter>(rest_);
+    rest_ = ByteVector();
+    rest_sent_ = 0;
+  }
+  return transport.flush();
+}
+
+Moved PayloadWriter::send_range(Transport& transport, FileRange& range, ByteCount at_most) {
+  const Moved moved = transport.send_file(range.source->native_fd(), range.position, std::min(range.size, at_most));
+  bytes_sent_ += moved.count;
+  advance(moved.count);
+  return moved;
+}
+
+Moved PayloadWriter::send_joined(Transport& transport, const Joined& joined) {
+  const Moved moved = transport.write(std::span(&joined.bytes, 1), joined.more);
+  bytes_sent_ += moved.count;
+  advance(joined.bytes.size());
+  if (moved.count < joined.bytes.size()) {
+    const BytesView rest = joined.bytes.subspan(moved.count);
+    rest_ = take_spare<ByteVector, PayloadWriter>();
+    rest_.assign(rest.begin(), rest.end());
+  }
+  return moved;
+}
+
+// Copies the next bytes to send, up to the first range that goes by sendfile or is not cached.
+Result<PayloadWriter::Joined> PayloadWriter::join_pieces(const Transport& transport, ReadMode mode) const {
+  const MutableBytesView into = joined_pieces_scratch();
   std::size_t size = sizeof length_ - length_sent_;
   std::ranges::copy(BytesView(length_).subspan(length_sent_), into.begin());
   std::size_t skip = piece_at_;
@@ -209,6 +150,7 @@ Result<std::size_t> PayloadWriter::join_pieces(MutableBytesView into, ReadMode m
       if (count > 0) std::memcpy(room.data(), bytes->data() + skip, count);
       size += count;
     } else if (const auto& range = std::get<FileRange>(payload_.pieces[i]); range.size.value > 0) {
+      if (goes_by_sendfile(range, transport)) return Joined{into.first(size), More::yes};
       const std::size_t count = std::min(static_cast<std::size_t>(range.size.value), room.size());
       const Result<void> read = read_whole_range(*range.source, range.position, room.first(count), mode);
       if (!read && is_would_wait(read.error())) break;
@@ -216,26 +158,30 @@ Result<std::size_t> PayloadWriter::join_pieces(MutableBytesView into, ReadMode m
       size += count;
     }
   }
-  return size;
+  return Joined{into.first(size)};
 }
 
-// Like advance(), but the sent bytes include those of ranges.
-void PayloadWriter::advance_joined(std::size_t count) {
-  while (count > 0) {
-    std::size_t step = 0;
-    if (length_sent_ < sizeof length_) {
-      step = std::min(count, sizeof length_ - length_sent_);
-      advance(step);
-    } else if (auto* range = std::get_if<FileRange>(&payload_.pieces[piece_])) {
-      step = std::min(count, static_cast<std::size_t>(range->size.value));
-      range->position += ByteCount{static_cast<std::int64_t>(step)};
-      range->size -= ByteCount{static_cast<std::int64_t>(step)};
-      advance(0);
+// Moves past `count` bytes, and past any empty pieces after them.
+void PayloadWriter::advance(std::size_t count) {
+  const std::size_t of_length = std::min(count, sizeof length_ - length_sent_);
+  length_sent_ += of_length;
+  count -= of_length;
+  for (; piece_ < payload_.pieces.size(); ++piece_, piece_at_ = 0) {
+    if (auto* range = std::get_if<FileRange>(&payload_.pieces[piece_])) {
+      const ByteCount step = std::min(ByteCount{static_cast<std::int64_t>(count)}, range->size);
+      range->position += step;
+      range->size -= step;
+      count -= static_cast<std::size_t>(step.value);
+      if (range->size.value > 0) return;
     } else {
-      step = std::min(count, std::get<ByteVector>(payload_.pieces[piece_]).size() - piece_at_);
-      advance(step);
+      auto& bytes = std::get<ByteVector>(payload_.pieces[piece_]);
+      const std::size_t step = std::min(count, bytes.size() - piece_at_);
+      piece_at_ += step;
+      count -= step;
+      if (piece_at_ < bytes.size()) return;
+      // Cold reads add pieces as the response goes on, which must not pile up.
+      if (std::cmp_greater(bytes.capacity(), kReadPiece)) bytes = ByteVector();
     }
-    count -= step;
   }
 }
 

@@ -1,11 +1,9 @@
 // net/payload_writer.h — sends one answer through a Transport, as far as the socket takes it at a time.
 //
-// Memory pieces go out together in one sendmsg with the frame's length; a file range of kSendFileFrom bytes and more goes
-// by sendfile, announced by MSG_MORE so that the header shares its first packet; smaller ranges are read into memory,
-// which costs less than a system call of their own. Where the transport or the source has no use for a descriptor, all
-// ranges are read, kReadPiece at a time.
-//
-// Under TLS, the pieces are joined in one buffer of the thread, kGatherAtMost bytes at a time, so that records are full.
+// A file range of kSendFileFrom bytes and more goes by sendfile. The bytes before it are sent with MSG_MORE, so that they
+// share its first packet. Everything else is joined in one buffer of the thread, kGatherAtMost bytes at a time: the frame's
+// length, the memory pieces, and the ranges that are small or cannot go by sendfile, as under TLS. Reading a small range
+// costs less than sending it separately, and full TLS records cost less than short ones.
 //
 // Known limit: without TLS, bytes that have left the page cache since the handler checked them are read from the disk on
 // the loop, while its other connections wait.
@@ -34,6 +32,9 @@ class PayloadWriter {
   // Takes over the next answer. The one before must be done. If it is too large for a frame (2 GiB), write() fails
   // without sending a byte.
   void start(protocol::Payload payload);
+  // Takes a further response, so that both leave in one system call. Call it between start() and write(). Returns
+  // false, and leaves `payload` alone, unless it is small and in memory.
+  bool join(protocol::Payload& payload);
   bool busy() const { return busy_; }
   // `mode` applies under TLS. Only with ReadMode::cached_only can the result be cold_file.
   Progress write(Transport& transport, ByteCount at_most, ReadMode mode);
@@ -56,19 +57,22 @@ class PayloadWriter {
   static constexpr std::int64_t kMaxColdBytes = 1 * MiB;
 
  private:
-  bool goes_by_sendfile(const FileRange& range, const Transport& transport) const;
-  bool gather(const Transport& transport);
-  bool read_into_memory(std::size_t index);
+  struct Joined {
+    BytesView bytes;
+    More more = More::no;  // yes if a range follows that goes by sendfile
+  };
+
+  Moved send_rest(Transport& transport);
+  Moved send_range(Transport& transport, FileRange& range, ByteCount at_most);
+  Moved send_joined(Transport& transport, const Joined& joined);
+  Result<Joined> join_pieces(const Transport& transport, ReadMode mode) const;
   void advance(std::size_t count);
-  Progress write_joined(Transport& transport, ByteCount at_most, ReadMode mode);
-  Result<std::size_t> join_pieces(MutableBytesView into, ReadMode mode) const;
-  void advance_joined(std::size_t count);
   Progress fail_to_send(const Moved& moved, const Transport& transport);
   Progress fail(std::string why, bool peer_is_gone = false);
 
   protocol::Payload payload_;
-  std::vector<BytesView> gathered_;  // what the next sendmsg takes; kept for its capacity
-  bool file_follows_ = false;
+  ByteVector rest_;  // joined bytes that the socket did not take; they come before everything else
+  std::size_t rest_sent_ = 0;
   std::byte length_[4]{};
   std::size_t length_sent_ = 0;
   std::size_t piece_ = 0;     // the first one that is not sent completely

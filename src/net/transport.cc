@@ -39,6 +39,10 @@ class PlainTransport final : public Transport {
 
   Moved write(std::span<const BytesView> pieces, More more) override {
     CHECK(pieces.size() <= kMostPieces, "{} pieces", pieces.size());
+    const int flags = MSG_NOSIGNAL | (more == More::yes ? MSG_MORE : 0);
+    if (pieces.size() == 1) {
+      return unless_interrupted([&] { return ::send(socket_.get(), pieces[0].data(), pieces[0].size(), flags); });
+    }
     iovec vectors[kMostPieces];
     for (std::size_t i = 0; i < pieces.size(); ++i) {
       vectors[i] = {const_cast<std::byte*>(pieces[i].data()), pieces[i].size()};
@@ -46,7 +50,6 @@ class PlainTransport final : public Transport {
     msghdr message{};
     message.msg_iov = vectors;
     message.msg_iovlen = pieces.size();
-    int flags = MSG_NOSIGNAL | (more == More::yes ? MSG_MORE : 0);
     return unless_interrupted([&] { return ::sendmsg(socket_.get(), &message, flags); });
   }
 
