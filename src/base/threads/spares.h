@@ -18,7 +18,7 @@
 
 namespace cordwood {
 
-inline constexpr std::size_t kMaxSpareBytes = std::size_t{1} << 20;
+inline constexpr std::size_t kMaxSpareBytes = std::size_t{2} << 20;
 
 // This thread's unused values of type T. `Tag` separates uses of one type whose sizes differ widely.
 template <class T, class Tag = void>

@@ -12,10 +12,12 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <tuple>
 #include <type_traits>
 #include <string>
 #include <vector>
 
+#include "base/threads/spares.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
@@ -56,10 +58,9 @@ bool is_compressed(BytesView records) {
 
 class ProduceCall final : public StagedProduce {
  public:
-  ProduceCall(Broker& broker, Exchange exchange, ScratchPool<ProduceScratch>::Lease scratch)
-      : broker_(broker), exchange_(std::move(exchange)), lease_(std::move(scratch)), request_(lease_->request),
+  ProduceCall(Broker& broker, Exchange&& exchange)
+      : broker_(broker), exchange_(std::move(exchange)), lease_(take_produce_scratch()), request_(lease_->request),
         response_(lease_->response), scratch_(*lease_) {}
-  ~ProduceCall() override { release_if_large(scratch_); }
 
   bool decode() { return exchange_.decode(request_); }
 
@@ -190,7 +191,7 @@ class ProduceCall final : public StagedProduce {
     }
     if (waits_.empty()) return respond_to_produce(exchange_, request_.acks, response_, failed_);
     respond_after_waits(broker_, std::move(exchange_),
-                        {request_.acks, DurationMs{request_.timeout_ms}, std::move(response_), failed_, std::move(waits_)});
+                        {request_.acks, DurationMs{request_.timeout_ms}, std::move(lease_), failed_, std::move(waits_)});
   }
 
   // With its place in the answer.
@@ -206,6 +207,7 @@ class ProduceCall final : public StagedProduce {
   bool by_id() const { return exchange_.version() >= kTopicIdsFrom; }
 
   int compare_topics(std::uint32_t a, std::uint32_t b) const {
+    if (a == b) return 0;
     const auto& left = request_.topic_data[a];
     const auto& right = request_.topic_data[b];
     if (!by_id()) return left.name.compare(right.name);
@@ -228,9 +230,9 @@ class ProduceCall final : public StagedProduce {
     };
     list();
     if (entries.size() < 2) return true;
-    std::ranges::stable_sort(entries, [&](const auto& a, const auto& b) {
+    std::ranges::sort(entries, [&](const auto& a, const auto& b) {
       if (int order = compare_topics(a.topic, b.topic); order != 0) return order < 0;
-      return index_of(a) < index_of(b);
+      return std::tuple(index_of(a), a.topic, a.partition) < std::tuple(index_of(b), b.topic, b.partition);
     });
     bool repeated = false;
     std::size_t kept = 0;
@@ -380,7 +382,9 @@ class ProduceCall final : public StagedProduce {
     if (is_cluster_member && appended.code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER && request_.acks != 0) {
       wait.search = staged.validated.header;
     }
-    if (wait.needs_flush || wait.replicate_to || wait.search) waits_.push_back(std::move(wait));
+    if (!wait.needs_flush && !wait.replicate_to && !wait.search) return;
+    if (waits_.empty()) waits_ = take_spare<std::vector<ProduceWait>>();
+    waits_.push_back(std::move(wait));
   }
 
   void set_rules(const Partition& partition, const storage::LogConfig& config) {
@@ -472,7 +476,7 @@ class ProduceCall final : public StagedProduce {
 
   Broker& broker_;
   Exchange exchange_;
-  ScratchPool<ProduceScratch>::Lease lease_;
+  ProduceScratchLease lease_;  // passed on if the response has to wait
   ProduceRequest& request_;
   ProduceResponse& response_;
   ProduceScratch& scratch_;
@@ -487,7 +491,7 @@ class ProduceCall final : public StagedProduce {
   std::int64_t codec_bytes_ = 0;  // decompressed, or possibly recompressed
   std::int64_t decompressed_bytes_ = 0;
   std::size_t record_errors_left_ = kMaxRecordErrors;
-  std::vector<Staged> staged_;
+  Reused<std::vector<Staged>> staged_;
   std::size_t written_ = 0;        // so many of them are in the log already
   std::size_t rebuilt_bytes_ = 0;  // of those that are not
   std::vector<ProduceWait> waits_;
@@ -497,8 +501,7 @@ class ProduceCall final : public StagedProduce {
 
 void handle_produce(Broker& broker, Exchange exchange) {
   if (exchange.meter()) exchange.throttle(broker.security().quotas().charge_produce(exchange));
-  Executor& loop = exchange.loop();
-  auto call = std::make_shared<ProduceCall>(broker, std::move(exchange), broker.scratch().produce.take(&loop));
+  auto call = make_shared_reused<ProduceCall>(broker, std::move(exchange));
   if (!call->decode()) return;
   call->begin();
   ProduceCall& started = *call;

@@ -2,10 +2,14 @@
 
 #include <algorithm>
 #include <functional>
+#include <mutex>
 #include <optional>
+#include <shared_mutex>
 #include <span>
+#include <tuple>
 #include <utility>
 
+#include "base/threads/spares.h"
 #include "broker/request_meter.h"
 
 namespace cordwood::broker {
@@ -40,6 +44,27 @@ class SharedAppendTime {
   MonotonicNs start_;
 };
 
+// Makes the appends to each partition neighbours, and keeps their order. The order of the partitions does not depend on
+// addresses, so that a simulation is repeatable.
+void group_by_partition(std::vector<StagedAppend*>& appends) {
+  struct Place {
+    std::uint64_t topic = 0;  // Two topics with the same value only get more writes.
+    std::int32_t partition = 0;
+    std::uint32_t index = 0;
+    StagedAppend* append = nullptr;
+  };
+  Reused<std::vector<Place>> places;
+  for (StagedAppend* append : appends) {
+    const Partition& partition = *append->partition;
+    places.push_back({partition.topic_id().low, partition.name().partition.value,
+                      static_cast<std::uint32_t>(places.size()), append});
+  }
+  const auto key = [](const Place& place) { return std::tie(place.topic, place.partition, place.index); };
+  if (std::ranges::is_sorted(places, {}, key)) return;
+  std::ranges::sort(places, {}, key);
+  std::ranges::transform(places, appends.begin(), &Place::append);
+}
+
 }  // namespace
 
 // The produces of one event loop. Only that loop uses it.
@@ -53,39 +78,26 @@ class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
     staged_bytes_ += held_bytes;
     if (staged_bytes_ >= kMaxStagedBytes) return run();
     if (std::exchange(is_end_posted_, true)) return;
-    loop_.post([end = std::make_shared<End>(shared_from_this())] { end->run(); });
+    const std::shared_ptr<End> end = make_shared_reused<End>(shared_from_this());
+    loop_.post_bound(BoundFunction::strong(end, [end = end.get()] { end->run(); }));
   }
 
   // A response may bring the next request of its connection, which may call run() again. So no member is in use while
   // the responses are sent.
   void run() {
-    const std::vector<std::shared_ptr<StagedProduce>> produces = take_staged();
-    if (produces.empty()) return;
+    if (staged_.empty()) return;
+    Reused<std::vector<std::shared_ptr<StagedProduce>>> produces;
+    take_staged(produces);
     // The request that ends the turn must not pay for the appends of other clients.
     const UnmeteredWork for_others;
-    std::vector<StagedAppend*> appends;
+    Reused<std::vector<StagedAppend*>> appends;
     for (const auto& produce : produces) produce->list(appends);
-    // Sorted by name, so that the order of the writes does not depend on addresses. A partition keeps its order.
-    if (produces.size() > 1) {
-      std::ranges::stable_sort(appends, std::less<>(), [](const StagedAppend* append) -> const TopicPartition& {
-        return append->partition->name();
-      });
-    }
-    std::vector<MutableBytesView> batches;
-    for (std::size_t first = 0; first < appends.size(); first += batches.size()) {
-      Partition& partition = *appends[first]->partition;
-      batches.clear();
-      for (std::size_t i = first; i < appends.size() && appends[i]->partition.get() == &partition; ++i) {
-        batches.push_back(appends[i]->batch);
-      }
-      const std::span<StagedAppend* const> group(&appends[first], batches.size());
-      const SharedAppendTime shared_time(group);
-      std::vector<storage::TransactionRules> rules = rules_of(group);
-      if (auto results = partition.try_append_all(batches, storage::AppendOrigin::client, rules)) {
-        for (std::size_t i = 0; i < group.size(); ++i) group[i]->appended = std::move((*results)[i]);
-      } else {
-        write_on_pool(group, batches, std::move(rules));
-      }
+    if (produces.size() > 1) group_by_partition(appends);
+    for (std::span<StagedAppend* const> rest = appends; !rest.empty();) {
+      std::size_t count = 1;
+      while (count < rest.size() && rest[count]->partition == rest.front()->partition) ++count;
+      write(rest.first(count));
+      rest = rest.subspan(count);
     }
     for (const auto& produce : produces) {
       if (on_pool_.empty() || !on_pool_.contains(produce.get())) produce->on_written();
@@ -96,7 +108,7 @@ class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
 
   // Destroys all produces, which closes their connections. The I/O pool must have stopped.
   void drop_all() {
-    take_staged();
+    drop_staged();
     std::exchange(on_pool_, {});
   }
 
@@ -112,7 +124,7 @@ class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
    public:
     explicit End(std::shared_ptr<Turn> turn) : turn_(std::move(turn)) {}
     ~End() {
-      if (!has_run_) turn_->take_staged();
+      if (!has_run_) turn_->drop_staged();
     }
     End(const End&) = delete;
     End& operator=(const End&) = delete;
@@ -128,21 +140,33 @@ class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
     bool has_run_ = false;
   };
 
-  // Empty if no batch needs more than the defaults.
-  static std::vector<storage::TransactionRules> rules_of(std::span<StagedAppend* const> group) {
-    std::vector<storage::TransactionRules> rules;
+  // Appends the batches of one partition, or queues them.
+  void write(std::span<StagedAppend* const> group) {
+    const SharedAppendTime shared_time(group);
+    Reused<std::vector<MutableBytesView>> batches;
+    Reused<std::vector<storage::TransactionRules>> rules;  // empty if no batch needs more than the defaults
     for (std::size_t i = 0; i < group.size(); ++i) {
+      batches.push_back(group[i]->batch);
       if (!group[i]->rules.requires_verification) continue;
       rules.resize(group.size());
       rules[i] = group[i]->rules;
     }
-    return rules;
+    auto results = group.front()->partition->try_append_all(batches, storage::AppendOrigin::client, rules);
+    if (!results) return write_on_pool(group, batches, rules);
+    for (std::size_t i = 0; i < group.size(); ++i) group[i]->appended = std::move((*results)[i]);
+    keep_spare(*results);
   }
 
-  std::vector<std::shared_ptr<StagedProduce>> take_staged() {
+  // `into` must be empty.
+  void take_staged(std::vector<std::shared_ptr<StagedProduce>>& into) {
     staged_bytes_ = 0;
     last_connection_.reset();
-    return std::exchange(staged_, {});
+    into.swap(staged_);
+  }
+
+  void drop_staged() {
+    std::vector<std::shared_ptr<StagedProduce>> dropped;
+    take_staged(dropped);
   }
 
   // A disconnect does not cancel this: the batches lie in the frames of the requests, and an append that makes a flush
@@ -189,27 +213,30 @@ class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
 };
 
 ProduceTurns::~ProduceTurns() {
-  MutexLock lock(mu_);
   for (auto& [loop, turn] : turns_) turn->drop_all();
 }
 
 void ProduceTurns::add(const protocol::Peer& peer, std::shared_ptr<StagedProduce> produce, std::size_t held_bytes) {
-  turn_of(*peer.loop)->add(peer.connection_id, std::move(produce), held_bytes);
+  turn_of(*peer.loop).add(peer.connection_id, std::move(produce), held_bytes);
 }
 
 void ProduceTurns::run(Executor& loop) {
-  turn_of(loop)->run();
+  turn_of(loop).run();
 }
 
 bool ProduceTurns::is_last_staged(const protocol::Peer& peer) {
-  return turn_of(*peer.loop)->is_last_staged(peer.connection_id);
+  return turn_of(*peer.loop).is_last_staged(peer.connection_id);
 }
 
-std::shared_ptr<ProduceTurns::Turn> ProduceTurns::turn_of(Executor& loop) {
-  MutexLock lock(mu_);
+ProduceTurns::Turn& ProduceTurns::turn_of(Executor& loop) {
+  {
+    const std::shared_lock lock(mu_);
+    if (const auto found = turns_.find(&loop); found != turns_.end()) return *found->second;
+  }
+  const std::unique_lock lock(mu_);
   std::shared_ptr<Turn>& turn = turns_[&loop];
   if (!turn) turn = std::make_shared<Turn>(loop, io_pool_);
-  return turn;
+  return *turn;
 }
 
 }  // namespace cordwood::broker

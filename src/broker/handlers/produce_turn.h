@@ -16,7 +16,7 @@
 
 #include "base/executor.h"
 #include "base/io_pool.h"
-#include "base/mutex.h"
+#include "base/threads/read_mostly_mutex.h"
 #include "broker/replication/partition.h"
 #include "protocol/exchange.h"
 
@@ -73,11 +73,11 @@ class ProduceTurns {
 
  private:
   class Turn;
-  std::shared_ptr<Turn> turn_of(Executor& loop);
+  Turn& turn_of(Executor& loop);
 
   IoPool& io_pool_;
-  Mutex mu_;
-  std::unordered_map<const Executor*, std::shared_ptr<Turn>> turns_ GUARDED_BY(mu_);
+  ReadMostlyMutex mu_;  // written once for each loop
+  std::unordered_map<const Executor*, std::shared_ptr<Turn>> turns_;
 };
 
 }  // namespace cordwood::broker

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io_pool.h"
+#include "base/threads/spares.h"
 #include "broker/broker.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/produced_batch.h"
@@ -27,6 +28,7 @@ class DelayedProduce final : public DelayedOperation {
         broker_(broker),
         exchange_(std::move(exchange)),
         pending_(std::move(pending)) {}
+  ~DelayedProduce() override { keep_spare(pending_.waits); }
 
   // On the event loop or the request worker.
   void begin() {
@@ -149,7 +151,7 @@ class DelayedProduce final : public DelayedOperation {
         fail(entry, unfinished);
       }
     }
-    respond_to_produce(exchange_, pending_.acks, pending_.response, pending_.failed);
+    respond_to_produce(exchange_, pending_.acks, pending_.scratch->response, pending_.failed);
   }
 
   // As in Kafka, the response keeps the offset at which the batch was appended.
@@ -160,11 +162,11 @@ class DelayedProduce final : public DelayedOperation {
     if (error != ErrorCode::NOT_LEADER_OR_FOLLOWER || exchange_.version() < kLeaderHintProduceVersion) return;
     const LeaderHint leader = leader_hint(broker_, entry.partition->name());
     into.current_leader = {leader.leader_id, leader.leader_epoch};
-    add_node_endpoint(broker_, exchange_.peer(), leader.leader_id, pending_.response.node_endpoints);
+    add_node_endpoint(broker_, exchange_.peer(), leader.leader_id, pending_.scratch->response.node_endpoints);
   }
 
   ProduceResponse::Partition& response_of(const ProduceWait& entry) {
-    return pending_.response.responses[entry.topic].partition_responses[entry.index];
+    return pending_.scratch->response.responses[entry.topic].partition_responses[entry.index];
   }
 
   Broker& broker_;
@@ -188,7 +190,7 @@ void respond_to_produce(Exchange& exchange, std::int16_t acks, const ProduceResp
 }
 
 void respond_after_waits(Broker& broker, Exchange exchange, PendingProduce pending) {
-  std::make_shared<DelayedProduce>(broker, std::move(exchange), std::move(pending))->begin();
+  make_shared_reused<DelayedProduce>(broker, std::move(exchange), std::move(pending))->begin();
 }
 
 }  // namespace cordwood::broker

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "broker/exchange.h"
+#include "broker/handlers/scratch.h"
 #include "broker/replication/partition.h"
 #include "protocol/messages/produce.h"
 #include "record/batch.h"
@@ -36,7 +37,7 @@ struct ProduceWait {
 struct PendingProduce {
   std::int16_t acks = 0;
   DurationMs timeout;
-  protocol::ProduceResponse response;
+  ProduceScratchLease scratch;                // has the response
   std::optional<protocol::ErrorCode> failed;  // of any partition
   std::vector<ProduceWait> waits;
 };

@@ -3,6 +3,8 @@
 #include <cstddef>
 #include <string>
 
+#include "base/threads/spares.h"
+
 namespace cordwood::broker {
 namespace {
 
@@ -18,12 +20,20 @@ std::size_t retained_bytes(const std::vector<Topic>& topics, std::string Topic::
 
 }  // namespace
 
-void release_if_large(ProduceScratch& scratch) {
+ProduceScratchLease take_produce_scratch() {
+  std::unique_ptr<ProduceScratch> scratch = Spares<std::unique_ptr<ProduceScratch>>::take();
+  if (!scratch) scratch = std::make_unique<ProduceScratch>();
+  return ProduceScratchLease(scratch.release());
+}
+
+void KeepProduceScratch::operator()(ProduceScratch* scratch) const {
   using Asked = protocol::ProduceRequest::Topic;
   using Answered = protocol::ProduceResponse::Topic;
-  const std::size_t bytes = retained_bytes(scratch.request.topic_data, &Asked::name, &Asked::partition_data) +
-                            retained_bytes(scratch.response.responses, &Answered::name, &Answered::partition_responses);
-  if (bytes > kMaxRetainedBytes) scratch = ProduceScratch();
+  std::unique_ptr<ProduceScratch> owned(scratch);
+  const std::size_t bytes = sizeof(ProduceScratch) + owned->entries.capacity() * sizeof(ProduceScratch::Entry) +
+                            retained_bytes(owned->request.topic_data, &Asked::name, &Asked::partition_data) +
+                            retained_bytes(owned->response.responses, &Answered::name, &Answered::partition_responses);
+  Spares<std::unique_ptr<ProduceScratch>>::keep(owned, bytes);
 }
 
 void release_if_large(protocol::FetchRequest& request) {

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <vector>
 
 #include "broker/handlers/forwarding/remote_topic_creator.h"
@@ -29,16 +30,22 @@ struct ProduceScratch {
   record::ValidationRules rules;
 };
 
+// Returns a scratch to the spares of the thread that releases it.
+struct KeepProduceScratch {
+  void operator()(ProduceScratch* scratch) const;
+};
+using ProduceScratchLease = std::unique_ptr<ProduceScratch, KeepProduceScratch>;
+// The scratch is as an earlier request of this thread left it, or new.
+ProduceScratchLease take_produce_scratch();
+
 // Frees the vectors of an unusually large request before its scratch returns to the pool, which would keep them forever.
-void release_if_large(ProduceScratch& scratch);
 void release_if_large(protocol::FetchRequest& request);
 
 struct HandlerScratch {
   explicit HandlerScratch(IoPool& io_pool) : produce_turns(io_pool) {}
 
-  ScratchPool<ProduceScratch> produce;
   ScratchPool<protocol::FetchRequest> fetch;
-  ProduceTurns produce_turns;  // goes before the pool, to which what is staged gives back
+  ProduceTurns produce_turns;
   RemoteTopicCreator topic_creator;  // only for a cluster member
   RequestWorker worker;
   std::atomic<std::int64_t> next_rejection_warning_ns = INT64_MIN;  // on the monotonic clock

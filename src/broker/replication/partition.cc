@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "base/threads/spares.h"
 #include "broker/replication/leader/replica_tracker.h"
 #include "broker/storage_errors.h"
 
@@ -232,14 +233,15 @@ Partition::Appended Partition::append_locked(MutableBytesView batch, storage::Ap
 std::vector<Partition::Appended> Partition::append_all_locked(std::span<const MutableBytesView> batches,
                                                               storage::AppendOrigin origin,
                                                               std::span<const storage::TransactionRules> rules) {
+  auto all = take_spare<std::vector<Appended>>();
   if (batches.size() == 1) {
-    return {append_locked(batches.front(), origin, rules.empty() ? storage::TransactionRules() : rules.front(),
-                          storage::DueFlush::by_caller)};
+    all.push_back(append_locked(batches.front(), origin, rules.empty() ? storage::TransactionRules() : rules.front(),
+                                storage::DueFlush::by_caller));
+    return all;
   }
   if (std::optional<Appended> refused = refusal(origin)) return std::vector<Appended>(batches.size(), *refused);
-  std::vector<storage::AppendResult> results;
+  Reused<std::vector<storage::AppendResult>> results;
   log_->append_all_as_leader(batches, LeaderEpoch{role_.leader_epoch}, origin, rules, results);
-  std::vector<Appended> all;
   all.reserve(batches.size());
   for (std::size_t i = 0; i < results.size(); ++i) {
     Appended& appended = all.emplace_back(Appended{std::move(results[i])});

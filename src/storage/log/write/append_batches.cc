@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/threads/spares.h"
 #include "record/control_record.h"
 #include "record/walk.h"
 
@@ -161,7 +162,7 @@ GatheredRun::GatheredRun(const RollCandidate& active, Offset log_end, const LogC
       config_(config),
       producers_(producers),
       now_(now),
-      ahead_(DurationMs{INT64_MAX}) {}  // No producer expires within a run.
+      batches_(take_spare<std::vector<BatchToAppend>>()) {}
 
 void GatheredRun::reserve(std::size_t count) {
   batches_.reserve(std::min(count, kMaxGatheredBatches));
@@ -174,11 +175,7 @@ bool GatheredRun::add(MutableBytesView batch, LeaderEpoch leader_epoch, AppendOr
   const BatchInfo& info = stamped.info;
   const RollAppend append{info.size, std::max(kNoTimestamp, info.max_timestamp), info.last_offset};
   if (should_roll(active_, append, config_, now_) != RollReason::none) return false;
-  if (stamped.has_producer_id()) {
-    ahead_.look_ahead_from(producers_, stamped.header.producer_id);
-    if (check_producers(ahead_, std::span(&stamped, 1), origin, {})) return false;
-    ahead_.update(stamped.header);
-  }
+  if (stamped.has_producer_id() && !is_accepted_from_producer(stamped, origin)) return false;
   batches_.push_back(stamped);
   next_offset_ = next(info.last_offset);
   active_.size += info.size;
@@ -186,6 +183,20 @@ bool GatheredRun::add(MutableBytesView batch, LeaderEpoch leader_epoch, AppendOr
   ++active_.offset_index_entries;
   ++active_.time_index_entries;
   return true;
+}
+
+// The producer state does not know the batches of the run. So a producer's further batch joins only if it plainly
+// continues the previous one. Any other is appended alone, and is then checked against the updated state.
+bool GatheredRun::is_accepted_from_producer(const BatchToAppend& batch, AppendOrigin origin) const {
+  const record::BatchHeader& header = batch.header;
+  const auto previous = std::find_if(batches_.rbegin(), batches_.rend(), [&](const BatchToAppend& earlier) {
+    return earlier.header.producer_id == header.producer_id;
+  });
+  if (previous == batches_.rend()) return !check_producers(producers_, std::span(&batch, 1), origin, {});
+  return header.producer_epoch == previous->header.producer_epoch &&
+         header.is_transactional() == previous->header.is_transactional() &&
+         header.base_sequence == std::int64_t{previous->header.last_sequence()} + 1 &&
+         !producers_.find_duplicate(header);
 }
 
 }  // namespace cordwood::storage

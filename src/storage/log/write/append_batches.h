@@ -76,15 +76,17 @@ class GatheredRun {
   void reserve(std::size_t count);
   // Stamps the batch. Returns false if it cannot join the run, which must not be extended after that.
   bool add(MutableBytesView batch, LeaderEpoch leader_epoch, AppendOrigin origin);
+  // Pass the result to keep_spare() when done.
   std::vector<BatchToAppend> take() && { return std::move(batches_); }
 
  private:
+  bool is_accepted_from_producer(const BatchToAppend& batch, AppendOrigin origin) const;
+
   RollCandidate active_;
   Offset next_offset_;
   const LogConfig& config_;
   const ProducerState& producers_;
   const TimestampMs now_;
-  ProducerState ahead_;  // the producers of the run, as they will be after it
   std::vector<BatchToAppend> batches_;
 };
 

@@ -1,9 +1,9 @@
 #include "storage/log/write/log_appender.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
+#include "base/threads/spares.h"
 #include "record/control_record.h"
 #include "storage/full_disk.h"
 #include "storage/segment/open_files.h"
@@ -161,14 +161,10 @@ Result<void> LogAppender::write(std::span<const BytesView> pieces, std::span<con
                                 AppendResult& result) {
   Segment& active = segments_.active();
   FilePosition position{active.size().value};
-  std::array<BatchInfo, 1> single;  // A single batch needs no allocation.
-  std::vector<BatchInfo> several;
-  if (batches.size() > 1) several.resize(batches.size());
-  const std::span<BatchInfo> infos = batches.size() > 1 ? std::span(several) : std::span(single);
-  for (std::size_t i = 0; i < batches.size(); ++i) {
-    infos[i] = batches[i].info;
-    infos[i].position = position;
-    position += batches[i].info.size;
+  Reused<std::vector<BatchInfo>> infos;
+  for (const BatchToAppend& batch : batches) {
+    infos.emplace_back(batch.info).position = position;
+    position += batch.info.size;
   }
   // An aborted transaction without an index entry would be served. So disk space and a descriptor for the entry are
   // secured before the marker is written.
@@ -348,14 +344,13 @@ std::size_t LogAppender::append_gathered(std::span<const MutableBytesView> batch
                                          std::span<AppendResult> results) {
   if (context_.lifecycle().has_failed()) return 0;
   AppendResult whole;
-  std::vector<BatchToAppend> gathered;
+  Reused<std::vector<BatchToAppend>> gathered{std::vector<BatchToAppend>()};
   std::int64_t flush_messages = 0;
   {
     AppendLock lock(segments_.locks());
-    gathered = gather(batches, leader_epoch, origin, rules);
+    gathered = Reused(gather(batches, leader_epoch, origin, rules));
     if (gathered.size() < 2 || !note_epochs(std::span(gathered).first(1))) return 0;
-    std::vector<BytesView> pieces;
-    pieces.reserve(gathered.size());
+    Reused<std::vector<BytesView>> pieces;
     for (const BatchToAppend& batch : gathered) pieces.push_back(batch.bytes);
     whole.log_start_offset = segments_.log_start();
     if (const Result<void> written = write(pieces, gathered, whole); !written) {
