@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the benchmarks and runs them beside Apache Kafka:
 #   bench/run.sh [append|lookup|open|recover|compact|retention|find|start|flush ...] (all by default).
+#   bench/run.sh broker [STEP...] [OPTIONS]  one broker over the network, beside Kafka, kfake and a bare server
 #   bench/run.sh offline|console [OPTIONS]   the commands: tools on files; the console producer and consumer
 #   bench/run.sh inspector [OPTIONS]         the inspector: how long it takes to show much, and what it costs the broker
 #   bench/run.sh coordinators [OPTIONS]      transactions and offset commits, over the network
@@ -12,6 +13,10 @@ set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 cmake --preset bench >/dev/null
 case ${1:-} in
+  broker)
+    ninja -C build/bench cordwood bench/broker/all >/dev/null
+    CORDWOOD_BINARY=build/bench/cordwood PYTHONPATH=bench exec python3 -m broker "${@:2}"
+    ;;
   offline | console)
     ninja -C build/bench cordwood >/dev/null
     CORDWOOD_BINARY=build/bench/cordwood exec python3 "bench/$1_tools.py" "${@:2}"

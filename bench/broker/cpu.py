@@ -1,0 +1,60 @@
+"""CPU clocks of processes and of the machine."""
+
+import ctypes
+import os
+import time
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+TICK_SECONDS = 1 / os.sysconf("SC_CLK_TCK")
+
+
+@dataclass(frozen=True)
+class CpuTime:
+    """Seconds of CPU time. `total` is exact. The kernel only samples how it divides into user and kernel time."""
+
+    total: float = 0
+    user_ticks: int = 0
+    kernel_ticks: int = 0
+
+    def __add__(self, other: "CpuTime") -> "CpuTime":
+        return CpuTime(
+            self.total + other.total, self.user_ticks + other.user_ticks, self.kernel_ticks + other.kernel_ticks
+        )
+
+    def __sub__(self, other: "CpuTime") -> "CpuTime":
+        return self + CpuTime(-other.total, -other.user_ticks, -other.kernel_ticks)
+
+    @property
+    def kernel_share(self) -> float:
+        ticks = self.user_ticks + self.kernel_ticks
+        return self.kernel_ticks / ticks if ticks else 0
+
+    @property
+    def kernel(self) -> float:
+        return self.total * self.kernel_share
+
+    @property
+    def user(self) -> float:
+        return self.total - self.kernel
+
+
+def process_cpu(pid: int) -> CpuTime:
+    """Covers all threads of the process, including a JVM's compiler and garbage collector."""
+    clock = ctypes.c_int()
+    if error := ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)):
+        raise OSError(error, os.strerror(error))
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return CpuTime(time.clock_gettime(clock.value), int(fields[11]), int(fields[12]))
+
+
+def total_cpu(pids: Iterable[int]) -> CpuTime:
+    return sum(map(process_cpu, pids), CpuTime())
+
+
+def idle_seconds() -> float:
+    """Returns how long the machine's cores have been idle or waiting for a disk, summed over the cores."""
+    with open("/proc/stat", encoding="ascii") as stat:
+        fields = stat.readline().split()
+    return (int(fields[4]) + int(fields[5])) * TICK_SECONDS
