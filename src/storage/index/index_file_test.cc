@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cerrno>
 #include <thread>
 
 #include "io/faulty_file_system.h"
@@ -151,6 +152,34 @@ TEST_F(IndexFileTest, AfterAKillTheZerosLookLikeEntriesUntilReset) {
   // Nothing of the old bytes is left behind the new ones.
   ByteVector bytes = io::read_file(fs, "/i").value();
   for (std::size_t i = 16; i < bytes.size(); ++i) ASSERT_EQ(bytes[i], std::byte{0}) << i;
+}
+
+ByteVector entries_up_to(std::int64_t count) {
+  ByteWriter writer;
+  for (const std::int64_t n : up_to(count)) writer.i64(n);
+  return writer.take();
+}
+
+TEST_F(IndexFileTest, RewritingLeavesExactlyTheNewEntries) {
+  auto index = open(IndexGrowth::full);
+  fill(*index, 9);
+  for (const std::int64_t count : {3, 20, 0}) {
+    EXPECT_TRUE(index->rewrite(entries_up_to(count)).value());
+    EXPECT_FALSE(index->is_mapped());
+    EXPECT_EQ(contents(*index), up_to(count));
+    EXPECT_EQ(length(), count * 8);
+  }
+  index->resize_to_capacity().value();
+  fill(*index, 2);
+  EXPECT_EQ(contents(*index), up_to(2));
+}
+
+TEST_F(IndexFileTest, RewritingOnAFullDiskLeavesAnEmptyIndex) {
+  auto index = open(IndexGrowth::as_it_is);
+  fs.arm({.counted = io::FileCall::write, .fail_at = 1, .shape = io::Fault::Shape::shorten, .sys_errno = ENOSPC});
+  EXPECT_FALSE(index->rewrite(entries_up_to(5)).value());
+  EXPECT_EQ(index->entries(), 0);
+  EXPECT_EQ(length(), 0);
 }
 
 TEST_F(IndexFileTest, ForgetsFromTheEnd) {
