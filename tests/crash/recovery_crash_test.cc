@@ -135,9 +135,17 @@ TEST(RecoveryCost, AnIntactPartitionNeedsNoFsyncAndFewOtherCalls) {
     EXPECT_EQ(added(map), 0);
     EXPECT_EQ(added(reserve), 0);
     EXPECT_LE(added(truncate), 2 * kAdded);
-    EXPECT_LE(added(open), 7 * kAdded);
+    EXPECT_LE(added(open), 9 * kAdded);
     EXPECT_EQ(many.first_appends[sync] + many.first_appends[sync_directory], 0);
   }
+}
+
+TEST(RecoveryCost, DeletingAPartitionNeedsOneFsync) {
+  Machine machine(killed_broker(3, History::new_logs));
+  const std::unique_ptr<LogManager> manager = start_manager(machine);
+  machine.watched.arm({.counted = io::FileCall::sync | io::FileCall::sync_directory});
+  for (int p = 0; p < 3; ++p) manager->remove({"t", PartitionId{p}}).value();
+  EXPECT_EQ(machine.watched.calls(), 3);
 }
 
 // --- Power cuts ---
@@ -231,6 +239,34 @@ TEST_F(RecoveryCrash, TheRecoveryPointLeavesTheRecoveredSegmentOnlyWithItsSnapsh
     expect_durable(io::join(kDirectory, segment_file_name(bases.back(), suffix)));
   }
   for (std::uint64_t seed = 1; seed <= kPowerCuts; ++seed) expect_complete_after_power_cut(after_crash(end), seed);
+}
+
+TEST_F(RecoveryCrash, TheFileOfAnOldSnapshotIsReusedOnlyIfItsBytesAreRight) {
+  // The second recovery finds the unsynced snapshot of the first, and a record that changes no producer.
+  append(*open_log(*machine, after_crash(end)), {.timestamp = machine->clock.now()});
+  const std::string right = content_of(*machine->fs, snapshot_at(end));
+  const std::string outdated = content_of(*machine->fs, snapshot_at(bases.back()));
+  ASSERT_NE(right, outdated);
+  for (const std::string& old : {right, outdated, right + "x", std::string()}) {
+    Machine killed(machine->memory->process_crash_clone());
+    put(*killed.fs, snapshot_at(end), old);
+    killed.watched.arm({.counted = io::FileCall::remove});
+    const auto log = open_log(killed, after_crash(end));
+    EXPECT_EQ(killed.watched.calls(), old == right ? 0 : 1);
+    EXPECT_EQ(producers_of(*log), producers);
+    EXPECT_FALSE(killed.fs->exists(snapshot_at(end)).value());
+    log->close_cleanly().value();
+    for (std::uint64_t seed = 1; seed <= kPowerCuts; ++seed) {
+      EXPECT_EQ(content_of(*killed.memory->crash_clone(seed), snapshot_at(next(end))), right) << "seed " << seed;
+    }
+  }
+}
+
+TEST_F(RecoveryCrash, ASnapshotBeyondTheLogEndIsNotKept) {
+  const io::Path beyond = snapshot_at(end + OffsetDelta{7});
+  machine->fs->rename(snapshot_at(bases.back()), beyond).value();
+  EXPECT_EQ(producers_of(*open_log(*machine, after_crash(bases.back()))), producers);
+  EXPECT_FALSE(machine->fs->exists(beyond).value());
 }
 
 TEST_F(RecoveryCrash, ARecoveryThatCutsTheLogSyncs) {

@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <map>
 #include <utility>
 
+#include "base/mutex.h"
 #include "broker/configs/cleaner_options.h"
 #include "broker/configs/cluster_settings.h"
 #include "broker/configs/listeners.h"
@@ -21,6 +23,28 @@ namespace cordwood::broker {
 namespace {
 
 constexpr DurationMs kReserveInterval{60'000};
+
+// Resolves each distinct set of topic settings once, instead of once for each of thousands of partitions.
+// Thread safety: safe for all threads.
+class LogConfigCache {
+ public:
+  LogConfigCache(const Config& config, std::shared_ptr<const metadata::Image> image)
+      : config_(config), image_(std::move(image)) {}
+
+  storage::LogConfig config_of(const std::string& topic) {
+    const metadata::ConfigValues& overrides = image_->config({metadata::ResourceType::topic, topic});
+    const MutexLock lock(mu_);
+    const auto [entry, is_new] = resolved_.try_emplace(overrides);
+    if (is_new) entry->second = configs::make_log_config(config_, *image_, overrides);
+    return entry->second;
+  }
+
+ private:
+  const Config& config_;
+  const std::shared_ptr<const metadata::Image> image_;
+  Mutex mu_;
+  std::map<metadata::ConfigValues, storage::LogConfig> resolved_ GUARDED_BY(mu_);
+};
 
 }  // namespace
 
@@ -67,8 +91,8 @@ storage::LogManager::LoadCallbacks Role::load_callbacks(const std::shared_ptr<co
                                                         Broker::StartOptions& options) const {
   const Config& config = broker_.config();
   storage::LogManager::LoadCallbacks callbacks;
-  callbacks.config_of = [&config, image](const std::string& topic) {
-    return configs::make_log_config(config, *image, topic);
+  callbacks.config_of = [cache = std::make_shared<LogConfigCache>(config, image)](const std::string& topic) {
+    return cache->config_of(topic);
   };
   callbacks.claim = [&config, image](const TopicPartition& partition, std::optional<Uuid> topic_id, Uuid) {
     return claim_of(*image, config.node_id, partition, topic_id);

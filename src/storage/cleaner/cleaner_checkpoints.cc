@@ -20,6 +20,7 @@ OffsetsByPartition& CleanerCheckpoints::offsets_of(std::size_t directory) {
     Result<OffsetsByPartition> read = read_offset_checkpoint(fs_, file.path);
     if (read) {
       file.offsets = std::move(*read);
+      file.matches_disk = true;
     } else {
       logger_.warn("{}; the logs in this directory will be compacted from the beginning", read.error().message());
     }
@@ -29,8 +30,12 @@ OffsetsByPartition& CleanerCheckpoints::offsets_of(std::size_t directory) {
 
 Result<void> CleanerCheckpoints::write(std::size_t directory) {
   if (files_[directory].is_gone) return {};
-  const File& file = files_[directory];
-  if (TRY(found_room(write_offset_checkpoint(fs_, file.path, file.offsets)))) return {};
+  File& file = files_[directory];
+  file.matches_disk = false;
+  if (TRY(found_room(write_offset_checkpoint(fs_, file.path, file.offsets)))) {
+    file.matches_disk = true;
+    return {};
+  }
   // An old line could call clean what a new log of the same name holds. No line costs a pass, and takes no room.
   logger_.warn(
       "not enough disk space to write {}; after a restart, the logs in this directory will be compacted from the "
@@ -61,6 +66,8 @@ Result<void> CleanerCheckpoints::set(std::size_t directory, const TopicPartition
 Result<void> CleanerCheckpoints::remove(std::size_t directory, const TopicPartition& partition, const IsLive& is_live) {
   MutexLock lock(mu_);
   OffsetsByPartition& offsets = offsets_of(directory);
+  // Most deleted partitions have no line, and a large topic must not cost two fsyncs for each of them.
+  if (files_[directory].matches_disk && !offsets.contains(partition)) return {};
   std::erase_if(offsets, [&](const auto& line) { return line.first == partition || !is_live(line.first); });
   return write(directory);
 }

@@ -26,7 +26,7 @@ class CleanerCheckpoints {
   // Sets a line and drops those of which `is_live` says no. Errors: io.
   using IsLive = std::function<bool(const TopicPartition&)>;
   Result<void> set(std::size_t directory, const TopicPartition& partition, Offset offset, const IsLive& is_live);
-  // The same without a new line, and without that of `partition`.
+  // The same without a new line, and without that of `partition`. Writes nothing if the file has no such line.
   Result<void> remove(std::size_t directory, const TopicPartition& partition, const IsLive& is_live);
   // The log was truncated to `offset`: a line above it is lowered.
   Result<void> lower(std::size_t directory, const TopicPartition& partition, Offset offset);
@@ -40,6 +40,7 @@ class CleanerCheckpoints {
     io::Path path;
     bool is_read = false;
     bool is_gone = false;
+    bool matches_disk = false;  // `offsets` is what the file is known to hold
     OffsetsByPartition offsets;
   };
   OffsetsByPartition& offsets_of(std::size_t directory) REQUIRES(mu_);

@@ -6,6 +6,7 @@
 
 #include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
+#include "storage/full_disk.h"
 #include "storage/segment/resuming_scan.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -30,11 +31,29 @@ Result<bool> ProducerSnapshots::take(const ProducerState& state, io::Fsync fsync
   const Offset offset = state.map_end_offset();
   if (offset <= last_taken_) return false;
   TRY(write_producer_snapshot(fs_, path_of(offset), state, fsync));
+  note_taken(offset);
+  return true;
+}
+
+Result<bool> ProducerSnapshots::take_by_renaming(const ProducerState& state, Offset old, TimestampMs now) {
+  const Offset offset = state.map_end_offset();
+  if (offset <= last_taken_) return false;
+  const ByteVector wanted = encode_producer_snapshot(state);
+  const Result<ByteVector> stored = io::read_file(fs_, path_of(old), ByteCount{std::ssize(wanted)});
+  if (!stored && stored.error().code != Errc::limit && stored.error().code != Errc::not_found) return stored.error();
+  if (!stored || *stored != wanted) return false;
+  // TxnIndexVerifier concludes from this time which producers may have expired from the snapshot.
+  if (!TRY(found_room(fs_.set_modified(path_of(old), now)))) return false;
+  if (old != offset && !TRY(found_room(fs_.rename(path_of(old), path_of(offset))))) return false;
+  note_taken(offset);
+  return true;
+}
+
+void ProducerSnapshots::note_taken(Offset offset) {
   const auto at = std::ranges::lower_bound(offsets_, offset);
   if (at == offsets_.end() || *at != offset) offsets_.insert(at, offset);
   last_taken_ = offset;
   warned_of_full_disk_ = false;
-  return true;
 }
 
 Result<bool> ProducerSnapshots::take_if_there_is_room(const ProducerState& state, io::Fsync fsync) {

@@ -36,6 +36,9 @@ class ProducerSnapshots {
   Result<bool> take(const ProducerState& state, io::Fsync fsync);
   // The same where the state can also be had from the batches: on a full disk there is a warning and no snapshot.
   Result<bool> take_if_there_is_room(const ProducerState& state, io::Fsync fsync);
+  // Like take() without fsync, but renames the file of the snapshot at `old` instead of writing one. Returns false and
+  // changes nothing unless that file has exactly the bytes that take() would write. forget() `old` first.
+  Result<bool> take_by_renaming(const ProducerState& state, Offset old, TimestampMs now);
 
   // Keeps those at segment bases, and of the others only the largest, that one only when it is no lower than the last
   // base. Answers the names of what went.
@@ -57,6 +60,7 @@ class ProducerSnapshots {
 
  private:
   Result<void> load_newest(ProducerState& state, Offset log_start, TimestampMs now);
+  void note_taken(Offset offset);
 
   io::FileSystem& fs_;
   Logger& logger_;

@@ -139,12 +139,14 @@ class Loader {
   }
 
   // The snapshot at the log end needs no fsync yet. Until a flush or a clean shutdown has synced it, every start
-  // recovers the last segment again and deletes that snapshot unread, in Kafka too. The snapshot of an earlier segment is
-  // synced, because retention may delete the batches that it stands for. A load that has removed or repaired a file
-  // syncs too, so that a power cut cannot undo a part of that work.
+  // recovers the last segment again and does not trust that snapshot, in Kafka too. The snapshot of an earlier segment
+  // is synced, because retention may delete the batches that it stands for. A load that has removed or repaired a file
+  // syncs too, so that a power cut cannot undo a part of that work. A .deleted file may come back without harm.
   bool may_defer_sync(const LoadedLog& log, const Segment& segment) const {
     const bool is_last = !log.segments.empty() && log.segments.back().get() == &segment;
-    return !clean() && is_last && report_.removed_files.empty() && report_.verdicts.empty();
+    const auto was_deleted_before = [](const std::string& name) { return name.ends_with(kDeletedSuffix); };
+    return !clean() && is_last && report_.verdicts.empty() &&
+           std::ranges::all_of(report_.removed_files, was_deleted_before);
   }
 
   Segment::Settings settings() {

@@ -53,6 +53,7 @@ class SegmentRecovery {
 
   Result<ByteCount> run(const SegmentList& segments) {
     context_.snapshots.start_over();
+    spare_newest_snapshot();
     TRY(resume_unsaved_producers(segments));
     TRY(load_producers_at_base(segments));
     TRY(segment_.begin_rebuild());
@@ -96,6 +97,15 @@ class SegmentRecovery {
   }
 
  private:
+  // Snapshots above the base are not trusted, and load_producers_at_base() deletes them. But the newest one often
+  // turns out to be right, and deleting and creating a file costs more than the rest of a small recovery.
+  void spare_newest_snapshot() {
+    const std::optional<Offset> newest = context_.snapshots.latest();
+    if (context_.unsynced_snapshot == nullptr || !newest || *newest <= segment_.base_offset()) return;
+    context_.snapshots.forget({*newest});
+    spared_snapshot_ = newest;
+  }
+
   Result<void> load_producers_at_base(const SegmentList& segments) {
     const Offset log_start = context_.options.log_start_checkpoint;
     const Offset base = segment_.base_offset();
@@ -113,8 +123,15 @@ class SegmentRecovery {
     // If the log has lost flushed records, the next start may not recover this segment.
     const bool is_intact = cut == ByteCount{0} && next_offset_ >= context_.options.recovery_point_checkpoint;
     const bool defers_sync = is_intact && context_.unsynced_snapshot != nullptr;
-    const bool is_taken =
-        TRY(context_.snapshots.take_if_there_is_room(state_, defers_sync ? io::Fsync::no : io::Fsync::yes));
+    ProducerSnapshots& snapshots = context_.snapshots;
+    bool is_taken = false;
+    if (spared_snapshot_ && defers_sync) {
+      is_taken = TRY(snapshots.take_by_renaming(state_, *spared_snapshot_, context_.environment.clock->now()));
+    }
+    if (!is_taken) {
+      if (spared_snapshot_) TRY(snapshots.remove(*spared_snapshot_));
+      is_taken = TRY(snapshots.take_if_there_is_room(state_, defers_sync ? io::Fsync::no : io::Fsync::yes));
+    }
     if (is_taken && defers_sync) *context_.unsynced_snapshot = state_.map_end_offset();
     return {};
   }
@@ -181,6 +198,7 @@ class SegmentRecovery {
   Segment& segment_;
   ProducerState state_;
   Offset next_offset_ = segment_.base_offset();
+  std::optional<Offset> spared_snapshot_;
 };
 
 }  // namespace
