@@ -1,0 +1,217 @@
+"""Requests whose costs are counted. A workload prepares a broker, and then repeats one round that checks its responses."""
+
+import functools
+import gzip
+import itertools
+import random
+import struct
+
+import crc32c
+import lz4.frame
+import snappy
+import wire
+import zstandard
+from bulk_requests import frame
+from traced_broker import TlsConnection
+
+NEWEST_PRODUCE, NEWEST_FETCH = 13, 18
+# Longer than the small-string buffer, so that each copy of it would allocate.
+TOPIC = "a-topic-with-a-name-that-fits-into-no-small-string"
+ONE_RECORD, RECORDS_IN_16_KB = 1, 150
+
+
+def snappy_java(data):
+    block = snappy.compress(data)
+    return b"\x82SNAPPY\0" + struct.pack(">iii", 1, 1, len(block)) + block
+
+
+# name -> (the codec's number in a batch's attributes, compressor)
+CODECS = {
+    "none": (0, bytes),
+    "gzip": (1, gzip.compress),
+    "snappy": (2, snappy_java),
+    "lz4": (3, functools.partial(lz4.frame.compress, block_linked=False, store_size=False)),
+    "zstd": (4, zstandard.compress),
+}
+
+
+@functools.cache
+def payload(count, codec):
+    """`count` records of 100 bytes, which compress to about half."""
+    values = random.Random(count)
+    return CODECS[codec][1](b"".join(wire.record(i, None, values.randbytes(50).hex().encode()) for i in range(count)))
+
+
+def make_batch(count, codec, timestamp, **fields):
+    # The checksum of wire.batch() is too slow for large batches.
+    batch = wire.batch([], timestamp, CODECS[codec][0], count=count, payload=payload(count, codec), crc=0, **fields)
+    return batch[:17] + struct.pack(">I", crc32c.crc32c(batch[21:])) + batch[21:]
+
+
+class Producer:
+    """Writes one batch to each partition of a new topic per request."""
+
+    def __init__(self, broker, *, records=ONE_RECORD, partitions=1, codec="none", acks=1, version=NEWEST_PRODUCE):
+        self.broker, self.partitions, self.records = broker, partitions, records
+        self._codec, self._acks, self._version = codec, acks, version
+        self._identity = {}
+        self.admin = broker.connect()
+        topic = {"name": TOPIC, "num_partitions": partitions, "replication_factor": 1}
+        self.topic_id = self.admin.call("CreateTopics", 7, {"topics": [topic]})["topics"][0]["topic_id"]
+        self.end_offset = self._first_offset = 40
+        # A segment gets its index files after 4 KB. That happens once per segment, and so belongs to the warm-up.
+        batch = make_batch(self.end_offset, "none", broker.now_ms())
+        for first in range(0, partitions, 10):
+            data = [{"index": index, "records": batch} for index in range(partitions)[first : first + 10]]
+            self.admin.call("Produce", 9, {"acks": 1, "topic_data": [{"name": TOPIC, "partition_data": data}]})
+
+    def make_idempotent(self):
+        response = self.admin.call("InitProducerId", 4, {})
+        self._identity = {key: response[key] for key in ("producer_id", "producer_epoch")}
+
+    def request(self):
+        """Returns the next request, and notes the offsets that it will get."""
+        sequence = {"base_sequence": self.end_offset - self._first_offset} if self._identity else {}
+        self.last_batch = make_batch(self.records, self._codec, self.broker.now_ms(), **self._identity, **sequence)
+        self.end_offset += self.records
+        data = [{"index": index, "records": self.last_batch} for index in range(self.partitions)]
+        topic = {"name": TOPIC, "topic_id": self.topic_id, "partition_data": data}
+        return frame("Produce", self._version, {"acks": self._acks, "timeout_ms": 30_000, "topic_data": [topic]})
+
+    def receive(self, connection):
+        """Returns the base offset, which is the same in all partitions."""
+        [topic] = connection.receive("Produce", self._version)["responses"]
+        [base_offset] = {partition["base_offset"] for partition in topic["partition_responses"]}
+        assert len(topic["partition_responses"]) == self.partitions
+        return base_offset
+
+    def append(self):
+        self.broker.deliver({self.admin: self.request()})
+        assert self.receive(self.admin) == self.end_offset - self.records
+
+
+def connect(broker, tls):
+    return TlsConnection(broker, *tls) if tls else broker.connect()
+
+
+def produce(broker, *, tls=None, connections=1, pipelined=1, idempotent=False, acks=1, **options):
+    """One round: `pipelined` requests on each of `connections`, which all arrive together."""
+    producer = Producer(broker, acks=acks, **options)
+    if idempotent:
+        producer.make_idempotent()
+    clients = [connect(broker, tls) for _ in range(connections)]
+
+    def run_round():
+        first_offset = producer.end_offset
+        requests = {client: b"".join(producer.request() for _ in range(pipelined)) for client in clients}
+        with broker.counting():
+            broker.deliver(requests)
+        if acks == 0:
+            query = {"topics": [{"name": TOPIC, "partitions": [{"timestamp": -1}]}], "replica_id": -1}
+            [topic] = clients[0].call("ListOffsets", 1, query)["topics"]
+            assert topic["partitions"][0]["offset"] == producer.end_offset
+        else:
+            offsets = [producer.receive(client) for client in clients for _ in range(pipelined)]
+            assert sorted(offsets) == list(range(first_offset, producer.end_offset, producer.records))
+
+    return run_round
+
+
+class Consumer:
+    """Reads all partitions of the producer's topic from `offset`, which starts at the end."""
+
+    def __init__(self, producer, *, tls=None, session=False, read_committed=False, version=NEWEST_FETCH):
+        self._producer, self._version, self._isolation_level = producer, version, int(read_committed)
+        self._session = {"session_id": 0, "session_epoch": 0 if session else -1}
+        self._has_moved = True
+        self.connection = connect(producer.broker, tls)
+        self.offset = producer.end_offset
+
+    def request(self, max_wait_ms=500, max_bytes=1 << 20):
+        position = {"fetch_offset": self.offset, "partition_max_bytes": max_bytes}
+        partitions = [{"partition": index, **position} for index in range(self._producer.partitions)]
+        topics = [{"topic": TOPIC, "topic_id": self._producer.topic_id, "partitions": partitions}]
+        if self._session["session_id"] and not self._has_moved:
+            topics = []
+        values = {"max_wait_ms": max_wait_ms, "min_bytes": 1, "isolation_level": self._isolation_level}
+        return frame("Fetch", self._version, {**values, **self._session, "topics": topics})
+
+    def receive(self, batches):
+        """Checks that each partition returns so many batches from the consumer's offset, and moves past them."""
+        response = self.connection.receive("Fetch", self._version)
+        if self._session["session_epoch"] >= 0:
+            assert response["session_id"] != 0
+            self._session = {"session_id": response["session_id"], "session_epoch": self._session["session_epoch"] + 1}
+        partitions = [partition for topic in response["responses"] for partition in topic["partitions"]]
+        assert batches == 0 or len(partitions) == self._producer.partitions
+        end_offset = self.offset + batches * self._producer.records
+        records = self._producer.last_batch[61:]
+        expected = [(offset, records) for offset in range(self.offset, end_offset, self._producer.records)]
+        for partition in partitions:
+            assert [(offset, batch[61:]) for offset, batch in wire.batches(partition["records"])] == expected
+        self.offset, self._has_moved = end_offset, batches > 0
+
+
+def fetch(broker, *, records=ONE_RECORD, partitions=1, batches=1, **options):
+    """One round: a fetch that finds `batches` new batches at the end of each partition."""
+    producer = Producer(broker, records=records, partitions=partitions)
+    consumer = Consumer(producer, **options)
+
+    def run_round():
+        for _ in range(batches):
+            producer.append()
+        with broker.counting():
+            broker.deliver({consumer.connection: consumer.request()})
+        consumer.receive(batches)
+
+    return run_round
+
+
+def lagging_fetch(broker, **options):
+    """One round: a fetch from the middle of the log, which its size limit ends after four batches of 16 KB."""
+    producer = Producer(broker, records=RECORDS_IN_16_KB)
+    consumer = Consumer(producer, **options)
+    offsets = itertools.cycle([consumer.offset + batches * producer.records for batches in (1, 5, 9, 13)])
+    for _ in range(20):
+        producer.append()
+
+    def run_round():
+        consumer.offset = next(offsets)
+        with broker.counting():
+            broker.deliver({consumer.connection: consumer.request(max_bytes=4 * len(producer.last_batch) + 100)})
+        consumer.receive(4)
+
+    return run_round
+
+
+def woken_fetch(broker, *, consumers=1, **options):
+    """One round: each consumer's fetch finds nothing and waits, and then a produce request wakes them all."""
+    producer = Producer(broker)
+    waiting = [Consumer(producer, **options) for _ in range(consumers)]
+
+    def run_round():
+        with broker.counting():
+            broker.deliver({consumer.connection: consumer.request() for consumer in waiting})
+            assert not any(consumer.connection.has_response() for consumer in waiting)
+            producer.append()
+        for consumer in waiting:
+            consumer.receive(1)
+
+    return run_round
+
+
+def expired_fetch(broker, **options):
+    """One round: a fetch finds nothing, waits, and times out."""
+    producer = Producer(broker)
+    producer.append()
+    consumer = Consumer(producer, **options)
+
+    def run_round():
+        with broker.counting():
+            broker.deliver({consumer.connection: consumer.request(max_wait_ms=10)})
+            assert not consumer.connection.has_response()
+            broker.advance_clock(10)
+            broker.expire_timers()
+        consumer.receive(0)
+
+    return run_round
