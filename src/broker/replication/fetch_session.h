@@ -11,25 +11,29 @@
 //   (id, 0)        closes the session; a full fetch that asks for a new one
 //   (id, n > 0)    incremental
 //
-// In a follower's session, a partition is idle while the follower is in sync and has everything. An idle partition is
-// left out of the plans until it changes or the follower names it, so a fetch costs only as much as its busy partitions.
+// A partition is idle while its reader has everything that it may read and, if it is a follower, is in sync. An idle
+// partition is left out of the plans until it changes or the reader names it, so a fetch costs only as much as its busy
+// partitions.
 //
 // Answers to the odd ones were seen on Apache Kafka 4.4.0.   Threads: safe for all.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
-#include <list>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "base/random.h"
+#include "base/threads/bound_function.h"
+#include "base/threads/read_mostly_mutex.h"
 #include "base/types.h"
 #include "base/uuid.h"
 #include "protocol/error_code.h"
@@ -66,7 +70,16 @@ struct FetchPartition {
   std::int32_t last_fetched_epoch = -1;
   std::int64_t log_start_offset = -1;                      // of a follower
   std::int64_t high_watermark = kNoFollowerHighWatermark;  // of a follower that wants to hear of a newer one at once
+  std::uint64_t rank = 0;                                  // set by a session, which reads lower ranks first
 };
+
+// These let a warm fetch work in the memory of earlier ones (base/threads/spares.h). They are optional: what they return
+// may also be destroyed in the usual way.
+std::string reused_topic_name(std::string_view name);
+void recycle_topic_name(std::string& name);
+void append_reusing(std::vector<FetchPartition>& partitions, const FetchPartition& partition);
+// Leaves `partitions` empty.
+void recycle(std::vector<FetchPartition>& partitions);
 
 // What a session must know of an answer to decide whether the partition is in it.
 struct FetchVerdict {
@@ -83,6 +96,14 @@ struct FetchVerdict {
 struct IdleFollower {
   NodeId id;
   DurationNs max_idle;  // how often a plan lists the idle partitions
+  bool operator==(const IdleFollower&) const = default;
+};
+
+// The consumer of such a session.
+struct IdleConsumer {
+  bool read_committed = false;
+  bool needs_leader = true;
+  bool operator==(const IdleConsumer&) const = default;
 };
 
 class FetchSession;
@@ -106,7 +127,7 @@ struct FetchPlan {
 
 class FetchSessionCache {
  public:
-  // An incremental fetch costs as much as a full fetch of its session, so a session must not outgrow a request. A
+  // An incremental fetch may cost as much as a full fetch of its session, so a session must not outgrow a request. A
   // session that passes one of these limits is dropped, and its client starts again with a full fetch.
   static constexpr std::size_t kMaxSessionPartitions = 250'000;
   // The estimated memory of all sessions. A new session that does not fit is not created.
@@ -124,14 +145,19 @@ class FetchSessionCache {
     // A partition named twice counts as named the last time, at the place of the first.
     std::vector<FetchPartition> partitions;
     std::vector<FetchKey> forgotten;
+    // Without either of these, no partition becomes idle.
     std::optional<IdleFollower> follower;
+    std::optional<IdleConsumer> consumer;
+    // Set if the consumer needs authorization. begin() calls it, under the session's lock, for the topics of the idle
+    // partitions, and plans to read them if one is denied.
+    std::function<bool(std::string_view topic)> may_read_topic;
   };
   FetchPlan begin(Request request);
 
   // These two are for a plan with `has_idle`. add_resumed() appends the idle partitions that have changed since begin(),
   // and returns whether there were any. `wake` runs on any thread, without a lock, for the next one.
   static bool add_resumed(FetchPlan& plan);
-  static void on_resumed(const FetchPlan& plan, std::function<void()> wake);
+  static void on_resumed(const FetchPlan& plan, BoundFunction wake);
 
   struct Conclusion {
     protocol::ErrorCode error = protocol::ErrorCode::NONE;  // not NONE: answered like FetchPlan::error
@@ -150,30 +176,40 @@ class FetchSessionCache {
   struct Slot {
     std::shared_ptr<FetchSession> session;
     MonotonicNs created;
-    MonotonicNs last_used;
-    std::size_t partitions = 0;
     bool privileged = false;
-    std::list<std::int32_t>::iterator place;  // in by_use_
-    std::size_t bytes = 0;
+    std::size_t bytes = 0;  // at least what the session needs
+    // A fetch changes only these two, and needs no exclusive lock for that. They are apart from the neighbouring slots.
+    alignas(kFalseSharingBytes) std::atomic<MonotonicNs> last_used;
+    std::atomic<std::size_t> partitions = 0;
   };
+  // Removed sessions are collected here, and destroyed after the lock is released.
+  using Removed = std::vector<std::shared_ptr<FetchSession>>;
 
+  void begin_incremental(const Request& request, FetchPlan& plan);
   std::shared_ptr<FetchSession> find(std::int32_t id) const;
   void remove(std::int32_t id);
   // Returns false if the session has grown too large.
-  bool touch(std::int32_t id, std::size_t partitions, std::size_t bytes);
-  // Evicts idle sessions until `bytes` more fit. Returns false if they do not.
-  bool free_bytes(std::size_t bytes, MonotonicNs now) REQUIRES(mu_);
+  bool touch(std::int32_t id, std::size_t partitions, std::size_t bytes, MonotonicNs now);
   std::int32_t create(const FetchPlan& plan, std::span<const FetchVerdict> verdicts);
-  bool make_room(bool privileged, std::size_t partitions, MonotonicNs now) REQUIRES(mu_);
-  void remove_slot(std::int32_t id) REQUIRES(mu_);
+
+  // These four need mu_ exclusively.
+  // Evicts unused sessions until `bytes` more fit. Returns false if they do not.
+  bool free_bytes(std::size_t bytes, MonotonicNs now, Removed& removed);
+  bool make_room(bool privileged, std::size_t partitions, MonotonicNs now, Removed& removed);
+  // Evicts the least recently used session if it has been unused for long. Returns whether it did.
+  bool evict_unused(MonotonicNs now, Removed& removed);
+  void remove_slot(std::int32_t id, Removed& removed);
 
   const std::size_t slots_;
   Random& random_;
   const Clock& clock_;
-  mutable Mutex mu_;
-  std::unordered_map<std::int32_t, Slot> sessions_ GUARDED_BY(mu_);
-  std::list<std::int32_t> by_use_ GUARDED_BY(mu_);  // least recently used first
-  std::size_t bytes_ GUARDED_BY(mu_) = 0;           // of all slots
+  mutable ReadMostlyMutex mu_;  // guards everything below
+  std::unordered_map<std::int32_t, Slot> sessions_;
+  std::size_t bytes_ = 0;  // of all slots
+  // A consumer without a slot asks again with every fetch. Until this time, the search for one is not repeated for a
+  // session of at most this many partitions.
+  MonotonicNs full_until_{INT64_MIN};
+  std::size_t full_for_partitions_ = 0;
 };
 
 }  // namespace cordwood::broker

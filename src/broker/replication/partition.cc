@@ -382,11 +382,11 @@ Partition::WaiterId Partition::add_waiter(std::function<void()> wake) {
 }
 
 Partition::WaiterId Partition::add_waiter(PartitionChanges interest, std::function<void()> wake) {
-  return waiters_.add(interest, Offset{0}, std::move(wake));
+  return add_waiter(interest, BoundFunction(std::move(wake)));
 }
 
 Partition::WaiterId Partition::add_replication_waiter(Offset end_offset, std::function<void()> wake) {
-  return waiters_.add({.high_watermark = true}, end_offset, std::move(wake));
+  return add_replication_waiter(end_offset, BoundFunction(std::move(wake)));
 }
 
 void Partition::remove_waiter(WaiterId id) { waiters_.remove(id); }

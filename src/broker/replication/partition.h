@@ -177,6 +177,13 @@ class Partition {
   WaiterId add_waiter(PartitionChanges interest, std::function<void()> wake);
   // The same for a high watermark that reaches `end_offset`. Check replication_outcome() after this call.
   WaiterId add_replication_waiter(Offset end_offset, std::function<void()> wake);
+  // The same two for a function that needs no allocation.
+  WaiterId add_waiter(PartitionChanges interest, BoundFunction wake) {
+    return waiters_.add(interest, Offset{0}, std::move(wake));
+  }
+  WaiterId add_replication_waiter(Offset end_offset, BoundFunction wake) {
+    return waiters_.add({.high_watermark = true}, end_offset, std::move(wake));
+  }
   void remove_waiter(WaiterId id);
   void wake(PartitionChanges changes);
   // Something else changed that waiters care about (DeleteRecords, deletion).

@@ -3,11 +3,12 @@
 // Thread safety: safe for all threads. Callbacks run, and are destroyed, without a lock.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <vector>
 
 #include "base/mutex.h"
+#include "base/threads/bound_function.h"
 #include "base/types.h"
 
 namespace cordwood::broker {
@@ -26,7 +27,7 @@ class PartitionWaiters {
   using Id = std::uint64_t;
 
   // A change of the high watermark counts only if it reaches `min_high_watermark`.
-  Id add(PartitionChanges interest, Offset min_high_watermark, std::function<void()> wake);
+  Id add(PartitionChanges interest, Offset min_high_watermark, BoundFunction wake);
   // An unknown id is ignored. A callback that is about to run still runs.
   void remove(Id id);
 
@@ -38,12 +39,15 @@ class PartitionWaiters {
     Id id = 0;
     PartitionChanges interest;
     Offset min_high_watermark;
-    std::function<void()> wake;
+    BoundFunction wake;  // empty once the waiter is removed
   };
+
+  void erase_removed() REQUIRES(mu_);
 
   Mutex mu_;
   Id last_id_ GUARDED_BY(mu_) = 0;
-  std::vector<Waiter> waiters_ GUARDED_BY(mu_);
+  std::vector<Waiter> waiters_ GUARDED_BY(mu_);  // in the order of their ids
+  std::size_t removed_ GUARDED_BY(mu_) = 0;      // of those; they are erased together
 };
 
 }  // namespace cordwood::broker

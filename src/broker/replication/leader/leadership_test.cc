@@ -154,7 +154,7 @@ TEST_F(IdlePartitionTest, IsLeftOutUntilAnAppendWakesTheWaitingFetch) {
   FetchPlan plan = begin();
   ASSERT_TRUE(plan.has_idle && plan.partitions.empty());
   int wakes = 0;
-  FetchSessionCache::on_resumed(plan, [&] { ++wakes; });
+  FetchSessionCache::on_resumed(plan, BoundFunction([&] { ++wakes; }));
   EXPECT_FALSE(FetchSessionCache::add_resumed(plan));
   append();
   EXPECT_EQ(wakes, 1);
