@@ -27,6 +27,17 @@ void announce_growth(io::File& log, ByteCount size, ByteCount added) {
   if (size.value < border) log.expect_writes({size.value}, {border + static_cast<std::int64_t>(step)});
 }
 
+// Releases the disk space that was reserved beyond the last batch.
+Result<void> release_reserved_space(SegmentFiles& files, bool is_preallocated) {
+  if (is_preallocated) {
+    const std::shared_ptr<io::File> log = TRY(files.log_file());
+    TRY(log->truncate(files.size()));
+  } else if (files.size() >= kGrowingFile) {
+    if (const Result<std::shared_ptr<io::File>> log = files.log_file()) (*log)->expect_no_writes();
+  }
+  return {};
+}
+
 }  // namespace
 
 // --- Appending ---
@@ -126,14 +137,7 @@ Result<void> SegmentWriter::become_inactive() {
   TRY(indexes_.seal());
   if (is_prepared()) indexes_.mark_unsynced();
   prepared_.store(false, std::memory_order_release);
-  // Release the disk space that was reserved beyond the last batch.
-  if (preallocate_) {
-    const std::shared_ptr<io::File> log = TRY(files_.log_file());
-    TRY(log->truncate(files_.size()));
-  } else if (files_.size() >= kGrowingFile) {
-    if (const Result<std::shared_ptr<io::File>> log = files_.log_file()) (*log)->expect_no_writes();
-  }
-  return {};
+  return release_reserved_space(files_, preallocate_);
 }
 
 // --- Truncation ---
@@ -211,10 +215,8 @@ Result<void> SegmentWriter::replace_aborted(std::span<const AbortedEntry> entrie
 
 Result<void> SegmentWriter::begin_rebuild() {
   indexes_.clear_max_timestamp();  // first, so that it is not read from the indexes that are about to be discarded
-  TRY(prepare_for_append());
   // After a kill, the batches that recovery checks may exist only in the page cache.
   files_.mark_log_unsynced();
-  TRY(indexes_.reset());
   if (files_.has_txn_index()) {
     const std::shared_ptr<TxnIndex> aborted = TRY(files_.writable_txn_index());
     TRY(aborted->reset());
@@ -231,14 +233,14 @@ Result<void> SegmentWriter::begin_rebuild() {
 
 Result<void> SegmentWriter::end_rebuild(FilePosition valid_end) {
   const std::unique_ptr<const IndexBuilder> builder = std::move(rebuilding_);
-  TRY(indexes_.fill(*builder));
+  prepared_.store(false, std::memory_order_release);
+  TRY(indexes_.rewrite(*builder));
   if (valid_end < files_.end()) {
     TRY(truncate_log({valid_end.value}));
     files_.set_size({valid_end.value});
   }
-  TRY(become_inactive());
   set_unindexed_bytes({0});
-  return {};
+  return release_reserved_space(files_, preallocate_);
 }
 
 Result<void> SegmentWriter::rebuild_indexes(SegmentIndexes::State state) {
