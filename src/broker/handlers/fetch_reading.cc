@@ -14,8 +14,6 @@ namespace {
 
 using protocol::ErrorCode;
 
-constexpr std::int32_t kDebuggingFetcher = -2;
-
 Offset visible_end(const storage::ReadResult& result, storage::ReadLimit limit) {
   switch (limit) {
     case storage::ReadLimit::log_end:
@@ -46,7 +44,7 @@ Located locate_for_fetch(Broker& broker, const FetchReader& reader, const FetchK
 
 ErrorCode check_fetch_role(const Partition& partition, const FetchReader& reader, const FetchPartition& asked) {
   const std::int32_t epoch = asked.current_leader_epoch;
-  if (reader.may_read_follower || reader.replica_id == kDebuggingFetcher) return partition.check_replica(epoch);
+  if (!reader.needs_leader()) return partition.check_replica(epoch);
   const ErrorCode error = partition.check_leader(epoch);
   if (error != ErrorCode::NONE || !reader.is_follower()) return error;
   if (!partition.is_remote_replica(NodeId{reader.replica_id})) {

@@ -15,6 +15,8 @@
 
 namespace cordwood::broker {
 
+inline constexpr std::int32_t kDebuggingFetcher = -2;
+
 // What holds for all partitions of a fetch.
 struct FetchReader {
   std::int32_t replica_id = -1;  // -1 consumer, -2 debugging consumer (needs no leader), >= 0 follower
@@ -29,6 +31,15 @@ struct FetchReader {
   bool may_join_isr = false;
 
   bool is_follower() const { return replica_id >= 0; }
+  bool needs_leader() const { return !may_read_follower && replica_id != kDebuggingFetcher; }
+};
+
+struct FetchParams {
+  FetchReader reader;
+  std::int64_t min_bytes = 0;
+  std::int64_t max_bytes = 0;
+  std::int64_t max_wait_ms = 0;
+  bool has_byte_quota = false;
 };
 
 struct FetchReading {

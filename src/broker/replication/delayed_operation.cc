@@ -11,19 +11,20 @@ void DelayedOperation::start() {
 }
 
 void DelayedOperation::wait() {
-  is_registered_ = true;
   registry_.add(shared_from_this());
 }
 
 void DelayedOperation::wake() {
   if (is_wake_posted_.exchange(true)) return;
-  loop_.post([weak = weak_from_this()] {
-    const std::shared_ptr<DelayedOperation> self = weak.lock();
-    if (!self) return;
+  loop_.post_bound(BoundFunction::weak(weak_from_this(), [this] {
     // Cleared first, so that a change during the check causes another check.
-    self->is_wake_posted_.store(false);
-    self->check();
-  });
+    is_wake_posted_.store(false);
+    check();
+  }));
+}
+
+BoundFunction DelayedOperation::waker() {
+  return BoundFunction::weak(weak_from_this(), [this] { wake(); });
 }
 
 void DelayedOperation::check() {
@@ -32,57 +33,63 @@ void DelayedOperation::check() {
 
 void DelayedOperation::set_deadline(MonotonicNs deadline) {
   if (timer_ != 0) loop_.cancel(timer_);
-  timer_ = loop_.schedule(deadline, [weak = weak_from_this()] {
-    const std::shared_ptr<DelayedOperation> self = weak.lock();
-    if (!self || self->is_complete_) return;
-    self->timer_ = 0;
-    if (self->on_deadline()) return self->complete(Completion::timed_out);
-    self->check();
-  });
+  const auto expire = [this] {
+    if (is_complete_) return;
+    timer_ = 0;
+    if (on_deadline()) return complete(Completion::timed_out);
+    check();
+  };
+  timer_ = loop_.schedule_bound(deadline, BoundFunction::weak(weak_from_this(), expire));
 }
 
 // Every caller holds a shared_ptr, so the operation survives its removal from the registry.
 void DelayedOperation::complete(Completion completion) {
   if (std::exchange(is_complete_, true)) return;
   if (timer_ != 0) loop_.cancel(timer_);
-  if (is_registered_) registry_.remove(*this);
+  if (shard_ != nullptr) DelayedOperations::remove(*this);
   on_complete(completion);
 }
 
 void DelayedOperations::add(const std::shared_ptr<DelayedOperation>& operation) {
+  DelayedOperationShard& shard = shards_.local();
+  operation->shard_ = &shard;
   {
-    MutexLock lock(mu_);
-    by_connection_.emplace(operation->connection_id_, operation);
-    if (!is_shut_down_) return;
+    MutexLock lock(shard.mu);
+    shard.by_connection.emplace(operation->connection_id_, operation);
+    if (!shard.is_shut_down) return;
   }
   post_shutdown(operation);
 }
 
 void DelayedOperations::remove(const DelayedOperation& operation) {
-  MutexLock lock(mu_);
-  for (auto [at, end] = by_connection_.equal_range(operation.connection_id_); at != end; ++at) {
+  DelayedOperationShard& shard = *operation.shard_;
+  MutexLock lock(shard.mu);
+  for (auto [at, end] = shard.by_connection.equal_range(operation.connection_id_); at != end; ++at) {
     if (at->second.get() != &operation) continue;
-    by_connection_.erase(at);
+    shard.by_connection.erase(at);
     return;
   }
 }
 
+// Threads other than the connection's loop may have registered its operations, so every shard is searched.
 void DelayedOperations::disconnect(std::uint64_t connection_id) {
   std::vector<std::shared_ptr<DelayedOperation>> operations;
-  {
-    MutexLock lock(mu_);
-    for (auto [at, end] = by_connection_.equal_range(connection_id); at != end; ++at) operations.push_back(at->second);
-  }
+  shards_.for_each([&](DelayedOperationShard& shard) {
+    MutexLock lock(shard.mu);
+    for (auto [at, end] = shard.by_connection.equal_range(connection_id); at != end; ++at) {
+      operations.push_back(at->second);
+    }
+  });
   for (const auto& operation : operations) operation->complete(DelayedOperation::Completion::disconnected);
 }
 
 void DelayedOperations::shut_down() {
   std::vector<std::shared_ptr<DelayedOperation>> operations;
-  {
-    MutexLock lock(mu_);
-    is_shut_down_ = true;
-    for (const auto& [connection_id, operation] : by_connection_) operations.push_back(operation);
-  }
+  shards_.for_each([&](DelayedOperationShard& shard) {
+    MutexLock lock(shard.mu);
+    shard.is_shut_down = true;
+    for (const auto& [connection_id, operation] : shard.by_connection) operations.push_back(operation);
+  });
   for (const auto& operation : operations) post_shutdown(operation);
 }
 
@@ -93,8 +100,12 @@ void DelayedOperations::post_shutdown(const std::shared_ptr<DelayedOperation>& o
 }
 
 std::size_t DelayedOperations::size() const {
-  MutexLock lock(mu_);
-  return by_connection_.size();
+  std::size_t size = 0;
+  shards_.for_each([&](DelayedOperationShard& shard) {
+    MutexLock lock(shard.mu);
+    size += shard.by_connection.size();
+  });
+  return size;
 }
 
 }  // namespace cordwood::broker

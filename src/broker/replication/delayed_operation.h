@@ -1,7 +1,7 @@
 // Requests that wait for a condition or a deadline, and the registry that owns them while they wait.
 //
 // The life cycle of a DelayedOperation:
-//   1. A handler creates it with std::make_shared and calls start(), or wait() if it cannot be ready yet.
+//   1. A handler creates it as a shared_ptr and calls start(), or wait() if it cannot be ready yet.
 //   2. Code that may have changed the condition calls wake(). The event loop then calls is_ready() again.
 //   3. on_complete() runs exactly once, on the event loop of the connection: when the operation is ready, its deadline
 //      passes, its connection closes or the broker shuts down.
@@ -13,17 +13,34 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <unordered_map>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/executor.h"
 #include "base/mutex.h"
+#include "base/threads/bound_function.h"
+#include "base/threads/per_thread.h"
+#include "base/threads/spares.h"
 #include "protocol/exchange.h"
 
 namespace cordwood::broker {
 
+class DelayedOperation;
 class DelayedOperations;
+
+// The waiting operations that one thread has registered, so that event loops share no lock.
+struct DelayedOperationShard {
+  using Entry = std::pair<const std::uint64_t, std::shared_ptr<DelayedOperation>>;
+
+  Mutex mu;
+  std::unordered_multimap<std::uint64_t, std::shared_ptr<DelayedOperation>, std::hash<std::uint64_t>, std::equal_to<>,
+                          ReusingAllocator<Entry>>
+      by_connection GUARDED_BY(mu);
+  bool is_shut_down GUARDED_BY(mu) = false;
+};
 
 // Thread safety: wait() and wake() are safe for all threads. Everything else runs on the event loop.
 class DelayedOperation : public std::enable_shared_from_this<DelayedOperation> {
@@ -42,6 +59,8 @@ class DelayedOperation : public std::enable_shared_from_this<DelayedOperation> {
   void wait();
   // Makes the event loop call check(). Calls that arrive before the loop gets to it are merged into one.
   void wake();
+  // A function that calls wake() as long as the operation exists.
+  BoundFunction waker();
   // Completes the operation if it is ready. Does nothing once it has completed.
   void check();
   // Replaces any earlier deadline. Without a deadline the operation waits indefinitely.
@@ -66,7 +85,7 @@ class DelayedOperation : public std::enable_shared_from_this<DelayedOperation> {
   Executor& loop_;
   const std::uint64_t connection_id_;
   std::atomic<bool> is_wake_posted_ = false;
-  bool is_registered_ = false;
+  DelayedOperationShard* shard_ = nullptr;  // set by wait()
   bool is_complete_ = false;
   TimerId timer_ = 0;
 };
@@ -85,12 +104,10 @@ class DelayedOperations {
  private:
   friend class DelayedOperation;
   void add(const std::shared_ptr<DelayedOperation>& operation);
-  void remove(const DelayedOperation& operation);
+  static void remove(const DelayedOperation& operation);
   static void post_shutdown(const std::shared_ptr<DelayedOperation>& operation);
 
-  mutable Mutex mu_;
-  std::unordered_multimap<std::uint64_t, std::shared_ptr<DelayedOperation>> by_connection_ GUARDED_BY(mu_);
-  bool is_shut_down_ GUARDED_BY(mu_) = false;
+  mutable PerThread<DelayedOperationShard> shards_;
 };
 
 }  // namespace cordwood::broker

@@ -48,7 +48,9 @@ FetchSession::~FetchSession() {
 }
 
 // A list node, a hash node and a waiter. Each fetch copies the name once more.
-std::size_t FetchSession::bytes_for(const FetchKey& key) { return 256 + 3 * key.topic.size(); }
+std::size_t FetchSession::bytes_for(const FetchKey& key) {
+  return 256 + 3 * key.topic.size();
+}
 
 // --- Requests and responses ---
 

@@ -1,0 +1,15 @@
+// Takes a fetch from its plan to its response, waiting for records or for the disk where it has to.
+#pragma once
+
+#include "broker/broker.h"
+#include "broker/exchange.h"
+#include "broker/handlers/fetch_reading.h"
+#include "broker/replication/fetch_session.h"
+
+namespace cordwood::broker {
+
+// Responds when min_bytes are available, when a partition makes the response due (FetchReading::is_due()), or after
+// max_wait_ms. Call it on the event loop of the exchange, with a plan that has no error.
+void run_fetch(Broker& broker, Exchange exchange, FetchPlan plan, FetchParams params);
+
+}  // namespace cordwood::broker
