@@ -2,6 +2,7 @@
 // tests count the calls that a recovered partition costs, and cut the power where the missing fsync could matter.
 #include <gtest/gtest.h>
 
+#include <cerrno>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -260,6 +261,15 @@ TEST_F(RecoveryCrash, TheFileOfAnOldSnapshotIsReusedOnlyIfItsBytesAreRight) {
       EXPECT_EQ(content_of(*killed.memory->crash_clone(seed), snapshot_at(next(end))), right) << "seed " << seed;
     }
   }
+}
+
+// Only the owner of a file may set its time.
+TEST_F(RecoveryCrash, AnOldSnapshotOfAnotherUserIsReplaced) {
+  open_log(*machine, after_crash(end));
+  machine->watched.arm({.counted = io::FileCall::set_modified, .fail_at = 1, .sys_errno = EPERM});
+  EXPECT_EQ(producers_of(*open_log(*machine, after_crash(end))), producers);
+  EXPECT_TRUE(machine->watched.has_failed());
+  EXPECT_TRUE(machine->fs->exists(snapshot_at(end)).value());
 }
 
 TEST_F(RecoveryCrash, ASnapshotBeyondTheLogEndIsNotKept) {

@@ -40,10 +40,10 @@ Result<bool> ProducerSnapshots::take_by_renaming(const ProducerState& state, Off
   if (offset <= last_taken_) return false;
   const ByteVector wanted = encode_producer_snapshot(state);
   const Result<ByteVector> stored = io::read_file(fs_, path_of(old), ByteCount{std::ssize(wanted)});
-  if (!stored && stored.error().code != Errc::limit && stored.error().code != Errc::not_found) return stored.error();
+  // A file that cannot be read, or that belongs to another user, is no reason to fail: it can still be replaced.
   if (!stored || *stored != wanted) return false;
   // TxnIndexVerifier concludes from this time which producers may have expired from the snapshot.
-  if (!TRY(found_room(fs_.set_modified(path_of(old), now)))) return false;
+  if (!fs_.set_modified(path_of(old), now)) return false;
   if (old != offset && !TRY(found_room(fs_.rename(path_of(old), path_of(offset))))) return false;
   note_taken(offset);
   return true;
