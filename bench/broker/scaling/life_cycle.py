@@ -1,0 +1,125 @@
+"""The times in the life of a broker with 10,000 partitions that all have records. Each round has a new directory.
+
+A start counts from exec until every partition has returned its end offset, which must be the one from before.
+"""
+
+import functools
+import shutil
+import struct
+import time
+from collections.abc import Callable
+
+import harness
+import wire
+
+from .. import BenchmarkError
+from ..page import Page
+from ..peers import CORDWOOD, TIMEOUT_SECONDS, Peer
+from ..results import Figures, Results
+from ..session import Session
+from .idle_clients import PartitionError, end_offsets
+
+KEY = "scaling/life-cycle"
+PARTITIONS = 10_000
+SMOKE_PARTITIONS = 100
+ROUNDS = 3
+PRODUCE = 0
+# As long as the interval of the high watermark checkpoint, the most expensive of the frequent tasks.
+IDLE_SECONDS = 5
+MAX_START_SECONDS = 2
+STEPS = {
+    "create_s": "create the topic, seconds",
+    "start_after_kill_s": "start after `kill -9`, seconds",
+    "first_produce_s": "the first produce to all partitions after that, seconds",
+    "stop_s": "clean stop, which fsyncs every partition, seconds",
+    "clean_start_s": "start after the clean stop, seconds",
+    "idle_cpu_percent": "CPU use while idle, percent of a core",
+    "start_with_old_snapshots_s": "start after more records and another `kill -9`, which replaces each snapshot, seconds",
+}
+
+
+def timed(action: Callable[[], object]) -> float:
+    began = time.monotonic()
+    action()
+    return time.monotonic() - began
+
+
+class LargeBroker:
+    def __init__(self, peer: Peer, partitions: int) -> None:
+        self._peer = peer
+        self._partitions = partitions
+        self._topic = ""
+        self._end_offset = 0  # of every partition
+
+    def create_topic(self) -> None:
+        self._topic = self._peer.create_topic(self._partitions)
+
+    def produce(self) -> None:
+        """An idempotent producer writes one record to each partition."""
+        now = int(time.time() * 1000)
+        batch = wire.batch([(None, bytes(100))], now, producer_id=1, producer_epoch=0, base_sequence=self._end_offset)
+        body = wire.string(None) + struct.pack(">hii", -1, TIMEOUT_SECONDS * 1000, 1)
+        body += wire.string(self._topic) + struct.pack(">i", self._partitions)
+        body += b"".join(struct.pack(">ii", partition, len(batch)) + batch for partition in range(self._partitions))
+        with wire.Connection(self._peer.port, TIMEOUT_SECONDS) as connection:
+            connection.call(PRODUCE, 7, body)
+        self._end_offset += 1
+        self._check_end_offsets()
+
+    def stop(self) -> None:
+        if code := self._peer.server.stop(TIMEOUT_SECONDS):
+            raise BenchmarkError(f"{self._peer.name} stopped with exit code {code}")
+
+    def start(self) -> None:
+        self._peer.start()
+        harness.wait_until(self._serves_all_partitions, "all partitions to load", TIMEOUT_SECONDS)
+
+    def idle_cpu_percent(self, seconds: float) -> float:
+        self._peer.settle()
+        before = self._peer.cpu()
+        time.sleep(seconds)
+        return (self._peer.cpu() - before).total / seconds * 100
+
+    def _serves_all_partitions(self) -> bool:
+        try:
+            self._check_end_offsets()
+        except PartitionError:
+            return False
+        return True
+
+    def _check_end_offsets(self) -> None:
+        with wire.Connection(self._peer.port, TIMEOUT_SECONDS) as connection:
+            offsets = end_offsets(connection, self._topic, self._partitions)
+        if offsets != dict.fromkeys(range(self._partitions), self._end_offset):
+            raise BenchmarkError(f"not every partition of {self._peer.name} ends at offset {self._end_offset}")
+
+
+def one_round(session: Session, name: str) -> Figures:
+    with session.new_peer(name) as peer:
+        broker = LargeBroker(peer, SMOKE_PARTITIONS if session.smoke else PARTITIONS)
+        figures = {"create_s": timed(broker.create_topic)}
+        broker.produce()
+        peer.server.kill()
+        figures["start_after_kill_s"] = timed(broker.start)
+        figures["first_produce_s"] = timed(broker.produce)
+        figures["stop_s"] = timed(broker.stop)
+        figures["clean_start_s"] = timed(broker.start)
+        figures["idle_cpu_percent"] = broker.idle_cpu_percent(session.seconds if session.smoke else IDLE_SECONDS)
+        broker.produce()
+        peer.server.kill()
+        figures["start_with_old_snapshots_s"] = timed(broker.start)
+    shutil.rmtree(peer.folder)
+    return figures
+
+
+def run(session: Session) -> None:
+    if session.selects(KEY):
+        turns = {name: functools.partial(one_round, session, name) for name in session.names([CORDWOOD])}
+        session.take_turns(KEY, turns, "start_after_kill_s", ROUNDS)
+
+
+def report(results: Results, page: Page) -> None:
+    rows = [[title, results.spread(KEY, CORDWOOD, figure)] for figure, title in STEPS.items()]
+    page.table("scaling-life-cycle", [f"{PARTITIONS:,} partitions with records", "Cordwood"], rows)
+    for figure in ("start_after_kill_s", "start_with_old_snapshots_s"):
+        page.target(STEPS[figure], results.median(KEY, CORDWOOD, figure), at_most=MAX_START_SECONDS)
