@@ -56,17 +56,13 @@ class ReadersGate {
 
  private:
   void enter() {
-    for (;;) {
-      closed_.wait(1);
-      inside_.fetch_add(1);
-      // A closer that came meanwhile may have seen nobody inside yet, and we must not have seen it either.
-      if (closed_.load() == 0) return;
-      leave();
-    }
+    // Even a wait() that returns at once writes to a table that libstdc++ 12 shares among all atomics of the process.
+    while (!try_enter()) closed_.wait(1);
   }
   bool try_enter() {
     if (closed_.load() != 0) return false;
     inside_.fetch_add(1);
+    // A closer that came meanwhile may have seen nobody inside yet, and we must not have seen it either.
     if (closed_.load() == 0) return true;
     leave();
     return false;
