@@ -1,0 +1,47 @@
+"""The suite `clients`: the broker's CPU time per record with Java's and librdkafka's producers and consumers.
+
+Both products get the same records from the same client with the same settings. A faster broker leaves the client less
+time to fill its batches, so it may get smaller ones, which cost more per record. The results are not corrected for
+that, because a user would see it too. The report shows the mean sizes that each broker got.
+"""
+
+import contextlib
+import functools
+import os
+from collections.abc import Callable
+
+from ..clusters import ClusterPeer
+from ..peers import CORDWOOD, KAFKA
+from ..results import Figures
+from ..session import Row, Session
+from .rounds import Rounds
+from .tables import COST, report
+from .workloads import REPLICATED, SINGLE_NODE
+
+__all__ = ["report", "run"]
+ROUNDS = 7
+
+
+def run(session: Session) -> None:
+    rounds = Rounds(session)
+    rows = [Row(workload.key, functools.partial(rounds.measure, workload), COST) for workload in SINGLE_NODE]
+    session.warm_up("clients", rows, share=1.5)
+    for row in rows:
+        session.compare(row, ROUNDS)
+    if session.selects(REPLICATED.key):
+        compare_clusters(session, rounds)
+
+
+def compare_clusters(session: Session, rounds: Rounds) -> None:
+    session.stop_peers()
+    os.environ["CORDWOOD_BINARY"] = str(session.options.cordwood)
+    with contextlib.ExitStack() as stack:
+        turns: dict[str, Callable[[], Figures]] = {}
+        for kind in (CORDWOOD, KAFKA):
+            if kind in session.options.peers:
+                peer = stack.enter_context(ClusterPeer(kind, session.folder / f"{kind}-cluster"))
+                turns[kind] = functools.partial(rounds.measure, REPLICATED, peer)
+        if KAFKA in turns:
+            # Three JVMs share the cores, so they need longer than one.
+            session.warm_up_turns("the cluster", {REPLICATED.key: lambda: turns[KAFKA]()[COST]}, share=1.5)
+        session.take_turns(REPLICATED.key, turns, COST, ROUNDS)

@@ -1,0 +1,79 @@
+"""The tables, the chart and the targets of the suite."""
+
+import statistics
+
+from ..charts import bar_chart
+from ..page import Cell, Page
+from ..peers import CORDWOOD, KAFKA, TITLES
+from ..results import Results, divide
+from .workloads import REPLICATED, SINGLE_NODE, Workload
+
+COST = "cpu_us_per_record"
+WORKLOADS = [*SINGLE_NODE, REPLICATED]
+TARGET_RATIO_TO_KAFKA = 4
+TARGET_RATIO_TO_LIMIT = 1.25
+
+
+def share_of_cost(results: Results, workload: Workload, figure: str) -> float | None:
+    """Pools Cordwood's rounds, because one round has too few samples of the kernel's time."""
+    rounds = results.rows.get(workload.key, {}).get(CORDWOOD, {}).get("rounds")
+    if not rounds:
+        return None
+    return statistics.fmean(one[figure] for one in rounds) / statistics.fmean(one[COST] for one in rounds)
+
+
+def limit_shares(results: Results, workload: Workload) -> tuple[float | None, float | None]:
+    """Returns the shares of Cordwood's CPU time that the kernel takes, and that the codec or cipher alone takes."""
+    kernel = share_of_cost(results, workload, "kernel_us_per_record")
+    return kernel, share_of_cost(results, workload, "codec_or_cipher_us_per_record")
+
+
+def ratio_to_limit(results: Results, workload: Workload) -> float | None:
+    return divide(1, sum(share or 0 for share in limit_shares(results, workload)))
+
+
+def ratio_to_kafka(results: Results, workload: Workload) -> float | None:
+    return results.ratio(workload.key, COST, KAFKA, CORDWOOD)
+
+
+def cost_row(results: Results, workload: Workload) -> list[Cell]:
+    costs = [results.spread(workload.key, peer, COST) for peer in (CORDWOOD, KAFKA)]
+    shares = [f"{share:.0%}" if share else None for share in limit_shares(results, workload)]
+    return [workload.title, *costs, ratio_to_kafka(results, workload), *shares, ratio_to_limit(results, workload)]
+
+
+def size_row(results: Results, workload: Workload) -> list[Cell]:
+    figures = ("kb_per_batch", "kb_per_request")
+    return [workload.title, *(results.median(workload.key, peer, f) for f in figures for peer in (CORDWOOD, KAFKA))]
+
+
+def add_target(results: Results, page: Page, workload: Workload) -> None:
+    """A row needs to meet only one of the two targets."""
+    to_kafka = ratio_to_kafka(results, workload) or 0
+    to_limit = ratio_to_limit(results, workload)
+    is_near_limit = to_limit is not None and to_limit <= TARGET_RATIO_TO_LIMIT
+    if to_kafka >= TARGET_RATIO_TO_KAFKA or (to_kafka and not is_near_limit):
+        page.target(f"{workload.title}: work relative to Kafka", to_kafka, at_least=TARGET_RATIO_TO_KAFKA)
+    if to_kafka < TARGET_RATIO_TO_KAFKA:
+        page.target(f"{workload.title}: cost relative to the limit", to_limit, at_most=TARGET_RATIO_TO_LIMIT)
+
+
+def report(results: Results, page: Page) -> None:
+    measured = [workload for workload in WORKLOADS if workload.key in results.rows]
+    names = [TITLES[CORDWOOD], TITLES[KAFKA]]
+    title = "Records per broker CPU second, relative to Kafka"
+    bars = {workload.title: {CORDWOOD: ratio_to_kafka(results, workload)} for workload in measured}
+    page.chart("clients", "broker-clients", title, bar_chart(title, bars))
+    limits = ["kernel's share", "codec or cipher alone", "cost / limit"]
+    page.table(
+        "clients",
+        ["broker CPU us per record", *names, "Kafka / Cordwood", *limits],
+        [cost_row(results, workload) for workload in measured],
+    )
+    page.table(
+        "clients-sizes",
+        ["mean size in KB", *(f"{unit}, {name}" for unit in ("batch", "request") for name in names)],
+        [size_row(results, workload) for workload in measured],
+    )
+    for workload in measured:
+        add_target(results, page, workload)

@@ -1,0 +1,63 @@
+"""The rows of the suite. Clients have their default settings unless a row or rounds.py names others."""
+
+from dataclasses import dataclass, field
+
+from ..peers import Settings
+from .workers import JAVA, LIBRDKAFKA
+
+
+@dataclass(frozen=True)
+class Workload:
+    """Consumers without producers read a topic from its start. Consumers with producers follow its end."""
+
+    name: str
+    title: str
+    # For each client, in a round of --seconds 1. Unless the producers are paced, two cores take about that long.
+    records: int
+    library: str = JAVA
+    producers: int = 1
+    consumers: int = 0  # each is the only member of its group
+    partitions: int = 6
+    producer_settings: Settings = field(default_factory=dict)
+    is_paced: bool = False
+    records_per_transaction: int = 0
+    uses_tls: bool = False
+
+    @property
+    def key(self) -> str:
+        return f"clients/{self.name}"
+
+
+def compressed(codec: str, records: int) -> Workload:
+    return Workload(codec, f"Java producer, {codec}", records, producer_settings={"compression.type": codec})
+
+
+SINGLE_NODE = [
+    Workload("java-produce", "Java producer (idempotent by default)", 400_000),
+    Workload(
+        "java-produce-plain",
+        "Java producer without idempotence",
+        400_000,
+        producer_settings={"enable.idempotence": "false"},
+    ),
+    Workload("librdkafka-produce", "librdkafka producer", 400_000, LIBRDKAFKA),
+    Workload(
+        "librdkafka-produce-idempotent",
+        "librdkafka producer with idempotence",
+        400_000,
+        LIBRDKAFKA,
+        producer_settings={"enable.idempotence": "true"},
+    ),
+    compressed("gzip", 120_000),
+    compressed("snappy", 300_000),
+    compressed("lz4", 300_000),
+    compressed("zstd", 200_000),
+    Workload("100-partitions", "Java producer, 100 partitions", 400_000, partitions=100),
+    Workload("transactions", "8 Java producers, transactions of 100 records", 5000, producers=8, records_per_transaction=100),
+    Workload("tls-produce", "Java producer over TLS", 250_000, uses_tls=True),
+    Workload("java-consume", "Java consumer", 1_000_000, producers=0, consumers=1),
+    Workload("librdkafka-consume", "librdkafka consumer", 1_000_000, LIBRDKAFKA, producers=0, consumers=1),
+    Workload("tls-consume", "Java consumer over TLS", 1_000_000, producers=0, consumers=1, uses_tls=True),
+    Workload("tailing", "10 Java consumers tail 10,000 records/s", 10_000, consumers=10, is_paced=True),
+]
+REPLICATED = Workload("replicated", "Java producer, replication factor 3", 200_000)

@@ -1,0 +1,55 @@
+"""Three brokers of one product under an Apache Kafka controller, as one peer."""
+
+import struct
+from pathlib import Path
+
+import wire
+from cluster import Cluster
+from cluster_node import Product
+
+from .cpu import CpuTime, total_cpu
+from .peers import BROKER_SETTINGS, DELETE_TOPICS, KAFKA, KAFKA_SETTINGS, TIMEOUT_SECONDS, Peer, Settings, kafka_jvm
+
+HEAP_GIB = 1
+
+
+class ClusterPeer(Peer):
+    """Topics have three replicas and min.insync.replicas=2. `port` and `data` are those of the first broker.
+
+    The CPU time is that of the brokers. The controller is left out, because it is the same for both products.
+    Cordwood's program is the one that CORDWOOD_BINARY names.
+    """
+
+    def __init__(self, kind: str, folder: Path) -> None:
+        super().__init__(kind, folder)
+        self.kind = kind
+        settings = {"min.insync.replicas": "2", **BROKER_SETTINGS, **(KAFKA_SETTINGS if kind == KAFKA else {})}
+        self.cluster = Cluster(folder, [Product(kind)] * 3, defaults={}, settings=settings)
+        for broker in self.cluster.brokers.values():
+            broker.java = kafka_jvm(HEAP_GIB)
+        self.port = self.cluster.brokers[1].port
+        self.data = self.cluster.brokers[1].data
+
+    def start(self) -> None:
+        self.cluster.__enter__()
+
+    def __exit__(self, *_: object) -> None:
+        self.cluster.close()
+
+    def cpu(self) -> CpuTime:
+        return total_cpu(broker.pid for broker in self.cluster.brokers.values())
+
+    def create_topic(
+        self, partitions: int, configs: Settings | None = None, replicas: tuple[int, ...] = (1, 2, 3)
+    ) -> str:
+        name = f"load-{next(self._topic_numbers)}"
+        self.cluster.create_topic(name, partitions, configs, replicas)
+        self.cluster.wait_for_full_isrs()
+        self.settle()
+        return name
+
+    def delete_topic(self, name: str) -> None:
+        with self.cluster.connect() as connection:
+            body = struct.pack(">i", 1) + wire.string(name) + struct.pack(">i", TIMEOUT_SECONDS * 1000)
+            connection.call(DELETE_TOPICS, 1, body)
+        self.cluster.wait_for(lambda: not any(self.folder.glob(f"node-?/{name}-*")), f"the deletion of {name}")
