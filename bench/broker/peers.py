@@ -155,6 +155,7 @@ class Cordwood(Peer):
             "log.dirs": str(self.data),
             "listeners": self._listeners(settings),
             "cordwood.inspector.listener": "",
+            "group.initial.rebalance.delay.ms": "0",  # as harness.Kafka sets it
             **BROKER_SETTINGS,
             **settings,
         }
