@@ -12,8 +12,8 @@ import statistics
 import subprocess
 import sys
 import tempfile
-from pathlib import Path
 
+from broker.cpu import process_cpu
 from run import BUILD, JVM, PROGRAMS, ROOT, resident_kib
 
 sys.path.insert(0, os.path.join(ROOT, "tests/e2e"))
@@ -26,16 +26,11 @@ POPULATION = 10_000
 LATENCY_SAMPLES = 1000
 
 
-def cpu_seconds(broker: harness.Process) -> float:
-    fields = Path(f"/proc/{broker.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def run_load(broker: harness.Process, load: str, amount: int) -> dict[str, float]:
     command = [os.path.join(PROGRAMS, "coordinator_load"), str(broker.port), load, str(amount)]
-    before = cpu_seconds(broker)
+    before = process_cpu(broker.process.pid)
     result = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)
-    return {**result, "cpu_s": cpu_seconds(broker) - before}
+    return {**result, "cpu_s": (process_cpu(broker.process.pid) - before).total}
 
 
 def start(broker: harness.Cordwood | harness.Kafka) -> None:

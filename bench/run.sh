@@ -6,7 +6,7 @@
 #   bench/run.sh inspector [OPTIONS]         the inspector: how long it takes to show much, and what it costs the broker
 #   bench/run.sh coordinators [OPTIONS]      transactions and offset commits, over the network
 #   bench/run.sh replication [OPTIONS]       three brokers: acks=all, follower catch-up and restarts
-#   bench/run.sh security [OPTIONS]          TLS and ACLs, over the network
+#   bench/run.sh security [OPTIONS]          the cost of ACLs, over the network
 #   bench/run.sh fixture [OPTIONS]           starting and stopping a broker from Python
 # CORDWOOD_KAFKA_LIBS names the folder of Apache Kafka's jars.
 set -euo pipefail

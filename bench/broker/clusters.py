@@ -8,9 +8,7 @@ from cluster import Cluster
 from cluster_node import Product
 
 from .cpu import CpuTime, total_cpu
-from .peers import BROKER_SETTINGS, DELETE_TOPICS, KAFKA, KAFKA_SETTINGS, TIMEOUT_SECONDS, Peer, Settings, kafka_jvm
-
-HEAP_GIB = 1
+from .peers import BROKER_SETTINGS, DELETE_TOPICS, TIMEOUT_SECONDS, Peer, Settings
 
 
 class ClusterPeer(Peer):
@@ -20,13 +18,13 @@ class ClusterPeer(Peer):
     Cordwood's program is the one that CORDWOOD_BINARY names.
     """
 
-    def __init__(self, kind: str, folder: Path) -> None:
+    def __init__(self, kind: str, folder: Path, java: list[str], settings: Settings | None = None) -> None:
         super().__init__(kind, folder)
         self.kind = kind
-        settings = {"min.insync.replicas": "2", **BROKER_SETTINGS, **(KAFKA_SETTINGS if kind == KAFKA else {})}
+        settings = {"min.insync.replicas": "2", **BROKER_SETTINGS, **(settings or {})}
         self.cluster = Cluster(folder, [Product(kind)] * 3, defaults={}, settings=settings)
         for broker in self.cluster.brokers.values():
-            broker.java = kafka_jvm(HEAP_GIB)
+            broker.java = java
         self.port = self.cluster.brokers[1].port
         self.data = self.cluster.brokers[1].data
 

@@ -11,7 +11,7 @@ import os
 from collections.abc import Callable
 
 from ..clusters import ClusterPeer
-from ..peers import CORDWOOD, KAFKA
+from ..peers import CORDWOOD, KAFKA, KAFKA_SETTINGS, kafka_jvm
 from ..results import Figures
 from ..session import Row, Session
 from .rounds import Rounds
@@ -20,6 +20,8 @@ from .workloads import REPLICATED, SINGLE_NODE
 
 __all__ = ["report", "run"]
 ROUNDS = 7
+CLUSTER_HEAP_GIB = 1
+CLUSTER_SETTINGS = {CORDWOOD: {}, KAFKA: {**KAFKA_SETTINGS, "replica.socket.receive.buffer.bytes": "-1"}}
 
 
 def run(session: Session) -> None:
@@ -37,9 +39,10 @@ def compare_clusters(session: Session, rounds: Rounds) -> None:
     os.environ["CORDWOOD_BINARY"] = str(session.options.cordwood)
     with contextlib.ExitStack() as stack:
         turns: dict[str, Callable[[], Figures]] = {}
-        for kind in (CORDWOOD, KAFKA):
+        for kind, settings in CLUSTER_SETTINGS.items():
             if kind in session.options.peers:
-                peer = stack.enter_context(ClusterPeer(kind, session.folder / f"{kind}-cluster"))
+                peer = ClusterPeer(kind, session.folder / f"{kind}-cluster", kafka_jvm(CLUSTER_HEAP_GIB), settings)
+                stack.enter_context(peer)
                 turns[kind] = functools.partial(rounds.measure, REPLICATED, peer)
         if KAFKA in turns:
             # Three JVMs share the cores, so they need longer than one.

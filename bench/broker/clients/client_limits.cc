@@ -52,7 +52,7 @@ void describe_segments(std::span<const std::string> files) {
   std::size_t bytes = 0;
   double cpu_s = 0;
   for (const std::string& file : files) {
-    const ByteVector content = must(io::read_file(fs, file));
+    const ByteVector content = must(io::read_file(fs, file, {2 * GiB}));
     std::vector<record::BatchView> group;
     std::size_t group_bytes = 0;
     for (BytesView rest = content; !rest.empty();) {
