@@ -15,12 +15,13 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from broker import BUILD, PROGRAMS
 from broker.clusters import ClusterPeer
 from broker.peers import CORDWOOD, KAFKA
 from broker.results import Figures
 from run import JVM
 from warm_memory import warm_memory
+
+from broker import BUILD, PROGRAMS
 
 PARTITIONS = 6
 LATENCY_SAMPLES = 1500

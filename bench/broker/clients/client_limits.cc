@@ -72,7 +72,9 @@ void describe_segments(std::span<const std::string> files) {
     }
     if (!group.empty()) cpu_s += time_decompression(group);
   }
-  fmt::print(R"({{"batches": {}, "records": {}, "bytes": {}, "cpu_s": {}}})" "\n", batches, records, bytes, cpu_s);
+  fmt::print(R"({{"batches": {}, "records": {}, "bytes": {}, "cpu_s": {}}})"
+             "\n",
+             batches, records, bytes, cpu_s);
 }
 
 void time_cipher(bool is_encrypting, std::int64_t bytes) {
@@ -98,7 +100,9 @@ void time_cipher(bool is_encrypting, std::int64_t bytes) {
   input.swap(output);
   const double start = thread_cpu_seconds();
   for (; bytes > 0; bytes -= kTlsRecordBytes) CHECK(process_record(is_encrypting ? 1 : 0), "the cipher failed");
-  fmt::print(R"({{"cpu_s": {}}})" "\n", thread_cpu_seconds() - start);
+  fmt::print(R"({{"cpu_s": {}}})"
+             "\n",
+             thread_cpu_seconds() - start);
 }
 
 int run(const std::vector<std::string>& arguments) {

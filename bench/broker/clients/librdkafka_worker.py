@@ -120,7 +120,9 @@ class Consumer(Client):
 
 
 def main() -> None:
-    events = [(key, value) for key, value in (line.split(b"\t") for line in Path(sys.argv[1]).read_bytes().splitlines())]
+    events = [
+        (key, value) for key, value in (line.split(b"\t") for line in Path(sys.argv[1]).read_bytes().splitlines())
+    ]
     client: Client | None = None
     for line in sys.stdin:
         command, *words = line.rstrip("\n").split("\t")

@@ -53,7 +53,9 @@ SINGLE_NODE = [
     compressed("lz4", 300_000),
     compressed("zstd", 200_000),
     Workload("100-partitions", "Java producer, 100 partitions", 400_000, partitions=100),
-    Workload("transactions", "8 Java producers, transactions of 100 records", 5000, producers=8, records_per_transaction=100),
+    Workload(
+        "transactions", "8 Java producers, transactions of 100 records", 5000, producers=8, records_per_transaction=100
+    ),
     Workload("tls-produce", "Java producer over TLS", 250_000, uses_tls=True),
     Workload("java-consume", "Java consumer", 1_000_000, producers=0, consumers=1),
     Workload("librdkafka-consume", "librdkafka consumer", 1_000_000, LIBRDKAFKA, producers=0, consumers=1),
