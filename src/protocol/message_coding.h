@@ -6,9 +6,11 @@
 #include <cstdint>
 #include <limits>
 #include <optional>
+#include <string>
 #include <type_traits>
 #include <vector>
 
+#include "base/threads/spares.h"
 #include "protocol/error_code.h"
 #include "protocol/wire.h"
 
@@ -31,6 +33,34 @@ const T& or_empty(const std::optional<T>& field) {
 // times larger here than the one byte that it must at least have on the wire.
 inline constexpr std::int64_t kMostReserved = 256;
 
+// The number of topics in incremental fetches changes from one request to the next. So a topic that is no longer needed
+// leaves its memory to the thread's spares.
+template <class T>
+concept TopicWithPartitions = requires(T& element) {
+  element.topic.capacity();
+  element.partitions.capacity();
+};
+
+template <class T>
+void append_element(std::vector<T>& into) {
+  [[maybe_unused]] T& element = into.emplace_back();
+  if constexpr (TopicWithPartitions<T>) {
+    element.topic = take_spare<std::string, T>();
+    element.partitions = take_spare<decltype(element.partitions), T>();
+  }
+}
+
+template <class T>
+void drop_elements_from(std::vector<T>& from, std::size_t first) {
+  if constexpr (TopicWithPartitions<T>) {
+    for (std::size_t i = first; i < from.size(); ++i) {
+      keep_spare<T>(from[i].topic);
+      keep_spare<T>(from[i].partitions);
+    }
+  }
+  from.resize(first);
+}
+
 // `smallest` is the least number of bytes that an element takes; elements from before keep their capacity.
 template <class T, class ReadElement>
 void array_elements(Decoder& decoder, std::vector<T>& into, std::int64_t count, std::int64_t smallest,
@@ -42,10 +72,10 @@ void array_elements(Decoder& decoder, std::vector<T>& into, std::int64_t count, 
   into.reserve(static_cast<std::size_t>(smallest > 1 ? count : std::min(count, kMostReserved)));
   std::size_t done = 0;
   for (; done < static_cast<std::size_t>(count) && decoder.ok(); ++done) {
-    if (done == into.size()) into.emplace_back();
+    if (done == into.size()) append_element(into);
     read_element(into[done]);
   }
-  into.resize(done);
+  drop_elements_from(into, done);
 }
 
 template <class T, class ReadElement>

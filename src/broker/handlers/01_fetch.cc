@@ -110,20 +110,14 @@ void apply_fetch_quotas(Broker& broker, const Exchange& exchange, FetchParams& p
   if (allowed) params.max_bytes = std::min(params.max_bytes, allowed->value);
 }
 
-struct FetchScratchRelease {
-  ~FetchScratchRelease() { release_if_large(request); }
-  FetchRequest& request;
-};
-
 }  // namespace
 
 void handle_fetch(Broker& broker, Exchange exchange) {
   FetchParams params;
   FetchPlan plan;
   {
-    auto scratch = broker.scratch().fetch.take(&exchange.loop());
+    const FetchRequestLease scratch = take_fetch_request();
     FetchRequest& request = *scratch;
-    const FetchScratchRelease release{request};
     if (!exchange.decode(request)) return;
     params.reader.replica_id =
         exchange.version() >= kReplicaStateFrom ? request.replica_state.replica_id : request.replica_id;

@@ -8,8 +8,6 @@
 namespace cordwood::broker {
 namespace {
 
-constexpr std::size_t kMaxRetainedBytes = 2 * MiB;
-
 template <class Topic, class Entry>
 std::size_t retained_bytes(const std::vector<Topic>& topics, std::string Topic::* name,
                            std::vector<Entry> Topic::* partitions) {
@@ -36,14 +34,20 @@ void KeepProduceScratch::operator()(ProduceScratch* scratch) const {
   Spares<std::unique_ptr<ProduceScratch>>::keep(owned, bytes);
 }
 
-void release_if_large(protocol::FetchRequest& request) {
+FetchRequestLease take_fetch_request() {
+  std::unique_ptr<protocol::FetchRequest> request = Spares<std::unique_ptr<protocol::FetchRequest>>::take();
+  if (!request) request = std::make_unique<protocol::FetchRequest>();
+  return FetchRequestLease(request.release());
+}
+
+void KeepFetchRequest::operator()(protocol::FetchRequest* request) const {
   using Asked = protocol::FetchRequest::Topic;
   using Forgotten = protocol::FetchRequest::ForgottenTopic;
-  const std::size_t bytes = retained_bytes(request.topics, &Asked::topic, &Asked::partitions) +
-                            retained_bytes(request.forgotten_topics_data, &Forgotten::topic, &Forgotten::partitions);
-  if (bytes <= kMaxRetainedBytes) return;
-  request.topics = std::vector<Asked>();
-  request.forgotten_topics_data = std::vector<Forgotten>();
+  std::unique_ptr<protocol::FetchRequest> owned(request);
+  const std::size_t bytes = sizeof(protocol::FetchRequest) + owned->rack_id.capacity() +
+                            retained_bytes(owned->topics, &Asked::topic, &Asked::partitions) +
+                            retained_bytes(owned->forgotten_topics_data, &Forgotten::topic, &Forgotten::partitions);
+  Spares<std::unique_ptr<protocol::FetchRequest>>::keep(owned, bytes);
 }
 
 }  // namespace cordwood::broker

@@ -10,7 +10,6 @@
 #include "broker/handlers/forwarding/remote_topic_creator.h"
 #include "broker/handlers/produce_turn.h"
 #include "broker/handlers/request_worker.h"
-#include "broker/scratch_pool.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/produce.h"
 #include "record/validation.h"
@@ -38,13 +37,16 @@ using ProduceScratchLease = std::unique_ptr<ProduceScratch, KeepProduceScratch>;
 // The scratch is as an earlier request of this thread left it, or new.
 ProduceScratchLease take_produce_scratch();
 
-// Frees the vectors of an unusually large request before its scratch returns to the pool, which would keep them forever.
-void release_if_large(protocol::FetchRequest& request);
+// The same for a Fetch request.
+struct KeepFetchRequest {
+  void operator()(protocol::FetchRequest* request) const;
+};
+using FetchRequestLease = std::unique_ptr<protocol::FetchRequest, KeepFetchRequest>;
+FetchRequestLease take_fetch_request();
 
 struct HandlerScratch {
   explicit HandlerScratch(IoPool& io_pool) : produce_turns(io_pool) {}
 
-  ScratchPool<protocol::FetchRequest> fetch;
   ProduceTurns produce_turns;
   RemoteTopicCreator topic_creator;  // only for a cluster member
   RequestWorker worker;

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <optional>
+#include <thread>
 #include <vector>
 
 namespace cordwood::broker::delayed_operation_test {
@@ -111,6 +112,23 @@ TEST_F(DelayedOperationTest, ADisconnectCompletesOnlyTheOperationsOfItsConnectio
   EXPECT_EQ(second->completions, Completions{Completion::disconnected});
   EXPECT_EQ(other->completions, Completions{});
   EXPECT_EQ(registry_->size(), 1U);
+}
+
+TEST_F(DelayedOperationTest, FindsOperationsThatAnotherThreadRegistered) {
+  const auto here = waiting(1);
+  const auto there = make(1);
+  const auto other = make(2);
+  std::thread([&] {
+    there->wait();
+    other->wait();
+  }).join();
+  EXPECT_EQ(registry_->size(), 3U);
+  registry_->disconnect(1);
+  EXPECT_EQ(there->completions, Completions{Completion::disconnected});
+  registry_->shut_down();
+  loop_.run_ready();
+  EXPECT_EQ(other->completions, Completions{Completion::shut_down});
+  EXPECT_EQ(registry_->size(), 0U);
 }
 
 TEST_F(DelayedOperationTest, ShutdownAlsoCompletesLatecomers) {

@@ -210,6 +210,14 @@ TEST_F(FetchSessionTest, FullCacheDeclinesUntilASessionIsIdleForLong) {
   EXPECT_EQ(begin(first, 2).error, ErrorCode::NONE);
 }
 
+TEST_F(FetchSessionTest, ASlotThatIsFreedIsGivenOutAtOnce) {
+  const std::int32_t first = open({partition("a", 0)});
+  open({partition("a", 0)});
+  EXPECT_EQ(open({partition("a", 0)}), 0);
+  begin(first, -1);
+  EXPECT_GT(open({partition("a", 0)}), 0);
+}
+
 TEST_F(FetchSessionTest, LargerSessionTakesTheSlotOfASmallerOldOne) {
   std::int32_t small = open({partition("a", 0)});
   std::int32_t large = open({partition("a", 0), partition("a", 1)});

@@ -43,6 +43,50 @@ TEST(TxnIndex, KeepsEntriesInTheOrderOfMarkers) {
   reopened->sync().value();
 }
 
+std::vector<AbortedEntry> visited_from(const TxnIndex& index, std::int64_t from, std::size_t at_most = SIZE_MAX) {
+  std::vector<AbortedEntry> visited;
+  const auto visit = [&](const AbortedEntry& found) {
+    visited.push_back(found);
+    return visited.size() < at_most;
+  };
+  index.visit_from({from}, ReadMode::cached_only, visit).value();
+  return visited;
+}
+
+TEST(TxnIndex, VisitsTheEntriesFromAnyOffset) {
+  for (const std::int64_t count : {0, 1, 32, 33, 65, 150}) {
+    io::MemFileSystem fs;
+    std::vector<AbortedEntry> entries;
+    for (std::int64_t i = 0; i < count; ++i) entries.push_back(entry(i, 2 * i, 2 * i + 1, 2 * i + 2));
+    testing_support::put(fs, kPath, as_text(encode_txn_index(entries)));
+    const auto index = TxnIndex::open(fs, kPath).value();
+    for (std::int64_t from = 0; from <= 2 * count + 1; ++from) {
+      ASSERT_EQ(visited_from(*index, from), std::vector(entries.begin() + from / 2, entries.end())) << count << " " << from;
+    }
+    EXPECT_EQ(visited_from(*index, 0, 40).size(), std::min<std::size_t>(40, entries.size()));
+  }
+}
+
+TEST(TxnIndex, ReadsLittleForAVisitAndNothingAboveTheLastMarker) {
+  io::MemFileSystem memory;
+  io::FaultyFileSystem fs(memory);
+  const auto index = TxnIndex::open(fs, kPath).value();
+  for (std::int64_t i = 0; i < 1000; ++i) index->append(entry(i, i, i, i + 1)).value();
+  const auto reads = [&](std::int64_t from) {
+    fs.arm({.counted = io::FileCall::read});
+    visited_from(*index, from, 1);
+    return fs.calls();
+  };
+  EXPECT_EQ(reads(1000), 0);
+  EXPECT_EQ(reads(999), 2);
+  EXPECT_LE(reads(123), 8);
+
+  index->truncate_to({10}).value();
+  EXPECT_TRUE(visited_from(*index, 10).empty());
+  index->append(entry(7, 10, 11, 12)).value();
+  EXPECT_EQ(visited_from(*index, 10), std::vector{entry(7, 10, 11, 12)});
+}
+
 TEST(TxnIndex, AsksForRoomABlockAtATime) {
   io::MemFileSystem memory;
   io::FaultyFileSystem fs(memory);
