@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/io_pool.h"
 #include "base/log.h"
+#include "base/threads/per_thread.h"
 #include "net/byte_budget.h"
 #include "net/connection.h"
 #include "net/connection_limits.h"
@@ -27,7 +28,7 @@ struct ConnectionSettings {
 };
 
 // One thread: the loop. The constructor's arguments must outlive the set.
-class ConnectionSet {
+class alignas(kFalseSharingBytes) ConnectionSet {
  public:
   ConnectionSet(EventLoop& loop, RequestSink& sink, const Clock& clock, Logger& logger, ConnectionSettings settings,
                 std::shared_ptr<ByteBudget> budget, ConnectionLimits& limits);

@@ -16,6 +16,7 @@
 #include "base/executor.h"
 #include "base/mutex.h"
 #include "base/result.h"
+#include "base/threads/per_thread.h"
 #include "net/timer_heap.h"
 #include "net/unique_fd.h"
 
@@ -23,7 +24,7 @@ namespace cordwood::net {
 
 // Threads: post(), schedule(), cancel(), stop() and on_loop_thread() are safe for all. watch(), change() and unwatch()
 // belong to the loop's thread, or to any one thread while nobody runs the loop.
-class EventLoop final : public Executor {
+class alignas(kFalseSharingBytes) EventLoop final : public Executor {
  public:
   class Handler {
    public:

@@ -20,7 +20,10 @@ MemoryBlock& MemoryBlock::operator=(MemoryBlock&& other) noexcept {
   return *this;
 }
 
-MemoryBlock::~MemoryBlock() { std::free(data_); }
+// jemalloc takes its slow path for a null pointer.
+MemoryBlock::~MemoryBlock() {
+  if (data_ != nullptr) std::free(data_);
+}
 
 void MemoryBlock::grow(std::size_t capacity) {
   if (capacity <= capacity_) return;

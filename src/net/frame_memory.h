@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/mutex.h"
+#include "base/threads/per_thread.h"
 #include "base/types.h"
 
 namespace cordwood::net {
@@ -33,7 +34,7 @@ class MemoryBlock {
 
 // Keeps blocks, so that a steady stream of requests neither allocates nor touches fresh pages. Each event loop has a pool.
 // Safe for all threads: a frame is freed by its last holder.
-class FramePool {
+class alignas(kFalseSharingBytes) FramePool {
  public:
   explicit FramePool(ByteCount keep_at_most) : keep_at_most_(static_cast<std::size_t>(keep_at_most.value)) {}
 

@@ -62,7 +62,7 @@ bool PayloadWriter::join(protocol::Payload& payload) {
   if (std::cmp_greater(at, kReadPiece)) return false;
   first->resize(at + sizeof length_ + next->size());
   store_be<std::int32_t>(*first, at, static_cast<std::int32_t>(next->size()));
-  std::ranges::copy(*next, first->begin() + static_cast<std::ptrdiff_t>(at + sizeof length_));
+  std::copy(next->begin(), next->end(), first->data() + at + sizeof length_);
   protocol::recycle(payload);
   return true;
 }

@@ -12,7 +12,6 @@
 #include <memory>
 #include <optional>
 #include <span>
-#include <tuple>
 #include <type_traits>
 #include <string>
 #include <vector>
@@ -23,6 +22,7 @@
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/handlers/partition_lookup.h"
+#include "broker/handlers/produce_layout.h"
 #include "broker/handlers/produce_verification.h"
 #include "broker/handlers/produce_wait.h"
 #include "broker/handlers/produced_batch.h"
@@ -64,33 +64,9 @@ class ProduceCall final : public StagedProduce {
 
   bool decode() { return exchange_.decode(request_); }
 
-  // Gives each entry of the request its place in the response.
   void begin() {
-    bool as_sent = choose_entries();
+    lay_out_produce(scratch_, by_id() ? TopicsNamed::by_id : TopicsNamed::by_name);
     verification_ = ProduceVerification::inspect(broker_, exchange_, scratch_);
-    response_.throttle_time_ms = 0;
-    response_.node_endpoints.clear();
-
-    std::uint32_t topics = 0;
-    std::optional<std::uint32_t> topic;
-    std::uint32_t partitions = 0;
-    for (ProduceScratch::Entry& entry : scratch_.entries) {
-      // Sorted, two entries of one topic stand together though the request named the topic twice.
-      bool continues = topic && (as_sent ? *topic == entry.topic : same_topic(*topic, entry.topic));
-      if (!continues) {
-        if (topics > 0) response_.responses[topics - 1].partition_responses.resize(partitions);
-        if (topics == response_.responses.size()) response_.responses.emplace_back();
-        response_.responses[topics].name = request_.topic_data[entry.topic].name;
-        response_.responses[topics].topic_id = request_.topic_data[entry.topic].topic_id;
-        topic = entry.topic;
-        partitions = 0;
-        ++topics;
-      }
-      entry.response_topic = topics - 1;
-      entry.response_partition = partitions++;
-    }
-    if (topics > 0) response_.responses[topics - 1].partition_responses.resize(partitions);
-    response_.responses.resize(topics);
   }
 
   // Verifies transactional batches, and then goes on where the request arrived. `self` owns this call.
@@ -123,9 +99,8 @@ class ProduceCall final : public StagedProduce {
     if (written_ == staged_.size()) return finish();
     const bool write_at_once = request_.acks == 0;
     // add() may finish and destroy this call. It also writes at once if holds_too_much() is true.
-    const std::shared_ptr<const protocol::Peer> peer = exchange_.peer_ptr();
     ProduceTurns& turns = broker_.scratch().produce_turns;
-    turns.add(*peer, std::move(self), exchange_.body().size() + rebuilt_bytes_);
+    turns.add(exchange_.peer(), std::move(self), exchange_.body().size() + rebuilt_bytes_);
     if (write_at_once) turns.run(loop);
   }
 
@@ -205,53 +180,6 @@ class ProduceCall final : public StagedProduce {
   static_assert(std::is_nothrow_move_constructible_v<Staged>);
 
   bool by_id() const { return exchange_.version() >= kTopicIdsFrom; }
-
-  int compare_topics(std::uint32_t a, std::uint32_t b) const {
-    if (a == b) return 0;
-    const auto& left = request_.topic_data[a];
-    const auto& right = request_.topic_data[b];
-    if (!by_id()) return left.name.compare(right.name);
-    return left.topic_id == right.topic_id ? 0 : left.topic_id < right.topic_id ? -1 : 1;
-  }
-  bool same_topic(std::uint32_t a, std::uint32_t b) const { return compare_topics(a, b) == 0; }
-  std::int32_t index_of(const ProduceScratch::Entry& entry) const {
-    return request_.topic_data[entry.topic].partition_data[entry.partition].index;
-  }
-
-  // Lists what to do. Of a partition that is named twice the last one counts. True: in the order of the request; false:
-  // sorted, because something was named twice.
-  bool choose_entries() {
-    auto& entries = scratch_.entries;
-    auto list = [&] {
-      entries.clear();
-      for (std::uint32_t t = 0; t < request_.topic_data.size(); ++t) {
-        for (std::uint32_t p = 0; p < request_.topic_data[t].partition_data.size(); ++p) entries.push_back({t, p});
-      }
-    };
-    list();
-    if (entries.size() < 2) return true;
-    std::ranges::sort(entries, [&](const auto& a, const auto& b) {
-      if (int order = compare_topics(a.topic, b.topic); order != 0) return order < 0;
-      return std::tuple(index_of(a), a.topic, a.partition) < std::tuple(index_of(b), b.topic, b.partition);
-    });
-    bool repeated = false;
-    std::size_t kept = 0;
-    for (std::size_t i = 0; i < entries.size(); ++i) {
-      bool same_as_next = i + 1 < entries.size() && same_topic(entries[i].topic, entries[i + 1].topic);
-      if (same_as_next && entries[i].topic != entries[i + 1].topic) repeated = true;
-      if (same_as_next && index_of(entries[i]) == index_of(entries[i + 1])) {
-        repeated = true;
-        continue;
-      }
-      entries[kept++] = entries[i];
-    }
-    if (repeated) {
-      entries.resize(kept);
-      return false;
-    }
-    list();
-    return true;
-  }
 
   void produce(const ProduceRequest::Topic& topic, const ProduceRequest::Partition& asked,
                ProduceResponse::Partition& into) {

@@ -6,7 +6,6 @@
 #include <optional>
 #include <shared_mutex>
 #include <span>
-#include <tuple>
 #include <utility>
 
 #include "base/threads/spares.h"
@@ -47,28 +46,25 @@ class SharedAppendTime {
 // Makes the appends to each partition neighbours, and keeps their order. The order of the partitions does not depend on
 // addresses, so that a simulation is repeatable.
 void group_by_partition(std::vector<StagedAppend*>& appends) {
-  struct Place {
-    std::uint64_t topic = 0;  // Two topics with the same value only get more writes.
-    std::int32_t partition = 0;
-    std::uint32_t index = 0;
-    StagedAppend* append = nullptr;
-  };
-  Reused<std::vector<Place>> places;
-  for (StagedAppend* append : appends) {
+  // The upper half of a key stands for the partition, and the lower half is the index. Two partitions with the same
+  // upper half only get more writes.
+  Reused<std::vector<std::uint64_t>> keys;
+  for (const StagedAppend* append : appends) {
     const Partition& partition = *append->partition;
-    places.push_back({partition.topic_id().low, partition.name().partition.value,
-                      static_cast<std::uint32_t>(places.size()), append});
+    const std::uint64_t id = partition.topic_id().low + static_cast<std::uint64_t>(partition.name().partition.value);
+    keys.push_back(id << 32 | keys.size());
   }
-  const auto key = [](const Place& place) { return std::tie(place.topic, place.partition, place.index); };
-  if (std::ranges::is_sorted(places, {}, key)) return;
-  std::ranges::sort(places, {}, key);
-  std::ranges::transform(places, appends.begin(), &Place::append);
+  if (std::ranges::is_sorted(keys)) return;
+  std::ranges::sort(keys);
+  Reused<std::vector<StagedAppend*>> grouped;
+  for (const std::uint64_t key : keys) grouped.push_back(appends[key & UINT32_MAX]);
+  appends.swap(grouped);
 }
 
 }  // namespace
 
 // The produces of one event loop. Only that loop uses it.
-class ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
+class alignas(kFalseSharingBytes) ProduceTurns::Turn : public std::enable_shared_from_this<Turn> {
  public:
   Turn(Executor& loop, IoPool& io_pool) : loop_(loop), io_pool_(io_pool) {}
 
