@@ -113,9 +113,7 @@ class DelayedProduce final : public DelayedOperation {
       std::optional<ErrorCode> outcome = entry.partition->replication_outcome(entry.appended_in, end);
       if (!outcome && watched_ == nullptr) {
         watched_ = entry.partition.get();
-        waiter_ = watched_->add_replication_waiter(end, [weak = weak_from_this()] {
-          if (const auto alive = weak.lock()) alive->wake();
-        });
+        waiter_ = watched_->add_replication_waiter(end, waker());
         outcome = entry.partition->replication_outcome(entry.appended_in, end);
         if (outcome) remove_waiter();
       }
