@@ -179,9 +179,8 @@ def run(session: Session) -> None:
     session.warm_up("scaling", [row_at(session, PARTITIONS, curve, 100) for curve in PARTITIONS.curves], WARM_UP_SHARE)
     for axis in AXES:
         for point in axis.points:
-            rows = [
-                row_at(session, axis, curve, point) for curve in axis.curves if session.selects(axis.key(curve, point))
-            ]
+            rows = [row_at(session, axis, curve, point) for curve in axis.curves]
+            rows = [row for row in rows if session.selects(row.key)]
             peers = {name: session.peer(name) for row in rows for name in session.names(row.kinds)}
             for row in rows:
                 turns = {name: functools.partial(row.measure, peers[name]) for name in session.names(row.kinds)}
@@ -205,8 +204,8 @@ def report(results: Results, page: Page) -> None:
                 for kind in curve.kinds
             }
             page.target(
-                f"{curve.title}: cost at {axis.points[-1]:,} {axis.label} over that at {axis.points[0]:,}",
-                divide(costs[CORDWOOD][-1], costs[CORDWOOD][0]),
+                f"{curve.title}: cost at {axis.points[-1]:,} {axis.label} over the lowest cost",
+                divide(costs[CORDWOOD][-1], min(filter(None, costs[CORDWOOD]), default=None)),
                 at_most=MAX_GROWTH,
             )
             if len(curve.kinds) > 1:

@@ -34,7 +34,7 @@ STEPS = {
     "stop_s": "clean stop, which fsyncs every partition, seconds",
     "clean_start_s": "start after the clean stop, seconds",
     "idle_cpu_percent": "CPU use while idle, percent of a core",
-    "start_with_old_snapshots_s": "start after more records and another `kill -9`, which replaces each snapshot, seconds",
+    "start_with_old_snapshots_s": "start after another `kill -9`, with outdated producer snapshots, seconds",
 }
 
 
