@@ -34,7 +34,8 @@ constexpr std::uint64_t kPowerCuts = 20;  // at each instant; a seed decides whi
 
 // A disk whose calls can be counted and intercepted.
 struct Machine : World {
-  explicit Machine(std::unique_ptr<io::MemFileSystem> disk) : watched(*disk) {
+  // A new disk has no clock, because its clones outlive this object.
+  explicit Machine(std::unique_ptr<io::MemFileSystem> disk = std::make_unique<io::MemFileSystem>()) : watched(*disk) {
     memory = std::move(disk);
     fs = &watched;
   }
@@ -82,7 +83,7 @@ std::unique_ptr<LogManager> start_manager(World& world) {
 }
 
 std::unique_ptr<io::MemFileSystem> killed_broker(int partitions, History history) {
-  World world;
+  Machine world;
   std::unique_ptr<LogManager> manager = start_manager(world);
   const auto write_to_all = [&](std::int32_t sequence) {
     for (int p = 0; p < partitions; ++p) {
@@ -155,7 +156,7 @@ TEST(RecoveryCost, DeletingAPartitionNeedsOneFsync) {
 class RecoveryCrash : public testing::Test {
  protected:
   RecoveryCrash() {
-    World world;
+    Machine world;
     const auto log = open_log(world, small_segments());
     const TimestampMs now = world.clock.now();
     for (int i = 0; i < 25; ++i) append(*log, {.timestamp = now, .producer_id = 1, .sequence = i});
