@@ -15,7 +15,12 @@ namespace cordwood::record {
 class CodecOutput {
  public:
   CodecOutput(ByteVector& out, std::size_t at_most)
-      : out_(out), start_(out.size()), at_(out.size()), at_most_(at_most) {}
+      : out_(out), start_(out.size()), at_(out.size()), end_(out.size()), at_most_(at_most) {}
+  // Writes from the start of `buffer` and never shrinks it, so a reused buffer is not filled with zeros again. Read the result
+  // with since(0). Codecs are offered the same capacity as in an empty vector, so results do not depend on earlier calls.
+  struct Overwrite {};
+  CodecOutput(ByteVector& buffer, std::size_t at_most, Overwrite)
+      : out_(buffer), start_(0), at_(0), end_(0), at_most_(at_most), overwrites_(true) {}
   ~CodecOutput() { finish(); }
   CodecOutput(const CodecOutput&) = delete;
   CodecOutput& operator=(const CodecOutput&) = delete;
@@ -27,14 +32,14 @@ class CodecOutput {
   MutableBytesView room(std::size_t wanted) {
     std::size_t largest = start_ + at_most_ + 1;
     if (at_most_ > SIZE_MAX - 1 - start_) largest = SIZE_MAX;
-    if (out_.size() - at_ < wanted) {
+    if (end_ - at_ < wanted) {
       // Doubling what was really inflated, so that a small input cannot claim much memory at once.
       std::size_t target = std::max(at_ + wanted, at_ + (written() < kLargeOutput ? written() : written() / 4));
-      const std::size_t size = std::max(out_.size(), std::min(target, std::max(largest, at_ + 1)));
-      if (written() >= kLargeOutput) out_.reserve(size);  // resize() alone would double the capacity
-      out_.resize(size);
+      end_ = std::max(end_, std::min(target, std::max(largest, at_ + 1)));
+      if (written() >= kLargeOutput) out_.reserve(end_);  // resize() alone would double the capacity
+      if (out_.size() < end_) out_.resize(end_);
     }
-    return MutableBytesView(out_).subspan(at_);
+    return MutableBytesView(out_).subspan(at_, end_ - at_);
   }
   void advance(std::size_t count) { at_ += count; }
   void append(BytesView bytes) {
@@ -47,7 +52,10 @@ class CodecOutput {
   }
   // What was written after `before` bytes of it.
   BytesView since(std::size_t before) const { return BytesView(out_).subspan(start_ + before, written() - before); }
-  void finish() { out_.resize(at_); }
+  void finish() {
+    end_ = at_;
+    if (!overwrites_) out_.resize(at_);
+  }
 
   Error limit_error() const {
     return Error{Errc::limit, fmt::format("the data decompresses to more than the limit of {} bytes", at_most_)};
@@ -60,7 +68,9 @@ class CodecOutput {
   ByteVector& out_;
   std::size_t start_;
   std::size_t at_;
+  std::size_t end_;  // of the capacity offered so far
   std::size_t at_most_;
+  bool overwrites_ = false;
 };
 
 // How much room to offer before anything is known of the inflated size.

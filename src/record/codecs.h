@@ -39,4 +39,17 @@ Result<void> decompress_partly(Codec codec, BytesView compressed, ByteCount at_m
 // xxHash32 with seed 0, the checksum inside LZ4 frames. xxhash32("") is 0x02cc5d05.
 std::uint32_t xxhash32(BytesView bytes);
 
+class CodecOutput;
+
+// The same decompressors for a caller that provides the output. They have their own namespace so that the functions above are
+// not overloaded.
+namespace codec_detail {
+Result<void> read_gzip(BytesView compressed, CodecOutput& output);
+Result<void> read_snappy(BytesView compressed, CodecOutput& output);
+Result<void> read_lz4(BytesView compressed, CodecOutput& output, Lz4HeaderChecksum checksum);
+Result<void> read_zstd(BytesView compressed, CodecOutput& output);
+// `codec` is one of the four above (checked).
+Result<void> read_compressed(Codec codec, BytesView compressed, CodecOutput& output);
+}  // namespace codec_detail
+
 }  // namespace cordwood::record

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "record/codec_output.h"
 #include "record/codecs.h"
 
 namespace cordwood::record {
@@ -32,6 +33,34 @@ void compress(const CompressionSettings& settings, BytesView plain, ByteVector& 
       return;
   }
   CHECK(false, "compression settings name codec {}", static_cast<int>(settings.codec));
+}
+
+Result<void> decompress_gzip(BytesView compressed, std::size_t at_most, ByteVector& out) {
+  CodecOutput output(out, at_most);
+  return codec_detail::read_gzip(compressed, output);
+}
+
+Result<void> decompress_snappy(BytesView compressed, std::size_t at_most, ByteVector& out) {
+  CodecOutput output(out, at_most);
+  return codec_detail::read_snappy(compressed, output);
+}
+
+Result<void> decompress_lz4(BytesView compressed, std::size_t at_most, ByteVector& out, Lz4HeaderChecksum checksum) {
+  CodecOutput output(out, at_most);
+  return codec_detail::read_lz4(compressed, output, checksum);
+}
+
+Result<void> decompress_zstd(BytesView compressed, std::size_t at_most, ByteVector& out) {
+  CodecOutput output(out, at_most);
+  return codec_detail::read_zstd(compressed, output);
+}
+
+Result<void> codec_detail::read_compressed(Codec codec, BytesView compressed, CodecOutput& output) {
+  if (codec == Codec::gzip) return read_gzip(compressed, output);
+  if (codec == Codec::snappy) return read_snappy(compressed, output);
+  if (codec == Codec::lz4) return read_lz4(compressed, output, Lz4HeaderChecksum::required);
+  CHECK(codec == Codec::zstd, "codec {} has no decompressor", static_cast<int>(codec));
+  return read_zstd(compressed, output);
 }
 
 Result<void> decompress_partly(Codec codec, BytesView compressed, ByteCount at_most, ByteVector& out) {

@@ -71,26 +71,26 @@ Result<std::size_t> member_header_size(BytesView bytes) {
   constexpr std::size_t kMethodAt = 2;
   constexpr std::size_t kFlagsAt = kMethodAt + 1;
   constexpr int kHeaderCrc = 2, kExtraField = 4, kFileName = 8, kComment = 16;
-  const Error short_of_bytes{Errc::corrupt, "gzip: the data ends inside the header"};
+  const auto short_of_bytes = [] { return Error{Errc::corrupt, "gzip: the data ends inside the header"}; };
   std::size_t at = kMemberHeader.size();
-  if (bytes.size() < at) return short_of_bytes;
+  if (bytes.size() < at) return short_of_bytes();
   if (bytes[0] != std::byte{0x1f} || bytes[1] != std::byte{0x8b})
     return Error{Errc::corrupt, "gzip: invalid magic number"};
   if (bytes[kMethodAt] != std::byte{8}) return Error{Errc::corrupt, "gzip: the method is not deflate"};
   const int flags = std::to_integer<int>(bytes[kFlagsAt]);
   if ((flags & kExtraField) != 0) {
-    if (bytes.size() - at < 2) return short_of_bytes;
+    if (bytes.size() - at < 2) return short_of_bytes();
     at += 2 + std::size_t{load_le16(bytes, at)};
-    if (at > bytes.size()) return short_of_bytes;
+    if (at > bytes.size()) return short_of_bytes();
   }
   for (int text : {kFileName, kComment}) {
     if ((flags & text) == 0) continue;
     auto end = std::find(bytes.begin() + static_cast<std::ptrdiff_t>(at), bytes.end(), std::byte{0});
-    if (end == bytes.end()) return short_of_bytes;
+    if (end == bytes.end()) return short_of_bytes();
     at = static_cast<std::size_t>(end - bytes.begin()) + 1;
   }
   if ((flags & kHeaderCrc) != 0) {
-    if (bytes.size() - at < 2) return short_of_bytes;
+    if (bytes.size() - at < 2) return short_of_bytes();
     if (load_le16(bytes, at) != static_cast<std::uint16_t>(crc32_ieee(bytes.first(at))))
       return Error{Errc::corrupt, "gzip: the header does not match its checksum"};
     at += 2;
@@ -157,11 +157,10 @@ void compress_gzip(BytesView plain, int level, ByteVector& out) {
   append_le32(out, static_cast<std::uint32_t>(plain.size()));
 }
 
-Result<void> decompress_gzip(BytesView compressed, std::size_t at_most, ByteVector& out) {
+Result<void> codec_detail::read_gzip(BytesView compressed, CodecOutput& output) {
   thread_local std::unique_ptr<Inflater> inflater;
   if (!inflater) inflater = std::make_unique<Inflater>();
   if (compressed.size() > UINT32_MAX) return Error{Errc::limit, "gzip: more than 4 GiB of input"};
-  CodecOutput output(out, at_most);
   do {
     TRY(inflater->member(compressed, output));
   } while (another_member(compressed));

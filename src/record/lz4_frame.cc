@@ -127,10 +127,9 @@ void compress_lz4(BytesView plain, int level, ByteVector& out) {
   append_le32(out, 0);  // the end mark
 }
 
-Result<void> decompress_lz4(BytesView compressed, std::size_t at_most, ByteVector& out, Lz4HeaderChecksum checksum) {
+Result<void> codec_detail::read_lz4(BytesView compressed, CodecOutput& output, Lz4HeaderChecksum checksum) {
   FrameHeader header = TRY(read_frame_header(compressed, checksum));
   compressed = compressed.subspan(header.size);
-  CodecOutput output(out, at_most);
   for (;;) {
     if (compressed.size() < 4) return Error{Errc::corrupt, "lz4: the data ends without an end mark"};
     std::uint32_t tag = load_le32(compressed, 0);

@@ -66,8 +66,7 @@ void compress_snappy(BytesView plain, ByteVector& out) {
   }
 }
 
-Result<void> decompress_snappy(BytesView compressed, std::size_t at_most, ByteVector& out) {
-  CodecOutput output(out, at_most);
+Result<void> codec_detail::read_snappy(BytesView compressed, CodecOutput& output) {
   if (!starts_stream(compressed)) return decompress_block(compressed, output);
   // Of the first header only the magic counts; of a repeated one the version too. Seen on Kafka 4.4.0, as is that fewer
   // than four bytes where a block's size should be are the end.

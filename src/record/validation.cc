@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "record/builder.h"
+#include "record/codec_output.h"
 #include "record/codecs.h"
+#include "record/record_skim.h"
 #include "record/record_walk.h"
 
 namespace cordwood::record {
@@ -25,7 +27,6 @@ struct NextBatch {
   enum class Kind : std::uint8_t { batch, none, corrupt };
   Kind kind = Kind::none;
   std::size_t size = 0;
-  std::string text;  // when corrupt
 };
 
 NextBatch next_batch(BytesView bytes) {
@@ -34,18 +35,23 @@ NextBatch next_batch(BytesView bytes) {
   auto length = load_be<std::int32_t>(bytes, kBatchLength);
   if (length < kSmallestLength) {
     next.kind = NextBatch::Kind::corrupt;
-    next.text = fmt::format("Record size {} is less than the minimum record overhead ({})", length, kSmallestLength);
     return next;
   }
   if (bytes.size() < kMagicPrefix) return next;
   if (auto magic = load_be<std::int8_t>(bytes, kMagic); magic < 0 || magic > 2) {
     next.kind = NextBatch::Kind::corrupt;
-    next.text = fmt::format("Invalid magic found in record: {}", magic);
     return next;
   }
   next.size = static_cast<std::size_t>(length) + kLogOverhead;
   if (next.size <= bytes.size()) next.kind = NextBatch::Kind::batch;
   return next;
+}
+
+// Kafka's message for bytes that next_batch() found corrupt.
+[[gnu::cold]] std::string corrupt_batch_message(BytesView bytes) {
+  if (auto length = load_be<std::int32_t>(bytes, kBatchLength); length < kSmallestLength)
+    return fmt::format("Record size {} is less than the minimum record overhead ({})", length, kSmallestLength);
+  return fmt::format("Invalid magic found in record: {}", load_be<std::int8_t>(bytes, kMagic));
 }
 
 // Checks one batch record by record, and collects what the topic refuses.
@@ -205,31 +211,20 @@ ValidatedBatch rebuild(const BatchHeader& header, BytesView plain, const Compres
   return accepted;
 }
 
-struct DecompressionCost {
-  ByteCount bytes{0};
-  bool exceeds_limit = false;
-};
+// The batch is stored as it arrived, with its timestamp fields corrected.
+ValidatedBatch accept_in_place(MutableBytesView bytes, TimestampMs max_record_timestamp, const ValidationRules& rules) {
+  const bool append_time = rules.timestamp_type == TimestampType::log_append_time;
+  set_max_timestamp(bytes, rules.timestamp_type, append_time ? rules.now : max_record_timestamp);
+  return {.message = std::nullopt, .batch = bytes, .header = BatchView(bytes).header()};
+}
 
-// Steps B and C for a batch whose envelope (length, CRC) is sound.
-ValidatedBatch validate_batch(MutableBytesView bytes, const ValidationRules& rules, DecompressionCost& cost) {
-  const BatchView view{bytes};
-  const BatchHeader header = view.header();
-  std::optional<Codec> source = codec_from_bits(header.codec_bits());
-  if (!source) return refuse(ProduceFault::unknown_server_error);
-  if (!header_is_acceptable(header)) return refuse(ProduceFault::invalid_record);
-
-  ScratchBuffer scratch;
-  BytesView plain = view.payload();
-  std::int64_t largest_record = INT64_MAX;
-  Result<void> inflated;
-  if (*source != Codec::none) {
-    largest_record = rules.limits.largest_record.value;
-    inflated = decompress_partly(*source, view.payload(), rules.limits.largest_batch, scratch.bytes());
-    plain = scratch.bytes();
-    cost = {{static_cast<std::int64_t>(plain.size())}, !inflated && inflated.error().code == Errc::limit};
-  }
-  const CompressionSettings target = target_of(rules, *source);
-  RecordChecker checker(rules, header, target.codec == *source);
+// Checks the records one by one. `inflated` is the result of the decompression that produced `plain`.
+[[gnu::noinline]] ValidatedBatch check_each_record(MutableBytesView bytes, Codec source, BytesView plain,
+                                                   const Result<void>& inflated, const ValidationRules& rules) {
+  const BatchHeader header = BatchView(bytes).header();
+  const std::int64_t largest_record = source == Codec::none ? INT64_MAX : rules.limits.largest_record.value;
+  const CompressionSettings target = target_of(rules, source);
+  RecordChecker checker(rules, header, target.codec == source);
   WalkEnd end =
       walk_shapes(plain, header.record_count, largest_record, [&](std::int32_t index, const RecordShape& shape) {
         checker.check(index, shape);
@@ -247,11 +242,46 @@ ValidatedBatch validate_batch(MutableBytesView bytes, const ValidationRules& rul
     return refuse(ProduceFault::invalid_record, fmt::format("A record has more than {} headers", kMaxHeadersPerRecord));
   }
 
-  if (target.codec != *source || (*source != Codec::none && !checker.offsets_in_order()))
+  if (target.codec != source || (source != Codec::none && !checker.offsets_in_order()))
     return rebuild(header, plain, target, rules);
-  const bool append_time = rules.timestamp_type == TimestampType::log_append_time;
-  set_max_timestamp(bytes, rules.timestamp_type, append_time ? rules.now : checker.max_timestamp());
-  return {.message = std::nullopt, .batch = bytes, .header = view.header()};
+  return accept_in_place(bytes, checker.max_timestamp(), rules);
+}
+
+ValidatedBatch validate_records(MutableBytesView bytes, const BatchHeader& header, Codec source, BytesView plain,
+                                const ValidationRules& rules) {
+  const std::optional<TimestampMs> max_timestamp = validation_detail::skim_records(header, plain, rules);
+  if (!max_timestamp) return check_each_record(bytes, source, plain, {}, rules);
+  if (rules.target_compression && rules.target_compression->codec != source)
+    return rebuild(header, plain, target_of(rules, source), rules);
+  return accept_in_place(bytes, *max_timestamp, rules);
+}
+
+ValidatedBatch validate_compressed(MutableBytesView bytes, const BatchHeader& header, Codec source,
+                                   const ValidationRules& rules) {
+  // A ScratchBuffer would be emptied, and filling it with zeros again takes longer than decompressing a small batch.
+  thread_local ByteVector kept;
+  ByteVector buffer = std::move(kept);
+  CodecOutput output(buffer, static_cast<std::size_t>(std::max<std::int64_t>(rules.limits.largest_batch.value, 0)),
+                     CodecOutput::Overwrite{});
+  const Result<void> inflated = codec_detail::read_compressed(source, BatchView(bytes).payload(), output);
+  const BytesView plain = output.since(0);
+  ValidatedBatch validated = inflated ? validate_records(bytes, header, source, plain, rules)
+                                      : check_each_record(bytes, source, plain, inflated, rules);
+  validated.decompressed_bytes = {static_cast<std::int64_t>(plain.size())};
+  validated.exceeds_decompression_limit = !inflated && inflated.error().code == Errc::limit;
+  if (buffer.size() <= ScratchBuffer::kKeptBytes) kept = std::move(buffer);
+  return validated;
+}
+
+// Steps B and C for a batch whose envelope (length, CRC) is sound.
+ValidatedBatch validate_batch(MutableBytesView bytes, const ValidationRules& rules) {
+  const BatchView view{bytes};
+  const BatchHeader header = view.header();
+  std::optional<Codec> source = codec_from_bits(header.codec_bits());
+  if (!source) return refuse(ProduceFault::unknown_server_error);
+  if (!header_is_acceptable(header)) return refuse(ProduceFault::invalid_record);
+  if (*source != Codec::none) return validate_compressed(bytes, header, *source, rules);
+  return validate_records(bytes, header, Codec::none, view.payload(), rules);
 }
 
 }  // namespace
@@ -259,7 +289,7 @@ ValidatedBatch validate_batch(MutableBytesView bytes, const ValidationRules& rul
 ValidatedBatch validate_produce(MutableBytesView records, const ValidationRules& rules) {
   // As the request's check does: one batch, of magic 2.
   NextBatch first = next_batch(records);
-  if (first.kind == NextBatch::Kind::corrupt) return refuse(ProduceFault::corrupt_message, std::move(first.text));
+  if (first.kind == NextBatch::Kind::corrupt) return refuse(ProduceFault::corrupt_message, corrupt_batch_message(records));
   if (first.kind == NextBatch::Kind::none) return refuse(ProduceFault::invalid_record);
   MutableBytesView bytes = records.first(first.size);
   if (load_be<std::int8_t>(bytes, kMagic) != 2) return refuse(ProduceFault::invalid_record);
@@ -279,11 +309,7 @@ ValidatedBatch validate_produce(MutableBytesView records, const ValidationRules&
   // The analysis reads the last offset delta before it asks whether the batch is long enough for a header.
   if (bytes.size() < kBaseTimestamp) return refuse(ProduceFault::unknown_server_error);
   if (bytes.size() < kHeaderSize || !BatchView(bytes).crc_is_valid()) return refuse(ProduceFault::corrupt_message);
-  DecompressionCost cost;
-  ValidatedBatch validated = validate_batch(bytes, rules, cost);
-  validated.decompressed_bytes = cost.bytes;
-  validated.exceeds_decompression_limit = cost.exceeds_limit;
-  return validated;
+  return validate_batch(bytes, rules);
 }
 
 }  // namespace cordwood::record

@@ -19,6 +19,26 @@ void must(std::size_t answer, const char* step) {
   CHECK(ZSTD_isError(answer) == 0, "zstd {}: {}", step, ZSTD_getErrorName(answer));
 }
 
+Result<void> read_frames(ZSTD_DCtx* context, BytesView compressed, CodecOutput& output) {
+  must(ZSTD_DCtx_reset(context, ZSTD_reset_session_only), "reset");
+  ZSTD_inBuffer from{compressed.data(), compressed.size(), 0};
+  for (;;) {
+    MutableBytesView room = output.room(first_guess(compressed.size()));
+    ZSTD_outBuffer to{room.data(), room.size(), 0};
+    std::size_t wanted = ZSTD_decompressStream(context, &to, &from);
+    if (ZSTD_isError(wanted) != 0) return Error{Errc::corrupt, fmt::format("zstd: {}", ZSTD_getErrorName(wanted))};
+    output.advance(to.pos);
+    if (output.exceeded()) return output.limit_error();
+    if (from.pos < from.size || to.pos == to.size) {
+      // More input, or perhaps more output inside the context. At the end of the last frame neither is.
+      if (wanted == 0 && from.pos == from.size) return {};
+      continue;
+    }
+    if (wanted == 0) return {};
+    return Error{Errc::corrupt, "zstd: the data ends inside a frame"};
+  }
+}
+
 }  // namespace
 
 void compress_zstd(BytesView plain, int level, ByteVector& out) {
@@ -37,27 +57,15 @@ void compress_zstd(BytesView plain, int level, ByteVector& out) {
   out.resize(start + to.pos);
 }
 
-Result<void> decompress_zstd(BytesView compressed, std::size_t at_most, ByteVector& out) {
+Result<void> codec_detail::read_zstd(BytesView compressed, CodecOutput& output) {
   if (compressed.empty()) return {};  // no frame is no data, as Kafka's reader has it
-  thread_local std::unique_ptr<ZSTD_DCtx, ContextDeleter> context(ZSTD_createDCtx());
-  must(ZSTD_DCtx_reset(context.get(), ZSTD_reset_session_only), "reset");
-  CodecOutput output(out, at_most);
-  ZSTD_inBuffer from{compressed.data(), compressed.size(), 0};
-  for (;;) {
-    MutableBytesView room = output.room(first_guess(compressed.size()));
-    ZSTD_outBuffer to{room.data(), room.size(), 0};
-    std::size_t wanted = ZSTD_decompressStream(context.get(), &to, &from);
-    if (ZSTD_isError(wanted) != 0) return Error{Errc::corrupt, fmt::format("zstd: {}", ZSTD_getErrorName(wanted))};
-    output.advance(to.pos);
-    if (output.exceeded()) return output.limit_error();
-    if (from.pos < from.size || to.pos == to.size) {
-      // More input, or perhaps more output inside the context. At the end of the last frame neither is.
-      if (wanted == 0 && from.pos == from.size) return {};
-      continue;
-    }
-    if (wanted == 0) return {};
-    return Error{Errc::corrupt, "zstd: the data ends inside a frame"};
-  }
+  thread_local std::unique_ptr<ZSTD_DCtx, ContextDeleter> context;
+  if (!context) context.reset(ZSTD_createDCtx());
+  Result<void> result = read_frames(context.get(), compressed, output);
+  // The context keeps the window that a frame asked for, up to 128 MiB. Only the part that held output takes up memory.
+  constexpr std::size_t kMaxKeptWindow = 8 * MiB;
+  if (output.written() > kMaxKeptWindow && ZSTD_sizeof_DCtx(context.get()) > kMaxKeptWindow) context.reset();
+  return result;
 }
 
 }  // namespace cordwood::record
