@@ -1,6 +1,6 @@
 # One program per question asked; bench/run.sh builds and runs them beside Apache Kafka (./dev bench).
 foreach(program make_batches append_bench lookup_bench open_bench recovery_bench compaction_bench
-        retention_bench first_round_trip flush_bench coordinator_load replication_load security_load)
+        retention_bench first_round_trip flush_bench coordinator_load replication_load security_load validation_bench)
   add_executable(${program} ${program}.cc)
   target_link_libraries(${program} PRIVATE cordwood_settings cordwood_base cordwood_io cordwood_record cordwood_storage
                         cordwood_protocol cordwood_client)

@@ -127,8 +127,7 @@ template <class Work>
 double ns_per_batch(const Clock& clock, std::vector<ByteVector>& batches, Work&& work) {
   const MonotonicNs began = clock.monotonic();
   for (ByteVector& batch : batches) work(batch);
-  return static_cast<double>((clock.monotonic() - began).value) /
-         static_cast<double>(batches.size());
+  return static_cast<double>((clock.monotonic() - began).value) / static_cast<double>(batches.size());
 }
 
 void measure(const Case& shape) {
