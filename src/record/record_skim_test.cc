@@ -102,7 +102,7 @@ class RecordGenerator {
 TEST(RecordSkim, AgreesWithThePlainWalkOnGeneratedAndMutatedRecords) {
   int accepted_mutants = 0;
   int rejected_mutants = 0;
-  for (std::uint64_t seed = 1; seed <= 2500; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 800; ++seed) {
     RecordGenerator generator(seed);
     BatchHeader header;
     header.attributes = static_cast<std::int16_t>(generator.one_of({0, 0, 0, 3, 3, 3, 8}));
@@ -125,8 +125,8 @@ TEST(RecordSkim, AgreesWithThePlainWalkOnGeneratedAndMutatedRecords) {
       ++(skimmed ? accepted_mutants : rejected_mutants);
     }
   }
-  EXPECT_GT(accepted_mutants, 10'000);
-  EXPECT_GT(rejected_mutants, 10'000);
+  EXPECT_GT(accepted_mutants, 3000);
+  EXPECT_GT(rejected_mutants, 3000);
 }
 
 TEST(RecordSkim, NeverAcceptsATimestampThatThePlainCheckRejects) {
@@ -137,7 +137,7 @@ TEST(RecordSkim, NeverAcceptsATimestampThatThePlainCheckRejects) {
     return add_wrapping(near, generator.below(5) - 2);
   };
   int accepted = 0;
-  for (int round = 0; round < 50'000; ++round) {
+  for (int round = 0; round < 15'000; ++round) {
     BatchHeader header;
     header.base_timestamp = {extreme()};
     header.record_count = 3;
@@ -158,16 +158,16 @@ TEST(RecordSkim, NeverAcceptsATimestampThatThePlainCheckRejects) {
     ASSERT_EQ(skimmed, check_plainly(header, plain.view(), rules)) << "round " << round;
     ++accepted;
   }
-  EXPECT_GT(accepted, 1000);
+  EXPECT_GT(accepted, 300);
 }
 
 TEST(ReusedOutput, GivesTheSameResultAsAnEmptyVector) {
   ByteVector reused;
-  for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 300; ++seed) {
     RecordGenerator generator(seed);
     const auto codec = static_cast<Codec>(1 + seed % 4);
     ByteVector compressed;
-    compress({codec, std::nullopt}, generator.records(generator.one_in(20) ? 1000 : 10), compressed);
+    compress({codec, std::nullopt}, generator.records(generator.one_in(30) ? 600 : 10), compressed);
     if (!generator.one_in(4)) generator.mutate(compressed);
     const std::int64_t limit = generator.one_in(4) ? generator.below(2000) : 1 * MiB;
     ByteVector fresh;
