@@ -32,6 +32,10 @@ def client_limits(*arguments: object) -> Figures:
     return figures
 
 
+def describe_log(peer: Peer, topic: str) -> Figures:
+    return client_limits("segments", *peer.data.glob(f"{topic}-*/*.log"))
+
+
 def expect(peer: Peer, what: str, actual: float, expected: int) -> None:
     if actual != expected:
         raise BenchmarkError(f"{peer.name}: {what} is {actual:,} instead of {expected:,}")
@@ -60,6 +64,8 @@ class Rounds:
         return self._measure_on(workload, peer, backlog, records)
 
     def _measure_on(self, workload: Workload, peer: Peer, topic: str, records: int) -> Figures:
+        # Reading a backlog first also brings back any pages that the kernel has evicted.
+        backlog = None if workload.producers else describe_log(peer, topic)
         worker = self._worker(workload.library)
         self._open_clients(workload, peer, topic, records)
         requests_before = worker.requests()
@@ -73,7 +79,7 @@ class Rounds:
         writers = max(1, workload.producers)  # The backlog had one.
         copies = workload.producers + workload.consumers * writers
         expect(peer, "the size of the values", value_bytes, copies * self._events.value_bytes(records))
-        log = client_limits("segments", *peer.data.glob(f"{topic}-*/*.log"))
+        log = backlog or describe_log(peer, topic)
         empty_records = writers * workload.partitions  # each in a batch of its own
         expect(peer, "the number of records in the log", log["records"] - empty_records, writers * records)
         transferred_bytes = int(log["bytes"]) * copies // writers
