@@ -311,8 +311,9 @@ void Connection::answered(std::uint64_t sequence, Answer answer) {
   if (request == nullptr) return;
   request->answer = std::move(answer);
   if (driving_) return;
-  // The later requests were probably handled together with this one, and then their responses come next.
-  if (sequence == sequence_ || !set_.loop().on_loop_thread()) return drive();
+  // The other requests were probably handled together with this one, and then their responses come next.
+  const auto has_answer = [](const Awaited& other) { return other.answer.has_value(); };
+  if (std::all_of(awaited_.rbegin(), awaited_.rend(), has_answer) || !set_.loop().on_loop_thread()) return drive();
   if (!std::exchange(is_drive_deferred_, true)) set_.drive_deferred(id_);
 }
 

@@ -228,6 +228,28 @@ TEST(Connection, HandsOverWhatJoinsAndAnswersInOrder) {
   EXPECT_EQ(s.set.size(), 1u);
 }
 
+TEST(Connection, AResponseWaitsForOthersOnlyUntilTheEndOfTheLoopIteration) {
+  HeldRequests held;
+  Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
+  s.sink.joining = "produce";
+  auto client = s.connect();
+  s.send(client, in_one_go({"produce 1", "produce 2", "produce 3"}));
+  s.run();
+  auto requests = take_three(held);
+  s.loop->post([&] {
+    requests[0].responder.send(payload_of("1"));
+    requests[1].responder.send(payload_of("2"));
+    EXPECT_EQ(s.received(client), "");
+  });
+  s.loop->step({0});
+  EXPECT_EQ(s.received(client), text_of(in_one_go({"1", "2"})));
+  s.loop->post([&] {
+    requests[2].responder.send(payload_of("3"));
+    EXPECT_EQ(s.received(client), text_of(framed("3"))) << "the last response waits for nothing";
+  });
+  s.loop->step({0});
+}
+
 TEST(Connection, ARefusalWaitsForTheAnswersBeforeIt) {
   HeldRequests held;
   Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });

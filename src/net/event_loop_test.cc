@@ -23,6 +23,38 @@ class CountingHandler final : public EventLoop::Handler {
   std::function<void()> then_;
 };
 
+TEST(EventLoop, RunsDeferredFunctionsAtTheEndOfTheIteration) {
+  ManualClock clock;
+  auto loop = EventLoop::open(clock).value();
+  std::string seen;
+  loop->post([&] {
+    loop->defer([&] {
+      seen += 'b';
+      loop->defer([&] { seen += 'c'; });
+    });
+  });
+  loop->post([&] { seen += 'a'; });
+  EXPECT_EQ(loop->step({0}), 3u);
+  EXPECT_EQ(seen, "ab");
+  EXPECT_EQ(loop->step({INT32_MAX}), 1u) << "it must not wait for events";
+  EXPECT_EQ(seen, "abc");
+}
+
+TEST(EventLoop, SkipsABoundFunctionWhoseOwnerIsGone) {
+  ManualClock clock;
+  auto loop = EventLoop::open(clock).value();
+  const auto alive = std::make_shared<int>();
+  auto gone = std::make_shared<int>();
+  std::string seen;
+  loop->post_bound(BoundFunction::weak(alive, [&] { seen += 'p'; }));
+  loop->post_bound(BoundFunction::weak(gone, [&] { seen += 'x'; }));
+  loop->schedule_bound(clock.monotonic(), BoundFunction::weak(alive, [&] { seen += 't'; }));
+  loop->schedule_bound(clock.monotonic(), BoundFunction::weak(gone, [&] { seen += 'x'; }));
+  gone.reset();
+  loop->step({0});
+  EXPECT_EQ(seen, "tp");
+}
+
 TEST(EventLoop, RunsPostedFunctionsInOrderAndWhatTheyPostInALaterTurn) {
   ManualClock clock;
   auto loop = EventLoop::open(clock).value();

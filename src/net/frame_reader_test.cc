@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <thread>
+
 #include <cstring>
 
 #include "net/net_testing.h"
@@ -171,6 +173,28 @@ TEST(ByteBudget, WakesThoseWhoFitAndOnlyOnce) {
   budget.end_overdraft(&b);
   budget.wait({1000}, [&] { ++c; });
   EXPECT_EQ(c, 2);
+  EXPECT_EQ(budget.used(), ByteCount{0});
+}
+
+TEST(FramePool, ReusesSmallBlocksBySize) {
+  FramePool pool({MiB});
+  for (const std::size_t size : {1UL, 256UL, 257UL, 16'385UL, FramePool::kSmallestKept}) {
+    MemoryBlock block = pool.take_small(size);
+    EXPECT_GE(block.capacity(), size);
+    EXPECT_LT(block.capacity(), std::max(2 * size, 257UL));
+    const std::byte* const memory = block.data();
+    pool.give_back_small(std::move(block));
+    const MemoryBlock other(size);  // would get that memory if it had been freed
+    EXPECT_EQ(pool.take_small(size).data(), memory) << size;
+  }
+}
+
+TEST(ByteBudget, CountsWhatOtherThreadsTakeAndGiveBack) {
+  ByteBudget budget({100});
+  std::thread([&] { budget.take({80}); }).join();
+  EXPECT_EQ(budget.try_take({30}, &budget), ByteBudget::Taken::overdrawn);
+  budget.give_back({80});
+  std::thread([&] { budget.give_back({30}); }).join();
   EXPECT_EQ(budget.used(), ByteCount{0});
 }
 

@@ -150,6 +150,40 @@ TEST(PayloadWriter, SendsASmallAnswerInOneCall) {
   EXPECT_EQ(transport.writes_with_more, 0);
 }
 
+TEST(PayloadWriter, SendsJoinedResponsesAsSeparateFramesInOneCall) {
+  for (const std::size_t most : {std::size_t{3}, SIZE_MAX}) {
+    ScriptedTransport transport;
+    transport.most_per_call = most;
+    PayloadWriter writer;
+    writer.start(payload_of("first"));
+    ByteWriter expected(framed("first"));
+    for (const std::string_view text : {"second", "third"}) {
+      protocol::Payload payload = payload_of(text);
+      EXPECT_TRUE(writer.join(payload));
+      expected.bytes(framed(text));
+    }
+    EXPECT_EQ(writer.write(transport, {MiB}), Progress::done);
+    EXPECT_EQ(transport.received, expected.take());
+    EXPECT_EQ(transport.writes == 1, most == SIZE_MAX);
+  }
+}
+
+TEST(PayloadWriter, JoinsOnlySmallResponsesInMemory) {
+  protocol::Payload large = payload_of(std::string(64 * KiB, 'x'));
+  protocol::Payload in_file = Mixture().payload;
+  protocol::Payload small = payload_of("small");
+  PayloadWriter writer;
+  writer.start(payload_of("first"));
+  EXPECT_FALSE(writer.join(large));
+  EXPECT_FALSE(writer.join(in_file));
+  EXPECT_EQ(large.size(), 64 * KiB);
+
+  PayloadWriter after_file;
+  after_file.start(std::move(in_file));
+  EXPECT_FALSE(after_file.join(small));
+  EXPECT_EQ(small.size(), 5);
+}
+
 TEST(PayloadWriter, SendsAnEmptyAnswerAsItsLengthAlone) {
   ScriptedTransport transport;
   PayloadWriter writer;

@@ -32,6 +32,24 @@ TEST(AppendBatches, OnlyTheAbortOfAnOpenTransactionNeedsAnIndexEntry) {
   EXPECT_EQ(count_aborts(producers, std::span(batches).subspan(1)), 0);
 }
 
+TEST(AppendBatches, AProducersFurtherBatchJoinsARunOnlyIfItContinuesThePreviousOne) {
+  const auto joins = [](const testing_support::BatchSpec& next) {
+    const LogConfig config;
+    const ProducerState producers(DurationMs{1000});
+    GatheredRun run({.offset_index_max_entries = 100, .time_index_max_entries = 100}, Offset{0}, config, producers, {});
+    std::vector batches{make_batch({.records = 2, .producer_id = 7, .producer_epoch = 1, .transactional = true}),
+                        make_batch({.producer_id = 8, .sequence = 5}), make_batch(next)};
+    EXPECT_TRUE(run.add(batches[0], LeaderEpoch{0}, AppendOrigin::client));
+    EXPECT_TRUE(run.add(batches[1], LeaderEpoch{0}, AppendOrigin::client));
+    return run.add(batches[2], LeaderEpoch{0}, AppendOrigin::client);
+  };
+  EXPECT_TRUE(joins({.producer_id = 7, .producer_epoch = 1, .sequence = 2, .transactional = true}));
+  EXPECT_FALSE(joins({.producer_id = 7, .producer_epoch = 1, .sequence = 1, .transactional = true}));
+  EXPECT_FALSE(joins({.producer_id = 7, .producer_epoch = 1, .sequence = 3, .transactional = true}));
+  EXPECT_FALSE(joins({.producer_id = 7, .producer_epoch = 0, .sequence = 2, .transactional = true}));
+  EXPECT_FALSE(joins({.producer_id = 7, .producer_epoch = 1, .sequence = 2, .transactional = false}));
+}
+
 TEST(AppendBatches, ADuplicateWithinARunEndsIt) {
   const LogConfig config;
   const ProducerState producers(DurationMs{1000});
