@@ -9,7 +9,7 @@ from collections import defaultdict
 from pathlib import Path
 
 C_ALLOCATORS = {"malloc", "calloc", "realloc", "posix_memalign", "aligned_alloc", "memalign", "valloc", "pvalloc"}
-# jemalloc has an operator new that does not call malloc. Its array and aligned forms end up in the functions named here.
+# jemalloc has an operator new that does not call malloc. Its array and aligned forms end up in these functions.
 JEMALLOC_ALLOCATORS = C_ALLOCATORS | {"mallocx", "rallocx", "_Znwm", "_ZnwmRKSt9nothrow_t"}
 
 

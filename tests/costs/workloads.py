@@ -1,4 +1,4 @@
-"""Requests whose costs are counted. A workload prepares a broker, and then repeats one round that checks its responses."""
+"""Requests to count. A workload prepares a broker and returns a function that runs one checked round."""
 
 import functools
 import gzip
