@@ -32,6 +32,7 @@ RETENTION_MS = 20_000
 SETTINGS = {
     "log.segment.bytes": 1 << 20,
     "log.roll.ms": 5000,
+    "log.initial.task.delay.ms": 1000,
     "log.retention.check.interval.ms": 1000,
     "log.segment.delete.delay.ms": 1000,
     "log.cleaner.backoff.ms": 1000,
