@@ -1,9 +1,10 @@
-"""Runs the load generator, and relates its counts to the server's CPU time. load/options.cc describes its options."""
+"""Runs the load generator, and relates its counts to the server's CPU time. generator/options.cc describes its options."""
 
 import contextlib
 import dataclasses
 import json
 import os
+import signal
 import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -41,7 +42,8 @@ class Load:
 class Generator:
     """A load generator that has connected and built its requests, but waits for start()."""
 
-    def __init__(self, peer: Peer, process: "subprocess.Popen[str]") -> None:
+    def __init__(self, peer: Peer, process: "subprocess.Popen[str]", threads: int) -> None:
+        self._threads = threads
         self._peer = peer
         self._process = process
         self._read_line()
@@ -52,11 +54,19 @@ class Generator:
         self._cpu_before = self._peer.cpu()
         print(file=self._process.stdin, flush=True)
 
+    def stop(self) -> None:
+        """Ends the load before its limits. Call finish() afterwards."""
+        self._process.send_signal(signal.SIGINT)
+
     def finish(self) -> Figures:
         """Waits for the end of the load. Latencies are in microseconds, and a GB is 10^9 bytes of batches."""
         line = self._read_line()
         cpu = self._peer.cpu() - self._cpu_before
         idle = idle_seconds() - self._idle_before
+        # The generator goes on to check that the logs have grown by the acknowledged records.
+        self._process.communicate("\n")
+        if self._process.returncode:
+            raise self._failure()
         counts: Figures = json.loads(line)
         seconds = counts["seconds"]
         return counts | {
@@ -70,6 +80,7 @@ class Generator:
             "mb_per_s": counts["bytes"] / seconds / 1e6,
             "server_cores": cpu.total / seconds,
             "generator_cores": counts["generator_cpu_s"] / seconds,
+            "generator_busy": counts["generator_cpu_s"] / seconds / self._threads,
             "idle_share": idle / seconds / (os.cpu_count() or 1),
         }
 
@@ -77,9 +88,11 @@ class Generator:
         assert self._process.stdout
         if line := self._process.stdout.readline():
             return line
-        raise BenchmarkError(
-            f"the load on {self._peer.name} failed. Its log ends:\n{self._peer.server.output()[-2000:]}"
-        )
+        raise self._failure()
+
+    def _failure(self) -> BenchmarkError:
+        log = self._peer.server.output()[-2000:]
+        return BenchmarkError(f"the load on {self._peer.name} failed. The server's log ends with:\n{log}")
 
 
 @contextlib.contextmanager
@@ -87,7 +100,7 @@ def connected(peer: Peer, topic: str, load: Load) -> Iterator[Generator]:
     command = [*load.command(peer.port, topic), "--pause"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
         try:
-            yield Generator(peer, process)
+            yield Generator(peer, process, min(load.threads, load.connections))
         finally:
             process.kill()
 
