@@ -16,3 +16,5 @@ target_link_libraries(data_path_bench PRIVATE cordwood_settings cordwood_broker)
 set_target_properties(data_path_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
 # It counts allocations by operators of its own, which g++ sees inlined at one end only.
 target_compile_options(data_path_bench PRIVATE -Wno-mismatched-new-delete)
+
+add_subdirectory(broker)

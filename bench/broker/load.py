@@ -1,4 +1,4 @@
-"""Runs the load generator, and relates its counts to the server's CPU time. generator/options.cc describes its options."""
+"""Runs the load generator (generator/options.cc has its options), and relates its counts to the server's CPU time."""
 
 import contextlib
 import dataclasses

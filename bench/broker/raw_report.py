@@ -29,7 +29,9 @@ PIPELINED = Line(
     "CPU us per one-record request: 100 connections, 5 in flight",
     "produce single records, 5 in flight",
 )
-SINGLE = Line("raw/produce-single", "cpu_us_per_request", "the same, 1 in flight", "produce single records, 1 in flight")
+SINGLE = Line(
+    "raw/produce-single", "cpu_us_per_request", "the same, 1 in flight", "produce single records, 1 in flight"
+)
 FETCH = Line("raw/fetch", "cpu_s_per_gb", "CPU seconds per GB fetched: 1 MiB at a time, 10 connections", "fetch")
 FLUSH = Line(
     "raw/flush",
@@ -78,8 +80,7 @@ def report_figures(results: Results, page: Page) -> None:
         "raw",
         ["", *(TITLES.get(peer, peer) for peer in peers), "times better than Kafka"],
         [
-            [line.title, *(results.spread(line.row, peer, line.figure) for peer in peers)]
-            + [advantage(results, line, KAFKA)]
+            [line.title, *(results.spread(line.row, p, line.figure) for p in peers), advantage(results, line, KAFKA)]
             for line in LINES
         ],
     )
@@ -124,8 +125,11 @@ def report_generator(results: Results, page: Page) -> None:
         ["", "requests per second to Cordwood", "to Kafka", "to the bare server"]
         + ["busy share of a generator thread, with Cordwood", "with Kafka"],
         [
-            [line.label, *(results.median(line.row, peer, "requests_per_s") for peer in (CORDWOOD, KAFKA, BARE))]
-            + [percent(results.median(line.row, peer, "generator_busy")) for peer in (CORDWOOD, KAFKA)]
+            [
+                line.label,
+                *(results.median(line.row, peer, "requests_per_s") for peer in (CORDWOOD, KAFKA, BARE)),
+                *(percent(results.median(line.row, peer, "generator_busy")) for peer in (CORDWOOD, KAFKA)),
+            ]
             for line in lines
         ],
     )

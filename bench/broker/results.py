@@ -36,7 +36,10 @@ class Results:
         try:
             stored = json.loads(path.read_text(encoding="utf-8-sig")) if path.exists() else {"rows": {}}
             self.rows: dict[str, dict[str, dict[str, Any]]] = stored["rows"]
-        except (ValueError, KeyError, TypeError) as error:
+            for peers in self.rows.values():
+                if any(entry.keys() != {"run", "smoke", "rounds"} for entry in peers.values()):
+                    raise ValueError("a row has other fields than run, smoke and rounds")
+        except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
             raise BenchmarkError(f"{path} is not a results file ({error}); name another with --results") from error
         self.machine: dict[str, Any] = stored.get("machine", {})
         self.warm_ups: dict[str, dict[str, Any]] = stored.get("warm_ups", {})

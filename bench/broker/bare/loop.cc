@@ -15,7 +15,9 @@ constexpr int kMaxEvents = 256;
 // Batches are written while they are still in the core's cache.
 constexpr std::size_t kMaxGatheredBytes = 64 << 10;
 
-Error malformed_request() { return {Errc::corrupt, "a request is malformed, or does not name exactly one topic"}; }
+Error malformed_request() {
+  return {Errc::corrupt, "a request is malformed, or does not name exactly one topic"};
+}
 
 }  // namespace
 

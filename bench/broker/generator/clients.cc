@@ -89,7 +89,8 @@ Result<std::vector<PartitionGroup>> make_groups(const Options& options, const To
     group.first = static_cast<std::int32_t>(first);
     group.count = static_cast<std::int32_t>(count);
     if (batch.empty()) continue;
-    protocol::ProduceRequest request{.acks = -1, .timeout_ms = kProduceTimeoutMs, .topic_data = {{.topic_id = topic.id}}};
+    protocol::ProduceRequest request{
+        .acks = -1, .timeout_ms = kProduceTimeoutMs, .topic_data = {{.topic_id = topic.id}}};
     for (std::int32_t i = 0; i < group.count; ++i) {
       request.topic_data[0].partition_data.push_back({group.first + i, protocol::Records{batch, {}}});
     }
@@ -183,7 +184,8 @@ Result<Counts> Consumer::check(std::int64_t sequence, BytesView body) {
       const std::int32_t partition = fetched.partition_index;
       const auto index = static_cast<std::size_t>(std::int64_t{partition} - positions[0].partition);
       if (topic.topic_id != topic_.id || index >= positions.size()) return malformed("Fetch");
-      if (fetched.error_code != ErrorCode::NONE) return failure("Fetch", partition, protocol::name_of(fetched.error_code));
+      if (fetched.error_code != ErrorCode::NONE)
+        return failure("Fetch", partition, protocol::name_of(fetched.error_code));
       if (fetched.records) counts += TRY(consume(fetched.records->bytes, positions[index]));
       if (!is_tailing_ && positions[index].fetch_offset >= fetched.high_watermark) {
         positions[index].fetch_offset = topic_.start_offsets[static_cast<std::size_t>(partition)];

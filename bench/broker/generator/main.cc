@@ -102,7 +102,8 @@ Result<void> check_log_growth(const Options& options, const Topic& before, std::
   const std::int64_t growth = std::reduce(after.end_offsets.begin(), after.end_offsets.end()) -
                               std::reduce(before.end_offsets.begin(), before.end_offsets.end());
   if (growth >= acknowledged) return {};
-  return Error{Errc::corrupt, fmt::format("{} records were acknowledged, but the logs grew by {}", acknowledged, growth)};
+  return Error{Errc::corrupt,
+               fmt::format("{} records were acknowledged, but the logs grew by {}", acknowledged, growth)};
 }
 
 Result<void> run(const Options& options) {

@@ -7,7 +7,9 @@
 namespace cordwood::bench {
 namespace {
 
-std::int32_t correlation_id(std::int64_t sequence) { return static_cast<std::int32_t>(sequence & INT32_MAX); }
+std::int32_t correlation_id(std::int64_t sequence) {
+  return static_cast<std::int32_t>(sequence & INT32_MAX);
+}
 
 }  // namespace
 
