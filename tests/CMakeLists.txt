@@ -44,6 +44,7 @@ script_test(dev.machines COMMAND ${Python3_EXECUTABLE} tests/dev_script.py LABEL
 script_test(simulation.mutants COMMAND ${Python3_EXECUTABLE} tests/simulation/mutants/run_mutants.py
             --build ${CMAKE_BINARY_DIR} LABELS full sampled TIMEOUT 3600)
 
+add_subdirectory(bench)
 add_subdirectory(differential)
 add_subdirectory(e2e)
 
