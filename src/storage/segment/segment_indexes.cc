@@ -219,24 +219,6 @@ Result<void> SegmentIndexes::truncate_to(Offset target) {
   return {};
 }
 
-Result<void> SegmentIndexes::reset() {
-  TRY(files_.with_descriptors([&] { return offsets().reset(); }));
-  TRY(files_.with_descriptors([&] { return times().reset(); }));
-  mark_unsynced();
-  suspect_.store(false, std::memory_order_relaxed);
-  return {};
-}
-
-Result<void> SegmentIndexes::fill(const IndexBuilder& builder) {
-  set_max_timestamp(builder.max_timestamp());
-  const Result<void> by_offset = files_.with_descriptors([&] { return offsets().fill(builder.offset_index()); });
-  const Result<void> by_time =
-      files_.with_descriptors([&] { return times().fill(builder.time_index(IndexBuilder::Closing::no)); });
-  if (!TRY(found_room(by_offset))) suspect();
-  if (!TRY(found_room(by_time))) suspect();
-  return {};
-}
-
 Result<void> SegmentIndexes::seal() {
   TRY(offset_index(IndexGrowth::as_it_is));
   TRY(time_index(IndexGrowth::as_it_is));

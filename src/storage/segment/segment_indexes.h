@@ -102,7 +102,7 @@ class SegmentIndexes {
 
   // --- Writer only. Errors: io, no_space. ---
 
-  // Opens or creates both files at full length. The methods down to fill() need this first.
+  // Opens or creates both files at full length. The methods down to truncate_to() need this first.
   // Fails with Errc::invalid if the capacity is less than one entry.
   Result<void> open_for_append();
   // Raises the maximum timestamp if `batch` exceeds it.
@@ -121,10 +121,6 @@ class SegmentIndexes {
   TimeEntry last_time_entry() const { return times().last_or_none(); }
   // Removes the entries at or above `target`.
   Result<void> truncate_to(Offset target);
-  // Removes all entries.
-  Result<void> reset();
-  // Fills the empty indexes from `builder`. On a full disk an index stays empty and becomes suspect.
-  Result<void> fill(const IndexBuilder& builder);
 
   // Adds the closing time entry and trims both files to their entries. Missing files are created.
   Result<void> seal();
