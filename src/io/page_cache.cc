@@ -64,13 +64,6 @@ bool file_pages_are_loaded(int fd, FilePosition position, FilePosition end) {
   return loaded;
 }
 
-// The kernel's page cache lives in real time, whatever clock the caller uses. The coarse clock needs no system call.
-std::int64_t coarse_time_ms() {
-  timespec now{};
-  ::clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
-  return now.tv_sec * 1000 + now.tv_nsec / 1'000'000;
-}
-
 // Only files in memory support seals. Unlike fstatfs, this call never waits for a file server.
 bool is_on_tmpfs(int fd) {
   return ::fcntl(fd, F_GET_SEALS) >= 0;
@@ -114,11 +107,20 @@ bool PageCacheProbe::try_read(int fd, FilePosition position, MutableBytesView in
   return is_cached(fd, position, size) && ::pread(fd, into.data(), into.size(), position.value) == size.value;
 }
 
+// The page cache lives in real time, whatever clock the broker uses. The coarse clock needs no system call.
+std::int64_t PageCacheProbe::now_ms() const {
+  constexpr std::int64_t kNsPerMs = 1'000'000;
+  if (clock_ != nullptr) return clock_->monotonic().value / kNsPerMs;
+  timespec now{};
+  ::clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+  return now.tv_sec * 1000 + now.tv_nsec / kNsPerMs;
+}
+
 void PageCacheProbe::note_write(FilePosition from, FilePosition end) {
   const bool is_new_run = from.value != written_end_.load(std::memory_order_relaxed);
   if (is_new_run) written_from_.store(from.value, std::memory_order_relaxed);
   // Starting again at half of the time leaves every write the other half.
-  const std::int64_t now = coarse_time_ms();
+  const std::int64_t now = now_ms();
   if (is_new_run || now - fresh_since_ms_.load(std::memory_order_relaxed) > kMaxFreshTime.value / 2) {
     fresh_from_.store(from.value, std::memory_order_relaxed);
     fresh_since_ms_.store(now, std::memory_order_release);
@@ -130,7 +132,7 @@ bool PageCacheProbe::is_fresh(FilePosition position, FilePosition end) const {
   const std::int64_t since_ms = fresh_since_ms_.load(std::memory_order_acquire);
   const std::int64_t written_end = written_end_.load(std::memory_order_relaxed);
   const std::int64_t from = std::max(fresh_from_.load(std::memory_order_relaxed), written_end - kMaxFreshBytes);
-  return position.value >= from && end.value <= written_end && coarse_time_ms() - since_ms <= kMaxFreshTime.value;
+  return position.value >= from && end.value <= written_end && now_ms() - since_ms <= kMaxFreshTime.value;
 }
 
 bool PageCacheProbe::was_just_written(FilePosition position, FilePosition end) const {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/clock.h"
 #include "base/types.h"
 
 namespace cordwood::io {
@@ -31,6 +32,8 @@ class PageCacheProbe {
 
   PageCacheProbe() = default;
   explicit PageCacheProbe(Method method) : method_(method) {}
+  // For tests. `clock` must outlive the probe.
+  explicit PageCacheProbe(const Clock& clock) : clock_(&clock) {}
 
   // Whether every page of the range is in memory. Returns false if the kernel cannot say.
   bool is_cached(int fd, FilePosition position, ByteCount size);
@@ -48,11 +51,13 @@ class PageCacheProbe {
  private:
   static constexpr std::int64_t kNever = INT64_MIN / 2;
 
+  std::int64_t now_ms() const;
   bool is_fresh(FilePosition position, FilePosition end) const;
   bool was_just_written(FilePosition position, FilePosition end) const;
   bool last_page_is_loaded(int fd, FilePosition position, FilePosition end);
   void note_miss(FilePosition end);
 
+  const Clock* clock_ = nullptr;  // null for the kernel's
   std::atomic<Method> method_{Method::cachestat};
   std::atomic<bool> is_in_memory_{false};  // the file is on tmpfs
   // The latest run of consecutive writes.

@@ -7,9 +7,7 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <memory>
-#include <thread>
 
 #include "io/mapping_guard.h"
 #include "io/posix_file.h"
@@ -90,35 +88,42 @@ TEST(PageCacheFallback, TrustsTheLastWritesUntilAMiss) {
   EXPECT_FALSE(probe.is_cached(-1, {1 * MiB}, {1 * MiB}));
 }
 
-// Returns a probe that has just seen [100, 200) written and takes that for cached. It repeats the write if the test was
-// paused for so long that the write has aged.
-std::unique_ptr<PageCacheProbe> probe_after_write() {
-  for (int attempt = 0; attempt < 100; ++attempt) {
-    auto probe = std::make_unique<PageCacheProbe>();
-    probe->note_write({100}, {200});
-    if (probe->is_cached(-1, {100}, {100})) return probe;
+// As above, a result of true cannot come from the kernel.
+class FreshWrites : public ::testing::Test {
+ protected:
+  FreshWrites() {
+    probe.note_write({100}, {200});
+    EXPECT_TRUE(probe.is_cached(-1, {100}, {100}));
   }
-  ADD_FAILURE() << "a fresh write does not count as cached";
-  return std::make_unique<PageCacheProbe>();
+  ManualClock clock;
+  PageCacheProbe probe{clock};
+};
+
+TEST_F(FreshWrites, CoverOnlyTheWrittenBytes) {
+  EXPECT_FALSE(probe.is_cached(-1, {100}, {101}));
 }
 
-TEST(FreshWrites, CountAsCachedWithinTheirRange) {
-  EXPECT_FALSE(probe_after_write()->is_cached(-1, {99}, {10}));
-  EXPECT_FALSE(probe_after_write()->is_cached(-1, {100}, {101}));
-  const auto probe = probe_after_write();
-  probe->note_write({200}, {5 * MiB});
-  EXPECT_FALSE(probe->is_cached(-1, {100}, {100}));
+TEST_F(FreshWrites, CoverAFewMegabytesAtMost) {
+  probe.note_write({200}, {5 * MiB});
+  EXPECT_TRUE(probe.is_cached(-1, {2 * MiB}, {3 * MiB}));
+  EXPECT_FALSE(probe.is_cached(-1, {100}, {100}));
 }
 
-TEST(FreshWrites, EndWithASyncOrWithTime) {
-  const auto synced = probe_after_write();
-  synced->forget_fresh_writes();
-  EXPECT_FALSE(synced->is_cached(-1, {100}, {100}));
+TEST_F(FreshWrites, EndWithASync) {
+  probe.forget_fresh_writes();
+  EXPECT_FALSE(probe.is_cached(-1, {100}, {100}));
+}
 
-  const auto aged = probe_after_write();
-  std::this_thread::sleep_for(std::chrono::milliseconds(PageCacheProbe::kMaxFreshTime.value + 50));
-  aged->note_write({200}, {300});
-  EXPECT_FALSE(aged->is_cached(-1, {100}, {200}));
+TEST_F(FreshWrites, EndWithTime) {
+  clock.advance(PageCacheProbe::kMaxFreshTime + DurationMs{1});
+  EXPECT_FALSE(probe.is_cached(-1, {100}, {100}));
+}
+
+TEST_F(FreshWrites, AreNotRenewedByLaterOnes) {
+  clock.advance(PageCacheProbe::kMaxFreshTime + DurationMs{1});
+  probe.note_write({200}, {300});
+  EXPECT_TRUE(probe.is_cached(-1, {200}, {100}));
+  EXPECT_FALSE(probe.is_cached(-1, {100}, {200}));
 }
 
 TEST(PageCacheFallback, ReadsFromTmpfs) {
