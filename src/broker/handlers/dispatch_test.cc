@@ -154,13 +154,10 @@ TEST(RequestWorker, ARequestAfterTheStopClosesItsConnection) {
 }
 
 TEST(HandlerScratch, KeepsTheVectorsOfUsualRequestsOnly) {
-  protocol::FetchRequest request;
-  request.topics.emplace_back().partitions.resize(1000);
-  release_if_large(request);
-  ASSERT_EQ(request.topics.size(), 1U);
-  request.topics[0].partitions.reserve(100'000);
-  release_if_large(request);
-  EXPECT_EQ(request.topics.capacity(), 0U);
+  take_fetch_request()->topics.assign(1, {.partitions = std::vector<protocol::FetchRequest::Partition>(1000)});
+  ASSERT_EQ(take_fetch_request()->topics.size(), 1U);
+  take_fetch_request()->topics[0].partitions.reserve(100'000);
+  EXPECT_EQ(take_fetch_request()->topics.capacity(), 0U);
 }
 
 }  // namespace
