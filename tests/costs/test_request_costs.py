@@ -7,7 +7,17 @@ import harness
 import pytest
 from costs import measure
 from security_keys import authority
-from workloads import RECORDS_IN_16_KB, TOPIC, expired_fetch, fetch, lagging_fetch, produce, woken_fetch
+from workloads import (
+    RECORDS_IN_16_KB,
+    TOPIC,
+    TRANSACTIONAL_ID,
+    expired_fetch,
+    fetch,
+    lagging_fetch,
+    produce,
+    transactional_fetch,
+    woken_fetch,
+)
 
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -16,49 +26,69 @@ AUTHORIZER = {
 TWO_LOOPS = {"num.network.threads": 2}
 LARGE = {"records": RECORDS_IN_16_KB}
 
-# Costs per round. A name that is missing must not occur: above all "allocation".
-REQUEST = {"epoll_wait": 1, "recvfrom": 1, "sendmsg": 1}
+# The exact costs of a round. A name that is missing must not occur at all, above all "allocation".
+REQUEST = {"epoll_wait": 1, "recvfrom": 1, "sendto": 1}
 PRODUCE = REQUEST | {"pwrite64": 1}
-FETCH = REQUEST
+# Batches that arrive together are written together.
+GATHERED = REQUEST | {"pwritev": 1}
+# Less than 16 KiB is copied into the response. More goes out with sendfile, between a header and a trailer.
+SMALL_FETCH = REQUEST | {"pread64": 1}
+LARGE_FETCH = REQUEST | {"sendfile": 1, "sendto": 2}
+TLS_FETCH = REQUEST | {"preadv2": 1}
+# One loop iteration each for the fetch, for the produce request, and for completing the fetch.
+WOKEN = {"epoll_wait": 3, "recvfrom": 2, "pwrite64": 1, "pread64": 1, "sendto": 2}
+EXPIRED = REQUEST | {"epoll_wait": 2}
+
+IDEMPOTENT = {"acks": -1, "idempotent": True}
 
 # name -> (workload, its options, costs per round)
 CASES = {
     "produce_one_record": (produce, {}, PRODUCE),
     "produce_16_kb": (produce, LARGE, PRODUCE),
-    "produce_acks_0": (produce, {"acks": 0}, PRODUCE),
+    "produce_acks_0": (produce, {"acks": 0}, {"epoll_wait": 1, "recvfrom": 1, "pwrite64": 1}),
     "produce_acks_all": (produce, {"acks": -1}, PRODUCE),
-    "produce_idempotent": (produce, {"acks": -1, "idempotent": True}, PRODUCE),
+    "produce_idempotent": (produce, IDEMPOTENT, PRODUCE),
+    "produce_transactional": (produce, {"acks": -1, "transactional_id": TRANSACTIONAL_ID}, PRODUCE),
     "produce_gzip": (produce, LARGE | {"codec": "gzip"}, PRODUCE),
     "produce_snappy": (produce, LARGE | {"codec": "snappy"}, PRODUCE),
     "produce_lz4": (produce, LARGE | {"codec": "lz4"}, PRODUCE),
     "produce_zstd": (produce, LARGE | {"codec": "zstd"}, PRODUCE),
-    "produce_100_partitions": (produce, {"partitions": 100}, PRODUCE),
-    "produce_5_pipelined": (produce, {"pipelined": 5}, PRODUCE),
-    "produce_5_pipelined_idempotent": (produce, {"pipelined": 5, "acks": -1, "idempotent": True}, PRODUCE),
-    "produce_4_connections": (produce, {"connections": 4}, PRODUCE),
+    "produce_100_partitions": (produce, {"partitions": 100}, PRODUCE | {"pwrite64": 100}),
+    "produce_5_pipelined": (produce, {"pipelined": 5}, GATHERED),
+    # After a crash, a single node recognizes only a producer's last batch as a duplicate. So it acknowledges each
+    # batch of an idempotent producer before it writes the next.
+    "produce_5_pipelined_idempotent": (
+        produce,
+        IDEMPOTENT | {"pipelined": 5},
+        {"epoll_wait": 5, "recvfrom": 1, "pwrite64": 5, "sendto": 5},
+    ),
+    "produce_4_connections": (produce, {"connections": 4}, GATHERED | {"recvfrom": 4, "sendto": 4}),
     "produce_v3": (produce, {"version": 3}, PRODUCE),
     "produce_v12": (produce, {"version": 12}, PRODUCE),
     "produce_authorizer": (produce, {"settings": AUTHORIZER}, PRODUCE),
     "produce_tls": (produce, {"tls": True}, PRODUCE),
     "produce_tls_16_kb": (produce, LARGE | {"tls": True}, PRODUCE),
-    "fetch_small": (fetch, {}, FETCH),
-    "fetch_large": (fetch, LARGE | {"batches": 4}, FETCH),
-    "fetch_lagging": (lagging_fetch, {}, FETCH),
-    "fetch_session": (fetch, {"session": True}, FETCH),
-    "fetch_session_large": (fetch, LARGE | {"batches": 4, "session": True}, FETCH),
-    "fetch_session_10_partitions": (fetch, {"session": True, "partitions": 10}, FETCH),
-    "fetch_read_committed": (fetch, {"read_committed": True}, FETCH),
-    "fetch_v4": (fetch, {"version": 4}, FETCH),
-    "fetch_v12_session": (fetch, {"version": 12, "session": True}, FETCH),
-    "fetch_authorizer": (fetch, {"settings": AUTHORIZER}, FETCH),
-    "fetch_tls": (fetch, {"tls": True}, FETCH),
-    "fetch_tls_large": (fetch, LARGE | {"batches": 4, "tls": True}, FETCH),
-    "fetch_woken": (woken_fetch, {}, FETCH),
-    "fetch_woken_session": (woken_fetch, {"session": True}, FETCH),
-    "fetch_woken_3_consumers": (woken_fetch, {"consumers": 3}, FETCH),
-    "fetch_woken_from_other_loop": (woken_fetch, {"settings": TWO_LOOPS}, FETCH),
-    "fetch_timeout": (expired_fetch, {}, FETCH),
-    "fetch_timeout_session": (expired_fetch, {"session": True}, FETCH),
+    "fetch_small": (fetch, {}, SMALL_FETCH),
+    "fetch_large": (fetch, LARGE | {"batches": 4}, LARGE_FETCH),
+    # Away from the end of the log, the broker reads batch headers to find where the response starts and ends.
+    "fetch_lagging": (lagging_fetch, {}, LARGE_FETCH | {"preadv2": 3}),
+    "fetch_session": (fetch, {"session": True}, SMALL_FETCH),
+    "fetch_session_large": (fetch, LARGE | {"batches": 4, "session": True}, LARGE_FETCH),
+    "fetch_session_10_partitions": (fetch, {"session": True, "partitions": 10}, SMALL_FETCH | {"pread64": 10}),
+    "fetch_read_committed": (transactional_fetch, {"committed": True}, SMALL_FETCH),
+    "fetch_read_committed_aborted": (transactional_fetch, {"committed": False}, SMALL_FETCH),
+    "fetch_v4": (fetch, {"version": 4}, SMALL_FETCH),
+    "fetch_v12_session": (fetch, {"version": 12, "session": True}, SMALL_FETCH),
+    "fetch_authorizer": (fetch, {"settings": AUTHORIZER}, SMALL_FETCH),
+    "fetch_tls": (fetch, {"tls": True}, TLS_FETCH),
+    "fetch_tls_large": (fetch, LARGE | {"batches": 4, "tls": True}, TLS_FETCH),
+    "fetch_woken": (woken_fetch, {}, WOKEN),
+    "fetch_woken_session": (woken_fetch, {"session": True}, WOKEN),
+    "fetch_woken_3_consumers": (woken_fetch, {"consumers": 3}, WOKEN | {"recvfrom": 4, "pread64": 3, "sendto": 4}),
+    # The write goes to the other loop's eventfd.
+    "fetch_woken_from_other_loop": (woken_fetch, {"settings": TWO_LOOPS}, WOKEN | {"write": 1}),
+    "fetch_timeout": (expired_fetch, {}, EXPIRED),
+    "fetch_timeout_session": (expired_fetch, {"session": True}, EXPIRED),
 }
 
 

@@ -8,12 +8,21 @@ import struct
 import subprocess
 from pathlib import Path
 
+import bulk_requests
 import harness
-from bulk_requests import decode, error_codes, frame
+import wire
+from bulk_requests import decode, error_codes
 from tracer import TIMEOUT_SECONDS, Events, Tracer, spin_until
 
 WALL_CLOCK_START_SECONDS = 1_800_000_000
-SETTINGS = {"cordwood.inspector.listener": "", "num.network.threads": 1}
+SETTINGS = {"cordwood.inspector.listener": "", "num.network.threads": 1, "transaction.state.log.num.partitions": 1}
+
+
+def frame(api, version, values):
+    """A request with its length. Its client id is too long for the small-string buffer."""
+    request = bulk_requests.frame(api, version, values)
+    request = request[4:12] + wire.string("a-client-id-that-fits-into-no-small-string") + request[14:]
+    return struct.pack(">i", len(request)) + request
 
 
 def build_preloads(folder):
@@ -63,18 +72,18 @@ class Connection:
         data, self._received = self._received[:size], self._received[size:]
         return data
 
-    def receive(self, api, version):
-        """Returns the next response, which must have no error."""
+    def receive(self, api, version, check=True):
+        """Returns the next response. With `check`, it must have no error."""
         response = decode(api, version, self._take(int.from_bytes(self._take(4))))
-        assert not error_codes(response), response
+        assert not (check and error_codes(response)), response
         return response
 
     def has_response(self):
         return bool(self._received) or unread_bytes(*reversed(self._ports)) > 0
 
-    def call(self, api, version, values):
+    def call(self, api, version, values, check=True):
         self._broker.deliver({self: frame(api, version, values)})
-        return self.receive(api, version)
+        return self.receive(api, version, check)
 
 
 class TlsConnection(Connection):

@@ -11,12 +11,13 @@ import lz4.frame
 import snappy
 import wire
 import zstandard
-from bulk_requests import frame
-from traced_broker import TlsConnection
+from traced_broker import TlsConnection, frame
 
 NEWEST_PRODUCE, NEWEST_FETCH = 13, 18
 # Longer than the small-string buffer, so that each copy of it would allocate.
 TOPIC = "a-topic-with-a-name-that-fits-into-no-small-string"
+TRANSACTIONAL_ID = "a-transactional-id-of-some-length"
+TRANSACTIONAL = 0x10  # in the attributes of a batch
 ONE_RECORD, RECORDS_IN_16_KB = 1, 150
 
 
@@ -42,9 +43,11 @@ def payload(count, codec):
     return CODECS[codec][1](b"".join(wire.record(i, None, values.randbytes(50).hex().encode()) for i in range(count)))
 
 
-def make_batch(count, codec, timestamp, **fields):
+def make_batch(count, codec, timestamp, flags=0, **fields):
     # The checksum of wire.batch() is too slow for large batches.
-    batch = wire.batch([], timestamp, CODECS[codec][0], count=count, payload=payload(count, codec), crc=0, **fields)
+    batch = wire.batch(
+        [], timestamp, CODECS[codec][0] | flags, count=count, payload=payload(count, codec), crc=0, **fields
+    )
     return batch[:17] + struct.pack(">I", crc32c.crc32c(batch[21:])) + batch[21:]
 
 
@@ -54,7 +57,7 @@ class Producer:
     def __init__(self, broker, *, records=ONE_RECORD, partitions=1, codec="none", acks=1, version=NEWEST_PRODUCE):
         self.broker, self.partitions, self.records = broker, partitions, records
         self._codec, self._acks, self._version = codec, acks, version
-        self._identity = {}
+        self._identity, self._transactional_id = {}, None
         self.admin = broker.connect()
         topic = {"name": TOPIC, "num_partitions": partitions, "replication_factor": 1}
         self.topic_id = self.admin.call("CreateTopics", 7, {"topics": [topic]})["topics"][0]["topic_id"]
@@ -65,18 +68,31 @@ class Producer:
             data = [{"index": index, "records": batch} for index in range(partitions)[first : first + 10]]
             self.admin.call("Produce", 9, {"acks": 1, "topic_data": [{"name": TOPIC, "partition_data": data}]})
 
-    def make_idempotent(self):
-        response = self.admin.call("InitProducerId", 4, {})
+    def make_idempotent(self, transactional_id=None):
+        """With a transactional id, the next request begins a transaction."""
+        self._transactional_id = transactional_id
+        if transactional_id:
+            self.admin.call("FindCoordinator", 1, {"key": transactional_id, "key_type": 1}, check=False)
+        request = {"transactional_id": transactional_id, "transaction_timeout_ms": 60_000}
+        response = self.admin.call("InitProducerId", 4, request)
         self._identity = {key: response[key] for key in ("producer_id", "producer_epoch")}
+
+    def end_transaction(self, committed):
+        request = {"transactional_id": self._transactional_id, **self._identity, "committed": committed}
+        response = self.admin.call("EndTxn", 5, request)
+        self._identity = {key: response[key] for key in self._identity}
+        self.end_offset = self._first_offset = self.end_offset + 1
 
     def request(self):
         """Returns the next request, and notes the offsets that it will get."""
         sequence = {"base_sequence": self.end_offset - self._first_offset} if self._identity else {}
-        self.last_batch = make_batch(self.records, self._codec, self.broker.now_ms(), **self._identity, **sequence)
+        fields = {"flags": TRANSACTIONAL if self._transactional_id else 0, **self._identity, **sequence}
+        self.last_batch = make_batch(self.records, self._codec, self.broker.now_ms(), **fields)
         self.end_offset += self.records
         data = [{"index": index, "records": self.last_batch} for index in range(self.partitions)]
         topic = {"name": TOPIC, "topic_id": self.topic_id, "partition_data": data}
-        return frame("Produce", self._version, {"acks": self._acks, "timeout_ms": 30_000, "topic_data": [topic]})
+        values = {"transactional_id": self._transactional_id, "acks": self._acks, "timeout_ms": 30_000}
+        return frame("Produce", self._version, {**values, "topic_data": [topic]})
 
     def receive(self, connection):
         """Returns the base offset, which is the same in all partitions."""
@@ -94,11 +110,13 @@ def connect(broker, tls):
     return TlsConnection(broker, *tls) if tls else broker.connect()
 
 
-def produce(broker, *, tls=None, connections=1, pipelined=1, idempotent=False, acks=1, **options):
+def produce(
+    broker, *, tls=None, connections=1, pipelined=1, idempotent=False, transactional_id=None, acks=1, **options
+):
     """One round: `pipelined` requests on each of `connections`, which all arrive together."""
     producer = Producer(broker, acks=acks, **options)
-    if idempotent:
-        producer.make_idempotent()
+    if idempotent or transactional_id:
+        producer.make_idempotent(transactional_id)
     clients = [connect(broker, tls) for _ in range(connections)]
 
     def run_round():
@@ -180,6 +198,26 @@ def lagging_fetch(broker, **options):
         with broker.counting():
             broker.deliver({consumer.connection: consumer.request(max_bytes=4 * len(producer.last_batch) + 100)})
         consumer.receive(4)
+
+    return run_round
+
+
+def transactional_fetch(broker, *, committed):
+    """One round: a read_committed fetch that finds one new transaction with its marker."""
+    producer = Producer(broker, acks=-1)
+    producer.make_idempotent(TRANSACTIONAL_ID)
+    consumer = Consumer(producer, read_committed=True)
+
+    def run_round():
+        producer.append()
+        producer.end_transaction(committed)
+        with broker.counting():
+            broker.deliver({consumer.connection: consumer.request()})
+        [partition] = consumer.connection.receive("Fetch", NEWEST_FETCH)["responses"][0]["partitions"]
+        assert [offset for offset, _ in wire.batches(partition["records"])] == [consumer.offset, consumer.offset + 1]
+        aborted = [each["first_offset"] for each in partition["aborted_transactions"]]
+        assert aborted == ([] if committed else [consumer.offset])
+        consumer.offset = producer.end_offset
 
     return run_round
 
