@@ -81,7 +81,8 @@ class Generator:
             "server_cores": cpu.total / seconds,
             "generator_cores": counts["generator_cpu_s"] / seconds,
             "generator_busy": counts["generator_cpu_s"] / seconds / self._threads,
-            "idle_share": idle / seconds / (os.cpu_count() or 1),
+            "idle_cores": idle / seconds,
+            "other_cores": max(0, (os.cpu_count() or 1) - (idle + cpu.total + counts["generator_cpu_s"]) / seconds),
         }
 
     def _read_line(self) -> str:

@@ -20,6 +20,9 @@ BATCHES_16K = Load("produce", connections=10, in_flight=5, records_per_batch=148
 ONE_RECORD = Load("produce", connections=100)
 # Receiving copies the bytes and sendfile does not, so the generator needs more threads for a fetch.
 FETCH = Load("fetch", connections=10, threads=min(10, len(os.sched_getaffinity(0))))
+# Kafka handles one request of a connection at a time. With a single producer, a slow moment would build up a queue of
+# requests that a real client would have merged into one batch.
+TAILING = Load("latency", connections=PARTITIONS, in_flight=5)
 READERS = 4
 LATENCY_ROUNDS = 5
 
@@ -72,12 +75,13 @@ class RawRows:
         return run_load(peer, topic, dataclasses.replace(ONE_RECORD, seconds=self._seconds))
 
     def latency(self, peer: Peer) -> Figures:
-        return run_load(peer, peer.kept_topic("latency", 1), Load("latency", rate=2000, seconds=2 * self._seconds))
+        load = dataclasses.replace(TAILING, rate=2000, seconds=2 * self._seconds)
+        return run_load(peer, peer.kept_topic("latency", PARTITIONS), load)
 
     def busy_latency(self, peer: Peer) -> Figures:
         """For the warm-up: 2,000 records per second would take minutes to get a waiting fetch's code compiled."""
-        load = Load("latency", connections=PARTITIONS, rate=10_000, seconds=self._seconds)
-        return run_load(peer, peer.kept_topic("busy latency", PARTITIONS), load)
+        load = dataclasses.replace(TAILING, rate=10_000, seconds=self._seconds)
+        return run_load(peer, peer.kept_topic("latency", PARTITIONS), load)
 
     def latency_beside_readers(self, is_cold: bool, peer: Peer) -> Figures:
         """Measures for as long as other consumers read a topic as fast as they can: once if it is cold."""
@@ -85,7 +89,7 @@ class RawRows:
         write_back(peer, old, evict=is_cold)
         limit = Load("fetch", megabytes=self._megabytes) if is_cold else Load("fetch", seconds=self._seconds)
         with (
-            connected(peer, peer.kept_topic("latency", 1), Load("latency", rate=1000)) as tail,
+            connected(peer, peer.kept_topic("latency", PARTITIONS), dataclasses.replace(TAILING, rate=1000)) as tail,
             connected(peer, old, dataclasses.replace(limit, connections=READERS)) as readers,
         ):
             disk_before = disk_bytes_read(peer)

@@ -36,11 +36,11 @@ FETCH = Line("raw/fetch", "cpu_s_per_gb", "CPU seconds per GB fetched: 1 MiB at 
 FLUSH = Line(
     "raw/flush",
     "records_per_s",
-    "records per second with `flush.messages=1`, 100 producers",
+    "records per second with `flush.messages=1`: 100 producers, 10 partitions",
     "records per second with fsync",
     is_rate=True,
 )
-P50 = Line("raw/latency", "p50_us", "produce-to-consume latency at 2,000 records per second, p50 in us", "latency, p50")
+P50 = Line("raw/latency", "p50_us", "produce-to-consume latency at 2,000 records per second over 10 partitions, p50 in us", "latency, p50")
 P99 = Line("raw/latency", "p99_us", "the same, p99", "latency, p99")
 CACHED = Line(
     "raw/latency-cached",
@@ -55,6 +55,8 @@ CPU_LINES = [BATCHES, PIPELINED, SINGLE, FETCH]
 LINES = [*CPU_LINES, FLUSH, P50, P99, CACHED, COLD]
 # A generator thread that is busier than this may have limited the broker's rate.
 MAX_GENERATOR_BUSY = 0.9
+# If other processes use more than this, the latencies are theirs.
+MAX_OTHER_CORES = 0.1
 
 
 def advantage(results: Results, line: Line, other: str) -> float | None:
@@ -166,6 +168,8 @@ def report_targets(results: Results, page: Page) -> None:
     for line in [*CPU_LINES, FLUSH]:
         busy = results.median(line.row, CORDWOOD, "generator_busy")
         page.target(f"{line.label}: busy share of a generator thread", busy, at_most=MAX_GENERATOR_BUSY)
+    other = results.median(P50.row, CORDWOOD, "other_cores")
+    page.target("cores that other processes used during the latency row", other, at_most=MAX_OTHER_CORES)
 
 
 def report(results: Results, page: Page) -> None:
