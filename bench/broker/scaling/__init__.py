@@ -2,7 +2,7 @@
 
 curves.py        the CPU time of a constant load at each point of the three axes
 idle_clients.py  the clients for the two loads in which most partitions or connections have nothing to do
-life_cycle.py    creating, killing, starting, stopping and deleting 10,000 partitions
+life_cycle.py    creating, killing, starting and stopping 10,000 partitions
 """
 
 from ..page import Page

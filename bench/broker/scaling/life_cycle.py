@@ -3,39 +3,40 @@
 A start counts from exec until every partition has returned its end offset, which must be the one from before.
 """
 
+import contextlib
 import functools
 import shutil
 import struct
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import harness
 import wire
 
 from .. import BenchmarkError
-from ..page import Page
+from ..page import Cell, Page
 from ..peers import CORDWOOD, TIMEOUT_SECONDS, Peer
 from ..results import Figures, Results
 from ..session import Session
 from .idle_clients import PartitionError, end_offsets
 
-KEY = "scaling/life-cycle"
+CRASH = "scaling/start-crash"
+RESTART = "scaling/start-restart"
 PARTITIONS = 10_000
 SMOKE_PARTITIONS = 100
-ROUNDS = 3
 PRODUCE = 0
 # As long as the interval of the high watermark checkpoint, the most expensive of the frequent tasks.
 IDLE_SECONDS = 5
 MAX_START_SECONDS = 2
-STEPS = {
-    "create_s": "create the topic, seconds",
-    "start_after_kill_s": "start after `kill -9`, seconds",
-    "first_produce_s": "the first produce to all partitions after that, seconds",
-    "stop_s": "clean stop, which fsyncs every partition, seconds",
-    "clean_start_s": "start after the clean stop, seconds",
-    "idle_cpu_percent": "CPU use while idle, percent of a core",
-    "start_with_old_snapshots_s": "start after another `kill -9`, with outdated producer snapshots, seconds",
-}
+STEPS = (
+    (CRASH, "create_s", "create the topic, seconds"),
+    (CRASH, "start_after_kill_s", "start after `kill -9`, seconds"),
+    (CRASH, "first_produce_s", "the first produce to all partitions after that, seconds"),
+    (RESTART, "stop_s", "clean stop, which fsyncs every partition, seconds"),
+    (RESTART, "clean_start_s", "start after the clean stop, seconds"),
+    (RESTART, "idle_cpu_percent", "CPU use while idle, percent of a core"),
+    (RESTART, "start_after_kill_s", "start after `kill -9` with an outdated snapshot in every partition, seconds"),
+)
 
 
 def timed(action: Callable[[], object]) -> float:
@@ -66,6 +67,9 @@ class LargeBroker:
         self._end_offset += 1
         self._check_end_offsets()
 
+    def kill(self) -> None:
+        self._peer.server.kill()
+
     def stop(self) -> None:
         if code := self._peer.server.stop(TIMEOUT_SECONDS):
             raise BenchmarkError(f"{self._peer.name} stopped with exit code {code}")
@@ -94,32 +98,47 @@ class LargeBroker:
             raise BenchmarkError(f"not every partition of {self._peer.name} ends at offset {self._end_offset}")
 
 
-def one_round(session: Session, name: str) -> Figures:
+@contextlib.contextmanager
+def new_broker(session: Session, name: str) -> Iterator[LargeBroker]:
     with session.new_peer(name) as peer:
-        broker = LargeBroker(peer, SMOKE_PARTITIONS if session.smoke else PARTITIONS)
+        yield LargeBroker(peer, SMOKE_PARTITIONS if session.smoke else PARTITIONS)
+    shutil.rmtree(peer.folder)
+
+
+def first_crash(session: Session, name: str) -> Figures:
+    with new_broker(session, name) as broker:
         figures = {"create_s": timed(broker.create_topic)}
         broker.produce()
-        peer.server.kill()
+        broker.kill()
         figures["start_after_kill_s"] = timed(broker.start)
         figures["first_produce_s"] = timed(broker.produce)
-        figures["stop_s"] = timed(broker.stop)
-        figures["clean_start_s"] = timed(broker.start)
+        return figures
+
+
+def restart_and_crash(session: Session, name: str) -> Figures:
+    """A clean stop leaves a snapshot in each partition. After further records, recovery must delete them all."""
+    with new_broker(session, name) as broker:
+        broker.create_topic()
+        broker.produce()
+        figures = {"stop_s": timed(broker.stop), "clean_start_s": timed(broker.start)}
         figures["idle_cpu_percent"] = broker.idle_cpu_percent(session.seconds if session.smoke else IDLE_SECONDS)
         broker.produce()
-        peer.server.kill()
-        figures["start_with_old_snapshots_s"] = timed(broker.start)
-    shutil.rmtree(peer.folder)
-    return figures
+        broker.kill()
+        figures["start_after_kill_s"] = timed(broker.start)
+        return figures
 
 
 def run(session: Session) -> None:
-    if session.selects(KEY):
-        turns = {name: functools.partial(one_round, session, name) for name in session.names([CORDWOOD])}
-        session.take_turns(KEY, turns, "start_after_kill_s", ROUNDS)
+    # The second row has one round, because its stop and its cleanup take long.
+    for key, one_round, rounds in ((CRASH, first_crash, 3), (RESTART, restart_and_crash, 1)):
+        if session.selects(key):
+            turns = {name: functools.partial(one_round, session, name) for name in session.names([CORDWOOD])}
+            session.take_turns(key, turns, "start_after_kill_s", rounds)
 
 
 def report(results: Results, page: Page) -> None:
-    rows = [[title, results.spread(KEY, CORDWOOD, figure)] for figure, title in STEPS.items()]
+    rows: list[list[Cell]] = [[title, results.spread(key, CORDWOOD, figure)] for key, figure, title in STEPS]
     page.table("scaling-life-cycle", [f"{PARTITIONS:,} partitions with records", "Cordwood"], rows)
-    for figure in ("start_after_kill_s", "start_with_old_snapshots_s"):
-        page.target(STEPS[figure], results.median(KEY, CORDWOOD, figure), at_most=MAX_START_SECONDS)
+    for key, figure, title in STEPS:
+        if figure == "start_after_kill_s":
+            page.target(title, results.median(key, CORDWOOD, figure), at_most=MAX_START_SECONDS)
