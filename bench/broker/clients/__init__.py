@@ -1,7 +1,8 @@
 """The suite `clients`: the broker's CPU time per record with Java's and librdkafka's producers and consumers.
 
-Both products get the same records from the same client with the same settings. A faster broker leaves the client less
-time to fill its batches, so it may get smaller ones, which cost more per record. The results are not corrected for
+Both products get the same records from the same client with the same settings. Small batches cost more per record, so
+most rows make their size independent of the broker: Java's batches are full, or the rate or the transactions set their
+size. librdkafka's batches are rarely full, and a faster broker gets smaller ones. The results are not corrected for
 that, because a user would see it too. The report shows the mean sizes that each broker got.
 """
 
@@ -19,16 +20,21 @@ from .tables import COST, report
 from .workloads import REPLICATED, SINGLE_NODE
 
 __all__ = ["report", "run"]
-ROUNDS = 7
+ROUNDS = 5
+# A warm-up needs several passes over all rows to see a trend, so its rounds are shorter.
+WARM_UP_SCALE = 0.5
 CLUSTER_HEAP_GIB = 1
 CLUSTER_SETTINGS = {CORDWOOD: {}, KAFKA: {**KAFKA_SETTINGS, "replica.socket.receive.buffer.bytes": "-1"}}
 
 
 def run(session: Session) -> None:
     rounds = Rounds(session)
-    rows = [Row(workload.key, functools.partial(rounds.measure, workload), COST) for workload in SINGLE_NODE]
-    session.warm_up("clients", rows, share=1.5)
-    for row in rows:
+
+    def rows(scale: float) -> list[Row]:
+        return [Row(one.key, functools.partial(rounds.measure, one, scale=scale), COST) for one in SINGLE_NODE]
+
+    session.warm_up("clients", rows(WARM_UP_SCALE), share=1.6)
+    for row in rows(1):
         session.compare(row, ROUNDS)
     if session.selects(REPLICATED.key):
         compare_clusters(session, rounds)
@@ -46,5 +52,5 @@ def compare_clusters(session: Session, rounds: Rounds) -> None:
                 turns[kind] = functools.partial(rounds.measure, REPLICATED, peer)
         if KAFKA in turns:
             # Three JVMs share the cores, so they need longer than one.
-            session.warm_up_turns("the cluster", {REPLICATED.key: lambda: turns[KAFKA]()[COST]}, share=1.5)
+            session.warm_up_turns("the cluster", {REPLICATED.key: lambda: turns[KAFKA]()[COST]}, share=2)
         session.take_turns(REPLICATED.key, turns, COST, ROUNDS)

@@ -50,9 +50,9 @@ class Rounds:
         self._workers: dict[str, Worker] = {}
         self._ids = itertools.count()
 
-    def measure(self, workload: Workload, peer: Peer) -> Figures:
+    def measure(self, workload: Workload, peer: Peer, scale: float = 1) -> Figures:
         """A record counts once when it is acknowledged, and once for each consumer that receives it."""
-        records = max(1, round(workload.records * self._session.seconds))
+        records = max(1, round(workload.records * self._session.seconds * scale))
         if workload.producers:
             with peer.topic(workload.partitions) as topic:
                 return self._measure_on(workload, peer, topic, records)

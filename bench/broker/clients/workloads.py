@@ -29,15 +29,17 @@ class Workload:
 
 
 def compressed(codec: str, records: int) -> Workload:
-    return Workload(codec, f"Java producer, {codec}", records, producer_settings={"compression.type": codec})
+    """Compression limits the client, so with the default linger.ms its batches would shrink beside a busier broker."""
+    settings = {"compression.type": codec, "linger.ms": "100"}
+    return Workload(codec, f"Java producer, {codec}", records, producer_settings=settings)
 
 
 SINGLE_NODE = [
-    Workload("java-produce", "Java producer (idempotent by default)", 400_000),
+    Workload("java-produce", "Java producer (idempotent by default)", 300_000),
     Workload(
         "java-produce-plain",
         "Java producer without idempotence",
-        400_000,
+        300_000,
         producer_settings={"enable.idempotence": "false"},
     ),
     Workload("librdkafka-produce", "librdkafka producer", 400_000, LIBRDKAFKA),
@@ -48,18 +50,18 @@ SINGLE_NODE = [
         LIBRDKAFKA,
         producer_settings={"enable.idempotence": "true"},
     ),
-    compressed("gzip", 120_000),
-    compressed("snappy", 300_000),
-    compressed("lz4", 300_000),
-    compressed("zstd", 200_000),
-    Workload("100-partitions", "Java producer, 100 partitions", 400_000, partitions=100),
+    compressed("gzip", 70_000),
+    compressed("snappy", 200_000),
+    compressed("lz4", 200_000),
+    compressed("zstd", 120_000),
+    Workload("100-partitions", "Java producer, 100 partitions", 250_000, partitions=100),
     Workload(
-        "transactions", "8 Java producers, transactions of 100 records", 5000, producers=8, records_per_transaction=100
+        "transactions", "8 Java producers, transactions of 100 records", 8000, producers=8, records_per_transaction=100
     ),
-    Workload("tls-produce", "Java producer over TLS", 250_000, uses_tls=True),
-    Workload("java-consume", "Java consumer", 1_000_000, producers=0, consumers=1),
-    Workload("librdkafka-consume", "librdkafka consumer", 1_000_000, LIBRDKAFKA, producers=0, consumers=1),
-    Workload("tls-consume", "Java consumer over TLS", 1_000_000, producers=0, consumers=1, uses_tls=True),
+    Workload("tls-produce", "Java producer over TLS", 160_000, uses_tls=True),
+    Workload("java-consume", "Java consumer", 600_000, producers=0, consumers=1),
+    Workload("librdkafka-consume", "librdkafka consumer", 600_000, LIBRDKAFKA, producers=0, consumers=1),
+    Workload("tls-consume", "Java consumer over TLS", 600_000, producers=0, consumers=1, uses_tls=True),
     Workload("tailing", "10 Java consumers tail 10,000 records/s", 10_000, consumers=10, is_paced=True),
 ]
-REPLICATED = Workload("replicated", "Java producer, replication factor 3", 200_000)
+REPLICATED = Workload("replicated", "Java producer, replication factor 3", 120_000)
