@@ -18,3 +18,4 @@ set_target_properties(data_path_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAK
 target_compile_options(data_path_bench PRIVATE -Wno-mismatched-new-delete)
 
 add_subdirectory(broker)
+add_subdirectory(sharing)
