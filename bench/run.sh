@@ -7,6 +7,7 @@
 #   bench/run.sh coordinators [OPTIONS]      transactions and offset commits, over the network
 #   bench/run.sh replication [OPTIONS]       three brokers: acks=all, follower catch-up and restarts
 #   bench/run.sh security [OPTIONS]          the cost of ACLs, over the network
+#   bench/run.sh sharing [OPTIONS]           the locks and cache lines that event loops share
 #   bench/run.sh fixture [OPTIONS]           starting and stopping a broker from Python
 # CORDWOOD_KAFKA_LIBS names the folder of Apache Kafka's jars.
 set -euo pipefail
@@ -28,6 +29,12 @@ case ${1:-} in
   replication | security)
     ninja -C build/bench cordwood "bench/$1_load" >/dev/null
     CORDWOOD_BINARY=build/bench/cordwood exec python3 "bench/$1.py" "${@:2}"
+    ;;
+  sharing)
+    cmake --preset tsan >/dev/null
+    ninja -C build/tsan bench/sharing_trace >/dev/null
+    ninja -C build/bench bench/sharing_trace >/dev/null
+    exec python3 bench/sharing/analyze.py "${@:2}"
     ;;
   inspector | fixture)
     ninja -C build/bench cordwood >/dev/null

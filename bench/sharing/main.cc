@@ -66,7 +66,8 @@ Arguments parse(std::span<const std::string> assignments) {
 }
 
 void trace_rounds(Workload& workload, int rounds) {
-  constexpr int kWarmUpRounds = 20;
+  // Enough for the first index entry of each partition, whose file the I/O pool creates.
+  constexpr int kWarmUpRounds = 40;
   for (int round = 0; round < kWarmUpRounds; ++round) workload.run_round();
   int requests = 0;
   start_trace();

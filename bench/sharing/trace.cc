@@ -85,7 +85,7 @@ struct Loop {
     std::int64_t since_ns;
   };
   std::vector<HeldLock> held;
-  std::mutex mu;                                                  // guards `locks`
+  std::mutex mu;  // guards `locks`
   std::map<std::pair<const void*, const void*>, LockSite> locks;  // by lock and caller
 };
 

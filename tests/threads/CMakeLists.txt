@@ -15,3 +15,10 @@ set_source_files_properties(${CMAKE_SOURCE_DIR}/src/cordwood/concurrency_test.cc
 cordwood_test(threads_test SOURCES ${threaded} ${helpers} DEPS cordwood_broker cordwood_net cordwood_client cordwood_inspector
               cordwood_node cordwood_offline cordwood_cordwood
               cordwood_broker_records_metadata_record_testing cordwood_broker_records_group_record_testing LABELS threads TIMEOUT 600)
+
+# Event loops that serve different partitions must share no lock and no variable: docs/internals/scaling.md.
+add_subdirectory(${CMAKE_SOURCE_DIR}/bench/sharing sharing)
+add_dependencies(threads_test sharing_trace)
+add_test(NAME sharing.disjoint_partitions
+         COMMAND python3 -B ${CMAKE_SOURCE_DIR}/bench/sharing/analyze.py --check --instrumented $<TARGET_FILE:sharing_trace>)
+set_tests_properties(sharing.disjoint_partitions PROPERTIES LABELS threads TIMEOUT 600)
