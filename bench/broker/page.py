@@ -89,12 +89,15 @@ class Page:
         if not path.is_file():
             raise BenchmarkError(f"{path} does not exist; --docs names the folder that has it")
         text = path.read_text(encoding="utf-8")
+        missing = []
         for block, parts in self._blocks.items():
             begin, end = f"<!-- bench:{block} -->", f"<!-- /bench:{block} -->"
-            found = re.search(f"{re.escape(begin)}.*?{re.escape(end)}", text, re.DOTALL)
-            if not found:
-                raise BenchmarkError(f"{path} has no place for a block; add the lines {begin} and {end}")
-            text = text[: found.start()] + "\n\n".join([begin, *parts, end]) + text[found.end() :]
+            if found := re.search(f"{re.escape(begin)}.*?{re.escape(end)}", text, re.DOTALL):
+                text = text[: found.start()] + "\n\n".join([begin, *parts, end]) + text[found.end() :]
+            else:
+                missing += [begin, end]
+        if missing:
+            raise BenchmarkError("\n".join([f"{path} has no place for some results; add these lines:", *missing]))
         (docs / "pictures").mkdir(exist_ok=True)
         for name, svg in self._pictures.items():
             (docs / "pictures" / name).write_text(svg, encoding="utf-8")

@@ -101,13 +101,14 @@ class Session(contextlib.ExitStack):
         """Returns the running peer that all suites share. Cordwood and Kafka also have a TLS listener."""
         if name not in self._shared:
             self._shared[name] = self.enter_context(self.new_peer(name, self._key_store))
-            self._is_memory_warm = False
+            self._is_memory_warm &= name != KAFKA
         return self._shared[name]
 
     def stop_peers(self) -> None:
         """Ends the shared peers to free their memory. A later row starts them again, cold."""
         while self._shared:
             self._shared.popitem()[1].__exit__()
+        self._is_memory_warm = False
 
     def warm_up(self, suite: str, rows: Sequence[Row], share: float = 1) -> None:
         """Runs the selected rows on the shared Kafka until they stop improving.
@@ -172,7 +173,7 @@ class Session(contextlib.ExitStack):
         self.results.save()
 
     def keep_memory_warm(self) -> None:
-        """See warm_memory.py. A new JVM uses up the warm memory, so it is warmed again after a peer has started."""
+        """See warm_memory.py. A new JVM uses up the warm memory, so it is warmed again after Kafka has started."""
         if not self.smoke and not self._is_memory_warm:
             self._warm_memory.close()
             self._warm_memory.enter_context(warm_memory(WARM_MEMORY_GIB))

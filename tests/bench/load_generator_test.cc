@@ -154,11 +154,12 @@ TEST(LoadConsumer, RejectsErrorsGapsCorruptionAndEmptyResponses) {
 
 TEST(LoadOptions, ErrorsNameTheOption) {
   const auto error_for = [](const std::vector<std::string_view>& words) { return error_of(parse_options(words)); };
-  EXPECT_EQ(error_for({"produce", "--topic=a", "--seconds=0.5"}), "no error");
+  EXPECT_EQ(error_for({"produce", "--port=1", "--topic=a", "--seconds=0.5"}), "no error");
+  EXPECT_THAT(error_for({"produce", "--topic=a"}), HasSubstr("--port=N is missing"));
   EXPECT_THAT(error_for({"produce", "--topic=a", "--connections=0"}), HasSubstr("--connections needs a number"));
   EXPECT_THAT(error_for({"produce", "--topic=a", "--seconds=nan"}), HasSubstr("--seconds needs a number"));
   EXPECT_THAT(error_for({"produce", "--topic=a", "--size=1"}), HasSubstr("unknown option '--size=1'"));
-  EXPECT_THAT(error_for({"latency", "--topic=a"}), HasSubstr("needs a --rate"));
+  EXPECT_THAT(error_for({"latency", "--port=1", "--topic=a"}), HasSubstr("needs a --rate"));
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 
 namespace cordwood::bench {
 
-const std::string_view kUsage = R"(usage: broker_load MODE --topic=NAME [OPTION]...
+const std::string_view kUsage = R"(usage: broker_load MODE --port=N --topic=NAME [OPTION]...
 
 Sends load to the broker at 127.0.0.1, checks every response, and prints one line of JSON.
 
@@ -18,7 +18,6 @@ Modes:
             each connection has a partition and a consumer of its own
 
 Options:
-  --port=N                    (9092)
   --create=N                  first create the topic with N partitions, unless it exists
   --connections=N             (1)
   --threads=N                 (1)
@@ -100,6 +99,7 @@ Result<Options> parse_options(std::span<const std::string_view> arguments) {
   Options options;
   options.mode = TRY(parse_mode(arguments.empty() ? "" : arguments[0]));
   for (std::string_view word : arguments.subspan(1)) TRY(parse_option(word, options));
+  if (options.port == 0) return Error{Errc::invalid, "--port=N is missing"};
   if (options.topic.empty()) return Error{Errc::invalid, "--topic=NAME is missing"};
   if (options.record_bytes * options.records_per_batch > kMaxBatchBytes) {
     return Error{Errc::invalid, "--record-bytes times --records-per-batch must not exceed 64 MiB"};

@@ -16,7 +16,7 @@ enum class Mode : std::uint8_t { produce, fetch, latency };
 
 struct Options {
   Mode mode = Mode::produce;
-  std::int64_t port = 9092;
+  std::int64_t port = 0;
   std::string topic;
   std::int64_t create = 0;
   std::int64_t connections = 1;

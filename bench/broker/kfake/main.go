@@ -14,12 +14,12 @@ import (
 )
 
 func main() {
-	port := flag.Int("port", 9092, "the port on 127.0.0.1")
+	port := flag.Int("port", 0, "the port on 127.0.0.1")
 	dir := flag.String("dir", "", "the data directory")
 	sync := flag.Bool("sync", false, "call fsync for every batch")
 	flag.Parse()
-	if *dir == "" {
-		log.Fatal("-dir is missing")
+	if *port == 0 || *dir == "" {
+		log.Fatal("-port and -dir are required")
 	}
 	options := []kfake.Opt{
 		kfake.Ports(*port),
