@@ -1,9 +1,9 @@
 """The suite `clients`: the broker's CPU time per record with Java's and librdkafka's producers and consumers.
 
-Both products get the same records from the same client with the same settings. Small batches cost more per record, so
-most rows make their size independent of the broker: Java's batches are full, or the rate or the transactions set their
-size. librdkafka's batches are rarely full, and a faster broker gets smaller ones. The results are not corrected for
-that, because a user would see it too. The report shows the mean sizes that each broker got.
+Both products get the same records from the same client with the same settings. Small batches cost more per record.
+Java's uncompressed batches are full, or the rate or the transactions set their size, so they are alike for both. The
+size of librdkafka's batches and of compressed ones depends on the broker's speed. The results are not corrected for
+that. The report shows the mean sizes, and flags a row in which Kafka got much smaller batches.
 """
 
 import contextlib

@@ -12,6 +12,7 @@ COST = "cpu_us_per_record"
 WORKLOADS = [*SINGLE_NODE, REPLICATED]
 TARGET_RATIO_TO_KAFKA = 4
 TARGET_RATIO_TO_LIMIT = 1.25
+MAX_FAIR_BATCH_RATIO = 1.25
 
 
 def share_of_cost(results: Results, workload: Workload, figure: str) -> float | None:
@@ -56,6 +57,10 @@ def add_target(results: Results, page: Page, workload: Workload) -> None:
         page.target(f"{workload.title}: work relative to Kafka", to_kafka, at_least=TARGET_RATIO_TO_KAFKA)
     if to_kafka < TARGET_RATIO_TO_KAFKA:
         page.target(f"{workload.title}: cost relative to the limit", to_limit, at_most=TARGET_RATIO_TO_LIMIT)
+    batch_ratio = results.ratio(workload.key, "kb_per_batch", CORDWOOD, KAFKA) or 0
+    if batch_ratio > MAX_FAIR_BATCH_RATIO:
+        title = f"{workload.title}: batch size relative to Kafka's; this row favours Cordwood"
+        page.target(title, batch_ratio, at_most=MAX_FAIR_BATCH_RATIO)
 
 
 def report(results: Results, page: Page) -> None:

@@ -29,7 +29,7 @@ class Workload:
 
 
 def compressed(codec: str, records: int) -> Workload:
-    """Compression limits the client, so with the default linger.ms its batches would shrink beside a busier broker."""
+    """Compression limits the client, so the default linger.ms would send many batches before they are full."""
     settings = {"compression.type": codec, "linger.ms": "100"}
     return Workload(codec, f"Java producer, {codec}", records, producer_settings=settings)
 
