@@ -23,7 +23,7 @@ RECORD_BYTES = (100, 1_000, 10_000, 100_000, 1_000_000)
 KAFKA_MAX_COUNT = 1_000
 ROUNDS = 3
 ROUND_SHARE = 0.3  # of --seconds
-WARM_UP_SHARE = 0.2  # of --warm-up; the raw rows have warmed the JVM with the same requests
+WARM_UP_SHARE = 0.2  # of --warm-up, if the raw rows have warmed the JVM already
 MAX_MEGABYTES = 200  # that a round produces
 # A curve may rise by this factor, because more partitions and connections fit the processor's caches less well.
 MAX_GROWTH = 2
@@ -176,7 +176,8 @@ def row_at(session: Session, axis: Axis, curve: Curve, point: int) -> Row:
 
 
 def run(session: Session) -> None:
-    session.warm_up("scaling", [row_at(session, PARTITIONS, curve, 100) for curve in PARTITIONS.curves], WARM_UP_SHARE)
+    warm_up_rows = [row_at(session, PARTITIONS, curve, 100) for curve in PARTITIONS.curves]
+    session.warm_up("scaling", warm_up_rows, WARM_UP_SHARE if session.has_measured else 1)
     for axis in AXES:
         for point in axis.points:
             rows = [row_at(session, axis, curve, point) for curve in axis.curves]
