@@ -61,6 +61,9 @@ foreach(file IN LISTS scenarios)
   script_test(${name} COMMAND tests/with_clients.sh -m pytest -q ${file} TIMEOUT 1500)
 endforeach()
 
+# Counts the allocations and system calls of the release build, which ./dev test makes as well.
+script_test(costs COMMAND tests/with_clients.sh -m pytest -q tests/costs TIMEOUT 1500)
+
 # The harness itself: a test that must fail, so that a green suite means something.
 add_executable(must_fail_test must_fail_test.cc)
 target_link_libraries(must_fail_test PRIVATE cordwood_settings GTest::gtest GTest::gtest_main)

@@ -4,6 +4,7 @@ import time
 
 import pytest
 from costs import measure
+from symbols import describe
 from workloads import produce, woken_fetch
 
 
@@ -40,7 +41,9 @@ def test_operator_new_is_counted(start_traced):
         with broker.counting():
             connection.call("DescribeConfigs", 4, {"resources": [{"resource_type": 4, "resource_name": ""}]})
 
-    assert "x allocation\n      std/" in measure(broker, list_configs).stacks(depth=2)
+    allocations = measure(broker, list_configs).events.allocations
+    innermost = describe(location for _, stack in allocations for location in stack[:2])
+    assert any("operator new" in line for lines in innermost.values() for line in lines)
 
 
 def test_a_pause_changes_nothing(start_traced):

@@ -1,7 +1,10 @@
 """The exact number of heap allocations and system calls for warm produce and fetch requests, on all broker threads.
 
-`pytest tests/costs -s -k NAME --stacks` shows where each of them comes from.
+`./dev scenario tests/costs -s -k NAME --stacks` shows where each of them comes from.
 """
+
+import ctypes
+import os
 
 import harness
 import pytest
@@ -10,7 +13,6 @@ from security_keys import authority
 from workloads import (
     RECORDS_IN_16_KB,
     TOPIC,
-    TRANSACTIONAL_ID,
     expired_fetch,
     fetch,
     lagging_fetch,
@@ -24,6 +26,7 @@ AUTHORIZER = {
     "allow.everyone.if.no.acl.found": "true",
 }
 TWO_LOOPS = {"num.network.threads": 2}
+FILE_READS = {"pread64", "preadv2", "cachestat", "mmap", "mincore", "munmap"}
 LARGE = {"records": RECORDS_IN_16_KB}
 
 # The exact costs of a round. A name that is missing must not occur at all, above all "allocation".
@@ -41,6 +44,18 @@ EXPIRED = REQUEST | {"epoll_wait": 2}
 
 IDEMPOTENT = {"acks": -1, "idempotent": True}
 
+
+def in_openssl(records_read, records_written):
+    """The allocations of OpenSSL 3.0 for one request over TLS 1.3. The broker's own code adds none.
+
+    OpenSSL releases its buffers when they are empty, so that an idle connection does not hold them. Each attempt to
+    read allocates the read buffer again, also the last attempt, which finds nothing. The other allocations are
+    bookkeeping: one for each record that it reads, and three for each that it writes.
+    """
+    read_buffers, write_buffers = records_read + 1, 1
+    return {"allocation": read_buffers + write_buffers + records_read + 3 * records_written}
+
+
 # name -> (workload, its options, costs per round)
 CASES = {
     "produce_one_record": (produce, {}, PRODUCE),
@@ -48,7 +63,8 @@ CASES = {
     "produce_acks_0": (produce, {"acks": 0}, {"epoll_wait": 1, "recvfrom": 1, "pwrite64": 1}),
     "produce_acks_all": (produce, {"acks": -1}, PRODUCE),
     "produce_idempotent": (produce, IDEMPOTENT, PRODUCE),
-    "produce_transactional": (produce, {"acks": -1, "transactional_id": TRANSACTIONAL_ID}, PRODUCE),
+    # These are a ProduceVerification, its transactional id and its list of batches. They can outlive the request.
+    "produce_transactional": (produce, {"acks": -1, "transactional": True}, PRODUCE | {"allocation": 3}),
     "produce_gzip": (produce, LARGE | {"codec": "gzip"}, PRODUCE),
     "produce_snappy": (produce, LARGE | {"codec": "snappy"}, PRODUCE),
     "produce_lz4": (produce, LARGE | {"codec": "lz4"}, PRODUCE),
@@ -66,22 +82,24 @@ CASES = {
     "produce_v3": (produce, {"version": 3}, PRODUCE),
     "produce_v12": (produce, {"version": 12}, PRODUCE),
     "produce_authorizer": (produce, {"settings": AUTHORIZER}, PRODUCE),
-    "produce_tls": (produce, {"tls": True}, PRODUCE),
-    "produce_tls_16_kb": (produce, LARGE | {"tls": True}, PRODUCE),
+    "produce_tls": (produce, {"tls": True}, PRODUCE | in_openssl(1, 1)),
+    "produce_tls_16_kb": (produce, LARGE | {"tls": True}, PRODUCE | in_openssl(2, 1)),
     "fetch_small": (fetch, {}, SMALL_FETCH),
     "fetch_large": (fetch, LARGE | {"batches": 4}, LARGE_FETCH),
     # Away from the end of the log, the broker reads batch headers to find where the response starts and ends.
-    "fetch_lagging": (lagging_fetch, {}, LARGE_FETCH | {"preadv2": 3}),
+    # It also asks the kernel whether sendfile would wait for the disk.
+    "fetch_lagging": (lagging_fetch, {}, LARGE_FETCH | {"preadv2": 3, "cachestat": 1}),
     "fetch_session": (fetch, {"session": True}, SMALL_FETCH),
     "fetch_session_large": (fetch, LARGE | {"batches": 4, "session": True}, LARGE_FETCH),
     "fetch_session_10_partitions": (fetch, {"session": True, "partitions": 10}, SMALL_FETCH | {"pread64": 10}),
     "fetch_read_committed": (transactional_fetch, {"committed": True}, SMALL_FETCH),
-    "fetch_read_committed_aborted": (transactional_fetch, {"committed": False}, SMALL_FETCH),
+    # The transaction index is read 32 entries at a time. In the last eight rounds it has more, and takes two reads.
+    "fetch_read_committed_aborted": (transactional_fetch, {"committed": False}, SMALL_FETCH | {"preadv2": 1.25}),
     "fetch_v4": (fetch, {"version": 4}, SMALL_FETCH),
     "fetch_v12_session": (fetch, {"version": 12, "session": True}, SMALL_FETCH),
     "fetch_authorizer": (fetch, {"settings": AUTHORIZER}, SMALL_FETCH),
-    "fetch_tls": (fetch, {"tls": True}, TLS_FETCH),
-    "fetch_tls_large": (fetch, LARGE | {"batches": 4, "tls": True}, TLS_FETCH),
+    "fetch_tls": (fetch, {"tls": True}, TLS_FETCH | in_openssl(1, 1)),
+    "fetch_tls_large": (fetch, LARGE | {"batches": 4, "tls": True}, TLS_FETCH | in_openssl(1, 5)),
     "fetch_woken": (woken_fetch, {}, WOKEN),
     "fetch_woken_session": (woken_fetch, {"session": True}, WOKEN),
     "fetch_woken_3_consumers": (woken_fetch, {"consumers": 3}, WOKEN | {"recvfrom": 4, "pread64": 3, "sendto": 4}),
@@ -99,6 +117,22 @@ def keys(tmp_path_factory):
     return ca.server().key_store("PEM"), ca.client_context()
 
 
+def can_probe_page_cache(folder):
+    """Old kernels lack cachestat, and some file systems lack RWF_NOWAIT. The broker then makes other calls."""
+    cachestat, whole_file, counts = 451, (ctypes.c_uint64 * 2)(), (ctypes.c_uint64 * 5)()
+    with open(folder / "probe", "w+b", buffering=0) as file:
+        file.write(b"x")
+        try:
+            os.preadv(file.fileno(), [bytearray(1)], 0, os.RWF_NOWAIT)
+        except OSError:
+            return False
+        return ctypes.CDLL(None).syscall(cachestat, file.fileno(), whole_file, counts, 0) == 0 and counts[0] == 1
+
+
+def without_file_reads(costs):
+    return {name: count for name, count in costs.items() if name not in FILE_READS}
+
+
 def allow_reads_and_writes(broker):
     """The topic then has ACLs, so each request has to match one."""
     topic_resource, prefixed, allow, read, write, create = 2, 4, 3, 3, 4, 5
@@ -109,7 +143,7 @@ def allow_reads_and_writes(broker):
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_costs(name, start_traced, stack_depth, request):
+def test_costs(name, start_traced, stack_depth, request, tmp_path):
     workload, options, expected = CASES[name]
     options = dict(options)
     settings = options.pop("settings", {})
@@ -127,4 +161,7 @@ def test_costs(name, start_traced, stack_depth, request):
     print(f"\n{name}: {costs.summary()}")
     if stack_depth:
         print(costs.stacks(stack_depth))
-    assert costs.per_round() == expected, f"to see the stacks, run: pytest tests/costs -s -k {name} --stacks"
+    counted = costs.per_round()
+    if "preadv2" in expected and not can_probe_page_cache(tmp_path):
+        counted, expected = without_file_reads(counted), without_file_reads(expected)
+    assert counted == expected, f"to see the stacks, run: ./dev scenario tests/costs -s -k {name} --stacks"

@@ -16,6 +16,8 @@ from tracer import TIMEOUT_SECONDS, Events, Tracer, spin_until
 
 WALL_CLOCK_START_SECONDS = 1_800_000_000
 SETTINGS = {"cordwood.inspector.listener": "", "num.network.threads": 1, "transaction.state.log.num.partitions": 1}
+# jemalloc would otherwise return memory to the kernel at random moments.
+JEMALLOC_SETTINGS = "background_thread:false,dirty_decay_ms:-1"
 
 
 def frame(api, version, values):
@@ -132,8 +134,7 @@ class TracedBroker(harness.Process):
         self._command = [harness.binary(), "broker"]
         for key, value in settings.items():
             self._command += ["--override", f"{key}={value}"]
-        # jemalloc's own thread wakes up by a clock that the test does not control.
-        own = {"LD_PRELOAD": ":".join(map(str, preloads)), "MALLOC_CONF": "background_thread:false"}
+        own = {"LD_PRELOAD": ":".join(map(str, preloads)), "MALLOC_CONF": JEMALLOC_SETTINGS}
         self._environment = os.environ | own | environment
 
     def start(self):

@@ -256,24 +256,15 @@ class Tracer:
         self.write(registers.rip, BREAKPOINT)
 
     def _stack(self, registers):
-        """Follows the frame pointers. Libraries that are built without them leave gaps."""
+        """Follows the frame pointers. A stack may end early in a library that is built without them."""
         if not self._with_stacks:
             return ()
         stack = os.pread(self._memory, 1 << 16, registers.rsp)
         words = struct.unpack_from(f"{len(stack) // 8}q", stack)
 
-        def is_frame(index):
-            return 0 <= index < len(words) - 1 and self.symbols.locate(words[index + 1]) is not None
-
-        def caller(index):
-            return (words[index] - registers.rsp) // 8
-
         addresses = [registers.rip + 1, words[0]]
         frame = (registers.rbp - registers.rsp) // 8
-        if not is_frame(frame):
-            chains = (i for i in range(len(words)) if is_frame(i) and caller(i) > i and is_frame(caller(i)))
-            frame = next(chains, -1)
-        while is_frame(frame) and len(addresses) < MAX_FRAMES:
+        while 0 <= frame < len(words) - 1 and len(addresses) < MAX_FRAMES:
             addresses.append(words[frame + 1])
-            frame = caller(frame)
+            frame = (words[frame] - registers.rsp) // 8
         return tuple(filter(None, map(self.symbols.locate, addresses)))

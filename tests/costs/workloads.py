@@ -110,13 +110,11 @@ def connect(broker, tls):
     return TlsConnection(broker, *tls) if tls else broker.connect()
 
 
-def produce(
-    broker, *, tls=None, connections=1, pipelined=1, idempotent=False, transactional_id=None, acks=1, **options
-):
+def produce(broker, *, tls=None, connections=1, pipelined=1, idempotent=False, transactional=False, acks=1, **options):
     """One round: `pipelined` requests on each of `connections`, which all arrive together."""
     producer = Producer(broker, acks=acks, **options)
-    if idempotent or transactional_id:
-        producer.make_idempotent(transactional_id)
+    if idempotent or transactional:
+        producer.make_idempotent(TRANSACTIONAL_ID if transactional else None)
     clients = [connect(broker, tls) for _ in range(connections)]
 
     def run_round():
@@ -192,6 +190,7 @@ def lagging_fetch(broker, **options):
     offsets = itertools.cycle([consumer.offset + batches * producer.records for batches in (1, 5, 9, 13)])
     for _ in range(20):
         producer.append()
+    broker.advance_clock(5000)  # The broker assumes that what it has just written is in the page cache.
 
     def run_round():
         consumer.offset = next(offsets)
