@@ -74,8 +74,8 @@ bool is_on_tmpfs(int fd) {
 bool PageCacheProbe::is_cached(int fd, FilePosition position, ByteCount size) {
   if (size <= ByteCount{0} || is_in_memory_.load(std::memory_order_relaxed)) return true;
   const FilePosition end = position + size;
-  if (is_fresh(position, end)) return true;
   if (method_.load(std::memory_order_relaxed) == Method::cachestat) {
+    if (is_fresh(position, end)) return true;
     const std::optional<bool> has_entries = has_cache_entries(fd, position, end);
     if (!has_entries) method_.store(Method::nowait_read, std::memory_order_relaxed);
     // mincore below confirms a miss, because cachestat does not see the pages of a file on overlayfs.

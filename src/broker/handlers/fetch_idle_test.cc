@@ -192,7 +192,11 @@ TEST_P(IdleConsumerTest, HearsOfADeletedTopic) {
   request.topic_names = {kTopic};
   request.timeout_ms = 1000;
   broker_.call<protocol::DeleteTopicsResponse>(request, 5, broker_.connect());
-  EXPECT_EQ(lines_of(waiting).size(), kPartitions);
+  // The partitions are removed one after the other, and the first one makes the response due.
+  const Lines first = lines_of(waiting);
+  ASSERT_FALSE(first.empty());
+  EXPECT_TRUE(first.front().contains(" error ")) << first.front();
+  EXPECT_EQ(poll().size(), kPartitions);
 }
 
 TEST_P(IdleConsumerTest, HearsOfDeletedRecordsAtOnce) {

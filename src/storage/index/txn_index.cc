@@ -76,14 +76,13 @@ Result<std::size_t> TxnIndex::read_entries(std::int64_t first, ReadMode mode, st
   return read_txn_entries(*file_, first, mode, MutableBytesView(buffer).first(into.size() * kEntrySize), into);
 }
 
-// Most readers are near the tail, so the first probe is at the start of the last block.
 Result<std::int64_t> TxnIndex::search_start(Offset from, std::int64_t count, ReadMode mode) const {
   std::int64_t low = 0;
-  std::int64_t high = count;
-  for (std::int64_t probe = count - kTxnBlockEntries; high - low > kTxnBlockEntries; probe = std::midpoint(low, high)) {
+  for (std::int64_t high = count; high - low > kTxnBlockEntries;) {
+    const std::int64_t middle = std::midpoint(low, high);
     AbortedEntry entry;
-    const bool is_below = TRY(read_entries(probe, mode, {&entry, 1})) == 1 && entry.last_offset < from;
-    (is_below ? low : high) = probe;
+    const bool is_below = TRY(read_entries(middle, mode, {&entry, 1})) == 1 && entry.last_offset < from;
+    (is_below ? low : high) = middle;
   }
   return low;
 }
@@ -91,20 +90,33 @@ Result<std::int64_t> TxnIndex::search_start(Offset from, std::int64_t count, Rea
 Result<void> TxnIndex::visit_from(Offset from, ReadMode mode, const Visitor& visit) const {
   if (from.value > max_marker_.load(std::memory_order_acquire)) return {};
   const std::int64_t count = count_.load(std::memory_order_acquire);
+  if (count == 0) return {};
   std::array<AbortedEntry, kTxnBlockEntries> block;
-  for (std::int64_t first = TRY(search_start(from, count, mode)); first < count; first += kTxnBlockEntries) {
-    const auto wanted = static_cast<std::size_t>(std::min(kTxnBlockEntries, count - first));
-    const std::span entries = std::span(block).first(TRY(read_entries(first, mode, std::span(block).first(wanted))));
-    if (first + std::ssize(entries) == count) {
-      // This fails if an append has stored a newer value meanwhile.
-      std::int64_t unknown = kUnknownMarker;
-      max_marker_.compare_exchange_strong(unknown, entries.back().last_offset.value);
-    }
+  const auto read_block = [&](std::int64_t start) -> Result<std::span<AbortedEntry>> {
+    const auto wanted = std::span(block).first(static_cast<std::size_t>(std::min(kTxnBlockEntries, count - start)));
+    return wanted.first(TRY(read_entries(start, mode, wanted)));
+  };
+
+  // Most readers are near the tail, so the last block is tried first.
+  std::int64_t first = std::max<std::int64_t>(0, count - kTxnBlockEntries);
+  std::span<AbortedEntry> entries = TRY(read_block(first));
+  if (first + std::ssize(entries) == count) {
+    // This fails if an append has stored a newer value meanwhile.
+    std::int64_t unknown = kUnknownMarker;
+    max_marker_.compare_exchange_strong(unknown, entries.back().last_offset.value);
+  }
+  if (first > 0 && (entries.empty() || entries.front().last_offset > from)) {
+    first = TRY(search_start(from, first, mode));
+    entries = TRY(read_block(first));
+  }
+  while (true) {
     for (const AbortedEntry& entry : entries) {
       if (entry.last_offset >= from && !visit(entry)) return {};
     }
+    first += kTxnBlockEntries;
+    if (first >= count) return {};
+    entries = TRY(read_block(first));
   }
-  return {};
 }
 
 Result<void> TxnIndex::reserve(std::int64_t entries) {

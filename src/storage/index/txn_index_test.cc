@@ -78,7 +78,7 @@ TEST(TxnIndex, ReadsLittleForAVisitAndNothingAboveTheLastMarker) {
     return fs.calls();
   };
   EXPECT_EQ(reads(1000), 0);
-  EXPECT_EQ(reads(999), 2);
+  EXPECT_EQ(reads(999), 1);
   EXPECT_LE(reads(123), 8);
 
   index->truncate_to({10}).value();
