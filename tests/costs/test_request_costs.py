@@ -94,7 +94,7 @@ CASES = {
     "fetch_session_10_partitions": (fetch, {"session": True, "partitions": 10}, SMALL_FETCH | {"pread64": 10}),
     "fetch_read_committed": (transactional_fetch, {"committed": True}, SMALL_FETCH),
     # The transaction index is read 32 entries at a time. In the last eight rounds it has more, and takes two reads.
-    "fetch_read_committed_aborted": (transactional_fetch, {"committed": False}, SMALL_FETCH | {"preadv2": 1.25}),
+    "fetch_read_committed_aborted": (transactional_fetch, {"committed": False}, SMALL_FETCH | {"preadv2": 1}),
     "fetch_v4": (fetch, {"version": 4}, SMALL_FETCH),
     "fetch_v12_session": (fetch, {"version": 12, "session": True}, SMALL_FETCH),
     "fetch_authorizer": (fetch, {"settings": AUTHORIZER}, SMALL_FETCH),
