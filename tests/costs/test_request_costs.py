@@ -93,7 +93,6 @@ CASES = {
     "fetch_session_large": (fetch, LARGE | {"batches": 4, "session": True}, LARGE_FETCH),
     "fetch_session_10_partitions": (fetch, {"session": True, "partitions": 10}, SMALL_FETCH | {"pread64": 10}),
     "fetch_read_committed": (transactional_fetch, {"committed": True}, SMALL_FETCH),
-    # The transaction index is read 32 entries at a time. In the last eight rounds it has more, and takes two reads.
     "fetch_read_committed_aborted": (transactional_fetch, {"committed": False}, SMALL_FETCH | {"preadv2": 1}),
     "fetch_v4": (fetch, {"version": 4}, SMALL_FETCH),
     "fetch_v12_session": (fetch, {"version": 12, "session": True}, SMALL_FETCH),
