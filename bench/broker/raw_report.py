@@ -40,7 +40,12 @@ FLUSH = Line(
     "records per second with fsync",
     is_rate=True,
 )
-P50 = Line("raw/latency", "p50_us", "produce-to-consume latency at 2,000 records per second over 10 partitions, p50 in us", "latency, p50")
+P50 = Line(
+    "raw/latency",
+    "p50_us",
+    "produce-to-consume latency at 2,000 records per second over 10 partitions, p50 in us",
+    "latency, p50",
+)
 P99 = Line("raw/latency", "p99_us", "the same, p99", "latency, p99")
 CACHED = Line(
     "raw/latency-cached",
