@@ -23,8 +23,15 @@ from .cpu import CpuTime, process_cpu
 CORDWOOD = "cordwood"
 KAFKA = "kafka"
 BARE = "bare"
+GATHERING = "gathering"
 KFAKE = "kfake"
-TITLES = {CORDWOOD: "Cordwood", KAFKA: "Kafka 4.4.0", BARE: "bare server", KFAKE: "kfake"}
+TITLES = {
+    CORDWOOD: "Cordwood",
+    KAFKA: "Kafka 4.4.0",
+    BARE: "bare server",
+    GATHERING: "gathering bare server",
+    KFAKE: "kfake",
+}
 
 Settings = Mapping[str, str]
 DELETE_TOPICS = 20
@@ -49,7 +56,7 @@ def kafka_jvm(heap_gib: int) -> list[str]:
 class Peer:
     """A server process. As a context manager it starts the process, and kills it at the end."""
 
-    kind = ""  # CORDWOOD, KAFKA, BARE or KFAKE. A baseline has the kind CORDWOOD and a name of its own.
+    kind = ""  # CORDWOOD, KAFKA, BARE, GATHERING or KFAKE. A baseline has the kind CORDWOOD and a name of its own.
 
     def __init__(self, name: str, folder: Path) -> None:
         folder.mkdir(parents=True, exist_ok=True)
@@ -197,11 +204,19 @@ class Bare(Peer):
     """The limit: see bare/main.cc. Like Cordwood, it has one thread per core."""
 
     kind = BARE
+    options: tuple[str, ...] = ()
 
     def start(self) -> None:
         threads = len(os.sched_getaffinity(0))
-        command = [PROGRAMS / "bare_server", self.port, self.data, threads]
+        command = [PROGRAMS / "bare_server", self.port, self.data, threads, *self.options]
         self.server.launch([str(word) for word in command], "ready\n", TIMEOUT_SECONDS)
+
+
+class GatheringBare(Bare):
+    """A stricter limit: like Cordwood, it writes the batches of several connections with one system call."""
+
+    kind = GATHERING
+    options = ("--gather",)
 
 
 class Kfake(Peer):

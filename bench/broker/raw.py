@@ -6,12 +6,14 @@ import os
 from pathlib import Path
 
 from .load import Load, connected, run_load
-from .peers import BARE, CORDWOOD, KAFKA, KFAKE, Kfake, Peer
+from .peers import BARE, CORDWOOD, GATHERING, KAFKA, KFAKE, Kfake, Peer
 from .raw_report import report as report
 from .results import Figures
 from .session import Row, Session
 
 ALL = (CORDWOOD, KAFKA, BARE, KFAKE)
+# Only small batches leave room to gather those of several connections.
+SMALL_WRITERS = (*ALL, GATHERING)
 # The bare server has no fsync and reads on its event loops, so it is no limit for the rows that wait for a disk.
 BROKERS = (CORDWOOD, KAFKA, KFAKE)
 
@@ -116,8 +118,8 @@ def run(session: Session) -> None:
     rows = RawRows(session)
     throughput = [
         Row("raw/produce-16k", rows.produce_batches, "cpu_s_per_gb", ALL),
-        Row("raw/produce-pipelined", functools.partial(rows.produce_records, 5), "cpu_us_per_request", ALL),
-        Row("raw/produce-single", functools.partial(rows.produce_records, 1), "cpu_us_per_request", ALL),
+        Row("raw/produce-pipelined", functools.partial(rows.produce_records, 5), "cpu_us_per_request", SMALL_WRITERS),
+        Row("raw/produce-single", functools.partial(rows.produce_records, 1), "cpu_us_per_request", SMALL_WRITERS),
         Row("raw/fetch", rows.fetch, "cpu_s_per_gb", ALL),
         Row("raw/flush", rows.flush, "cpu_us_per_request", BROKERS),
     ]

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from .charts import bar_chart, line_chart
 from .page import Cell, Page
-from .peers import BARE, CORDWOOD, KAFKA, KFAKE, TITLES
+from .peers import BARE, CORDWOOD, GATHERING, KAFKA, KFAKE, TITLES
 from .results import Results, divide
 
 
@@ -104,6 +104,18 @@ def report_limit(results: Results, page: Page) -> None:
         for line in CPU_LINES
     }
     page.chart("limit", "broker-against-limit", title, bar_chart(title, costs))
+    page.table(
+        "gathering",
+        ["CPU us per request", TITLES[GATHERING], "Cordwood's multiple of that"],
+        [
+            [
+                line.label,
+                results.spread(line.row, GATHERING, line.figure),
+                results.ratio(line.row, line.figure, CORDWOOD, GATHERING),
+            ]
+            for line in (PIPELINED, SINGLE)
+        ],
+    )
     peers = (CORDWOOD, KAFKA, KFAKE, BARE)
     page.table(
         "limit",

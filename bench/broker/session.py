@@ -26,7 +26,7 @@ from pathlib import Path
 import security_keys
 from warm_memory import warm_memory
 
-from .peers import BARE, CORDWOOD, KAFKA, KFAKE, Bare, Cordwood, Kafka, Kfake, Peer, Settings
+from .peers import BARE, CORDWOOD, GATHERING, KAFKA, KFAKE, Bare, Cordwood, GatheringBare, Kafka, Kfake, Peer, Settings
 from .results import Figures, Results, describe_machine
 from .stats import Spread, has_stopped_improving, number
 
@@ -95,7 +95,7 @@ class Session(contextlib.ExitStack):
             return Cordwood(name, folder, self._programs[name].resolve(), settings or {})
         if name == KAFKA:
             return Kafka(name, folder, self.heap_gib, settings or {})
-        return Bare(name, folder) if name == BARE else Kfake(name, folder)
+        return {BARE: Bare, GATHERING: GatheringBare, KFAKE: Kfake}[name](name, folder)
 
     def peer(self, name: str) -> Peer:
         """Returns the running peer that all suites share. Cordwood and Kafka also have a TLS listener."""

@@ -43,7 +43,7 @@ Result<void> Loop::run() {
         connection.has_failed = true;
       }
       served_.push_back(&connection);
-      if (append_bytes_ >= kMaxGatheredBytes) TRY(write_and_respond());
+      if (gathering_ == Gathering::per_read || append_bytes_ >= kMaxGatheredBytes) TRY(write_and_respond());
     }
     TRY(write_and_respond());
   }

@@ -12,14 +12,18 @@
 
 namespace cordwood::bench {
 
-// An iteration reads once from each ready connection, writes once to each partition, and sends once on each connection.
+// Which batches share a write.
+enum class Gathering : std::uint8_t { per_read, across_connections };
+
+// An iteration reads once from each ready connection, and sends once on each.
 // A connection that sends anything unexpected is closed.
 //
 // Thread safety: one thread calls run(), and any thread may call adopt().
 class Loop {
  public:
   // `topics` must outlive the loop.
-  Loop(net::UniqueFd epoll, Topics& topics) : epoll_(std::move(epoll)), topics_(topics) {}
+  Loop(net::UniqueFd epoll, Topics& topics, Gathering gathering)
+      : epoll_(std::move(epoll)), topics_(topics), gathering_(gathering) {}
 
   Result<void> adopt(net::UniqueFd socket);
   // Returns only if a log cannot be written or epoll fails.
@@ -54,6 +58,7 @@ class Loop {
 
   net::UniqueFd epoll_;
   Topics& topics_;
+  Gathering gathering_;
   std::vector<Connection*> served_;  // since the last write_and_respond()
   std::vector<Append> appends_;
   std::size_t append_bytes_ = 0;

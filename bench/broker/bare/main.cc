@@ -1,14 +1,15 @@
-// bare_server PORT FOLDER THREADS: the least that any broker must do for the load generator's requests.
+// bare_server PORT FOLDER THREADS [--gather]: the least that any broker must do for the load generator's requests.
 //
 // For a produce it reads the frame, verifies the checksum, sets the offset, writes the batch to the partition's file
-// and sends a canned response. For a fetch it calls sendfile. It uses what a broker could use: batches that arrive
-// together share a pwritev, and their responses share a send. It does not look at records, and has no indexes, producer
-// state, authorization, metrics or fsync.
+// and sends a canned response. For a fetch it calls sendfile. The frames of one read share a pwritev for each
+// partition, and their responses share a send. With --gather, so do the frames of all connections that are ready
+// together. It does not look at records, and has no indexes, producer state, authorization, metrics or fsync.
 #include <fmt/format.h>
 #include <sys/epoll.h>
 
 #include <boost/lexical_cast/try_lexical_convert.hpp>
 #include <csignal>
+#include <string_view>
 #include <thread>
 
 #include "loop.h"
@@ -38,7 +39,8 @@ net::UniqueFd listen_on(std::uint16_t port) {
   return listener;
 }
 
-[[noreturn]] void serve(std::uint16_t port, const std::filesystem::path& folder, std::size_t threads) {
+[[noreturn]] void serve(std::uint16_t port, const std::filesystem::path& folder, std::size_t threads,
+                        Gathering gathering) {
   (void)std::signal(SIGPIPE, SIG_IGN);
   raise_descriptor_limit();
   std::error_code error;
@@ -48,7 +50,7 @@ net::UniqueFd listen_on(std::uint16_t port) {
   Topics topics(folder);
   std::deque<Loop> loops;
   while (loops.size() < threads) {
-    Loop& loop = loops.emplace_back(net::UniqueFd(::epoll_create1(EPOLL_CLOEXEC)), topics);
+    Loop& loop = loops.emplace_back(net::UniqueFd(::epoll_create1(EPOLL_CLOEXEC)), topics, gathering);
     std::thread([&loop] { or_fail(loop.run()); }).detach();
   }
   fmt::print(stderr, "ready\n");
@@ -66,13 +68,16 @@ net::UniqueFd listen_on(std::uint16_t port) {
 
 int main(int argc, char** argv) {
   using boost::conversion::try_lexical_convert;
+  using cordwood::bench::Gathering;
   constexpr int kMaxThreads = 1024;
   int port = 0;
   int threads = 0;
-  if (argc != 4 || !try_lexical_convert(argv[1], port) || port < 1 || port > UINT16_MAX ||
+  const bool gathers = argc == 5 && std::string_view(argv[4]) == "--gather";
+  if ((argc != 4 && !gathers) || !try_lexical_convert(argv[1], port) || port < 1 || port > UINT16_MAX ||
       !try_lexical_convert(argv[3], threads) || threads < 1 || threads > kMaxThreads) {
-    fmt::print(stderr, "usage: bare_server PORT FOLDER THREADS\n");
+    fmt::print(stderr, "usage: bare_server PORT FOLDER THREADS [--gather]\n");
     return 2;
   }
-  cordwood::bench::serve(static_cast<std::uint16_t>(port), argv[2], static_cast<std::size_t>(threads));
+  cordwood::bench::serve(static_cast<std::uint16_t>(port), argv[2], static_cast<std::size_t>(threads),
+                         gathers ? Gathering::across_connections : Gathering::per_read);
 }
