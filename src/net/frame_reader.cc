@@ -10,7 +10,7 @@
 namespace cordwood::net {
 
 // One for each reader, so that a frame does not write to a use count that all connections share.
-struct FrameReader::Sources {
+struct alignas(kFalseSharingBytes / 2) FrameReader::Sources {
   void give_back(MemoryBlock block, std::size_t frame_size, std::size_t charged) const {
     if (frame_size <= kFirstPiece) {
       pool->give_back_small(std::move(block));

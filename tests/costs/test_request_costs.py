@@ -64,7 +64,7 @@ CASES = {
     "produce_acks_all": (produce, {"acks": -1}, PRODUCE),
     "produce_idempotent": (produce, IDEMPOTENT, PRODUCE),
     # These are a ProduceVerification, its transactional id and its list of batches. They can outlive the request.
-    "produce_transactional": (produce, {"acks": -1, "transactional": True}, PRODUCE | {"allocation": 3}),
+    "produce_transactional": (produce, {"acks": -1, "transactional": True}, PRODUCE),
     "produce_gzip": (produce, LARGE | {"codec": "gzip"}, PRODUCE),
     "produce_snappy": (produce, LARGE | {"codec": "snappy"}, PRODUCE),
     "produce_lz4": (produce, LARGE | {"codec": "lz4"}, PRODUCE),

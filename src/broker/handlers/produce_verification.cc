@@ -76,13 +76,13 @@ std::shared_ptr<ProduceVerification> ProduceVerification::inspect(Broker& broker
   };
   if (std::ranges::none_of(scratch.entries, is_transactional)) return nullptr;
 
-  auto self = std::make_shared<ProduceVerification>(broker);
+  auto self = make_shared_reused<ProduceVerification>(broker);
   const std::optional<std::string>& id = scratch.request.transactional_id;
   if (!id || authorise(exchange, Operation::write, Resource::transactional_id, *id) == Verdict::denied) {
     self->request_error_ = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     return self;
   }
-  self->transactional_id_ = *id;
+  self->transactional_id_.assign(*id);
   self->mode_ = transactions::verification_mode_of_produce(exchange.version());
   for (std::size_t entry = 0; entry < scratch.entries.size(); ++entry) self->add(exchange, scratch, entry);
 

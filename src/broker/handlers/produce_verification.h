@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "base/threads/spares.h"
 #include "broker/exchange.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/replication/partition.h"
@@ -65,11 +66,11 @@ class ProduceVerification : public std::enable_shared_from_this<ProduceVerificat
   bool is_finished() const EXCLUDES(mu_);
 
   Broker& broker_;
-  std::string transactional_id_;
+  Reused<std::string, ProduceVerification> transactional_id_;
   transactions::VerificationMode mode_ = transactions::VerificationMode::verify;
   protocol::ErrorCode request_error_ = protocol::ErrorCode::NONE;
   std::optional<storage::TransactionalWrite> producer_;  // the first batch that can be verified
-  std::vector<Batch> batches_;                           // ascending by entry; empty if nothing has to be verified
+  Reused<std::vector<Batch>> batches_;                   // ascending by entry; empty if nothing has to be verified
 
   mutable Mutex mu_;
   bool is_finished_ GUARDED_BY(mu_) = false;
