@@ -81,7 +81,10 @@ bool PageCacheProbe::is_cached(int fd, FilePosition position, ByteCount size) {
     // mincore below confirms a miss, because cachestat does not see the pages of a file on overlayfs.
     if (has_entries.value_or(false) && last_page_is_loaded(fd, position, end)) return true;
   } else if (was_just_written(position, end)) {
-    return true;
+    // A read at the tail has read no header, which would have shown that older writes were evicted.
+    std::byte first{};
+    if (method_.load(std::memory_order_relaxed) == Method::mincore || is_fresh(position, end)) return true;
+    if (try_read(fd, position, MutableBytesView(&first, 1))) return true;
   }
   if (file_pages_are_loaded(fd, position, end)) return true;
   note_miss(end);

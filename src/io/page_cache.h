@@ -22,7 +22,8 @@ namespace cordwood::io {
 //
 // Bytes that were written through this descriptor a moment ago, and not synced since, count as cached without a system
 // call: the kernel cannot evict a page before it has written it back. mincore needs a temporary mapping and so costs
-// three system calls. Where it is the only method, the last MiB written counts as cached at any age.
+// three system calls. Where it is the only method, the last MiB written counts as cached at any age, unless
+// RWF_NOWAIT shows that the first byte of the range is gone.
 //
 // Thread safety: safe for all threads. Every call must pass the same descriptor.
 class PageCacheProbe {

@@ -234,6 +234,14 @@ TEST_P(IdleConsumerTest, AForgottenPartitionWakesNobodyUntilItIsAddedAgain) {
   EXPECT_EQ(poll(), Lines{"6 records"});
 }
 
+TEST_P(IdleConsumerTest, HearsOfARemovedDirectoryWithinFiveSeconds) {
+  const auto log = partition(20)->log();
+  broker_.files().remove_directory_tree(log->directory()).value();
+  EXPECT_FALSE(log->check_files().has_value());
+  broker_.advance({5000});
+  EXPECT_EQ(poll(), Lines{"20 error 56"});
+}
+
 TEST_P(IdleConsumerTest, AChangeSurvivesADisconnect) {
   connection_ = broker_.connect();
   next_.min_bytes = 1000;

@@ -204,7 +204,8 @@ void FetchSession::review_next(std::size_t count, std::vector<FetchPartition>* s
 
 bool FetchSession::has_nothing_new(const Entry& entry, const Partition& partition) const {
   const storage::PartitionLog& log = *partition.log();
-  if (log.log_start_offset().value != entry.log_start_offset) return false;
+  // A log that fails alone, as when its directory is removed, wakes nobody.
+  if (log.has_failed() || log.log_start_offset().value != entry.log_start_offset) return false;
   if (follower_) {
     return entry.high_watermark == entry.asked.fetch_offset &&
            follower_has_everything(partition, follower_->id, Offset{entry.asked.fetch_offset});

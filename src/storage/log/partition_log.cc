@@ -277,6 +277,10 @@ bool PartitionLog::is_short_of_space() const {
   return impl_->context.lifecycle().state() == LogState::short_of_space;
 }
 
+bool PartitionLog::has_failed() const {
+  return impl_->context.lifecycle().has_failed();
+}
+
 void PartitionLog::on_roll(std::function<void(Offset)> callback) {
   impl_->context.listeners().on_roll(std::move(callback));
 }

@@ -308,6 +308,8 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // Whether its disk is nearly full: set by LogManager, and by an append that found no room. Leaders refuse records then.
   void set_short_of_space(bool is_short);
   bool is_short_of_space() const;
+  // Whether the log rejects reads and writes after an error. Takes no lock.
+  bool has_failed() const;
   // Appends count against it, and the one that uses it up leaves the log short of space.
   void draw_on(std::shared_ptr<Headroom> headroom);
   // Renames the directory (for deletion); open descriptors go on.
