@@ -85,7 +85,7 @@ struct Loop {
     std::int64_t since_ns;
   };
   std::vector<HeldLock> held;
-  std::mutex mu;  // guards `locks`
+  std::mutex mu;                                                  // guards `locks`
   std::map<std::pair<const void*, const void*>, LockSite> locks;  // by lock and caller
 };
 
@@ -179,7 +179,9 @@ std::string loops_as_json() {
 
 }  // namespace
 
-void mark_as_loop() { is_loop = true; }
+void mark_as_loop() {
+  is_loop = true;
+}
 
 void start_trace() {
   current_stack();  // loads the unwinder

@@ -6,8 +6,21 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/threads/spares.h"
 
 namespace cordwood::net {
+namespace {
+
+// AddressSanitizer then reports any access beyond the first `size` bytes, as it would without a pool.
+MemoryBlock usable_up_to(MemoryBlock block, [[maybe_unused]] std::size_t size) {
+#ifdef ASAN_POISON_MEMORY_REGION
+  ASAN_POISON_MEMORY_REGION(block.data(), block.capacity());
+  ASAN_UNPOISON_MEMORY_REGION(block.data(), size);
+#endif
+  return block;
+}
+
+}  // namespace
 
 MemoryBlock::MemoryBlock(std::size_t capacity) { grow(capacity); }
 
@@ -66,10 +79,10 @@ MemoryBlock FramePool::take_small(std::size_t at_least) {
       MemoryBlock block = std::move(blocks.back());
       blocks.pop_back();
       small_bytes_ -= block.capacity();
-      return block;
+      return usable_up_to(std::move(block), at_least);
     }
   }
-  return MemoryBlock(kMinSmallBytes << index);
+  return usable_up_to(MemoryBlock(kMinSmallBytes << index), at_least);
 }
 
 void FramePool::give_back_small(MemoryBlock block) {
@@ -83,7 +96,7 @@ void FramePool::give_back_small(MemoryBlock block) {
     return;
   }
   small_bytes_ += block.capacity();
-  small_[index].push_back(std::move(block));
+  small_[index].push_back(usable_up_to(std::move(block), 0));
 }
 
 std::size_t FramePool::bytes_kept() const {

@@ -179,7 +179,6 @@ void PayloadWriter::advance(std::size_t count) {
       piece_at_ += step;
       count -= step;
       if (piece_at_ < bytes.size()) return;
-      // Cold reads add pieces as the response goes on, which must not pile up.
       if (std::cmp_greater(bytes.capacity(), kReadPiece)) bytes = ByteVector();
     }
   }
@@ -202,6 +201,9 @@ void PayloadWriter::set_cold_bytes(Result<ByteVector> bytes) {
     fail(bytes.error().message());
     return;
   }
+  // Sent pieces are otherwise kept for recycle(), and those of earlier cold reads must not pile up.
+  payload_.pieces.erase(payload_.pieces.begin(), payload_.pieces.begin() + static_cast<std::ptrdiff_t>(piece_));
+  piece_ = 0;
   auto& range = std::get<FileRange>(payload_.pieces[piece_]);
   range.position += ByteCount{std::ssize(*bytes)};
   range.size -= ByteCount{std::ssize(*bytes)};

@@ -139,9 +139,12 @@ void Server::stop() {
     });
     for (auto& loop : loops_) {
       loop->events->post([&loop = *loop] {
-        if (loop.logins) loop.logins->close_handshakes();
-        loop.connections->close_all();
-        loop.events->stop();
+        // This comes after the responses that the iteration has deferred.
+        loop.events->defer([&loop] {
+          if (loop.logins) loop.logins->close_handshakes();
+          loop.connections->close_all();
+          loop.events->stop();
+        });
       });
     }
     for (auto& loop : loops_) loop->thread.join();

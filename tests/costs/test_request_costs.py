@@ -63,7 +63,6 @@ CASES = {
     "produce_acks_0": (produce, {"acks": 0}, {"epoll_wait": 1, "recvfrom": 1, "pwrite64": 1}),
     "produce_acks_all": (produce, {"acks": -1}, PRODUCE),
     "produce_idempotent": (produce, IDEMPOTENT, PRODUCE),
-    # These are a ProduceVerification, its transactional id and its list of batches. They can outlive the request.
     "produce_transactional": (produce, {"acks": -1, "transactional": True}, PRODUCE),
     "produce_gzip": (produce, LARGE | {"codec": "gzip"}, PRODUCE),
     "produce_snappy": (produce, LARGE | {"codec": "snappy"}, PRODUCE),

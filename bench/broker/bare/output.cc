@@ -111,8 +111,9 @@ Result<bool> Output::send(int socket) {
     if (count <= 0) return Error{Errc::closed, "cannot send a response", errno};
     if (!is_file_next) {
       bytes_sent_ += static_cast<std::size_t>(count);
-    } else if ((file->range.size -= count) == 0) {
-      ++files_sent_;
+    } else {
+      file->range.size -= count;
+      if (file->range.size == 0) ++files_sent_;
     }
   }
   bytes_.clear();

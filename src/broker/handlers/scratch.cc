@@ -28,7 +28,16 @@ void KeepProduceScratch::operator()(ProduceScratch* scratch) const {
   using Asked = protocol::ProduceRequest::Topic;
   using Answered = protocol::ProduceResponse::Topic;
   std::unique_ptr<ProduceScratch> owned(scratch);
+  // Error texts can be large, and are not worth keeping.
+  for (Answered& topic : owned->response.responses) {
+    for (protocol::ProduceResponse::Partition& partition : topic.partition_responses) {
+      if (partition.error_code == protocol::ErrorCode::NONE) continue;
+      partition.record_errors = std::vector<protocol::ProduceResponse::RecordError>();
+      partition.error_message.reset();
+    }
+  }
   const std::size_t bytes = sizeof(ProduceScratch) + owned->entries.capacity() * sizeof(ProduceScratch::Entry) +
+                            (owned->request.transactional_id ? owned->request.transactional_id->capacity() : 0) +
                             retained_bytes(owned->request.topic_data, &Asked::name, &Asked::partition_data) +
                             retained_bytes(owned->response.responses, &Answered::name, &Answered::partition_responses);
   Spares<std::unique_ptr<ProduceScratch>>::keep(owned, bytes);
