@@ -144,7 +144,7 @@ void Broker::create_services() {
   scratch_ = std::make_unique<HandlerScratch>(*io_pool_);
   if (shared_executor_ != nullptr) scratch_->worker.use_executor(*background_);
   group_commit_ = shared_executor_ != nullptr ? std::make_unique<storage::GroupCommit>(*background_)
-                                              : std::make_unique<storage::GroupCommit>(clock());
+                                              : std::make_unique<storage::GroupCommit>();
   log_mover_ = role_->make_log_mover();
   partitions_ = std::make_unique<PartitionTable>(
       config_.node_id, *logs_,

@@ -2,8 +2,6 @@
 
 #include <pthread.h>
 
-#include <algorithm>
-#include <chrono>
 #include <utility>
 
 namespace cordwood::storage {
@@ -21,7 +19,6 @@ void GroupCommit::when_flushed(std::shared_ptr<PartitionLog> log, Done done) {
       waiting.log = std::move(log);
       waiting.done.push_back(std::move(done));
       if (waiting.done.size() == 1 && !waiting.is_flushing) make_ready(key);
-      if (waiting.done.size() == waiting.expected) gathered_.notify_all();
       return;
     }
   }
@@ -69,36 +66,17 @@ void GroupCommit::flush_one() {
   }
   ++flushes_;
   mu_.unlock();
-  const MonotonicNs start = clock_ != nullptr ? clock_->monotonic() : MonotonicNs();
   Result<void> flushed = log->flush_records();
-  const DurationNs flush_time = clock_ != nullptr ? clock_->monotonic() - start : DurationNs();
-  mu_.lock();
-  const std::size_t callers = done.size() + waiting_.at(key).done.size();
-  mu_.unlock();
   for (Done& function : done) function(flushed);
   done.clear();
   mu_.lock();
   Waiting& waiting = waiting_.at(key);
-  if (flushed) gather(waiting, callers, flush_time);
   waiting.is_flushing = false;
   if (waiting.done.empty()) {
     waiting_.erase(key);
-  } else if (executor_ == nullptr) {
-    ready_.push_back(key);  // This thread is free for it, so no other needs waking.
   } else {
     make_ready(key);
   }
-}
-
-// Producers that have just been acknowledged usually send again at once. Without a pause they would miss the next flush,
-// and the producers of a log would take turns in two groups.
-void GroupCommit::gather(Waiting& waiting, std::size_t expected, DurationNs flush_time) {
-  constexpr std::chrono::nanoseconds kMaxPause = std::chrono::milliseconds(1);
-  if (expected < 2 || flush_time.value <= 0 || ready_.size() > idle_) return;
-  waiting.expected = expected;
-  gathered_.wait_for(mu_, std::min(std::chrono::nanoseconds(flush_time.value / 2), kMaxPause),
-                     [&]() REQUIRES(mu_) { return stopping_ || waiting.done.size() >= expected; });
-  waiting.expected = 0;
 }
 
 void GroupCommit::stop() {

@@ -29,9 +29,6 @@ class GroupCommit {
   static constexpr std::size_t kThreads = 16;
 
   explicit GroupCommit(std::size_t most_threads = kThreads);
-  // Also waits briefly after a flush that had several callers, so that their next appends share a flush too. `clock`
-  // times the flushes, and must outlive this object.
-  explicit GroupCommit(const Clock& clock) : most_threads_(kThreads), clock_(&clock) {}
   // Starts no threads, and flushes on `executor`, which must run nothing once this object is destroyed.
   explicit GroupCommit(Executor& executor) : most_threads_(0), executor_(&executor) {}
   ~GroupCommit();  // as stop()
@@ -53,20 +50,16 @@ class GroupCommit {
     std::shared_ptr<PartitionLog> log;
     std::vector<Done> done;
     bool is_flushing = false;  // the flush under way is not theirs
-    std::size_t expected = 0;  // not 0 while gather() waits for so many
   };
 
   void work();
   void make_ready(PartitionLog* log) REQUIRES(mu_);
   void flush_one() REQUIRES(mu_);
-  void gather(Waiting& waiting, std::size_t expected, DurationNs flush_time) REQUIRES(mu_);
 
   const std::size_t most_threads_;
   Executor* const executor_ = nullptr;
-  const Clock* const clock_ = nullptr;
   mutable Mutex mu_;
   ConditionVariable wake_;
-  ConditionVariable gathered_;
   std::unordered_map<PartitionLog*, Waiting> waiting_ GUARDED_BY(mu_);
   std::deque<PartitionLog*> ready_ GUARDED_BY(mu_);  // have somebody who waits, and no flush under way
   std::vector<std::thread> threads_ GUARDED_BY(mu_);

@@ -152,28 +152,6 @@ TEST(GroupCommit, OneFlushForAllThatWaited) {
   EXPECT_EQ(called.load(), 12);
 }
 
-TEST(GroupCommit, StopsWaitingForCallersThatDoNotReturn) {
-  World world;
-  io::FaultyFileSystem slow(*world.memory);
-  world.fs = &slow;
-  auto log = open_log(world, flush_every(1));
-  ManualClock clock;
-  GroupCommit commits(clock);
-  std::promise<void> second_is_flushed;
-  const std::future<void> second = second_is_flushed.get_future();
-  std::atomic<bool> is_first = true;
-  slow.before_each_call([&](io::FileCall call, const std::string& subject) {
-    if (!is_sync_of_log(call, subject) || !is_first.exchange(false)) return;
-    clock.advance(DurationMs{3'600'000});
-    commits.when_flushed(log, [&](const Result<void>&) { second_is_flushed.set_value(); });
-  });
-  append_unflushed(*log);
-  commits.when_flushed(log, [](const Result<void>& flushed) { EXPECT_TRUE(flushed); });
-  EXPECT_EQ(second.wait_for(60s), std::future_status::ready);
-  commits.stop();
-  EXPECT_EQ(commits.flushes(), 2);
-}
-
 TEST(GroupCommit, FlushesSeveralLogsAtATime) {
   World world;
   io::FaultyFileSystem gated(*world.memory);
