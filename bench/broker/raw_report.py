@@ -60,7 +60,7 @@ CPU_LINES = [BATCHES, PIPELINED, SINGLE, FETCH]
 LINES = [*CPU_LINES, FLUSH, P50, P99, CACHED, COLD]
 # A generator thread that is busier than this may have limited the broker's rate.
 MAX_GENERATOR_BUSY = 0.9
-# If other processes use more than this, the latencies are theirs.
+# If other processes or the hypervisor take more than this, the latencies are theirs.
 MAX_OTHER_CORES = 0.1
 
 
@@ -186,7 +186,9 @@ def report_targets(results: Results, page: Page) -> None:
         busy = results.median(line.row, CORDWOOD, "generator_busy")
         page.target(f"{line.label}: busy share of a generator thread", busy, at_most=MAX_GENERATOR_BUSY)
     other = results.median(P50.row, CORDWOOD, "other_cores")
-    page.target("cores that other processes used during the latency row", other, at_most=MAX_OTHER_CORES)
+    page.target(
+        "cores that other processes or the hypervisor took during the latency row", other, at_most=MAX_OTHER_CORES
+    )
 
 
 def report(results: Results, page: Page) -> None:
