@@ -91,7 +91,7 @@ def report_figures(results: Results, page: Page) -> None:
             for line in LINES
         ],
     )
-    title = "How many times better Cordwood is than Kafka 4.4.0"
+    title = "How many times better Cordwood is than Kafka 4.4.0 (below 1, Kafka is better)"
     labels = {line: f"CPU to {line.label}" if line in CPU_LINES else line.label for line in LINES}
     ratios = {labels[line]: {CORDWOOD: advantage(results, line, KAFKA)} for line in LINES}
     page.chart("raw", "broker-against-kafka", title, bar_chart(title, ratios))
