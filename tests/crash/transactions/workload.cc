@@ -173,7 +173,8 @@ void Clients::send_step() {
       break;
     case Kind::time_out:
       broker_.clock().advance(kShortTimeout + kTimeoutMargin);
-      wait_for_no_transaction({"Ongoing"}, {producer.identity.producer_id});
+      // The coordinator lists the abort before it is flushed. Only its completion proves that no crash can undo it.
+      wait_for_no_transaction({"Ongoing", "PrepareAbort", "PrepareEpochFence"}, {producer.identity.producer_id});
       producer.transaction.reset();
       break;
     case Kind::late_write:
