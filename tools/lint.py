@@ -41,6 +41,8 @@ LAYERS = {
 # Single headers beyond a row.
 EXTRA = {
     ("cli", "broker/groups/group_records.h"),
+    ("cli", "broker/groups/share_group_records.h"),
+    ("cli", "broker/share_state/share_state_records.h"),
     ("cli", "broker/transactions/transaction_records.h"),
     # The inspector is a service behind the node's HTTP port. It does not see the Node or its Kafka listeners.
     ("inspector", "net/http/http_server.h"),

@@ -17,6 +17,9 @@
 #include "broker/lifecycle/worker_executor.h"
 #include "broker/pipeline/request_pipeline.h"
 #include "broker/preflight/preflight.h"
+#include "broker/share_fetch/manager.h"
+#include "broker/share_state/coordinator.h"
+#include "broker/telemetry/client_metrics.h"
 #include "broker/transactions/coordinator.h"
 #include "broker/transactions/producer_ids.h"
 #include "broker/replication/delayed_operation.h"
@@ -72,7 +75,9 @@ Broker::~Broker() {
   if (background_worker_) background_worker_->stop();
   if (marker_channel_) marker_channel_->stop();
   if (transactions_) transactions_->stop();
+  if (share_partitions_) share_partitions_->stop();
   if (groups_) groups_->stop();
+  if (share_coordinator_) share_coordinator_->stop();
   if (role_) role_->abandon();
 }
 
@@ -154,6 +159,9 @@ void Broker::create_services() {
       logger(), is_cluster_member() ? PartitionTable::Deployment::cluster_member : PartitionTable::Deployment::single_node);
   producer_ids_ = std::make_unique<ProducerIdAllocator>(
       [this](std::function<void(Result<ProducerIdAllocator::Block>)> done) { role_->allocate_producer_ids(std::move(done)); });
+  share_coordinator_ = std::make_shared<share_state::Coordinator>(*this);
+  share_partitions_ = std::make_shared<share_fetch::Manager>(*this);
+  client_metrics_ = std::make_shared<telemetry::ClientMetrics>(*this);
   groups_ = std::make_unique<groups::Coordinator>(*this);
   marker_channel_ = std::make_shared<LocalMarkerChannel>(
       *this, [this](PartitionId partition, const TxnMarker& marker, LocalMarkerChannel::PartitionDone done) {
@@ -212,7 +220,9 @@ Result<void> Broker::shut_down() {
   delayed_operations_->shut_down();
   marker_channel_->stop();
   transactions_->stop();
+  share_partitions_->stop();
   groups_->stop();
+  share_coordinator_->stop();
   return role_->shut_down();
 }
 
@@ -225,7 +235,11 @@ bool Broker::joins(const protocol::Peer& peer, BytesView frame) {
   return scratch_->produce_turns.is_last_staged(peer);
 }
 
-void Broker::disconnected(const protocol::Peer& peer) { delayed_operations_->disconnect(peer.connection_id); }
+void Broker::disconnected(const protocol::Peer& peer) {
+  delayed_operations_->disconnect(peer.connection_id);
+  share_partitions_->disconnected(peer.connection_id);
+  client_metrics_->disconnected(peer.connection_id);
+}
 
 std::pair<std::string, std::int32_t> Broker::advertised_for(const protocol::Peer& peer) const {
   if (config_.advertised_listeners) {

@@ -42,6 +42,15 @@ class Coordinator;
 namespace metadata {
 class ControllerChannel;
 }
+namespace share_fetch {
+class Manager;
+}
+namespace share_state {
+class Coordinator;
+}
+namespace telemetry {
+class ClientMetrics;
+}
 namespace transactions {
 class Coordinator;
 class VerificationChannel;
@@ -151,6 +160,9 @@ class Broker {
   PartitionTable& partitions() { return *partitions_; }
   groups::Coordinator& groups() { return *groups_; }
   transactions::Coordinator& transactions() { return *transactions_; }
+  share_state::Coordinator& share_coordinator() { return *share_coordinator_; }
+  share_fetch::Manager& share_partitions() { return *share_partitions_; }
+  telemetry::ClientMetrics& client_metrics() { return *client_metrics_; }
   // From the leader of a partition to a transaction coordinator, and back.
   transactions::VerificationChannel& verification_channel();
   MarkerChannel& marker_channel();
@@ -226,6 +238,9 @@ class Broker {
   std::unique_ptr<ProducerIdAllocator> producer_ids_;
   std::unique_ptr<HandlerScratch> scratch_;
   std::unique_ptr<DelayedOperations> delayed_operations_;  // destroyed before scratch_, whose leases they may hold
+  std::shared_ptr<share_state::Coordinator> share_coordinator_;
+  std::shared_ptr<share_fetch::Manager> share_partitions_;
+  std::shared_ptr<telemetry::ClientMetrics> client_metrics_;
   std::unique_ptr<groups::Coordinator> groups_;
   std::shared_ptr<LocalMarkerChannel> marker_channel_;
   std::shared_ptr<transactions::Coordinator> transactions_;

@@ -11,6 +11,8 @@
 #include "broker/configs/cluster_settings.h"
 #include "broker/configs/config_bindings.h"
 #include "broker/configs/consumer_group_settings.h"
+#include "broker/configs/groups/share_group_settings.h"
+#include "broker/configs/groups/streams_group_settings.h"
 #include "broker/configs/listeners.h"
 #include "broker/configs/placeholders.h"
 #include "broker/configs/security/security_settings.h"
@@ -171,6 +173,13 @@ Result<Config> make_config(const std::vector<Setting>& settings, Logger& logger)
   TRY(configs::check_security_settings(config, logger));
   TRY(check_together(config));
   TRY(configs::finish_consumer_group_config(config));
+  // Kafka does not start after these errors. A file that an earlier release of Cordwood accepted has to keep working.
+  if (const Result<void> checked = configs::check_share_group_config(config); !checked) {
+    logger.warn("share groups may not work as configured: {}", checked.error().what);
+  }
+  if (const Result<void> checked = configs::check_streams_group_config(config); !checked) {
+    logger.warn("streams groups may not work as configured: {}", checked.error().what);
+  }
   return config;
 }
 

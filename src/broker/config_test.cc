@@ -137,11 +137,14 @@ TEST(Config, EveryKeyThatIsActedOnIsReadSomewhere) {
       "security.inter.broker.protocol", "replica.selector.class", "authorizer.class.name", "super.users",
       "allow.everyone.if.no.acl.found", "principal.builder.class", "max.connection.creation.rate",
       "connections.max.reauth.ms", "connection.failed.authentication.delay.ms", "cordwood.sasl.jaas.file",
-      "java.security.auth.login.config", "cordwood.inspector.metrics.token"};
+      "java.security.auth.login.config", "cordwood.inspector.metrics.token", "cordwood.client.metrics.log"};
   // The parts of broker/security/, and node/http/http_settings.cc, read these from Config::given.
   const std::string_view security_prefixes[] = {
       "ssl.", "sasl.", "delegation.token.", "quota.window.", "controller.quota.window.", "org.apache.kafka.sasl.",
       "cordwood.inspector.ssl."};
+  // Share groups, streams groups and client metrics look their settings up by name. Not all of these take effect.
+  const std::string_view looked_up_prefixes[] = {"group.share.", "group.streams.", "share.coordinator.",
+                                                 "errors.deadletterqueue.", "telemetry."};
   for (const configs::BrokerKey& key : configs::broker_keys()) {
     bool bound = std::ranges::count(configs::config_bindings(), key.name, &configs::Binding::key) > 0;
     bool inherited = std::ranges::any_of(configs::topic_keys(), [&](const configs::TopicKey& topic) {
@@ -152,7 +155,8 @@ TEST(Config, EveryKeyThatIsActedOnIsReadSomewhere) {
                           (!key.name.starts_with("sasl.kerberos.") &&
                            std::ranges::any_of(security_prefixes, [&](auto each) { return key.name.starts_with(each); }));
     bool acted = key.effect == configs::Effect::acted;
-    EXPECT_TRUE(!acted || bound || inherited || read_elsewhere) << key.name;
+    const bool looked_up = std::ranges::any_of(looked_up_prefixes, [&](auto each) { return key.name.starts_with(each); });
+    EXPECT_TRUE(!acted || bound || inherited || read_elsewhere || looked_up) << key.name;
     EXPECT_TRUE(acted || !(bound || read_elsewhere)) << key.name;
   }
 }
@@ -262,6 +266,21 @@ TEST(Config, SaysThatATildeIsNoHome) {
 
 TEST(Config, WarnsOfQuotesAroundADirectory) {
   EXPECT_EQ(warnings_of({{"log.dirs", "\"/a\""}, {"metadata.log.dir", "'/m'"}}).size(), 2u);
+}
+
+TEST(Config, OnlyWarnsOfShareAndStreamsSettingsThatCannotBeHonored) {
+  const Pairs settings{{"group.share.assignors", "com.example.Custom"},
+                       {"group.share.persister.class.name", "com.example.Custom"},
+                       {"group.share.dlq.manager.class.name", "com.example.Custom"},
+                       {"group.share.partition.max.record.locks", "10000"},
+                       {"group.streams.assignors", "com.example.Custom"},
+                       {"group.streams.num.standby.replicas", "3"}};
+  for (const auto& setting : settings) {
+    const std::vector<std::string> warnings = warnings_of({setting});
+    ASSERT_EQ(warnings.size(), 1u) << setting.first;
+    EXPECT_NE(warnings[0].find("groups may not work as configured"), std::string::npos) << warnings[0];
+    EXPECT_NE(warnings[0].find(setting.first), std::string::npos) << warnings[0];
+  }
 }
 
 TEST(Config, NamesABadFile) {

@@ -143,6 +143,9 @@ bool is_applied_dynamically(std::string_view key) {
   for (const char* own :
        {kMaxConnectionsKey, kMaxConnectionsPerIpKey, kConnectionOverridesKey, kProducerIdExpirationKey,
         kPartitionVerificationKey, "group.consumer.assignment.interval.ms", "group.consumer.assignor.offload.enable",
+        "group.share.assignment.interval.ms", "group.share.assignor.offload.enable",
+        "group.streams.assignment.interval.ms", "group.streams.assignor.offload.enable",
+        "errors.deadletterqueue.auto.create.topics.enable", "errors.deadletterqueue.topic.name.prefix",
         "leader.replication.throttled.rate", "follower.replication.throttled.rate", kLogMoveRateKey}) {
     if (key == own) return true;
   }

@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "broker/broker.h"
+#include "broker/handlers/forwarding/envelope.h"
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/topic_name.h"
+#include "protocol/error_text.h"
 
 namespace cordwood::broker {
 namespace {
@@ -30,6 +32,16 @@ std::string_view replication_advice(const std::string& topic, ErrorCode error) {
   if (topic == metadata::kConsumerOffsets) return " Set offsets.topic.replication.factor=1 and restart.";
   if (topic == metadata::kTransactionState) return " Set transaction.state.log.replication.factor=1 and restart.";
   return "";
+}
+
+std::string creation_error_message(ErrorCode error, const std::optional<std::string>& message) {
+  return message && !message->empty() ? *message : std::string(protocol::default_message(error));
+}
+
+TopicCreationErrors same_creation_error(const std::vector<std::string>& names, const Error& error) {
+  TopicCreationErrors errors;
+  for (const std::string& name : names) errors.emplace(name, error.message());
+  return errors;
 }
 
 }  // namespace
@@ -142,6 +154,45 @@ void create_missing_topics(Broker& broker, std::vector<std::string> names, std::
       broker.logger().warn("Cannot create topic {}: {}", topic.name, topic.refusal.message.value_or("refused"));
     }
     decision.records = std::move(created.records);
+    return decision;
+  });
+}
+
+void create_topics(Broker& broker, std::vector<protocol::CreateTopicsRequest::Topic> topics,
+                   const protocol::Peer& client, const std::string& client_id, metadata::PartitionGate gate,
+                   std::function<void(const TopicCreationErrors&)> done) {
+  using protocol::CreateTopicsRequest;
+  using protocol::CreateTopicsResponse;
+  std::vector<std::string> names;
+  for (const CreateTopicsRequest::Topic& topic : topics) names.push_back(topic.name);
+  if (broker.is_cluster_member()) {
+    constexpr std::int32_t kTimeoutMs = 30'000;
+    const CreateTopicsRequest request{.topics = std::move(topics), .timeout_ms = kTimeoutMs};
+    return call_in_envelope<CreateTopicsResponse>(
+        broker.controller_channel(), client, client_id, request, CreateTopicsRequest::kMaxVersion, {kTimeoutMs},
+        [names = std::move(names), done = std::move(done)](const Result<CreateTopicsResponse>& response) {
+          if (!response) return done(same_creation_error(names, response.error()));
+          TopicCreationErrors errors;
+          for (const auto& topic : response->topics) {
+            if (topic.error_code == ErrorCode::NONE) continue;
+            errors.emplace(topic.name, creation_error_message(topic.error_code, topic.error_message));
+          }
+          done(errors);
+        });
+  }
+  broker.controller().submit([&broker, topics = std::move(topics), names = std::move(names), gate = std::move(gate),
+                              done = std::move(done)](const metadata::Image& image) {
+    metadata::CreateTopicsDecision created = metadata::decide_create_topics(image, topics, topic_rules(broker, gate));
+    TopicCreationErrors errors;
+    for (const metadata::CreatedTopic& topic : created.topics) {
+      if (topic.refusal.code == ErrorCode::NONE) continue;
+      errors.emplace(topic.name, creation_error_message(topic.refusal.code, topic.refusal.message));
+    }
+    metadata::Controller::Decision decision;
+    decision.records = std::move(created.records);
+    decision.done = [names, errors, done](const Result<std::shared_ptr<const metadata::Image>>& outcome) {
+      done(outcome ? errors : same_creation_error(names, outcome.error()));
+    };
     return decision;
   });
 }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,14 @@ void create_missing_topics(Broker& broker, std::vector<std::string> names, std::
 void create_missing_topics(Broker& broker, std::vector<std::string> names, std::size_t max_topics,
                            const protocol::Peer* client, metadata::PartitionGate gate = nullptr,
                            const std::string& client_id = {});
+
+// Creates topics for `client` as a CreateTopics request would, without authorizing it on a single node. `done` gets the
+// error message of each topic that was not created. It runs on the controller's thread or on the control loop, or never
+// if the broker stops first. Only a single node uses `gate`.
+using TopicCreationErrors = std::map<std::string, std::string>;
+void create_topics(Broker& broker, std::vector<protocol::CreateTopicsRequest::Topic> topics,
+                   const protocol::Peer& client, const std::string& client_id, metadata::PartitionGate gate,
+                   std::function<void(const TopicCreationErrors&)> done);
 
 // __consumer_offsets, __transaction_state or __share_group_state, for who looks for a coordinator.
 inline void create_internal_topic(Broker& broker, const std::string& name,

@@ -13,6 +13,9 @@
 #include "broker/metadata/observer/metadata_observer.h"
 #include "broker/replication/follower/replica_fetchers.h"
 #include "broker/replication/leader/isr_manager.h"
+#include "broker/share_fetch/manager.h"
+#include "broker/share_state/coordinator.h"
+#include "broker/share_state/state_shard.h"
 #include "broker/transactions/coordinator.h"
 
 namespace cordwood::broker {
@@ -54,24 +57,39 @@ std::vector<CommittedView> View::committed_in(const TopicPartition& partition) c
 }
 std::size_t View::group_count() const { return broker_.groups().count(); }
 
+void View::visit_share_state(
+    const std::function<void(const share_state::Key&, const share_state::PartitionState&)>& visit) const {
+  for (const std::shared_ptr<coordinator::Shard>& shard : broker_.share_coordinator().shards().active_shards()) {
+    shard->read<share_state::StateShard>([&](const share_state::StateShard& states) {
+      for (const auto& [name, stored] : states.store().all()) visit(stored.key, stored.current.state);
+    });
+  }
+}
+
+std::vector<share_fetch::WindowView> View::share_windows(std::string_view group) const {
+  return broker_.share_partitions().windows_of_group(group);
+}
+
 std::vector<GroupCount> View::group_counts() const {
-  using ClassicState = groups::GroupState;
-  using ConsumerState = groups::consumer::State;
-  std::map<ClassicState, std::size_t> classic{{ClassicState::empty, 0},
-                                              {ClassicState::preparing_rebalance, 0},
-                                              {ClassicState::completing_rebalance, 0},
-                                              {ClassicState::stable, 0}};
-  std::map<ConsumerState, std::size_t> consumer{{ConsumerState::empty, 0},
-                                                {ConsumerState::assigning, 0},
-                                                {ConsumerState::reconciling, 0},
-                                                {ConsumerState::stable, 0}};
-  broker_.groups().runtime().read_all([&](const groups::GroupShard& shard) {
-    for (const auto& [id, group] : shard.store.groups()) ++classic[group.state()];
-    for (const auto& [id, group] : shard.store.consumer_groups().groups()) ++consumer[group.state()];
-  });
   std::vector<GroupCount> counts;
-  for (const auto& [state, count] : classic) counts.push_back({GroupType::classic, to_string(state), count});
-  for (const auto& [state, count] : consumer) counts.push_back({GroupType::consumer, to_string(state), count});
+  const auto add_states = [&](GroupType type, std::initializer_list<std::string_view> states) {
+    for (const std::string_view state : states) counts.push_back({type, state, 0});
+  };
+  add_states(GroupType::classic, {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable"});
+  add_states(GroupType::consumer, {"Empty", "Assigning", "Reconciling", "Stable"});
+  add_states(GroupType::share, {"Empty", "Stable"});
+  add_states(GroupType::streams, {"Empty", "NotReady", "Assigning", "Reconciling", "Stable"});
+  const auto count = [&](GroupType type, std::string_view state) {
+    for (GroupCount& entry : counts) {
+      if (entry.type == type && entry.state == state) ++entry.groups;
+    }
+  };
+  broker_.groups().runtime().read_all([&](const groups::GroupShard& shard) {
+    for (const auto& [id, group] : shard.store.groups()) count(GroupType::classic, to_string(group.state()));
+    shard.store.for_each_table([&](GroupType type, const auto& table) {
+      for (const auto& entry : table.groups()) count(type, entry.second.state_name());
+    });
+  });
   return counts;
 }
 

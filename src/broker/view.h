@@ -17,6 +17,7 @@
 #include "base/bytes.h"
 #include "base/types.h"
 #include "broker/configs/config_entry.h"
+#include "broker/groups/group_type.h"
 #include "broker/metadata/image.h"
 #include "broker/replication/follower/follower_status.h"
 #include "broker/replication/partition.h"
@@ -34,6 +35,19 @@ class Broker;
 struct Config;
 namespace groups::consumer {
 class Group;
+}
+namespace groups::share {
+class Group;
+}
+namespace groups::streams {
+class Group;
+}
+namespace share_fetch {
+struct WindowView;
+}
+namespace share_state {
+struct Key;
+struct PartitionState;
 }
 
 struct MemberView {
@@ -58,8 +72,6 @@ struct PendingOffsetView {
   ProducerId producer_id;
 };
 
-enum class GroupType : std::uint8_t { classic, consumer };
-
 struct GroupView {
   std::string id;
   std::string state;  // "Stable"
@@ -74,6 +86,9 @@ struct GroupView {
   std::vector<PendingOffsetView> pending_offsets;  // by topic and partition
   // A copy of a group of type `consumer`, with its assignments. Null in a list of all groups.
   std::shared_ptr<const groups::consumer::Group> consumer_group;
+  // The same for the types `share` and `streams`.
+  std::shared_ptr<const groups::share::Group> share_group;
+  std::shared_ptr<const groups::streams::Group> streams_group;
 };
 
 // Where a group stands in one partition.
@@ -140,6 +155,10 @@ class View {
   // Has an entry for every state of both types, also if no group is in it.
   std::vector<GroupCount> group_counts() const;
   CoordinatorStatus group_coordinator_status() const;
+  // Calls `visit` for each share partition that this broker's share coordinator stores, under that coordinator's lock.
+  void visit_share_state(const std::function<void(const share_state::Key&, const share_state::PartitionState&)>& visit) const;
+  // The windows of the group's share partitions that have consumers on this broker.
+  std::vector<share_fetch::WindowView> share_windows(std::string_view group) const;
 
   // Returns the transactional ids that `is_wanted` accepts, sorted. `is_wanted` runs under a coordinator's lock.
   std::vector<transactions::TransactionView> transactions_if(

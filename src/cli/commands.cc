@@ -6,11 +6,13 @@ namespace cordwood::cli {
 
 extern const Command acls_command;
 extern const Command broker_api_versions_command;
+extern const Command client_metrics_command;
 extern const Command cluster_command;
 extern const Command completion_command;
 extern const Command configs_command;
 extern const Command console_consumer_command;
 extern const Command console_producer_command;
+extern const Command console_share_consumer_command;
 extern const Command consumer_groups_command;
 extern const Command consumer_perf_test_command;
 extern const Command delegation_tokens_command;
@@ -28,6 +30,9 @@ extern const Command metadata_quorum_command;
 extern const Command producer_perf_test_command;
 extern const Command reassign_partitions_command;
 extern const Command replica_verification_command;
+extern const Command share_consumer_perf_test_command;
+extern const Command share_groups_command;
+extern const Command streams_groups_command;
 extern const Command topics_command;
 extern const Command transactions_command;
 
@@ -35,11 +40,13 @@ std::span<const Command* const> commands() {
   static constexpr const Command* kAll[] = {
       &acls_command,
       &broker_api_versions_command,
+      &client_metrics_command,
       &cluster_command,
       &completion_command,
       &configs_command,
       &console_consumer_command,
       &console_producer_command,
+      &console_share_consumer_command,
       &consumer_groups_command,
       &consumer_perf_test_command,
       &delegation_tokens_command,
@@ -57,6 +64,9 @@ std::span<const Command* const> commands() {
       &producer_perf_test_command,
       &reassign_partitions_command,
       &replica_verification_command,
+      &share_consumer_perf_test_command,
+      &share_groups_command,
+      &streams_groups_command,
       &topics_command,
       &transactions_command,
   };

@@ -20,21 +20,15 @@ constexpr Command refused(std::string_view name, std::string_view kafka_name, st
 }
 
 constexpr std::string_view kNeedsJava = "not available: needs Java";
-constexpr std::string_view kNoShareGroups = "not available: Cordwood does not support share groups";
 constexpr std::string_view kRunConnect =
     "Kafka Connect needs Java. Run Kafka's own script, and set bootstrap.servers to the address of the Cordwood broker.";
 
 constexpr Command kRefused[] = {
-    refused("client-metrics", "kafka-client-metrics", "not available: Cordwood does not collect client metrics",
-            "Cordwood does not collect client metrics. To manage the subscriptions of an Apache Kafka cluster, use "
-            "kafka-configs --entity-type client-metrics."),
     refused("connect-distributed", "connect-distributed", kNeedsJava, kRunConnect),
     refused("connect-mirror-maker", "connect-mirror-maker", kNeedsJava, kRunConnect),
     refused("connect-plugin-path", "connect-plugin-path", kNeedsJava,
             "This tool inspects Kafka Connect plugins and needs Java. Run Kafka's own script."),
     refused("connect-standalone", "connect-standalone", kNeedsJava, kRunConnect),
-    refused("console-share-consumer", "kafka-console-share-consumer", kNoShareGroups,
-            "Cordwood does not support share groups (KIP-932). Use kafka-console-consumer to read records."),
     refused("jmx", "kafka-jmx", kNeedsJava,
             "Cordwood does not run on Java and has no JMX. Read its metrics from the /metrics HTTP endpoint."),
     refused("metadata-shell", "kafka-metadata-shell", "not available: use dump-log instead",
@@ -42,26 +36,17 @@ constexpr Command kRefused[] = {
             "snapshot or log, or 'cordwood inspect' to browse a data directory."),
     refused("run-class", "kafka-run-class", kNeedsJava,
             "Cordwood cannot run Java classes. Run 'cordwood help' to list the commands that replace Kafka's tools."),
-    refused("share-consumer-perf-test", "kafka-share-consumer-perf-test", kNoShareGroups,
-            "Cordwood does not support share groups (KIP-932). Use kafka-consumer-perf-test to measure consumer "
-            "throughput."),
-    refused("share-groups", "kafka-share-groups", kNoShareGroups,
-            "Cordwood does not support share groups (KIP-932). Use kafka-consumer-groups for consumer groups, or "
-            "kafka-groups to list all groups."),
     refused("streams-application-reset", "kafka-streams-application-reset", kNeedsJava,
             "This Kafka Streams tool needs Java. Run Kafka's own script, or use kafka-consumer-groups --reset-offsets"
             " and kafka-topics --delete."),
-    refused("streams-groups", "kafka-streams-groups", "not available: Cordwood does not support streams groups",
-            "Cordwood does not support the Streams group protocol (KIP-1071). Applications that use the classic "
-            "protocol are consumer groups, so use kafka-consumer-groups."),
     refused("trogdor", "trogdor", kNeedsJava,
             "Trogdor is Kafka's own test framework and needs Java. Run Kafka's own script."),
     refused("verifiable-consumer", "kafka-verifiable-consumer", kNeedsJava,
             "This tool is part of Kafka's own tests and needs Java. Use kafka-console-consumer to read records."),
     refused("verifiable-producer", "kafka-verifiable-producer", kNeedsJava,
             "This tool is part of Kafka's own tests and needs Java. Use kafka-console-producer to send records."),
-    refused("verifiable-share-consumer", "kafka-verifiable-share-consumer", kNoShareGroups,
-            "This tool is part of Kafka's own tests, and Cordwood does not support share groups (KIP-932)."),
+    refused("verifiable-share-consumer", "kafka-verifiable-share-consumer", kNeedsJava,
+            "This tool is part of Kafka's own tests and needs Java. Use kafka-console-share-consumer to read records."),
 };
 
 }  // namespace

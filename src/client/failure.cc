@@ -19,7 +19,7 @@ ErrorText error_text(ErrorCode code) {
   switch (code) {
 #define CORDWOOD_ERROR_TEXT(name, java_class, text) \
   case ErrorCode::name: return {java_class, text};
-#include "client/error_texts.inc"
+#include "protocol/error_texts.inc"
 #undef CORDWOOD_ERROR_TEXT
     case ErrorCode::NONE: return {"ApiException", "no error"};
   }

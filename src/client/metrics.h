@@ -39,4 +39,12 @@ struct ConsumerMetrics {
   std::int64_t assigned_partitions = 0;
 };
 
+struct ShareConsumerMetrics {
+  Tally fetch_latency_ms;
+  Tally throttle_time_ms;
+  std::int64_t records_consumed = 0;
+  std::int64_t acknowledgements_sent = 0;
+  std::int64_t acknowledgements_failed = 0;  // counts all those of a request in which any failed
+};
+
 }  // namespace cordwood::client

@@ -15,16 +15,17 @@ namespace {
 // Titles and command names. The commands that people need most come first.
 constexpr std::pair<std::string_view, std::string_view> kCommandGroups[] = {
     {"Run a broker", "broker health server-start server-stop"},
-    {"Produce and consume", "console-producer console-consumer get-offsets"},
-    {"Manage topics and groups", "topics configs consumer-groups groups transactions delete-records"},
+    {"Produce and consume", "console-producer console-consumer console-share-consumer get-offsets"},
+    {"Manage topics and groups",
+     "topics configs consumer-groups share-groups streams-groups groups transactions delete-records"},
     {"Manage a cluster",
      "cluster features log-dirs reassign-partitions leader-election metadata-quorum broker-api-versions "
-     "replica-verification"},
+     "replica-verification client-metrics"},
     {"Control access", "acls delegation-tokens"},
     {"Examine data on disk", "inspect explain find du stat dump-log diff verify"},
     {"Back up and repair data", "backup restore import repair storage"},
     {"Maintain logs", "roll retain compact reindex"},
-    {"Measure performance", "producer-perf-test consumer-perf-test e2e-latency"},
+    {"Measure performance", "producer-perf-test consumer-perf-test share-consumer-perf-test e2e-latency"},
     {"Help and shell setup", "help man completion install-links"},
 };
 

@@ -1,38 +1,15 @@
 #include "datadir/consumer_group_json.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <variant>
-#include <vector>
 
 #include "broker/groups/consumer/records.h"
+#include "datadir/group_json_lists.h"
 #include "datadir/rendering.h"
 
 namespace cordwood::offline {
 namespace {
 
 namespace consumer = broker::groups::consumer;
-
-std::string topic_names_as_json(const std::vector<std::string>& names) {
-  std::string out = "[";
-  for (const std::string& name : names) {
-    if (out.size() > 1) out += ',';
-    append_json_string(out, name);
-  }
-  return out + "]";
-}
-
-std::string assignment_as_json(const consumer::Assignment& assignment) {
-  std::string out = "[";
-  for (const auto& [topic_id, partitions] : assignment) {
-    if (out.size() > 1) out += ',';
-    JsonLine topic(out);
-    topic.text("topic_id", topic_id.to_string()).raw("partitions", fmt::format("[{}]", fmt::join(partitions, ",")));
-    topic.end_inner();
-  }
-  return out + "]";
-}
 
 struct ConsumerRecordFields {
   JsonLine& line;

@@ -8,6 +8,8 @@
 #include "broker/transactions/transaction_codec.h"
 #include "datadir/consumer_group_json.h"
 #include "datadir/rendering.h"
+#include "datadir/share_group_json.h"
+#include "datadir/streams_group_json.h"
 
 namespace cordwood::offline {
 namespace {
@@ -65,6 +67,8 @@ std::optional<std::string> decode_group_record(BytesView key, std::optional<Byte
   if (const auto* group = std::get_if<groups::GroupRecordOf>(&*record)) return describe_group(*group);
   const std::int16_t key_type = std::get<groups::ForeignRecord>(*record).type;
   if (auto described = describe_consumer_group_record(key_type, key, value)) return described;
+  if (auto described = describe_share_group_record(key_type, key, value)) return described;
+  if (auto described = describe_streams_group_record(key_type, key, value)) return described;
   std::string out;
   JsonLine line(out);
   line.text("type", "other").number("key_type", key_type);
@@ -156,14 +160,14 @@ std::optional<std::string> decode_metadata_record(BytesView value) {
 }  // namespace
 
 bool is_internal_topic(std::string_view topic) {
-  return topic == broker::metadata::kConsumerOffsets || topic == broker::metadata::kTransactionState ||
-         topic == kClusterMetadata;
+  return broker::metadata::is_internal_topic(topic) || topic == kClusterMetadata;
 }
 
 std::optional<std::string> decode_internal_record(std::string_view topic, std::optional<BytesView> key,
                                                   std::optional<BytesView> value) {
   if (topic == broker::metadata::kConsumerOffsets && key) return decode_group_record(*key, value);
   if (topic == broker::metadata::kTransactionState && key) return decode_transaction_record(*key, value);
+  if (topic == broker::metadata::kShareGroupState && key) return describe_share_state_record(*key, value);
   if (topic == kClusterMetadata && value) return decode_metadata_record(*value);
   return {};
 }

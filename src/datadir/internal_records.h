@@ -1,6 +1,6 @@
 // datadir/internal_records.h — what the records of Kafka's internal topics say, as JSON.
 //
-// __consumer_offsets (committed offsets, classic and consumer groups), __transaction_state and __cluster_metadata. Of record
+// __consumer_offsets (committed offsets and groups), __transaction_state, __share_group_state and __cluster_metadata. Of record
 // types that no decoder of ours knows, the type is told.
 #pragma once
 

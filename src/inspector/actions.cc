@@ -234,6 +234,9 @@ Result<api::SettingsPreview> Actions::preview_settings(Source& source, const api
 
 Result<api::Done> Actions::reset_offsets(Source& source, const api::ResetOffsetsQuery& query, const api::OffsetReset& body) {
   const GroupFacts group = TRY(source.group(query.group));
+  if (group.type == api::GroupType::share) {
+    return Error{Errc::invalid, "a share group has no committed offsets; use kafka-share-groups --reset-offsets"};
+  }
   if (group.member_count > 0) {
     return Error{Errc::locked, fmt::format("the group has active members ({}); stop them before you reset its offsets", group.member_count)};
   }

@@ -13,6 +13,7 @@
 #include "inspector/group_view.h"
 #include "inspector/paging.h"
 #include "inspector/sources/group_facts.h"
+#include "inspector/sources/share_progress.h"
 #include "inspector/transaction_views.h"
 #include "inspector/views/partition_checks.h"
 #include "inspector/views/segment_maps.h"
@@ -52,6 +53,12 @@ class Positions {
     const PartitionBounds bounds = source_.consumer_bounds(commit.partition);
     const bool lags = bounds.log_end && commit.offset < *bounds.log_end;
     return view_offset(commit, bounds, lags ? verdicts_of(commit.partition) : unknown_, now_);
+  }
+
+  api::SharePartition view(api::SharePartition partition) {
+    const PartitionId number{static_cast<std::int32_t>(partition.partition)};
+    add_log_bounds(partition, source_.consumer_bounds({partition.topic, number}));
+    return partition;
   }
 
  private:
@@ -216,7 +223,10 @@ Result<api::GroupPage> SourceHandlers::groups(const api::GroupsQuery& query) {
   std::vector<GroupFacts> all = TRY(source_.groups());
   if (query.topic) {
     for (GroupFacts& group : all) std::erase_if(group.commits, [&](const GroupCommit& commit) { return commit.partition.topic != *query.topic; });
-    std::erase_if(all, [](const GroupFacts& group) { return group.commits.empty(); });
+    for (GroupFacts& group : all) {
+      std::erase_if(group.share_partitions, [&](const api::SharePartition& one) { return one.topic != *query.topic; });
+    }
+    std::erase_if(all, [](const GroupFacts& group) { return group.commits.empty() && group.share_partitions.empty(); });
   }
   const std::vector<std::size_t> found = matching(all, query.search);
   const TimestampMs now = clock_.now();
@@ -234,13 +244,18 @@ Result<api::GroupPage> SourceHandlers::groups(const api::GroupsQuery& query) {
     row.protocol = facts.protocol_type;
     row.assignor = facts.assignor;
     row.members = facts.member_count;
-    row.partitions = static_cast<std::int64_t>(facts.commits.size());
+    row.partitions = static_cast<std::int64_t>(facts.commits.size() + facts.share_partitions.size());
     std::optional<std::int64_t> lag;
     for (const GroupCommit& commit : facts.commits) {
       const api::GroupOffset offset = positions.view(commit);
       if (offset.lag) lag = lag.value_or(0) + *offset.lag;
       if (offset.warned) ++row.warnings;
       if (offset.standing == api::OffsetStanding::remote) ++row.remote_partitions;
+    }
+    for (const api::SharePartition& stored : facts.share_partitions) {
+      const api::SharePartition partition = positions.view(stored);
+      if (partition.lag) lag = lag.value_or(0) + *partition.lag;
+      if (!partition.log_end) ++row.remote_partitions;
     }
     row.lag = lag;
     row.coordinator = group_coordinator(placement, facts.name);
@@ -273,6 +288,8 @@ Result<api::Group> SourceHandlers::group(const api::GroupQuery& query) {
     shown.host = member.host;
     shown.assignment = group_by_topic(member.assignment);
     shown.consumer = member.consumer;
+    shown.share = member.share;
+    shown.streams = member.streams;
     for (const TopicPartition& partition : member.assignment) readers[partition] = member.id;
   }
   Positions positions(source_, now);
@@ -281,6 +298,8 @@ Result<api::Group> SourceHandlers::group(const api::GroupQuery& query) {
     const auto reader = readers.find(commit.partition);
     if (reader != readers.end()) shown.member = reader->second;
   }
+  for (const api::SharePartition& one : facts.share_partitions) group.share_partitions.push_back(positions.view(one));
+  group.topology = facts.topology;
   return group;
 }
 

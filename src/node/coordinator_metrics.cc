@@ -22,7 +22,7 @@ constexpr DurationMs kLateTransactionMargin{300'000};
 void write_group_metrics(metrics::TextWriter& text, const broker::View& view) {
   text.family("cordwood_groups", "gauge", "Groups by type and state.");
   for (const broker::GroupCount& count : view.group_counts()) {
-    const char* type = count.type == broker::GroupType::classic ? "classic" : "consumer";
+    const char* type = broker::group_type_name(count.type);
     text.sample(fmt::format(R"(type="{}",state="{}")", type, count.state), count.groups);
   }
 }

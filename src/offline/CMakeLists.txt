@@ -17,14 +17,15 @@ add_custom_command(
   OUTPUT ${descriptions}
   COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/schema_descriptions.py --out ${descriptions}
           metadata_messages=${broker}/metadata/metadata_records.schema
-          group_messages=${broker}/groups/group_records.schema,${broker}/groups/consumer_group_records.schema,${records}/group_coordinator_records.schema
+          group_messages=${broker}/groups/group_records.schema,${broker}/groups/consumer_group_records.schema,${broker}/groups/share_group_records.schema,${broker}/groups/streams_group_records.schema,${records}/group_coordinator_records.schema
           transaction_log_messages=${broker}/transactions/transaction_records.schema
-          share_group_state_messages=${records}/share_group_state_records.schema
+          share_group_state_messages=${broker}/share_state/share_state_records.schema
           remote_log_metadata_messages=${records}/remote_log_metadata_records.schema
           consumer_protocol_messages=${consumer_protocol}
   DEPENDS ${schemas} ${broker}/metadata/metadata_records.schema ${broker}/groups/group_records.schema
           ${broker}/groups/consumer_group_records.schema ${broker}/transactions/transaction_records.schema
-          ${consumer_protocol}
+          ${broker}/groups/share_group_records.schema ${broker}/groups/streams_group_records.schema
+          ${broker}/share_state/share_state_records.schema ${consumer_protocol}
           ${PROJECT_SOURCE_DIR}/tools/schema_descriptions.py ${PROJECT_SOURCE_DIR}/tools/schema_language.py
           ${PROJECT_SOURCE_DIR}/tools/schema_compiler.py
   COMMENT "Compiling the descriptions of records"

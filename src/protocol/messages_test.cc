@@ -33,7 +33,7 @@ TEST(Messages, RequestsAndResponsesComeInPairsWithTheFormOfTheirHeader) {
   });
   EXPECT_EQ(requests, responses);
   EXPECT_TRUE(std::ranges::is_sorted(requests));
-  EXPECT_EQ(requests.size(), 69u);
+  EXPECT_EQ(requests.size(), 86u);
 }
 
 TEST(Messages, FieldsThatAVersionLacksAreLeftOutAndReadAsTheirDefault) {

@@ -132,17 +132,19 @@ ConfigEntry describe_one(const Config& config, const Image& image, const std::st
 
 std::string in_brackets(const std::vector<std::string>& names) { return fmt::format("[{}]", fmt::join(names, ", ")); }
 
-std::optional<std::string> check_assignment_interval(const Config& config, const ConfigValues& values) {
-  const std::string name = "group.consumer.assignment.interval.ms";
-  const auto text = lookup(values, name);
+std::optional<std::string> check_assignment_interval(const Config& config, const Image& image,
+                                                     const ConfigValues& values, std::string_view group_type) {
+  const auto key = [&](std::string_view bound) {
+    return fmt::format("group.{}.{}assignment.interval.ms", group_type, bound);
+  };
+  const auto text = lookup(values, key(""));
   if (!text) return {};
-  const auto value = read_config_value(*find_broker_key(name), *text);
-  if (value && DurationMs{value->integer} < config.group_consumer_min_assignment_interval_ms) {
-    return name + " must be greater than or equal to group.consumer.min.assignment.interval.ms";
-  }
-  if (value && DurationMs{value->integer} > config.group_consumer_max_assignment_interval_ms) {
-    return name + " must be less than or equal to group.consumer.max.assignment.interval.ms";
-  }
+  const auto value = read_config_value(*find_broker_key(key("")), *text);
+  const auto min = effective_broker_value(config, image, key("min."));
+  const auto max = effective_broker_value(config, image, key("max."));
+  if (!value || !min || !max) return {};
+  if (value->integer < min->integer) return fmt::format("{} must be greater than or equal to {}", key(""), key("min."));
+  if (value->integer > max->integer) return fmt::format("{} must be less than or equal to {}", key(""), key("max."));
   return {};
 }
 
@@ -333,7 +335,9 @@ std::optional<std::string> validate_dynamic_broker_configs(const Config& config,
   if (auto threads = lookup(values, "log.cleaner.threads"); threads && trim(*threads) == "0") {
     return "Invalid value 0 for configuration log.cleaner.threads: Value must be at least 1";
   }
-  if (auto fault = check_assignment_interval(config, values)) return fault;
+  for (const std::string_view group_type : {"consumer", "share", "streams"}) {
+    if (auto fault = check_assignment_interval(config, image, values, group_type)) return fault;
+  }
   return check_thread_counts(config, image, values);
 }
 

@@ -97,6 +97,12 @@ TEST(DescribeBrokerConfigs, AreKafkasButForOurOwnDefaults) {
       {"transaction.state.log.min.isr",
        {"1", "STATIC_BROKER_CONFIG:transaction.state.log.min.isr=1 | "
              "DEFAULT_CONFIG:transaction.state.log.min.isr=1"}},
+      {"share.coordinator.state.topic.replication.factor",
+       {"1", "STATIC_BROKER_CONFIG:share.coordinator.state.topic.replication.factor=1 | "
+             "DEFAULT_CONFIG:share.coordinator.state.topic.replication.factor=1"}},
+      {"share.coordinator.state.topic.min.isr",
+       {"1", "STATIC_BROKER_CONFIG:share.coordinator.state.topic.min.isr=1 | "
+             "DEFAULT_CONFIG:share.coordinator.state.topic.min.isr=1"}},
   };
   auto rows = golden_rows("broker.tsv", 8);
   auto entries = describe_broker_configs(golden_config(), first_start());

@@ -211,4 +211,9 @@ bool is_wildcard_host(const std::string& host) {
   return host.find_first_not_of("0.:") == std::string::npos;
 }
 
+bool is_local_cluster_member(const Config& config) {
+  const auto origin = config.origins.find("process.roles");
+  return config.is_cluster_member && origin != config.origins.end() && origin->second == kLocalClusterOrigin;
+}
+
 }  // namespace cordwood::broker::configs

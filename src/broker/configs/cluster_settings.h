@@ -25,4 +25,8 @@ const std::vector<ListenerAddress>& effective_advertised_listeners(const Config&
 // True for the empty host and for any spelling of 0.0.0.0 and ::. None of them can be connected to.
 bool is_wildcard_host(const std::string& host);
 
+// The origin of process.roles for a broker whose controller is that of `cordwood --brokers N`.
+inline constexpr const char* kLocalClusterOrigin = "--brokers";
+bool is_local_cluster_member(const Config& config);
+
 }  // namespace cordwood::broker::configs

@@ -272,6 +272,23 @@ std::string_view name_of(ConfigType type) {
   return "UNKNOWN";
 }
 
+std::int64_t iso_duration_ms(std::string_view text) {
+  constexpr double kMaxMs = 3e15;  // a double is exact up to here
+  double total_ms = 0;
+  while (!text.empty()) {
+    if (!is_digit(text.front())) {
+      text.remove_prefix(1);
+      continue;
+    }
+    const std::size_t end = std::min(text.find_first_not_of("0123456789."), text.size() - 1);
+    const char unit = ascii_lower(text[end]);
+    const double unit_ms = unit == 'd' ? 86'400'000 : unit == 'h' ? 3'600'000 : unit == 'm' ? 60'000 : 1'000;
+    total_ms += read_double(text.substr(0, end)).value_or(0) * unit_ms;
+    text.remove_prefix(end + 1);
+  }
+  return std::llround(std::min(total_ms, kMaxMs));
+}
+
 std::string_view trim(std::string_view text) { return java_trimmed(text); }
 
 std::vector<std::string> split_list(std::string_view text) {

@@ -83,6 +83,9 @@ struct ConfigValue {
 // Errors: invalid with Kafka's text.
 Result<ConfigValue> read_config_value(const KeyDefinition& key, std::string_view text);
 
+// The length of an ISO 8601 duration (PnDTnHnMn.nS) that Rule::offset_reset accepts. It is capped at about 100,000 years.
+std::int64_t iso_duration_ms(std::string_view text);
+
 // "INT", as in the error texts.
 std::string_view name_of(ConfigType type);
 

@@ -74,13 +74,7 @@ std::optional<std::string> check_limits(const Config& config, const Image& image
                                         std::int64_t value) {
   auto limits = std::ranges::find(kLimits, key, &Limits::key);
   if (limits == std::end(kLimits)) return {};
-  auto bound = [&](const char* name, std::int64_t otherwise) {
-    if (name == nullptr) return otherwise;
-    auto given = effective_broker_value(config, image, name);
-    return given ? given->integer : otherwise;
-  };
-  std::int64_t least = bound(limits->least, INT64_MIN);
-  std::int64_t most = bound(limits->most, INT64_MAX);
+  const auto [least, most] = group_key_bounds(config, image, key);
   if (value >= least && value <= most) return {};
   if (limits->least == nullptr) return fmt::format("{} must be less than or equal to {}", key, most);
   if (limits->most == nullptr) return fmt::format("{} must be greater than or equal to {}", key, least);
@@ -132,20 +126,33 @@ bool is_regular_expression(std::string_view pattern) {
   return open_groups == 0 && !in_class;
 }
 
-bool is_pattern(const std::string& text) {
+bool is_pattern(std::string_view text) {
+  // Kafka splits the text at every '=', drops empty parts at the end, and requires two parts.
+  while (text.ends_with('=')) text.remove_suffix(1);
+  if (std::ranges::count(text, '=') != 1) return false;
   auto equals = text.find('=');
-  if (equals == std::string::npos) return false;
-  std::string_view parameter = trim(std::string_view(text).substr(0, equals));
+  std::string_view parameter = trim(text.substr(0, equals));
   bool known = parameter == "client_instance_id" || parameter == "client_id" || parameter == "client_software_name" ||
                parameter == "client_software_version" || parameter == "client_source_address" ||
                parameter == "client_source_port";
-  return known && is_regular_expression(trim(std::string_view(text).substr(equals + 1)));
+  return known && is_regular_expression(trim(text.substr(equals + 1)));
 }
 
 }  // namespace
 
 std::span<const GroupKey> group_keys() { return kGroupTable; }
 std::span<const KeyDefinition> client_metrics_keys() { return kClientMetrics; }
+
+GroupKeyBounds group_key_bounds(const Config& config, const Image& image, std::string_view name) {
+  const auto* const limits = std::ranges::find(kLimits, name, &Limits::key);
+  if (limits == std::end(kLimits)) return {};
+  const auto bound = [&](const char* broker_key, std::int64_t otherwise) {
+    if (broker_key == nullptr) return otherwise;
+    const auto given = effective_broker_value(config, image, broker_key);
+    return given ? given->integer : otherwise;
+  };
+  return {bound(limits->least, INT64_MIN), bound(limits->most, INT64_MAX)};
+}
 
 std::vector<ConfigEntry> describe_group_configs(const Config& config, const Image& image, const ConfigValues& own) {
   std::vector<std::string> names;

@@ -1,7 +1,6 @@
 // broker/configs/group_configs.h — the settings of consumer, share and streams groups, and of client metrics subscriptions.
 //
-// They are kept, validated and described as Apache Kafka 4.4.0 does. Only those of consumer groups take effect
-// (consumer_group_settings.h), because the other group types are not served (docs/compat.md).
+// They are kept, validated and described as Apache Kafka 4.4.0 does. groups/group_settings.h looks up the value in force.
 // Threads: pure functions, safe for all.
 #pragma once
 
@@ -28,6 +27,13 @@ struct GroupKey : KeyDefinition {
 
 std::span<const GroupKey> group_keys();           // in the order of the table
 std::span<const KeyDefinition> client_metrics_keys();
+
+// The inclusive range that the broker's settings allow for a group's own value of a key. Most keys have no bounds.
+struct GroupKeyBounds {
+  std::int64_t min = INT64_MIN;
+  std::int64_t max = INT64_MAX;
+};
+GroupKeyBounds group_key_bounds(const Config& config, const metadata::Image& image, std::string_view name);
 
 // Every setting in the order in which Kafka sends them.
 std::vector<ConfigEntry> describe_group_configs(const Config& config, const metadata::Image& image,

@@ -148,6 +148,8 @@ TEST(ValidateClientMetricsConfigs, AnswersInKafkasWords) {
       {"interval.ms", "100", 0, ""},
       {"match", "foo", 40, "Illegal client matching pattern: foo"},
       {"match", "client_id=[", 40, "Illegal client matching pattern: client_id=["},
+      {"match", "client_id=", 40, "Illegal client matching pattern: client_id="},
+      {"match", "client_id=a=b", 40, "Illegal client matching pattern: client_id=a=b"},
       {"match", "client_id=(a", 40, "Illegal client matching pattern: client_id=(a"},
       {"match", "client_id=a)", 40, "Illegal client matching pattern: client_id=a)"},
       {"match", "client_id=*a", 40, "Illegal client matching pattern: client_id=*a"},

@@ -37,5 +37,5 @@ TOPIC_CONFIG("remote.log.copy.disable", boolean, "false", anything(), kNoDefault
 TOPIC_CONFIG("remote.copy.lag.ms", int64, "0", at_least(-1), "log.remote.copy.lag.ms", shown, ignored)
 TOPIC_CONFIG("remote.copy.lag.bytes", int64, "-1", at_least(-1), "log.remote.copy.lag.bytes", shown, ignored)
 TOPIC_CONFIG("remote.log.delete.on.disable", boolean, "false", anything(), kNoDefault, shown, ignored)
-TOPIC_CONFIG("errors.deadletterqueue.group.enable", boolean, "false", anything(), kNoDefault, shown, ignored)
+TOPIC_CONFIG("errors.deadletterqueue.group.enable", boolean, "false", anything(), kNoDefault, shown, acted)
 TOPIC_CONFIG("internal.segment.bytes", int32, kNoDefault, anything(), kNoDefault, hidden, acted)

@@ -22,10 +22,12 @@
 #include "broker/metadata/controller/cluster/config_changes.h"
 #include "broker/metadata/controller/cluster/fencing.h"
 #include "broker/metadata/controller/cluster/leadership.h"
+#include "broker/metadata/controller/cluster/quorum_changes.h"
 #include "broker/metadata/controller/cluster/registration.h"
 #include "broker/metadata/controller/feature_updates.h"
 #include "broker/metadata/controller/node_descriptions.h"
 #include "broker/metadata/features.h"
+#include "broker/metadata/first_use.h"
 #include "broker/security/acl/topic_access.h"
 #include "broker/security/quotas/mutation_quota.h"
 #include "protocol/header.h"
@@ -239,10 +241,39 @@ void serve(const Services& services, const Image& image, Exchange exchange,
   respond_when_flushed(services, std::move(exchange), metadata::list_reassignments(image, request));
 }
 
+// Responds with NONE if the feature is enabled afterwards.
+void serve_first_use(const Services& services, const Image& image, Exchange exchange,
+                     const protocol::UpdateFeaturesRequest& request) {
+  const metadata::FirstUse first_use(services.environment, services.log.options().metadata_dir);
+  const std::string& feature = request.feature_updates.front().feature;
+  std::vector<metadata::MetadataRecord> records = first_use.decide(image, feature);
+  if (!records.empty()) {
+    // The broker asks again after this error, but never after INVALID_UPDATE_VERSION.
+    if (!services.committer.write({.records = std::move(records)})) {
+      return exchange.answer(metadata::update_features_response(request, {kNotWritten, std::nullopt}));
+    }
+    services.committer.when_flushed([first_use, feature, raised = services.log.newest()](bool is_committed) {
+      if (is_committed) first_use.finish(*raised, feature);
+    });
+  }
+  const ErrorCode error =
+      services.log.newest()->feature(feature) > 0 ? ErrorCode::NONE : ErrorCode::INVALID_UPDATE_VERSION;
+  respond_when_flushed(services, std::move(exchange),
+                       metadata::update_features_response(request, {error, std::nullopt}));
+}
+
 void serve(const Services& services, const Image& image, Exchange exchange,
            const protocol::UpdateFeaturesRequest& request) {
   if (!admit_cluster_request(exchange, request)) return;
+  if (!services.is_forwarded && request.feature_updates.size() == 1 &&
+      request.feature_updates.front().upgrade_type == metadata::kUpgradeAtFirstUse) {
+    return serve_first_use(services, image, std::move(exchange), request);
+  }
   auto [records, refusal] = metadata::decide_feature_updates(services.config, image, request);
+  const metadata::FirstUse first_use(services.environment, services.log.options().metadata_dir);
+  if (const Result<void> noted = first_use.leave_to_user(records); !noted) {
+    return exchange.answer(metadata::update_features_response(request, {kNotWritten, noted.error().message()}));
+  }
   commit(services, std::move(exchange),
          {{.records = std::move(records)}, metadata::update_features_response(request, refusal)},
          metadata::update_features_response(request, {kNotWritten, std::nullopt}));
@@ -252,6 +283,24 @@ void serve(const Services& services, const Image& image, Exchange exchange,
            const protocol::UnregisterBrokerRequest& request) {
   if (!admit_cluster_request(exchange, request)) return;
   commit(services, std::move(exchange), metadata::cluster::decide_unregistration(services.config, image, request));
+}
+
+void serve(const Services& services, const Image& image, Exchange exchange,
+           const protocol::AddRaftVoterRequest& request) {
+  if (!admit_cluster_request(exchange, request)) return;
+  exchange.answer(metadata::reject_new_voter(services.config, image, services.log.cluster_id(), request));
+}
+
+void serve(const Services& services, const Image& image, Exchange exchange,
+           const protocol::RemoveRaftVoterRequest& request) {
+  if (!admit_cluster_request(exchange, request)) return;
+  exchange.answer(metadata::reject_voter_removal(image, services.log.cluster_id(), request));
+}
+
+void serve(const Services& services, const Image& image, Exchange exchange,
+           const protocol::UnregisterControllerRequest& request) {
+  if (!admit_cluster_request(exchange, request)) return;
+  commit(services, std::move(exchange), metadata::decide_controller_unregistration(services.config, image, request));
 }
 
 void serve(const Services& services, const Image& /*image*/, Exchange exchange,
@@ -325,6 +374,9 @@ constexpr std::array kControllerApis = {
     api<protocol::UnregisterBrokerRequest>(kAlsoForwarded),
     api<protocol::AllocateProducerIdsRequest>(kAlsoForwarded),
     api<protocol::AssignReplicasToDirsRequest>(kDirect),
+    api<protocol::AddRaftVoterRequest>(kAlsoForwarded),
+    api<protocol::RemoveRaftVoterRequest>(kAlsoForwarded),
+    api<protocol::UnregisterControllerRequest>(kAlsoForwarded),
 };
 static_assert(std::ranges::is_sorted(kControllerApis, {}, &ControllerApi::key));
 

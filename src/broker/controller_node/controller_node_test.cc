@@ -8,6 +8,7 @@
 
 #include "broker/handlers/forwarding/client_identity.h"
 #include "broker/metadata/features.h"
+#include "broker/metadata/first_use.h"
 #include "broker/metadata/log/metadata_log.h"
 #include "io/faulty_file_system.h"
 #include "io/memory_file_system.h"
@@ -21,6 +22,7 @@
 #include "protocol/messages/envelope.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/fetch_snapshot.h"
+#include "protocol/messages/update_features.h"
 
 namespace cordwood::broker::controller_node_test {
 namespace {
@@ -234,6 +236,17 @@ TEST_F(ControllerNodeTest, AFullDiskRejectsChangesUntilThereIsSpace) {
   faults->arm({.counted = io::FileCall::write, .fail_at = 1, .sys_errno = ENOSPC});
   EXPECT_EQ(create("a"), ErrorCode::KAFKA_STORAGE_ERROR);
   EXPECT_EQ(create("a"), ErrorCode::NONE);
+}
+
+TEST_F(ControllerNodeTest, TheFirstUseOfAFeatureCanBeRepeatedAfterAFullDisk) {
+  ASSERT_TRUE(open());
+  join();
+  protocol::UpdateFeaturesRequest request;
+  request.feature_updates.push_back(
+      {.feature = "share.version", .max_version_level = 1, .upgrade_type = metadata::kUpgradeAtFirstUse});
+  faults->arm({.counted = io::FileCall::write, .fail_at = 1, .sys_errno = ENOSPC});
+  EXPECT_EQ(call<protocol::UpdateFeaturesResponse>(request).error_code, ErrorCode::KAFKA_STORAGE_ERROR);
+  EXPECT_EQ(call<protocol::UpdateFeaturesResponse>(request).error_code, ErrorCode::NONE);
 }
 
 TEST_F(ControllerNodeTest, AFetchWaitsOnlyIfThereIsNoNews) {

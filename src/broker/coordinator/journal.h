@@ -13,6 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/types.h"
+
 namespace cordwood::broker::coordinator {
 
 // The producer of a transactional batch.
@@ -25,10 +27,12 @@ class Journal {
  public:
   enum class Mode { live, replay };
 
-  explicit Journal(Mode mode, std::optional<BatchProducer> producer = std::nullopt)
-      : mode_(mode), producer_(producer) {}
+  explicit Journal(Mode mode, std::optional<BatchProducer> producer = std::nullopt, Offset replayed_offset = Offset{0})
+      : mode_(mode), producer_(producer), replayed_offset_(replayed_offset) {}
 
   bool is_replay() const { return mode_ == Mode::replay; }
+  // The offset of the record. It is known only in a replay.
+  Offset replayed_offset() const { return replayed_offset_; }
   // Absent unless the batch is transactional.
   const std::optional<BatchProducer>& producer() const { return producer_; }
 
@@ -54,6 +58,7 @@ class Journal {
 
   Mode mode_;
   std::optional<BatchProducer> producer_;
+  Offset replayed_offset_;
   std::vector<std::string> keys_;  // may repeat a key
   std::vector<std::function<void()>> undo_steps_;
   std::vector<std::function<void()>> commit_steps_;

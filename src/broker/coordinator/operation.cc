@@ -55,6 +55,10 @@ Journal& Operation::add_marker(const TxnMarker& marker) {
   return write.journal;
 }
 
+Offset Operation::min_write_offset() const {
+  return shard_.log_->high_watermark().value_or(Offset{0});
+}
+
 bool Operation::must_wait() {
   shard_.mu_.assert_held();
   return has_written() || (key_ && shard_.writes_.has_unfinished_write(*key_));

@@ -74,7 +74,11 @@ class Operation {
   void require_flush() { needs_flush_ = true; }
   // Adds an undo step for soft state to the batch (Journal::on_undo). Call it after write().
   void on_undo(std::function<void()> step) { writes_.back().journal.on_undo(std::move(step)); }
+  // Adds a step that runs when the batch is committed (Journal::on_commit). Call it after write().
+  void on_commit(std::function<void()> step) { writes_.back().journal.on_commit(std::move(step)); }
   bool has_written() const { return !writes_.empty(); }
+  // Returns a lower bound for the offsets of this operation's records. It is exact if no other write is unfinished.
+  Offset min_write_offset() const;
 
   // Calls `response(error)` once, with no lock held, when this operation's write has ended or timed out. An operation
   // without a write waits for the unfinished writes of its key instead, because its response may reveal them. If one of

@@ -8,7 +8,7 @@ Result<void> replay_record(Replayable& target, const record::BatchHeader* batch,
   if (!record.key) return {};
   std::optional<BatchProducer> producer;
   if (batch != nullptr && batch->is_transactional()) producer = {batch->producer_id, batch->producer_epoch};
-  Journal journal(Journal::Mode::replay, producer);
+  Journal journal(Journal::Mode::replay, producer, record.offset);
   if (batch == nullptr || !batch->is_control()) return target.replay(*record.key, record.value, journal);
 
   const record::ControlKey control = TRY(record::parse_control_key(*record.key));

@@ -5,6 +5,7 @@
 // Thread safety: none. It is valid until the store changes.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "broker/groups/group_store.h"
@@ -20,11 +21,20 @@ class CommittedGroup {
   // These return null unless the id names a group of that type.
   const Group* classic() const { return classic_; }
   const consumer::Group* consumer() const { return consumer_; }
+  const share::Group* share() const { return share_; }
+  const streams::Group* streams() const { return streams_; }
+  bool exists() const {
+    return classic_ != nullptr || consumer_ != nullptr || share_ != nullptr || streams_ != nullptr;
+  }
 
  private:
   const Group* classic_;
   const consumer::Group* consumer_;
-  consumer::Group rewound_;
+  const share::Group* share_;
+  const streams::Group* streams_;
+  std::optional<consumer::Group> rewound_consumer_;
+  std::optional<share::Group> rewound_share_;
+  std::optional<streams::Group> rewound_streams_;
 };
 
 }  // namespace cordwood::broker::groups

@@ -16,6 +16,7 @@
 #include "broker/groups/offsets/deletion.h"
 #include "broker/groups/offsets/offset_commit.h"
 #include "broker/groups/offsets/offset_fetch.h"
+#include "broker/groups/share/group_deletion.h"
 
 namespace cordwood::broker::groups {
 
@@ -127,6 +128,51 @@ void start_cleanup(coordinator::Shard& shard, const GroupCleanup& cleanup) {
   });
 }
 
+// A topic id is never reused, so this is safe in any shard and at any time.
+void forget_topics_in_share_groups(const GroupRuntime& shards, std::set<Uuid> topic_ids) {
+  if (topic_ids.empty()) return;
+  const GroupCleanup cleanup = [ids = std::move(topic_ids)](GroupShard& groups, ShardOperation& operation,
+                                                            const std::string& /*shard*/) {
+    if (!groups.store.share_groups().groups().empty()) groups.share.on_topics_deleted(ids, operation);
+  };
+  for (const std::shared_ptr<coordinator::Shard>& shard : shards.all_shards()) start_cleanup(*shard, cleanup);
+}
+
+// Writes the tombstones of one group and its offsets, and passes the group's result to `done`.
+void delete_group_records(GroupRuntime& shards, Logger& logger, const std::string& id,
+                          std::function<void(ErrorCode)> done) {
+  const auto decide = [&](GroupShard& groups, ShardOperation& operation) {
+    if (groups.store.preserved().contains(id)) {
+      logger.warn("group {} was not deleted: Cordwood cannot read all its records; use Kafka to delete it", id);
+    }
+    const GroupDeletion deletion = decide_group_deletion(groups.store, id);
+    groups.write_tombstones(deletion.records, operation);
+    return deletion.error;
+  };
+  shards.execute(id, decide, [done = std::move(done)](ErrorCode rejection, ErrorCode write_error) {
+    done(write_error != ErrorCode::NONE ? write_error : rejection);
+  });
+}
+
+// A share group first deletes its state in the share coordinator, because nothing would refer to that state afterwards.
+void delete_group(Broker& broker, const std::shared_ptr<GroupRuntime>& shards, const std::string& id,
+                  std::function<void(ErrorCode)> done) {
+  bool is_share_group = false;
+  const ErrorCode error = shards->read(id, [&](const GroupShard& groups) {
+    is_share_group = groups.store.type_of(id) == GroupType::share && !groups.store.preserved().contains(id);
+  });
+  if (error != ErrorCode::NONE) return done(error);
+  if (!is_share_group) return delete_group_records(*shards, broker.logger(), id, std::move(done));
+  share::delete_group_state(
+      broker, id,
+      [&logger = broker.logger(), weak = std::weak_ptr(shards), id, done = std::move(done)](ErrorCode result) {
+        if (result != ErrorCode::NONE) return done(result);
+        const std::shared_ptr<GroupRuntime> runtime = weak.lock();
+        if (!runtime) return done(ErrorCode::NOT_COORDINATOR);
+        delete_group_records(*runtime, logger, id, done);
+      });
+}
+
 // The timer only starts the writes, so a slow disk does not delay other timers.
 void schedule_offset_expiry(Broker& broker, const std::shared_ptr<GroupRuntime>& runtime,
                             const std::shared_ptr<const DeletedTopics>& deleted) {
@@ -143,7 +189,7 @@ void schedule_offset_expiry(Broker& broker, const std::shared_ptr<GroupRuntime>&
   });
 }
 
-// Returns the id that follows `last` among the classic and consumer groups, or the first one.
+// Returns the id that follows `last` among the groups of all types, or the first one.
 std::optional<std::string> next_group_id(const GroupStore& store, const std::optional<std::string>& last) {
   std::optional<std::string> next;
   const auto consider = [&](const auto& groups) {
@@ -151,7 +197,7 @@ std::optional<std::string> next_group_id(const GroupStore& store, const std::opt
     if (found != groups.end() && (!next || found->first < *next)) next = found->first;
   };
   consider(store.groups());
-  consider(store.consumer_groups().groups());
+  store.for_each_table([&](GroupType, const auto& table) { consider(table.groups()); });
   return next;
 }
 
@@ -192,6 +238,7 @@ Coordinator::~Coordinator() {
 }
 
 Result<void> Coordinator::start() {
+  raisable_features_.reload(broker_);
   if (broker_.is_cluster_member()) {
     follow_leadership(*broker_.image());
     schedule_offset_expiry(broker_, shards_, deleted_topics_);
@@ -233,11 +280,14 @@ std::vector<std::shared_ptr<coordinator::Shard>> Coordinator::follow_leadership(
 }
 
 void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
+  raisable_features_.on_image(before, *after);
   std::set<std::string> deleted_topics;
+  std::set<Uuid> deleted_ids;
   for (const auto& [name, topic] : before.topics) {
     const auto now = after->topics.find(name);
     if (now != after->topics.end() && now->second->id == topic->id) continue;
     deleted_topics.insert(name);
+    deleted_ids.insert(topic->id);
     if (broker_.is_cluster_member()) deleted_topics_->add(name, topic->id);
   }
   const bool has_deletions = !deleted_topics.empty();
@@ -248,10 +298,11 @@ void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<
     for (const std::shared_ptr<coordinator::Shard>& shard : follow_leadership(*after)) {
       if (has_deletions) start_cleanup(*shard, cleanup);
     }
-    return;
+    return forget_topics_in_share_groups(*shards_, std::move(deleted_ids));
   }
   shards_->follow(*after);
   if (!has_deletions) return;
+  forget_topics_in_share_groups(*shards_, std::move(deleted_ids));
   std::vector<std::shared_ptr<coordinator::Shard>> active;
   for (const std::shared_ptr<coordinator::Shard>& shard : shards_->all_shards()) {
     if (shard->status() == coordinator::Shard::Status::active) {
@@ -371,17 +422,8 @@ void Coordinator::async_delete_groups(const protocol::DeleteGroupsRequest& reque
   }
   for (auto& result : gathered->response.results) {
     ++gathered->unfinished;
-    const auto decide = [&](GroupShard& groups, ShardOperation& operation) {
-      if (const std::optional<UnservedType> type = groups.store.preserved().unserved_type(result.group_id)) {
-        broker_.logger().warn("group {} was not deleted: Cordwood does not support {} groups; use Kafka to delete it",
-                              result.group_id, to_string(*type));
-      }
-      const GroupDeletion deletion = decide_group_deletion(groups.store, result.group_id);
-      groups.write_tombstones(deletion.records, operation);
-      return deletion.error;
-    };
-    shards_->execute(result.group_id, decide, [gathered, &result](ErrorCode rejection, ErrorCode write_error) {
-      result.error_code = write_error != ErrorCode::NONE ? write_error : rejection;
+    delete_group(broker_, shards_, result.group_id, [gathered, &result](ErrorCode error) {
+      result.error_code = error;
       gathered->finish_one();
     });
   }
@@ -484,9 +526,7 @@ PartitionId Coordinator::partition_for(std::string_view group_id) const {
 
 std::size_t Coordinator::count() const {
   std::size_t count = 0;
-  shards_->read_all([&](const GroupShard& groups) {
-    count += groups.store.groups().size() + groups.store.consumer_groups().groups().size();
-  });
+  shards_->read_all([&](const GroupShard& groups) { count += groups.store.group_count(); });
   return count;
 }
 

@@ -1,4 +1,4 @@
-// The group coordinator: classic and consumer groups, their members and their committed offsets.
+// The group coordinator: classic, consumer, share and streams groups, their members and their committed offsets.
 //
 // It routes each request to the shard of the group's __consumer_offsets partition (group_shard.h). A response is sent
 // once the group's records are as durable as flush.messages requires and below the high watermark
@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "broker/groups/caller.h"
+#include "broker/groups/feature_activation.h"
 #include "broker/groups/offsets_topic.h"
 #include "broker/metadata/image.h"
 #include "protocol/error_code.h"
@@ -111,6 +112,8 @@ class Coordinator {
   // The partition of __consumer_offsets that stores a group, or that will store it once the topic exists.
   PartitionId partition_for(std::string_view group_id) const;
 
+  RaisableFeatures& raisable_features() { return raisable_features_; }
+
   // For operations and reads that have no method here.
   GroupRuntime& runtime() { return *shards_; }
   const GroupRuntime& runtime() const { return *shards_; }
@@ -120,6 +123,7 @@ class Coordinator {
   std::vector<std::shared_ptr<coordinator::Shard>> follow_leadership(const metadata::Image& image);
 
   Broker& broker_;
+  RaisableFeatures raisable_features_;
   std::shared_ptr<GroupEnvironment> environment_;
   std::shared_ptr<DeletedTopics> deleted_topics_;  // used only by a cluster member
   std::shared_ptr<GroupRuntime> shards_;  // the expiry timer holds it weakly

@@ -17,6 +17,11 @@ bool matches_list_filter(const std::vector<std::string>& filter, std::string_vie
   return filter.empty() || std::ranges::any_of(filter, matches);
 }
 
+// Kafka's filter knows a streams group's NotReady only by the name of its constant.
+std::string_view state_name_in_filter(std::string_view state) {
+  return state == "NotReady" ? "not_ready" : state;
+}
+
 GroupView view_classic_group(const Group& group, WithMembers with_members) {
   GroupView view;
   view.state = to_string(group.state());
@@ -32,14 +37,21 @@ GroupView view_classic_group(const Group& group, WithMembers with_members) {
   return view;
 }
 
-GroupView view_consumer_group(const consumer::Group& group, WithMembers with_members) {
+// The fields that consumer, share and streams groups have in common.
+template <class TypedGroup>
+GroupView view_group_summary(const TypedGroup& group, GroupType type) {
   GroupView view;
   view.state = group.state_name();
-  view.protocol_type = "consumer";
-  view.type = GroupType::consumer;
-  if (const auto assignor = group.preferred_assignor()) view.protocol = *assignor;
+  view.protocol_type = group_type_name(type);
+  view.type = type;
   view.generation = group.epoch();
   view.member_count = group.members().size();
+  return view;
+}
+
+GroupView view_consumer_group(const consumer::Group& group, WithMembers with_members) {
+  GroupView view = view_group_summary(group, GroupType::consumer);
+  if (const auto assignor = group.preferred_assignor()) view.protocol = *assignor;
   if (with_members == WithMembers::no) return view;
   view.consumer_group = std::make_shared<const consumer::Group>(group);
   for (const auto& [id, member] : group.members()) {
@@ -47,6 +59,38 @@ GroupView view_consumer_group(const consumer::Group& group, WithMembers with_mem
     view.members.push_back({id, subscription.instance_id, subscription.client_id, subscription.client_host, {}});
   }
   return view;
+}
+
+GroupView view_share_group(const share::Group& group, WithMembers with_members) {
+  GroupView view = view_group_summary(group, GroupType::share);
+  view.protocol = "simple";
+  if (with_members == WithMembers::no) return view;
+  view.share_group = std::make_shared<const share::Group>(group);
+  for (const auto& [id, member] : group.members()) {
+    view.members.push_back({id, std::nullopt, member.subscription.client_id, member.subscription.client_host, {}});
+  }
+  return view;
+}
+
+GroupView view_streams_group(const streams::Group& group, WithMembers with_members) {
+  GroupView view = view_group_summary(group, GroupType::streams);
+  view.protocol = "sticky";
+  if (with_members == WithMembers::no) return view;
+  view.streams_group = std::make_shared<const streams::Group>(group);
+  for (const auto& [id, member] : group.members()) {
+    const streams::MemberMetadata& metadata = member.metadata;
+    view.members.push_back({id, metadata.instance_id, metadata.client_id, metadata.client_host, {}});
+  }
+  return view;
+}
+
+std::optional<GroupView> view_group_of_any_type(const GroupStore& store, const std::string& id,
+                                                WithMembers with_members) {
+  if (const auto* group = store.find(id)) return view_classic_group(*group, with_members);
+  if (const auto* group = store.consumer_groups().find(id)) return view_consumer_group(*group, with_members);
+  if (const auto* group = store.share_groups().find(id)) return view_share_group(*group, with_members);
+  if (const auto* group = store.streams_groups().find(id)) return view_streams_group(*group, with_members);
+  return std::nullopt;
 }
 
 }  // namespace
@@ -58,27 +102,32 @@ void list_groups(const GroupStore& store, const protocol::ListGroupsRequest& req
   states.reserve(request.states_filter.size());
   for (const std::string& state : request.states_filter) states.emplace_back(java_trimmed(state));
   const auto add = [&](const std::string& id, const std::string& protocol_type, const char* state, const char* type) {
-    if (!matches_list_filter(request.types_filter, type) || !matches_list_filter(states, state)) return;
+    if (!matches_list_filter(request.types_filter, type)) return;
+    if (!matches_list_filter(states, state_name_in_filter(state))) return;
     response.groups.push_back(
         {.group_id = id, .protocol_type = protocol_type, .group_state = state, .group_type = type});
   };
   const auto add_classic = [&](const std::string& id, const Group& group) {
     add(id, group.protocol_type(), to_string(group.state()), "classic");
   };
-  const auto add_consumer = [&](const std::string& id, const consumer::Group& group) {
-    add(id, "consumer", group.state_name(), "consumer");
+  const auto add_typed = [&](const std::string& id, GroupType type, const auto* group) {
+    if (group != nullptr) add(id, group_type_name(type), group->state_name(), group_type_name(type));
   };
   const auto& changing = store.hidden_changes().all();
   for (const auto& [id, group] : store.groups()) {
     if (!changing.contains(id)) add_classic(id, group);
   }
-  for (const auto& [id, group] : store.consumer_groups().groups()) {
-    if (!changing.contains(id)) add_consumer(id, group);
-  }
+  store.for_each_table([&](GroupType type, const auto& table) {
+    for (const auto& [id, group] : table.groups()) {
+      if (!changing.contains(id)) add_typed(id, type, &group);
+    }
+  });
   for (const auto& [id, inverses] : changing) {
     const CommittedGroup committed(store, id);
     if (committed.classic() != nullptr) add_classic(id, *committed.classic());
-    if (committed.consumer() != nullptr) add_consumer(id, *committed.consumer());
+    add_typed(id, GroupType::consumer, committed.consumer());
+    add_typed(id, GroupType::share, committed.share());
+    add_typed(id, GroupType::streams, committed.streams());
   }
   for (const auto& [id, type] : store.set_aside()) add(id, to_string(type), "Unknown", to_string(type));
 }
@@ -90,7 +139,7 @@ void describe_group(const GroupStore& store, std::int16_t version, protocol::Des
     entry.group_state = to_string(GroupState::dead);
     if (version >= 6) {
       entry.error_code = protocol::ErrorCode::GROUP_ID_NOT_FOUND;
-      entry.error_message = committed.consumer() != nullptr || store.set_aside().contains(entry.group_id)
+      entry.error_message = committed.exists() || store.set_aside().contains(entry.group_id)
                                 ? fmt::format("Group {} is not a classic group.", entry.group_id)
                                 : fmt::format("Group {} not found.", entry.group_id);
     }
@@ -113,10 +162,9 @@ void describe_group(const GroupStore& store, std::int16_t version, protocol::Des
 }
 
 std::optional<GroupView> view_group(const GroupStore& store, const std::string& id, WithMembers with_members) {
-  if (!store.has_group(id)) return std::nullopt;
-  const Group* classic = store.find(id);
-  GroupView view = classic != nullptr ? view_classic_group(*classic, with_members)
-                                      : view_consumer_group(*store.consumer_groups().find(id), with_members);
+  std::optional<GroupView> found = view_group_of_any_type(store, id, with_members);
+  if (!found) return std::nullopt;
+  GroupView view = std::move(*found);
   view.id = id;
   const OffsetStore::GroupOffsets& offsets = store.offsets().of_group(id);
   view.offsets.reserve(offsets.size());

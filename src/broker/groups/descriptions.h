@@ -21,8 +21,8 @@ void list_groups(const GroupStore& store, const protocol::ListGroupsRequest& req
 void describe_group(const GroupStore& store, std::int16_t version, protocol::DescribeGroupsResponse::Group& entry);
 
 enum class WithMembers { no, yes };
-// Returns nothing for an unknown id. The generation of a consumer group is its epoch, and its assignments are
-// in GroupView::consumer_group.
+// Returns nothing for an unknown id. Except for a classic group, the generation is the group epoch, and the assignments
+// are in the copy of the group that the view holds.
 std::optional<GroupView> view_group(const GroupStore& store, const std::string& id, WithMembers with_members);
 
 }  // namespace cordwood::broker::groups

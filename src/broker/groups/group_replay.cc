@@ -15,12 +15,16 @@ ReplayedGroups GroupReplay::finish() && {
     ReplayedGroup& replayed = result.groups[id];
     if (group.has_record) replayed.metadata = group.to_record();
   }
-  for (const auto& [id, group] : store_.consumer_groups().groups()) result.groups.try_emplace(id);
+  store_.for_each_table([&](GroupType, const auto& table) {
+    for (const auto& entry : table.groups()) result.groups.try_emplace(entry.first);
+  });
   for (const auto& [id, offsets] : store_.offsets().all()) result.groups[id].offsets = {offsets.begin(), offsets.end()};
   for (const auto& [id, pending] : store_.offsets().all_pending()) {
     for (const auto& [key, offset] : pending) result.undecided[id].insert(key.first);
   }
   result.consumer_groups = std::move(store_.consumer_groups());
+  result.share_groups = std::move(store_.share_groups());
+  result.streams_groups = std::move(store_.streams_groups());
   result.unserved = store_.preserved().all();
   return result;
 }

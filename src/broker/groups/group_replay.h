@@ -21,19 +21,21 @@
 namespace cordwood::broker::groups {
 
 struct ReplayedGroup {
-  std::optional<GroupMetadataValue> metadata;  // absent for a consumer group, or if the group only commits offsets
+  std::optional<GroupMetadataValue> metadata;  // only for a classic group that has had members
   std::map<TopicPartition, CommittedOffset> offsets;
 };
 
 // The result of a replay. All maps are keyed by group id.
 struct ReplayedGroups {
-  // Classic and consumer groups, including those whose offsets were all deleted or aborted. Kafka lists those until its
-  // next expiry check.
+  // Groups of all types, including those whose offsets were all deleted or aborted. Kafka lists those until its next
+  // expiry check.
   std::map<std::string, ReplayedGroup> groups;
   consumer::GroupTable consumer_groups;
+  share::GroupTable share_groups;
+  streams::GroupTable streams_groups;
   // The partitions for which a transaction without a marker holds an offset.
   std::map<std::string, std::set<TopicPartition>> undecided;
-  // Groups with records that Cordwood does not serve. They also appear in `groups` if they have committed offsets.
+  // Groups with records of an unknown type or version. They also appear in `groups` if they have committed offsets.
   UnservedGroups unserved;
 };
 

@@ -6,7 +6,10 @@
 #include "broker/groups/consumer/records.h"
 #include "broker/groups/coordinator.h"
 #include "broker/groups/record_codec.h"
+#include "broker/groups/share/records.h"
+#include "broker/groups/streams/records.h"
 #include "broker/replication/partition.h"
+#include "protocol/messages/consumer_group_heartbeat.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/find_coordinator.h"
 #include "record/builder.h"
@@ -20,10 +23,6 @@ using record::ControlType;
 using testing::AllOf;
 using testing::ElementsAre;
 using testing::HasSubstr;
-
-constexpr std::int16_t kShareGroupKey = 11;
-constexpr std::int16_t kStreamsGroupKey = 17;
-constexpr std::int16_t kStreamsMemberKey = 19;
 
 class GroupReplayTest : public testing::Test {
  protected:
@@ -100,6 +99,40 @@ class GroupReplayTest : public testing::Test {
     subscription.subscribed_topic_names = {topic};
     add_consumer(group, consumer::SubscriptionChange{"m", subscription});
     add_consumer(group, consumer::CurrentChange{"m", consumer::CurrentAssignment{.epoch = 5}});
+  }
+
+  template <class Record>
+  void add_record(const Record& record) {
+    append({encode_key(record), encode_value(record)});
+  }
+  void add_share_group(const std::string& group) {
+    add_record(share::Record{group, share::GroupEpochChange{share::GroupEpoch{.epoch = 5}}});
+  }
+  void add_streams_group(const std::string& group) {
+    add_record(streams::Record{group, streams::GroupEpochChange{streams::GroupEpoch{.epoch = 5}}});
+  }
+  void add_streams_member(const std::string& group) {
+    add_record(streams::Record{group, streams::MetadataChange{"m", streams::blank_metadata()}});
+    add_record(streams::Record{group, streams::CurrentChange{"m", streams::CurrentAssignment{.epoch = 5}}});
+  }
+
+  ErrorCode join_classic(const std::string& group) {
+    protocol::JoinGroupRequest request;
+    request.group_id = group;
+    request.session_timeout_ms = 10'000;
+    request.protocol_type = "consumer";
+    request.protocols.emplace_back().name = "range";
+    return broker_.call<protocol::JoinGroupResponse>(request, 5)->error_code;
+  }
+
+  ErrorCode commit_as(const std::string& group, const std::string& member, std::int32_t epoch) {
+    protocol::OffsetCommitRequest request;
+    request.group_id = group;
+    request.member_id = member;
+    request.generation_id_or_member_epoch = epoch;
+    request.topics.emplace_back().name = "t";
+    request.topics.back().partitions.emplace_back().committed_offset = 9;
+    return broker_.call<protocol::OffsetCommitResponse>(request, 9)->topics.at(0).partitions.at(0).error_code;
   }
 
   // Returns "<id> <type>" for each group.
@@ -234,16 +267,13 @@ TEST_F(GroupReplayTest, DeletedUndecidedOffsetsDoNotComeBackWithTheCommit) {
 }
 
 TEST_F(GroupReplayTest, UnservedGroupsAreReportedOnceAndNeverTombstoned) {
-  add_foreign(kShareGroupKey, "share");
-  add_foreign(kStreamsGroupKey, "streams");
   add_foreign(99, "new-type");
   append({encode(GroupRecordOf{"new-version", std::nullopt}, 3).key, to_vector(as_bytes("\x7f\x7f"))});
-  const std::vector<std::string> with_offsets = {"streams", "new-type", "new-version"};
+  const std::vector<std::string> with_offsets = {"new-type", "new-version"};
   for (const std::string& group : with_offsets) commit(group, 7);
   broker().restart();
   EXPECT_THAT(log_lines_with("groups of a type that"),
-              ElementsAre(AllOf(testing::StartsWith("WARN"), HasSubstr(": new-type (unknown)"),
-                                HasSubstr("new-version (unknown), share (share), streams (streams)"))));
+              ElementsAre(AllOf(testing::StartsWith("WARN"), HasSubstr(": new-type, new-version."))));
   const Offset end = log_end();
   expire_after_retention();
   for (const std::string& group : with_offsets) {
@@ -251,40 +281,91 @@ TEST_F(GroupReplayTest, UnservedGroupsAreReportedOnceAndNeverTombstoned) {
     EXPECT_EQ(delete_offset(group), ErrorCode::NON_EMPTY_GROUP) << group;
     EXPECT_EQ(committed(group), 7) << group;
   }
-  EXPECT_EQ(delete_group("share"), ErrorCode::NON_EMPTY_GROUP);
   EXPECT_EQ(log_end(), end);
 }
 
-TEST_F(GroupReplayTest, OnlyDeletingTheGroupEndsItsProtection) {
-  for (const char* group : {"deleted", "member-left"}) {
-    add_foreign(kStreamsGroupKey, group);
-    add_foreign(kStreamsMemberKey, group);
+TEST_F(GroupReplayTest, AGroupIsProtectedUntilItsLastUnknownRecordIsDeleted) {
+  for (const char* group : {"deleted", "kept"}) {
+    add_foreign(98, group);
+    add_foreign(99, group);
     commit(group, 7);
+    delete_foreign(99, group);
   }
-  delete_foreign(kStreamsGroupKey, "deleted");
-  delete_foreign(kStreamsMemberKey, "member-left");
+  delete_foreign(98, "deleted");
   broker().restart();
   expire_after_retention();
   EXPECT_EQ(committed("deleted"), -1);
-  EXPECT_EQ(committed("member-left"), 7);
+  EXPECT_EQ(committed("kept"), 7);
 }
 
-TEST_F(GroupReplayTest, ClassicConsumersMayUseAStreamsGroupButNotAShareGroup) {
-  add_foreign(kStreamsGroupKey, "streams");
-  add_foreign(kShareGroupKey, "share");
+TEST_F(GroupReplayTest, OnlyClassicConsumersMayTakeOverAndOnlyAnEmptyStreamsGroup) {
+  add_streams_group("empty");
+  commit("empty", 7);
+  add_streams_group("running");
+  add_streams_member("running");
+  add_share_group("share");
   broker().restart();
-  const auto join = [&](const char* group) {
-    protocol::JoinGroupRequest request;
-    request.group_id = group;
-    request.session_timeout_ms = 10'000;
-    request.protocol_type = "consumer";
-    request.protocols.emplace_back().name = "range";
-    return broker().call<protocol::JoinGroupResponse>(request, 5)->error_code;
-  };
   const Offset end = log_end();
-  EXPECT_EQ(join("share"), ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
+  for (const std::string group : {"empty", "running", "share"}) {
+    protocol::ConsumerGroupHeartbeatRequest request;
+    request.group_id = group;
+    request.member_id = "m";
+    request.rebalance_timeout_ms = 10'000;
+    request.subscribed_topic_names = {"t"};
+    request.topic_partitions.emplace();
+    EXPECT_EQ(broker().call<protocol::ConsumerGroupHeartbeatResponse>(request, 1)->error_message,
+              "Group " + group + " is not a consumer group.");
+    const protocol::DescribeGroupsRequest describe{.groups = {group}};
+    EXPECT_EQ(broker().call<protocol::DescribeGroupsResponse>(describe, 6)->groups.at(0).error_message,
+              "Group " + group + " is not a classic group.");
+  }
+  EXPECT_EQ(join_classic("share"), ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
+  EXPECT_EQ(join_classic("running"), ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
   EXPECT_EQ(log_end(), end);
-  EXPECT_EQ(join("streams"), ErrorCode::MEMBER_ID_REQUIRED);
+  EXPECT_EQ(join_classic("empty"), ErrorCode::MEMBER_ID_REQUIRED);
+  broker().restart();
+  EXPECT_THAT(listed(), ElementsAre("empty classic", "share share", "running streams"));
+  EXPECT_THAT(listed({"Share"}), ElementsAre("share share"));
+  EXPECT_EQ(committed("empty"), 7);
+}
+
+TEST_F(GroupReplayTest, AStreamsGroupHasOffsetsAndExpiresButAShareGroupDoesNeither) {
+  add_streams_group("empty");
+  add_streams_group("running");
+  add_streams_member("running");
+  add_share_group("share");
+  broker().restart();
+  EXPECT_EQ(commit_as("share", "", -1), ErrorCode::GROUP_ID_NOT_FOUND);
+  EXPECT_EQ(delete_offset("share"), ErrorCode::GROUP_ID_NOT_FOUND);
+  EXPECT_EQ(commit_as("running", "", -1), ErrorCode::UNKNOWN_MEMBER_ID);
+  EXPECT_EQ(commit_as("running", "m", 6), ErrorCode::STALE_MEMBER_EPOCH);
+  EXPECT_EQ(commit_as("running", "m", 5), ErrorCode::NONE);
+  EXPECT_EQ(delete_group("running"), ErrorCode::NON_EMPTY_GROUP);
+  EXPECT_EQ(commit_as("empty", "", -1), ErrorCode::NONE);
+  EXPECT_EQ(committed("empty"), 9);
+  expire_after_retention();
+  EXPECT_EQ(committed("empty"), -1);
+  EXPECT_THAT(listed(), AllOf(testing::Contains("share share"), testing::Not(testing::Contains("empty streams"))));
+  EXPECT_EQ(delete_group("share"), ErrorCode::NONE);
+  broker().restart();
+  EXPECT_THAT(listed({"share"}), ElementsAre());
+}
+
+// Earlier releases wrote no tombstones for the streams group.
+TEST_F(GroupReplayTest, AStreamsGroupThatAClassicOneReplacedIsDeletedWithIt) {
+  add_streams_group("g");
+  add_streams_member("g");
+  append(encode(GroupRecordOf{"g", GroupMetadataValue{.protocol_type = "consumer", .generation = 3}}, 3));
+  commit("g", 7);
+  broker().restart();
+  EXPECT_THAT(listed(), ElementsAre("g classic"));
+  EXPECT_EQ(committed("g"), 7);
+  const Offset end = log_end();
+  EXPECT_EQ(delete_group("g"), ErrorCode::NONE);
+  // The offset, the classic group, three keys of the streams member and three of its group.
+  EXPECT_EQ((log_end() - end).value, 8);
+  broker().restart();
+  EXPECT_THAT(listed(), ElementsAre());
 }
 
 TEST_F(GroupReplayTest, TheLastTypeWinsWhenCompactionHasRemovedTheTombstones) {

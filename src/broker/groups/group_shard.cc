@@ -14,16 +14,25 @@ using protocol::ErrorCode;
 std::shared_ptr<GroupEnvironment> make_group_environment(Broker& broker) {
   const ClassicSettings classic{broker.config().group_initial_rebalance_delay_ms,
                                 static_cast<std::size_t>(broker.config().group_max_size)};
-  std::shared_ptr<GroupEnvironment> environment(new GroupEnvironment{broker.clock(), broker.random(), broker.logger(),
-                                                                     classic, consumer::Environment::of(broker)});
-  environment->is_cluster_member = broker.is_cluster_member();
+  std::shared_ptr<GroupEnvironment> environment(new GroupEnvironment{
+      .clock = broker.clock(),
+      .random = broker.random(),
+      .logger = broker.logger(),
+      .classic = classic,
+      .consumer = consumer::Environment::of(broker),
+      .is_cluster_member = broker.is_cluster_member(),
+      .share = share::Environment::of(broker),
+      .streams = streams::Environment::of(broker),
+  });
   return environment;
 }
 
 GroupShard::GroupShard(std::shared_ptr<const GroupEnvironment> environment)
     : environment_(std::move(environment)),
       classic(store, environment_->classic, environment_->clock, environment_->random, environment_->logger),
-      consumer(store, classic, environment_->consumer) {}
+      consumer(store, classic, environment_->consumer),
+      share(store, environment_->share),
+      streams(store, environment_->streams) {}
 
 Result<void> GroupShard::replay(BytesView key, std::optional<BytesView> value, coordinator::Journal& journal) {
   return store.replay(key, value, journal);
@@ -41,6 +50,8 @@ void GroupShard::on_loaded(Operation& operation) {
   }
   classic.start_sessions(operation);
   consumer.start_sessions(operation);
+  share.start_sessions(operation);
+  streams.start_sessions(operation);
   if (environment_->is_cluster_member) {
     if (!store.set_aside().empty()) environment_->logger.warn("{}", set_aside_groups_warning(store.set_aside()));
   } else if (const UnservedGroups unserved = store.preserved().all(); !unserved.empty() && environment_->has_started) {
@@ -49,11 +60,10 @@ void GroupShard::on_loaded(Operation& operation) {
 }
 
 bool GroupShard::rejects_unserved_group(const std::string& id) {
-  const auto group = store.set_aside().find(id);
-  if (group == store.set_aside().end()) return false;
+  if (!store.set_aside().contains(id)) return false;
   if (logged_rejections_.insert(id).second) {
-    environment_->logger.warn("Requests for group {} are rejected, because only Kafka can serve groups of the type {}",
-                              id, to_string(group->second));
+    environment_->logger.warn("Requests for group {} are rejected, because only a newer Kafka can read its records",
+                              id);
   }
   return true;
 }
@@ -65,9 +75,18 @@ void GroupShard::on_unloaded(Operation& operation) {
 void GroupShard::on_rolled_back(const std::string& group_id, ErrorCode error, Operation& operation) {
   // Members may have joined these groups while their first write was waiting.
   for (Group& undone : store.take_undone_groups()) fail_waiting_members(undone, error, operation);
-  if (!store.has_group(group_id)) return operation.cancel_timers(group_id);
-  classic.after_rollback(group_id, operation);
-  consumer.after_rollback(group_id, operation);
+  const std::optional<GroupType> type = store.type_of(group_id);
+  if (!type) return operation.cancel_timers(group_id);
+  switch (*type) {
+    case GroupType::classic:
+      return classic.after_rollback(group_id, operation);
+    case GroupType::consumer:
+      return consumer.after_rollback(group_id, operation);
+    case GroupType::share:
+      return share.after_rollback(group_id, operation);
+    case GroupType::streams:
+      return streams.after_rollback(group_id, operation);
+  }
 }
 
 void GroupShard::join(const protocol::JoinGroupRequest& request, const Caller& caller, JoinDone done,

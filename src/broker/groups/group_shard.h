@@ -23,6 +23,10 @@
 #include "broker/groups/consumer/environment.h"
 #include "broker/groups/consumer/membership.h"
 #include "broker/groups/group_store.h"
+#include "broker/groups/share/environment.h"
+#include "broker/groups/share/membership.h"
+#include "broker/groups/streams/environment.h"
+#include "broker/groups/streams/membership.h"
 
 namespace cordwood::broker {
 class Broker;
@@ -43,6 +47,9 @@ struct GroupEnvironment {
   std::atomic<bool> has_started = false;
   bool is_cluster_member = false;
   metrics::Counter* offset_commits = nullptr;  // counts one per partition, if set
+  // The defaults suit a shard without a broker. It has no share coordinator, so it can only replay share groups.
+  share::Environment share{consumer.config, clock, logger, consumer.image, nullptr, consumer.rebalances};
+  streams::Environment streams{consumer.config, clock, logger, consumer.image, consumer.rebalances};
 };
 std::shared_ptr<GroupEnvironment> make_group_environment(Broker& broker);
 
@@ -77,6 +84,8 @@ class GroupShard final : public coordinator::StateMachine {
   GroupStore store;
   ClassicMembership classic;
   consumer::Membership consumer;
+  share::Membership share;
+  streams::Membership streams;
 
  private:
   bool is_consumer_group(const std::string& id) const { return store.consumer_groups().find(id) != nullptr; }

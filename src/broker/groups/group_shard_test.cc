@@ -8,6 +8,7 @@
 #include "broker/coordinator/scripted_log_testing.h"
 #include "broker/coordinator/shard.h"
 #include "broker/groups/committed_group.h"
+#include "broker/groups/conversion.h"
 #include "broker/groups/descriptions.h"
 #include "broker/groups/offsets/deletion.h"
 #include "broker/groups/offsets/offset_commit.h"
@@ -165,10 +166,15 @@ class ShardTest : public testing::Test {
   IoPool pool{timers, disk};
   const Config config;
   metrics::Counter rebalances{{"rebalances", "", {}}};
-  const consumer::Environment consumer_environment{
-      config, clock, random, logger, [] { return std::make_shared<metadata::Image>(); }, nullptr, rebalances};
-  const std::shared_ptr<GroupEnvironment> environment{new GroupEnvironment{
-      clock, random, logger, {.group_initial_rebalance_delay_ms = {0}, .group_max_size = 10}, consumer_environment}};
+  const std::function<std::shared_ptr<const metadata::Image>()> image = [] {
+    return std::make_shared<metadata::Image>();
+  };
+  const std::shared_ptr<GroupEnvironment> environment{
+      new GroupEnvironment{clock,
+                           random,
+                           logger,
+                           {.group_initial_rebalance_delay_ms = {0}, .group_max_size = 10},
+                           {config, clock, random, logger, image, nullptr, rebalances}}};
   coordinator::ScriptedLog* log = nullptr;
   std::shared_ptr<Shard> shard;
 };
@@ -517,6 +523,28 @@ TEST_F(ShardTest, ReadersSeeTheCommittedEpochOfAConsumerGroup) {
   EXPECT_EQ(read(epoch_of), 3);
 }
 
+TEST_F(ShardTest, AClusterListsShareAndStreamsGroupsOnlyOnceTheyAreCommitted) {
+  environment->is_cluster_member = true;
+  reload();
+  commit("g", 1);
+  replicate(log->end());
+  run("g", [&](GroupShard& groups, Operation& operation) {
+    EXPECT_TRUE(replace_empty_classic_group(groups.store, "g", operation));
+    operation.write(groups.store, streams::Record{"g", streams::GroupEpochChange{streams::GroupEpoch{.epoch = 2}}});
+  });
+  run("q", [&](GroupShard& groups, Operation& operation) {
+    operation.write(groups.store, share::Record{"q", share::GroupEpochChange{share::GroupEpoch{.epoch = 2}}});
+  });
+  EXPECT_THAT(read(listed_groups), ElementsAre("g classic"));
+  replicate(log->end());
+  EXPECT_THAT(read(listed_groups), ElementsAre("q share", "g streams"));
+  delete_group("q");
+  EXPECT_THAT(read(listed_groups), ElementsAre("g streams", "q share"));
+  replicate(log->end());
+  EXPECT_THAT(read(listed_groups), ElementsAre("g streams"));
+  EXPECT_EQ(committed("g"), 1);
+}
+
 // A cluster member that has taken over from Kafka. "g" has an offset and one record that Cordwood does not serve.
 class UnservedGroupTest : public ShardTest {
  public:
@@ -540,15 +568,15 @@ class UnservedGroupTest : public ShardTest {
   }
 };
 
-TEST_F(UnservedGroupTest, NoRequestChangesAStreamsGroup) {
-  take_over(to_vector(as_bytes(std::string_view("\0\x11\0\1g", 5))), ByteVector(7));
+TEST_F(UnservedGroupTest, NoRequestChangesAGroupOfAnUnknownType) {
+  take_over(to_vector(as_bytes(std::string_view("\0\x63\0\1g", 5))), ByteVector(7));
   const std::size_t batches = log->batches.size();
   join("a");
   EXPECT_THAT(responses, ElementsAre("join INCONSISTENT_GROUP_PROTOCOL"));
   EXPECT_EQ(commit_as_admin("g"), ErrorCode::GROUP_ID_NOT_FOUND);
   EXPECT_EQ(log->batches.size(), batches);
   EXPECT_EQ(fetched("g"), "1");
-  EXPECT_THAT(read(listed_groups), ElementsAre("other classic", "g streams"));
+  EXPECT_THAT(read(listed_groups), ElementsAre("other classic", "g unknown"));
   EXPECT_EQ(commit_as_admin("other"), ErrorCode::NONE);
 }
 

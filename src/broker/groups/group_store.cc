@@ -33,8 +33,10 @@ void GroupStore::apply(const OffsetRecord& record, Journal& journal) {
 
 void GroupStore::apply(const GroupRecordOf& record, Journal& journal) {
   if (!record.value) return remove_classic_group(record.group, journal);
-  if (const consumer::Group* replaced = consumer_groups_.find(record.group)) {
-    for (const consumer::Record& tombstone : consumer::tombstones(record.group, *replaced)) apply(tombstone, journal);
+  if (!groups_.contains(record.group) && has_group(record.group)) {
+    std::vector<StoreRecord> tombstones = tombstones_of(record.group);
+    for (const StoreRecord& tombstone : tombstones) apply(tombstone, journal);
+    if (journal.is_replay()) superseded_[record.group] = std::move(tombstones);
   }
   if (journal.is_replay()) groups_.erase(record.group);
   if (!groups_.contains(record.group)) {
@@ -43,10 +45,32 @@ void GroupStore::apply(const GroupRecordOf& record, Journal& journal) {
   groups_.at(record.group).has_record = true;
 }
 
+template <class Table, class Record>
+void GroupStore::apply_to_table(Table& table, const Record& record, Journal& journal) {
+  forget_superseded_records(record.group, journal);
+  if (!record.is_tombstone() && table.find(record.group) == nullptr) {
+    for (const StoreRecord& tombstone : tombstones_of(record.group)) apply(tombstone, journal);
+  }
+  uncommitted_.add(record.group, table.apply(record), journal,
+                   [&table](const Inverse& inverse) { table.apply(std::get<Record>(inverse)); });
+}
+
+void GroupStore::forget_superseded_records(const std::string& id, Journal& journal) {
+  auto node = superseded_.extract(id);
+  if (node.empty()) return;
+  journal.on_undo([this, id, tombstones = std::move(node.mapped())] { superseded_[id] = tombstones; });
+}
+
 void GroupStore::apply(const consumer::Record& record, Journal& journal) {
-  if (!record.is_tombstone()) remove_classic_group(record.group, journal);
-  uncommitted_.add(record.group, consumer_groups_.apply(record), journal,
-                   [this](const Inverse& inverse) { consumer_groups_.apply(std::get<consumer::Record>(inverse)); });
+  apply_to_table(consumer_groups_, record, journal);
+}
+
+void GroupStore::apply(const share::Record& record, Journal& journal) {
+  apply_to_table(share_groups_, record, journal);
+}
+
+void GroupStore::apply(const streams::Record& record, Journal& journal) {
+  apply_to_table(streams_groups_, record, journal);
 }
 
 void GroupStore::apply(const StoreRecord& record, Journal& journal) {
@@ -89,6 +113,14 @@ EncodedRecord GroupStore::encode(const consumer::Record& record) const {
   return {consumer::encode_key(record), consumer::encode_value(record)};
 }
 
+EncodedRecord GroupStore::encode(const share::Record& record) const {
+  return {share::encode_key(record), share::encode_value(record)};
+}
+
+EncodedRecord GroupStore::encode(const streams::Record& record) const {
+  return {streams::encode_key(record), streams::encode_value(record)};
+}
+
 EncodedRecord GroupStore::encode(const StoreRecord& record) const {
   return std::visit([this](const auto& alternative) { return encode(alternative); }, record);
 }
@@ -117,6 +149,12 @@ Result<void> GroupStore::decode_and_apply(BytesView key, std::optional<BytesView
   } else if (const std::int16_t type = std::get<ForeignRecord>(record).type; consumer::is_consumer_key_type(type)) {
     const consumer::Record change = TRY(consumer::decode_record(key, value));
     apply(change, journal);
+  } else if (share::is_share_key_type(type)) {
+    const share::Record change = TRY(share::decode_record(key, value));
+    apply(change, journal);
+  } else if (streams::is_streams_key_type(type)) {
+    const streams::Record change = TRY(streams::decode_record(key, value));
+    apply(change, journal);
   } else {
     preserved_.add_foreign_record(type, key, value);
     return {};
@@ -143,17 +181,49 @@ const coordinator::UncommittedChanges<GroupStore::Inverse>& GroupStore::hidden_c
 }
 
 void GroupStore::set_aside_unserved_groups() {
-  for (const auto& [id, type] : preserved_.all()) {
-    const Group* classic = find(id);
-    const consumer::Group* consumer_group = consumer_groups_.find(id);
-    // A single node lets a classic group take over a streams group, and Kafka's replay agrees with that.
-    if (type == UnservedType::streams && classic != nullptr && classic->has_record) continue;
-    groups_.erase(id);
-    if (consumer_group != nullptr) {
-      for (const consumer::Record& record : consumer::tombstones(id, *consumer_group)) consumer_groups_.apply(record);
-    }
-    set_aside_.emplace(id, type);
+  set_aside_ = preserved_.all();
+  Journal replay(Journal::Mode::replay);
+  for (const auto& [id, type] : set_aside_) {
+    for (const StoreRecord& tombstone : tombstones_of(id)) apply(tombstone, replay);
   }
+}
+
+std::optional<GroupType> GroupStore::type_of(const std::string& id) const {
+  if (groups_.contains(id)) return GroupType::classic;
+  std::optional<GroupType> found;
+  for_each_table([&](GroupType type, const auto& table) {
+    if (table.find(id) != nullptr) found = type;
+  });
+  return found;
+}
+
+bool GroupStore::has_members(const std::string& id) const {
+  if (const Group* classic = find(id)) return classic->state() != GroupState::empty;
+  bool found = false;
+  for_each_table([&](GroupType, const auto& table) { found = found || !table.find_or_blank(id).is_empty(); });
+  return found;
+}
+
+std::size_t GroupStore::group_count() const {
+  std::size_t count = groups_.size();
+  for_each_table([&](GroupType, const auto& table) { count += table.groups().size(); });
+  return count;
+}
+
+std::vector<StoreRecord> GroupStore::tombstones_of(const std::string& id) const {
+  std::vector<StoreRecord> records;
+  if (groups_.contains(id)) {
+    records.emplace_back(GroupRecordOf{id, std::nullopt});
+    if (const auto old = superseded_.find(id); old != superseded_.end()) {
+      records.insert(records.end(), old->second.begin(), old->second.end());
+    }
+  }
+  for_each_table([&](GroupType, const auto& table) {
+    const auto* group = table.find(id);
+    if (group == nullptr) return;
+    for (auto& tombstone : tombstones(id, *group)) records.emplace_back(std::move(tombstone));
+  });
+  return records;
 }
 
 Group* GroupStore::find(const std::string& id) {

@@ -3,7 +3,7 @@
 // The coordinator of a group or a transactional id is the leader of its partition of __consumer_offsets or
 // __transaction_state. As in Kafka, the request creates that topic if it is missing. Kafka then responds with
 // COORDINATOR_NOT_AVAILABLE and the client retries after its backoff; Cordwood responds once the topic exists.
-// Only brokers look for share coordinators. A single node has none; in a cluster, a Kafka broker may be one.
+// Only brokers look for share coordinators, which lead the partitions of __share_group_state.
 #include <algorithm>
 #include <atomic>
 #include <memory>
@@ -16,6 +16,7 @@
 #include "broker/groups/group_shard.h"
 #include "broker/handlers/api_table.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/share_state/coordinator.h"
 #include "broker/topic_creation.h"
 #include "broker/transactions/coordinator.h"
 #include "protocol/messages/find_coordinator.h"
@@ -33,17 +34,6 @@ constexpr std::int16_t kShareKeysFrom = 6;
 // A member responds with COORDINATOR_NOT_AVAILABLE if the controller takes longer than this to create the topic.
 constexpr DurationMs kMaxInternalTopicWait{1'000};
 
-// "group:topicId:partition"
-bool is_share_key(const std::string& key) {
-  auto last = key.rfind(':');
-  if (last == std::string::npos || last == 0) return false;
-  auto middle = key.rfind(':', last - 1);
-  if (middle == std::string::npos || middle == 0) return false;
-  std::string_view partition = std::string_view(key).substr(last + 1);
-  return Uuid::parse(std::string_view(key).substr(middle + 1, last - middle - 1)).has_value() && !partition.empty() &&
-         partition.size() <= 10 && std::ranges::all_of(partition, [](char c) { return c >= '0' && c <= '9'; });
-}
-
 const std::string& coordinator_topic(std::int8_t type) {
   static const std::string kGroups(metadata::kConsumerOffsets);
   static const std::string kTransactions(metadata::kTransactionState);
@@ -53,7 +43,7 @@ const std::string& coordinator_topic(std::int8_t type) {
 }
 
 // Returns NONE if the client may look up this group or transactional id.
-ErrorCode check_coordinator_key(const Broker& broker, const Exchange& exchange, std::int8_t type, const std::string& key) {
+ErrorCode check_coordinator_key(const Exchange& exchange, std::int8_t type, const std::string& key) {
   const auto require = [&](Operation operation, Resource resource, std::string_view name, ErrorCode if_denied) {
     return authorise(exchange, operation, resource, name) == Verdict::denied ? if_denied : ErrorCode::NONE;
   };
@@ -66,8 +56,7 @@ ErrorCode check_coordinator_key(const Broker& broker, const Exchange& exchange, 
       if (authorise(exchange, Operation::cluster_action, Resource::cluster, kClusterResource) == Verdict::denied) {
         return ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
       }
-      if (!is_share_key(key)) return ErrorCode::INVALID_REQUEST;
-      return broker.is_cluster_member() ? ErrorCode::NONE : ErrorCode::COORDINATOR_NOT_AVAILABLE;
+      return share_state::Key::parse(key) ? ErrorCode::NONE : ErrorCode::INVALID_REQUEST;
     default: return ErrorCode::INVALID_REQUEST;
   }
 }
@@ -75,10 +64,7 @@ ErrorCode check_coordinator_key(const Broker& broker, const Exchange& exchange, 
 std::optional<NodeId> leader_for_key(Broker& broker, const metadata::Image& image, std::int8_t type, const std::string& key) {
   if (type == kGroup) return broker.groups().runtime().leader_of(key, image);
   if (type == kTransaction) return broker.transactions().shards().leader_of(key, image);
-  const auto topic = image.topic(coordinator_topic(type));
-  if (!topic || topic->partitions.empty()) return std::nullopt;
-  const auto at = topic->partitions.find(groups::partition_of(key, static_cast<std::int32_t>(topic->partitions.size())));
-  return at == topic->partitions.end() ? std::nullopt : at->second.leader;
+  return broker.share_coordinator().shards().leader_of(share_state::Key::parse(key)->to_string(), image);
 }
 
 struct CoordinatorAddress {
@@ -123,7 +109,7 @@ void respond_with_coordinators(Broker& broker, Exchange& exchange, const protoco
   const auto image = broker.image();
   protocol::FindCoordinatorResponse response;
   auto fill = [&](auto& entry, const std::string& key) {
-    ErrorCode error = check_coordinator_key(broker, exchange, request.key_type, key);
+    ErrorCode error = check_coordinator_key(exchange, request.key_type, key);
     std::optional<CoordinatorAddress> found;
     if (error == ErrorCode::NONE) {
       found = address_of_coordinator(broker, *image, exchange.peer(), leader_for_key(broker, *image, request.key_type, key));
@@ -148,9 +134,9 @@ void respond_with_coordinators(Broker& broker, Exchange& exchange, const protoco
   exchange.answer(response);
 }
 
-bool has_valid_coordinator_key(const Broker& broker, const Exchange& exchange, const protocol::FindCoordinatorRequest& request) {
+bool has_valid_coordinator_key(const Exchange& exchange, const protocol::FindCoordinatorRequest& request) {
   const auto is_valid = [&](const std::string& key) {
-    return check_coordinator_key(broker, exchange, request.key_type, key) == ErrorCode::NONE;
+    return check_coordinator_key(exchange, request.key_type, key) == ErrorCode::NONE;
   };
   return exchange.version() < kSeveralKeysFrom ? is_valid(request.key) : std::ranges::any_of(request.coordinator_keys, is_valid);
 }
@@ -174,7 +160,7 @@ void handle_find_coordinator(Broker& broker, Exchange exchange) {
   protocol::FindCoordinatorRequest request;
   if (!exchange.decode(request)) return;
   const std::string& topic = coordinator_topic(request.key_type);
-  if (broker.image()->topic(topic) || !has_valid_coordinator_key(broker, exchange, request)) {
+  if (broker.image()->topic(topic) || !has_valid_coordinator_key(exchange, request)) {
     return respond_with_coordinators(broker, exchange, request);
   }
   const auto lookup = std::make_shared<CoordinatorLookup>(std::move(exchange), std::move(request));

@@ -8,9 +8,9 @@
 
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/forwarding/forwarded_apis.h"
+#include "broker/handlers/forwarding/advertised_apis.h"
 #include "broker/metadata/controller/node_descriptions.h"
-#include "broker/metadata/controller_channel.h"
+#include "broker/telemetry/client_metrics.h"
 #include "protocol/messages/api_versions.h"
 
 namespace cordwood::broker {
@@ -28,22 +28,9 @@ ApiVersionsResponse::ApiKey entry(const ApiEntry& api) {
   return key;
 }
 
-// An Envelope carries a request in the client's version, so a forwarded API has only the controller's versions.
-std::vector<ApiVersionsResponse::ApiKey> member_api_keys(const metadata::ControllerChannel& controller) {
-  const bool knows_controller = controller.versions_of(ApiVersionsRequest::kApiKey).has_value();
-  std::vector<ApiVersionsResponse::ApiKey> keys;
-  for (const ApiEntry& api : member_api_table()) {
-    ApiVersionsResponse::ApiKey key = entry(api);
-    if (knows_controller && forwarding_handler(api.key) != nullptr) {
-      const std::optional<metadata::VersionRange> theirs = controller.versions_of(api.key);
-      if (!theirs) continue;
-      key.min_version = std::max(key.min_version, theirs->min);
-      key.max_version = std::min(key.max_version, theirs->max);
-    }
-    if (key.min_version <= key.max_version) keys.push_back(key);
-  }
-  std::ranges::sort(keys, {}, &ApiVersionsResponse::ApiKey::api_key);
-  return keys;
+bool is_telemetry_api(const ApiVersionsResponse::ApiKey& api) {
+  return api.api_key == protocol::GetTelemetrySubscriptionsRequest::kApiKey ||
+         api.api_key == protocol::PushTelemetryRequest::kApiKey;
 }
 
 void add_features(Broker& broker, std::int16_t version, ApiVersionsResponse& response) {
@@ -74,6 +61,9 @@ void handle_api_versions(Broker& broker, Exchange exchange) {
     } else {
       for (const ApiEntry& api : api_table()) response.api_keys.push_back(entry(api));
     }
+    if (!broker.client_metrics().is_advertised()) std::erase_if(response.api_keys, is_telemetry_api);
+    broker.client_metrics().note_software(exchange.peer().connection_id, request.client_software_name,
+                                          request.client_software_version);
     add_features(broker, exchange.version(), response);
   }
   exchange.answer(response);

@@ -42,15 +42,23 @@ class NegotiationTest : public ::testing::Test {
   TestBroker broker_;
 };
 
+// By default, as in Kafka, clients are not invited to push their metrics.
+std::vector<ApiEntry> advertised_apis() {
+  std::vector<ApiEntry> apis(api_table().begin(), api_table().end());
+  std::erase_if(apis, [](const ApiEntry& api) { return api.key == 71 || api.key == 72; });
+  return apis;
+}
+
 TEST_F(NegotiationTest, EveryVersionListsWhatIsServed) {
+  const std::vector<ApiEntry> apis = advertised_apis();
   for (std::int16_t version = 0; version <= 5; ++version) {
     auto answer = broker_.call<ApiVersionsResponse>(software(), version);
     EXPECT_EQ(answer->error_code, ErrorCode::NONE);
-    ASSERT_EQ(answer->api_keys.size(), api_table().size()) << version;
-    for (std::size_t i = 0; i < api_table().size(); ++i) {
-      EXPECT_EQ(answer->api_keys[i].api_key, api_table()[i].key);
-      EXPECT_EQ(answer->api_keys[i].min_version, api_table()[i].min_advertised);
-      EXPECT_EQ(answer->api_keys[i].max_version, api_table()[i].max_version);
+    ASSERT_EQ(answer->api_keys.size(), apis.size()) << version;
+    for (std::size_t i = 0; i < apis.size(); ++i) {
+      EXPECT_EQ(answer->api_keys[i].api_key, apis[i].key);
+      EXPECT_EQ(answer->api_keys[i].min_version, apis[i].min_advertised);
+      EXPECT_EQ(answer->api_keys[i].max_version, apis[i].max_version);
     }
     EXPECT_EQ(answer->api_keys[0].api_key, 0);
     EXPECT_EQ(answer->api_keys[0].min_version, 0);
@@ -143,7 +151,7 @@ TEST_F(NegotiationTest, TheAnswersHeaderIsNeverFlexible) {
   ByteReader reader(outcome.bytes);
   EXPECT_EQ(reader.i32(), -77);
   EXPECT_EQ(reader.i16(), 0);
-  EXPECT_EQ(reader.uvarint(), api_table().size() + 1);
+  EXPECT_EQ(reader.uvarint(), advertised_apis().size() + 1);
 }
 
 TEST_F(NegotiationTest, WhatIsNotServedClosesTheConnection) {

@@ -25,6 +25,12 @@ using protocol::ErrorCode;
 void warn_if_coordinator_topic_grew(Logger& logger, const std::vector<GrownTopic>& topics) {
   for (const GrownTopic& topic : topics) {
     if (topic.refusal.code != ErrorCode::NONE) continue;
+    if (topic.name == metadata::kShareGroupState) {
+      logger.warn("Partitions were added to {}. After the next restart, the broker will look for the state of most share "
+                  "partitions in different partitions and will not find it. Note the start offsets with "
+                  "kafka-share-groups before the restart, and reset the groups to them afterwards",
+                  topic.name);
+    }
     const bool holds_groups = topic.name == metadata::kConsumerOffsets;
     if (!holds_groups && topic.name != metadata::kTransactionState) continue;
     logger.warn(

@@ -6,11 +6,13 @@
 
 #include "broker/authorizer.h"
 #include "broker/broker.h"
+#include "broker/groups/coordinator.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/controller/feature_updates.h"
 #include "broker/metadata/features.h"
+#include "broker/metadata/first_use.h"
 #include "protocol/messages/update_features.h"
 
 namespace cordwood::broker {
@@ -20,12 +22,7 @@ void log_feature_levels(Logger& logger, const protocol::UpdateFeaturesRequest& r
   for (const auto& update : request.feature_updates) {
     const std::string& name = update.feature;
     const std::int16_t level = name == metadata::kKRaftVersion ? image.kraft_version : image.feature(name);
-    if (level > 0 && (name == metadata::kShareVersion || name == metadata::kStreamsVersion)) {
-      logger.warn("Feature {} is at level {} for Apache Kafka. Cordwood does not support this type of group", name,
-                  level);
-    } else {
-      logger.info("Feature {} is at level {}", name, level);
-    }
+    logger.info("Feature {} is at level {}", name, level);
   }
 }
 
@@ -42,6 +39,10 @@ void handle_update_features(Broker& broker, Exchange exchange) {
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
   submit_to_controller(broker, [&broker, request, waiting](const metadata::Image& image) {
     metadata::FeatureUpdateDecision decided = metadata::decide_feature_updates(broker.config(), image, *request);
+    const metadata::FirstUse first_use(broker.environment(), broker.controller().metadata_dir());
+    if (const Result<void> noted = first_use.leave_to_user(decided.records); !noted) {
+      decided = {{}, {ErrorCode::KAFKA_STORAGE_ERROR, noted.error().message()}};
+    }
     const bool has_records = !decided.records.empty();
     metadata::Controller::Decision decision;
     decision.records = std::move(decided.records);
@@ -51,7 +52,10 @@ void handle_update_features(Broker& broker, Exchange exchange) {
         return waiting->answer(
             update_features_response(*request, {ErrorCode::KAFKA_STORAGE_ERROR, outcome.error().message()}));
       }
-      if (has_records) log_feature_levels(broker.logger(), *request, **outcome);
+      if (has_records) {
+        broker.groups().raisable_features().reload(broker);
+        log_feature_levels(broker.logger(), *request, **outcome);
+      }
       waiting->answer(update_features_response(*request, refusal));
     };
     return decision;

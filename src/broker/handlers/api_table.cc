@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <tuple>
 
 namespace cordwood::broker {
 namespace {
@@ -75,28 +74,40 @@ constexpr std::array kApis = {
     ApiEntry{57, "UpdateFeatures", 0, 0, 2, handle_update_features, {kShortList, kShortList}},
     ApiEntry{60, "DescribeCluster", 0, 0, 2, handle_describe_cluster, {kShortList, kShortList}},
     ApiEntry{61, "DescribeProducers", 0, 0, 0, handle_describe_producers, {kLongList, kNeverOnLoop}},
+    ApiEntry{64, "UnregisterBroker", 0, 0, 0, handle_unregister_broker, {kShortList, kShortList}},
     ApiEntry{65, "DescribeTransactions", 0, 0, 0, handle_describe_transactions, {kLongList, kNeverOnLoop}},
     ApiEntry{66, "ListTransactions", 0, 0, 2, handle_list_transactions, {kLongList, kNeverOnLoop}},
     ApiEntry{68, "ConsumerGroupHeartbeat", 0, 0, 1, handle_consumer_group_heartbeat, {kLongList, kLoopList}},
     ApiEntry{69, "ConsumerGroupDescribe", 0, 0, 1, handle_consumer_group_describe, {kLongList, kNeverOnLoop}},
+    ApiEntry{71, "GetTelemetrySubscriptions", 0, 0, 0, handle_get_telemetry_subscriptions, {kShortList, kNeverOnLoop}},
+    ApiEntry{72, "PushTelemetry", 0, 0, 0, handle_push_telemetry, {kShortList, kNeverOnLoop}},
     ApiEntry{74, "ListConfigResources", 0, 0, 1, handle_list_config_resources, {kShortList, kNeverOnLoop}},
     ApiEntry{75, "DescribeTopicPartitions", 0, 0, 0, handle_describe_topic_partitions, {kLongList, kNeverOnLoop}},
+    ApiEntry{76, "ShareGroupHeartbeat", 1, 1, 1, handle_share_group_heartbeat, {kLongList, kLoopList}},
+    ApiEntry{77, "ShareGroupDescribe", 1, 1, 1, handle_share_group_describe, {kLongList, kNeverOnLoop}},
+    ApiEntry{78, "ShareFetch", 1, 1, 2, handle_share_fetch, {kLongList, kAlwaysOnLoop}},
+    ApiEntry{79, "ShareAcknowledge", 1, 1, 2, handle_share_acknowledge, {kLongList, kAlwaysOnLoop}},
+    ApiEntry{80, "AddRaftVoter", 0, 0, 1, handle_add_raft_voter, {kShortList, kShortList}},
+    ApiEntry{81, "RemoveRaftVoter", 0, 0, 0, handle_remove_raft_voter, {kShortList, kShortList}},
+    ApiEntry{83, "InitializeShareGroupState", 0, 0, 0, handle_initialize_share_group_state, {kLongList, kLoopList}},
+    ApiEntry{84, "ReadShareGroupState", 0, 0, 0, handle_read_share_group_state, {kLongList, kLoopList}},
+    ApiEntry{85, "WriteShareGroupState", 0, 0, 1, handle_write_share_group_state, {kLongList, kLoopList}},
+    ApiEntry{86, "DeleteShareGroupState", 0, 0, 0, handle_delete_share_group_state, {kLongList, kLoopList}},
+    ApiEntry{87, "ReadShareGroupStateSummary", 0, 0, 1, handle_read_share_group_state_summary, {kLongList, kLoopList}},
+    ApiEntry{88, "StreamsGroupHeartbeat", 0, 0, 1, handle_streams_group_heartbeat, {kLongList, kLoopList}},
+    ApiEntry{89, "StreamsGroupDescribe", 0, 0, 1, handle_streams_group_describe, {kLongList, kNeverOnLoop}},
+    ApiEntry{90, "DescribeShareGroupOffsets", 0, 0, 1, handle_describe_share_group_offsets, {kLongList, kNeverOnLoop}},
+    ApiEntry{91, "AlterShareGroupOffsets", 0, 0, 0, handle_alter_share_group_offsets, {kLongList, kNeverOnLoop}},
+    ApiEntry{92, "DeleteShareGroupOffsets", 0, 0, 0, handle_delete_share_group_offsets, {kLongList, kNeverOnLoop}},
+    ApiEntry{93, "StreamsGroupTopologyDescriptionUpdate", 0, 0, 0, handle_streams_group_topology_description_update,
+             {kLongList, kLoopList}},
+    ApiEntry{94, "UnregisterController", 0, 0, 0, handle_unregister_controller, {kShortList, kShortList}},
 };
 static_assert(std::ranges::is_sorted(kApis, {}, &ApiEntry::key));
 
-constexpr std::array kMemberOnlyApis = {
-    ApiEntry{64, "UnregisterBroker", 0, 0, 0, nullptr, {kShortList, kShortList}},
-    ApiEntry{80, "AddRaftVoter", 0, 0, 1, nullptr, {kShortList, kShortList}},
-    ApiEntry{81, "RemoveRaftVoter", 0, 0, 0, nullptr, {kShortList, kShortList}},
-    ApiEntry{94, "UnregisterController", 0, 0, 0, nullptr, {kShortList, kShortList}},
-};
-
-// One array, so that an API has the same index in both tables.
-constexpr auto kMemberApis =
-    std::apply([](auto... apis) { return std::array{apis...}; }, std::tuple_cat(kApis, kMemberOnlyApis));
 }  // namespace
 
-std::span<const ApiEntry> api_table() { return member_api_table().first(kApis.size()); }
+std::span<const ApiEntry> api_table() { return kApis; }
 
 const ApiEntry* find_api(std::int16_t key) {
   const std::span<const ApiEntry> apis = api_table();
@@ -104,13 +115,8 @@ const ApiEntry* find_api(std::int16_t key) {
   return at != apis.end() && at->key == key ? &*at : nullptr;
 }
 
-std::span<const ApiEntry> member_api_table() { return kMemberApis; }
+std::span<const ApiEntry> member_api_table() { return api_table(); }
 
-const ApiEntry* find_member_api(std::int16_t key) {
-  if (const ApiEntry* api = find_api(key)) return api;
-  const std::span<const ApiEntry> apis = member_api_table().subspan(kApis.size());
-  const auto found = std::ranges::find(apis, key, &ApiEntry::key);
-  return found == apis.end() ? nullptr : &*found;
-}
+const ApiEntry* find_member_api(std::int16_t key) { return find_api(key); }
 
 }  // namespace cordwood::broker

@@ -26,8 +26,7 @@ struct ApiEntry {
 std::span<const ApiEntry> api_table();         // ascending by key
 const ApiEntry* find_api(std::int16_t key);    // null when not served
 
-// A cluster member also serves the APIs that only make sense with a separate controller. They have no ApiEntry::handler,
-// because it forwards them. This table is api_table() followed by those.
+// A cluster member serves the same APIs, and forwards some of them to its controller (forwarding/forwarded_apis.h).
 std::span<const ApiEntry> member_api_table();
 const ApiEntry* find_member_api(std::int16_t key);  // null when not served
 
@@ -90,5 +89,26 @@ void handle_consumer_group_heartbeat(Broker&, Exchange);
 void handle_consumer_group_describe(Broker&, Exchange);
 void handle_list_config_resources(Broker&, Exchange);
 void handle_describe_topic_partitions(Broker&, Exchange);
+void handle_get_telemetry_subscriptions(Broker&, Exchange);
+void handle_push_telemetry(Broker&, Exchange);
+void handle_share_group_heartbeat(Broker&, Exchange);
+void handle_share_group_describe(Broker&, Exchange);
+void handle_share_fetch(Broker&, Exchange);
+void handle_share_acknowledge(Broker&, Exchange);
+void handle_initialize_share_group_state(Broker&, Exchange);
+void handle_read_share_group_state(Broker&, Exchange);
+void handle_write_share_group_state(Broker&, Exchange);
+void handle_delete_share_group_state(Broker&, Exchange);
+void handle_read_share_group_state_summary(Broker&, Exchange);
+void handle_streams_group_heartbeat(Broker&, Exchange);
+void handle_streams_group_describe(Broker&, Exchange);
+void handle_describe_share_group_offsets(Broker&, Exchange);
+void handle_alter_share_group_offsets(Broker&, Exchange);
+void handle_delete_share_group_offsets(Broker&, Exchange);
+void handle_streams_group_topology_description_update(Broker&, Exchange);
+void handle_unregister_broker(Broker&, Exchange);
+void handle_add_raft_voter(Broker&, Exchange);
+void handle_remove_raft_voter(Broker&, Exchange);
+void handle_unregister_controller(Broker&, Exchange);
 
 }  // namespace cordwood::broker

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/threads/spares.h"
+#include "broker/replication/delayed_operation.h"
 #include "broker/request_meter.h"
 
 namespace cordwood::broker {
@@ -89,12 +90,7 @@ class alignas(kFalseSharingBytes) ProduceTurns::Turn : public std::enable_shared
     Reused<std::vector<StagedAppend*>> appends;
     for (const auto& produce : produces) produce->list(appends);
     if (produces.size() > 1) group_by_partition(appends);
-    for (std::span<StagedAppend* const> rest = appends; !rest.empty();) {
-      std::size_t count = 1;
-      while (count < rest.size() && rest[count]->partition == rest.front()->partition) ++count;
-      write(rest.first(count));
-      rest = rest.subspan(count);
-    }
+    write_all(appends);
     for (const auto& produce : produces) {
       if (on_pool_.empty() || !on_pool_.contains(produce.get())) produce->on_written();
     }
@@ -135,6 +131,17 @@ class alignas(kFalseSharingBytes) ProduceTurns::Turn : public std::enable_shared
     std::shared_ptr<Turn> turn_;
     bool has_run_ = false;
   };
+
+  // The appends to each partition must be neighbours.
+  void write_all(std::span<StagedAppend* const> appends) {
+    DeferredWakes until_all_are_written;
+    while (!appends.empty()) {
+      std::size_t count = 1;
+      while (count < appends.size() && appends[count]->partition == appends.front()->partition) ++count;
+      write(appends.first(count));
+      appends = appends.subspan(count);
+    }
+  }
 
   // Appends the batches of one partition, or queues them.
   void write(std::span<StagedAppend* const> group) {

@@ -188,6 +188,22 @@ void add_entry(ConsumerGroupDescribeResponse& response, const Rejection& rejecti
 void add_entry(DescribeTopicPartitionsResponse& response, const Rejection& rejection) {
   rejection.add_topic(response.topics);
 }
+// The five APIs of the share coordinator.
+template <class Response>
+  requires requires(Response response) { response.results.front().partitions; }
+void add_entry(Response& response, const Rejection& rejection) {
+  auto& partitions = rejection.add_topic(response.results).partitions;
+  rejection.mark(partitions.emplace_back()).partition = rejection.number(2);
+}
+void add_entry(ShareGroupDescribeResponse& response, const Rejection& rejection) {
+  rejection.mark(response.groups.emplace_back()).group_id = rejection.name();
+}
+void add_entry(StreamsGroupDescribeResponse& response, const Rejection& rejection) {
+  rejection.mark(response.groups.emplace_back()).group_id = rejection.name();
+}
+void add_entry(DescribeShareGroupOffsetsResponse& response, const Rejection& rejection) {
+  rejection.mark(response.groups.emplace_back()).group_id = rejection.name();
+}
 
 enum class Entry : std::uint8_t { always, if_request_has_one };
 

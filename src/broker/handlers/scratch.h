@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "broker/groups/streams/topology/internal_topic_creator.h"
 #include "broker/handlers/forwarding/remote_topic_creator.h"
 #include "broker/handlers/produce_turn.h"
 #include "broker/handlers/request_worker.h"
@@ -49,6 +50,7 @@ struct HandlerScratch {
 
   ProduceTurns produce_turns;
   RemoteTopicCreator topic_creator;  // only for a cluster member
+  groups::streams::InternalTopicCreator streams_topic_creator;
   RequestWorker worker;
   std::atomic<std::int64_t> next_rejection_warning_ns = INT64_MIN;  // on the monotonic clock
 };

@@ -17,6 +17,8 @@
 #include "broker/lifecycle/worker_executor.h"
 #include "broker/metadata/log/start_reserve.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/share_fetch/manager.h"
+#include "broker/share_state/coordinator.h"
 #include "broker/transactions/coordinator.h"
 
 namespace cordwood::broker {
@@ -83,6 +85,8 @@ void Role::update_partitions(const metadata::Image& before, const std::shared_pt
 
 void Role::update_coordinators(const metadata::Image& before,
                                const std::shared_ptr<const metadata::Image>& after) const {
+  broker_.share_coordinator().on_image(before, *after);
+  broker_.share_partitions().on_image(before, *after);
   broker_.groups().on_image(before, after);
   broker_.transactions().follow(*after);
 }
@@ -99,7 +103,8 @@ storage::LogManager::LoadCallbacks Role::load_callbacks(const std::shared_ptr<co
   };
   // Groups and transactions wait for these logs.
   callbacks.is_urgent = [](const TopicPartition& partition) {
-    return partition.topic == metadata::kConsumerOffsets || partition.topic == metadata::kTransactionState;
+    return partition.topic == metadata::kConsumerOffsets || partition.topic == metadata::kTransactionState ||
+           partition.topic == metadata::kShareGroupState;
   };
   callbacks.progress = std::move(options.progress);
   callbacks.stop_requested = std::move(options.stop_requested);
@@ -107,6 +112,7 @@ storage::LogManager::LoadCallbacks Role::load_callbacks(const std::shared_ptr<co
 }
 
 Result<void> Role::start_coordinators() const {
+  broker_.share_coordinator().start();
   TRY(broker_.groups().start());
   // After the groups, because the transactions that it resumes may have markers for __consumer_offsets.
   broker_.transactions().start();
@@ -116,6 +122,7 @@ Result<void> Role::start_coordinators() const {
 void Role::offer_log_to_coordinators(const TopicPartition& partition, const metadata::Image& image) const {
   if (partition.topic == metadata::kConsumerOffsets) broker_.groups().partition_loaded(image);
   if (partition.topic == metadata::kTransactionState) broker_.transactions().follow(image);
+  if (partition.topic == metadata::kShareGroupState) broker_.share_coordinator().follow(image);
 }
 
 void Role::start_log_upkeep() const {

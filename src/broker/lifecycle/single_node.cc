@@ -10,6 +10,7 @@
 #include "broker/metadata/controller/sole_voter.h"
 #include "broker/metadata/log/start_reserve.h"
 #include "broker/security/security.h"
+#include "broker/share_state/coordinator.h"
 #include "broker/transactions/coordinator.h"
 #include "broker/transactions/producer_ids_in_use.h"
 
@@ -94,6 +95,7 @@ Result<void> SingleNode::lead() {
   controller_->run_between_changes([this](const metadata::Image& image) {
     broker().groups().partition_loaded(image);
     broker().transactions().follow(image);
+    broker().share_coordinator().follow(image);
   });
   start_log_upkeep();
   broker().security().start_token_expiry(*controller_);

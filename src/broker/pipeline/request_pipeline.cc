@@ -49,7 +49,7 @@ void RequestPipeline::handle(Broker& broker, protocol::Request request) {
   if (const Result<void> decoded = protocol::decode_request_header(request.frame->bytes(), header); !decoded) {
     return close_unserved(request, UnservedReason::malformed_header, decoded.error().what);
   }
-  const ApiEntry* api = broker.is_cluster_member() ? find_member_api(header.api_key) : find_api(header.api_key);
+  const ApiEntry* api = find_api(header.api_key);
   if (api == nullptr) {
     return close_unserved(request, UnservedReason::unknown_api,
                           fmt::format("API key {} is not supported", header.api_key));

@@ -165,12 +165,33 @@ std::vector<Sample> samples() {
       {UpdateFeaturesRequest{}, kCluster},
       {DescribeClusterRequest{}, ErrorCode::NONE},
       {for_partition<DescribeProducersRequest>(), kTopic},
+      {UnregisterBrokerRequest{}, kCluster},
       {DescribeTransactionsRequest{.transactional_ids = {"x"}}, kTransaction},
       {ListTransactionsRequest{}, ErrorCode::NONE},
       {ConsumerGroupHeartbeatRequest{.group_id = "g"}, kGroup},
       {ConsumerGroupDescribeRequest{.group_ids = {"g"}}, kGroup},
+      {GetTelemetrySubscriptionsRequest{}, ErrorCode::NONE},
+      {PushTelemetryRequest{}, ErrorCode::INVALID_REQUEST},
       {ListConfigResourcesRequest{}, kCluster},
       {for_partition<DescribeTopicPartitionsRequest>(), kTopic},
+      {ShareGroupHeartbeatRequest{.group_id = "g"}, kGroup},
+      {ShareGroupDescribeRequest{.group_ids = {"g"}}, kGroup},
+      {ShareFetchRequest{.group_id = "g", .member_id = "m"}, kGroup},
+      {ShareAcknowledgeRequest{.group_id = "g", .member_id = "m"}, kGroup},
+      {AddRaftVoterRequest{}, kCluster},
+      {RemoveRaftVoterRequest{}, kCluster},
+      {for_partition<InitializeShareGroupStateRequest>(), kCluster},
+      {for_partition<ReadShareGroupStateRequest>(), kCluster},
+      {for_partition<WriteShareGroupStateRequest>(), kCluster},
+      {for_partition<DeleteShareGroupStateRequest>(), kCluster},
+      {for_partition<ReadShareGroupStateSummaryRequest>(), kCluster},
+      {StreamsGroupHeartbeatRequest{.group_id = "g"}, kGroup},
+      {StreamsGroupDescribeRequest{.group_ids = {"g"}}, kGroup},
+      {DescribeShareGroupOffsetsRequest{.groups = {{.group_id = "g"}}}, kGroup},
+      {AlterShareGroupOffsetsRequest{.group_id = "g"}, kGroup},
+      {DeleteShareGroupOffsetsRequest{.group_id = "g"}, kGroup},
+      {StreamsGroupTopologyDescriptionUpdateRequest{.group_id = "g"}, kGroup},
+      {UnregisterControllerRequest{}, kCluster},
   };
 }
 
@@ -187,6 +208,10 @@ class RequestPipelineTest : public testing::Test {
     broker_.create_topic("other");
     broker_.create_topic("flushed", 1, {{"flush.messages", "1"}});
     broker_.create_topic("__consumer_offsets");
+    const UpdateFeaturesRequest levels{.feature_updates = {{.feature = "metadata.version", .max_version_level = 33},
+                                                           {.feature = "share.version", .max_version_level = 1},
+                                                           {.feature = "streams.version", .max_version_level = 1}}};
+    EXPECT_EQ(broker_.call<UpdateFeaturesResponse>(levels, 2)->error_code, ErrorCode::NONE);
     broker_.start_options.authorizer = authorizer_;
     broker_.start_options.throttle = throttle_;
     broker_.restart();
@@ -278,9 +303,12 @@ TEST_F(RequestPipelineTest, EveryApiIsThrottledAndMeasuredOnce) {
     const char* api = find_api(sample.key)->name;
     SCOPED_TRACE(api);
     const Decoded response = call(sample);
-    const bool has_throttle_time =
-        sample.key != DescribeQuorumRequest::kApiKey && sample.key != WriteTxnMarkersRequest::kApiKey &&
-        sample.key != SaslHandshakeRequest::kApiKey && sample.key != SaslAuthenticateRequest::kApiKey;
+    const bool is_share_state = sample.key >= InitializeShareGroupStateRequest::kApiKey &&
+                                sample.key <= ReadShareGroupStateSummaryRequest::kApiKey;
+    const bool has_throttle_time = !is_share_state && sample.key != DescribeQuorumRequest::kApiKey &&
+                                   sample.key != WriteTxnMarkersRequest::kApiKey &&
+                                   sample.key != SaslHandshakeRequest::kApiKey &&
+                                   sample.key != SaslAuthenticateRequest::kApiKey;
     EXPECT_EQ(response.throttle_time_ms, has_throttle_time ? std::optional(kPauseMs) : std::nullopt);
     EXPECT_EQ(throttle_->response_bytes, response.size);
     EXPECT_GT(throttle_->request_bytes, sample.body.size());

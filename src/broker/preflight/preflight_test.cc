@@ -133,7 +133,7 @@ TEST_F(Preflight, RecognizesTieringByLeaderEpochsWithoutTheMetadata) {
   EXPECT_THAT(kinds(Impact::stops_all), ElementsAre("remote_data"));
 }
 
-TEST(PreflightOnKafka, LogsEachKindOfPreservedStateOnce) {
+TEST(PreflightOnKafka, DoesNotWarnAboutStateThatIsServed) {
   io::PosixFileSystem disk;
   ManualClock clock;
   SeededRandom random(1);
@@ -142,8 +142,7 @@ TEST(PreflightOnKafka, LogsEachKindOfPreservedStateOnce) {
   config.log_dirs = {source_path("tests/golden/metadata/static-mv33-clean-and-killed")};
   const Result<void> safe = require_safe_start({&disk, &clock, &random, &logger}, config);
   ASSERT_TRUE(safe) << safe.error().message();
-  EXPECT_THAT(logger.lines(), testing::Contains(HasSubstr(" group configuration")).Times(1));
-  for (const char* served : {" client quota", " SCRAM user"}) {
+  for (const char* served : {" client quota", " SCRAM user", " group configuration", "__share_group_state"}) {
     EXPECT_THAT(logger.lines(), testing::Not(testing::Contains(HasSubstr(served))));
   }
   EXPECT_THAT(logger.lines(), testing::Not(testing::Contains(HasSubstr("__transaction_state"))));

@@ -14,6 +14,8 @@
 #include "broker/configs/topic_config_keys.h"
 #include "broker/groups/consumer/records.h"
 #include "broker/groups/record_codec.h"
+#include "broker/groups/share/records.h"
+#include "broker/groups/streams/records.h"
 #include "broker/metadata/apply.h"
 #include "broker/metadata/log/snapshot.h"
 #include "broker/metadata/random_metadata_records_testing.h"
@@ -43,7 +45,7 @@ TEST(Classification, CoversEverySettingOfKafka) {
     const std::string& resource = row[0];
     const std::string& name = row[1];
     resources.insert(resource);
-    // Each table entry must state its effect to compile. Client metrics have no effect as a whole.
+    // Each table entry must state its effect to compile. All keys of client metrics take effect.
     if (resource == "broker") {
       EXPECT_NE(configs::find_broker_key(name), nullptr) << name;
     } else if (resource == "topic") {
@@ -81,13 +83,13 @@ TEST(Classification, AgreesBetweenTopicAndGroupKeysAndTheirBrokerDefaults) {
   std::ranges::for_each(configs::group_keys(), expect_same_effect);
 }
 
-TEST(Classification, OnlyTheGroupSettingsOfConsumerGroupsGoUnreported) {
+TEST(Classification, OnlyGroupSettingsWithoutEffectAreReported) {
   for (const configs::GroupKey& key : configs::group_keys()) {
     metadata::Image image;
     image.configs[{metadata::ResourceType::group, "g"}][std::string(key.name)] = "1";
     Findings findings;
     report_unserved_state(image, "log", findings);
-    EXPECT_EQ(findings.empty(), key.name.starts_with("consumer.")) << key.name;
+    EXPECT_EQ(findings.empty(), key.name != "streams.num.warmup.replicas") << key.name;
   }
 }
 
@@ -133,7 +135,8 @@ TEST(Classification, TheGroupCoordinatorInterpretsExactlyTheServedTypes) {
     key[1] = static_cast<std::byte>(type.id);
     const groups::GroupRecord tombstone = groups::decode(key, std::nullopt).value();
     const bool is_foreign =
-        std::holds_alternative<groups::ForeignRecord>(tombstone) && !groups::consumer::is_consumer_key_type(type.id);
+        std::holds_alternative<groups::ForeignRecord>(tombstone) && !groups::consumer::is_consumer_key_type(type.id) &&
+        !groups::share::is_share_key_type(type.id) && !groups::streams::is_streams_key_type(type.id);
     EXPECT_EQ(is_foreign, type.treatment == Treatment::preserved) << type.name;
   }
 }

@@ -16,11 +16,6 @@ bool has_authorizer(const Config& config) {
   return name != config.given.end() && !configs::trim(name->second).empty();
 }
 
-std::size_t count_configured(const metadata::Image& image, metadata::ResourceType type) {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(image.configs, [&](const auto& entry) { return entry.first.type == type; }));
-}
-
 std::size_t count_groups_with_ignored_settings(const metadata::Image& image) {
   const auto is_ignored = [](const auto& setting) {
     const auto key = std::ranges::find(configs::group_keys(), setting.first, &configs::GroupKey::name);
@@ -58,9 +53,7 @@ void report_unserved_state(const Config& config, const metadata::Image& image, c
            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
   }
   report("group_settings", count_groups_with_ignored_settings(image), "group configuration",
-         "not fully applied: only the consumer.* settings of a group take effect");
-  report("client_metrics", count_configured(image, metadata::ResourceType::client_metrics),
-         "client metrics subscription", "not applied: Cordwood collects no client metrics");
+         "not fully applied: docs/configuration.md lists the group settings that have no effect");
 
   std::string_view previous_topic;
   for (const RecordType& type : record_types()) {

@@ -1,7 +1,7 @@
 // Reports state that Cordwood preserves for Kafka but does not serve.
 //
-// Groups of unserved types are not reported here. Counting them takes a replay of __consumer_offsets, so the group
-// coordinator reports them when it loads.
+// Groups with records of unknown types are not reported here. Counting them takes a replay of __consumer_offsets, so
+// the group coordinator reports them when it loads.
 #pragma once
 
 #include "broker/config.h"

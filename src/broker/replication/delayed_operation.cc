@@ -4,6 +4,18 @@
 #include <vector>
 
 namespace cordwood::broker {
+namespace {
+
+thread_local DeferredWakes* innermost_deferred_wakes = nullptr;
+
+}  // namespace
+
+DeferredWakes::DeferredWakes() : outer_(std::exchange(innermost_deferred_wakes, this)) {}
+
+DeferredWakes::~DeferredWakes() {
+  innermost_deferred_wakes = outer_;
+  for (const BoundFunction& wake : wakers_) wake();
+}
 
 void DelayedOperation::start() {
   check();
@@ -15,6 +27,7 @@ void DelayedOperation::wait() {
 }
 
 void DelayedOperation::wake() {
+  if (innermost_deferred_wakes != nullptr) return innermost_deferred_wakes->wakers_.push_back(waker());
   if (is_wake_posted_.exchange(true)) return;
   loop_.post_bound(BoundFunction::weak(weak_from_this(), [this] {
     // Cleared first, so that a change during the check causes another check.

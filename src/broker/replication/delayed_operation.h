@@ -17,6 +17,7 @@
 #include <memory>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/executor.h"
@@ -88,6 +89,23 @@ class DelayedOperation : public std::enable_shared_from_this<DelayedOperation> {
   DelayedOperationShard* shard_ = nullptr;  // set by wait()
   bool is_complete_ = false;
   TimerId timer_ = 0;
+};
+
+// While it exists, the calls of DelayedOperation::wake() on this thread are held back. The destructor makes them.
+//
+// A produce to several partitions uses it. A fetch on another event loop would otherwise respond after the first
+// append, and the consumer would need a second fetch for the others.
+class DeferredWakes {
+ public:
+  DeferredWakes();
+  ~DeferredWakes();
+  DeferredWakes(const DeferredWakes&) = delete;
+  DeferredWakes& operator=(const DeferredWakes&) = delete;
+
+ private:
+  friend class DelayedOperation;
+  DeferredWakes* const outer_;
+  Reused<std::vector<BoundFunction>, DeferredWakes> wakers_;
 };
 
 // Destroying the registry destroys the operations without completing them, which closes their connections.

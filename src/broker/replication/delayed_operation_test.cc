@@ -82,6 +82,31 @@ TEST_F(DelayedOperationTest, WakesAreMergedAndCompleteItOnceOnItsLoop) {
   EXPECT_EQ(probe.use_count(), 1);
 }
 
+TEST_F(DelayedOperationTest, DeferredWakesArriveAtTheEndOfTheOutermostScope) {
+  auto probe = waiting();
+  probe->ready = true;
+  {
+    DeferredWakes outer;
+    {
+      DeferredWakes inner;
+      probe->wake();
+    }
+    EXPECT_EQ(loop_.run_ready(), 0U);
+  }
+  loop_.run_ready();
+  EXPECT_EQ(probe->completions, Completions{Completion::ready});
+}
+
+TEST_F(DelayedOperationTest, ADeferredWakeDoesNotHoldBackThatOfAnotherThread) {
+  auto probe = waiting();
+  probe->ready = true;
+  DeferredWakes deferred;
+  probe->wake();
+  std::thread([&] { probe->wake(); }).join();
+  loop_.run_ready();
+  EXPECT_EQ(probe->completions, Completions{Completion::ready});
+}
+
 TEST_F(DelayedOperationTest, TimesOutAtItsLatestDeadline) {
   auto probe = waiting();
   probe->set_deadline(clock_.monotonic() + to_ns(DurationMs{200}));

@@ -109,11 +109,12 @@ Tried<std::monostate> unregister(client::Cluster& cluster, std::string_view role
                                  const Options& options, Session& session) {
   const std::int32_t id = TRY(tried(options.int_value("id"))).value_or(0);
   auto answer = client::ask_controller<Response>(cluster, fmt::format("unregister{}", title), Request{id});
-  if (!answer && answer.error().code == protocol::ErrorCode::UNSUPPORTED_VERSION) {
+  const auto report = [&](const client::Failure& failure) -> Tried<std::monostate> {
+    if (failure.code != protocol::ErrorCode::UNSUPPORTED_VERSION) return execution_exception(failure);
     session.out.print("The target cluster does not support the {} unregistration API.\n", role);
     return std::monostate{};
-  }
-  if (!answer) return execution_exception(answer.error());
+  };
+  if (!answer) return report(answer.error());
   if ((*answer)->error_code == protocol::ErrorCode::NONE) {
     session.out.print("{} {} is no longer registered.\n", title, id);
     return std::monostate{};
@@ -123,7 +124,7 @@ Tried<std::monostate> unregister(client::Cluster& cluster, std::string_view role
            fmt::format("[AdminClient clientId={}] Unregister {} request for {} ID {} failed: {}",
                        cluster.options().client_id, role, role, id, failure.message),
            "org.apache.kafka.clients.admin.KafkaAdminClient");
-  return execution_exception(failure);
+  return report(failure);
 }
 
 Tried<std::monostate> act_on_cluster(const Arguments& arguments, Session& session) {

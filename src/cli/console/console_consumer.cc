@@ -236,18 +236,7 @@ ConsumerWords read_consumer_words(const Words& words, Session& session) {
     auto name = options.value(fmt::format("{}-deserializer", which));
     if (name && *name) set_property(format, fmt::format("{}.deserializer", which), **name);
   }
-  for (std::string_view which : {"key.deserializer", "value.deserializer", "headers.deserializer"}) {
-    const std::string name = property(format, which);
-    if (name.empty() || Deserializer::of(name)) continue;
-    // As Kafka's: told, and the bytes are printed as they are.
-    log_line(session, Level::error, fmt::format("Unable to instantiate a deserializer from {}", name),
-             kDefaultFormatter);
-    session.err.print("java.lang.ClassNotFoundException: {}\n", name);
-    set_property(format, which, "");
-  }
-  auto formatter = options.has("json")
-                       ? make_json_formatter(format)
-                       : make_formatter((*options.value("formatter")).value_or(std::string(kDefaultFormatter)), format);
+  auto formatter = make_chosen_formatter(options, format, session);
   if (!formatter && formatter.error().code == Errc::not_found)
     return refuse_consumer_words(session, formatter.error().what);
   if (!formatter)

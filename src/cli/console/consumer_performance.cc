@@ -2,12 +2,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ctime>
 
 #include "cli/support/client_config.h"
 #include "cli/support/client_log.h"
 #include "command/command.h"
 #include "cli/input/text_file.h"
+#include "cli/support/java.h"
 #include "cli/support/java_regex.h"
 #include "cli/support/json_rows.h"
 #include "cli/support/print_metrics.h"
@@ -48,54 +48,6 @@ int refuse_perf_consumer_words(Session& session, std::string_view text) {
   session.err.print("{}\n", text);
   session.err.write(option_table(kPerfConsumerGrammar, session.err.columns()));
   return 1;
-}
-
-// The letters of SimpleDateFormat that stand for numbers; quoted text and other characters are printed as they are.
-std::string format_time(TimestampMs time, std::string_view pattern) {
-  std::time_t seconds = time.value / 1000;
-  std::tm local{};
-  ::localtime_r(&seconds, &local);
-  std::string text;
-  bool quoted = false;
-  for (std::size_t at = 0; at < pattern.size();) {
-    const char letter = pattern[at];
-    std::size_t end = std::min(pattern.find_first_not_of(letter, at), pattern.size());
-    auto width = static_cast<int>(end - at);
-    if (letter == '\'') {
-      quoted = !quoted;
-      ++at;
-      continue;
-    }
-    std::int64_t number = -1;
-    switch (quoted ? ' ' : letter) {
-      case 'y':
-        number = width == 2 ? (local.tm_year + 1900) % 100 : local.tm_year + 1900;
-        break;
-      case 'M':
-        number = local.tm_mon + 1;
-        break;
-      case 'd':
-        number = local.tm_mday;
-        break;
-      case 'H':
-        number = local.tm_hour;
-        break;
-      case 'm':
-        number = local.tm_min;
-        break;
-      case 's':
-        number = local.tm_sec;
-        break;
-      case 'S':
-        number = time.value % 1000;
-        break;
-      default:
-        break;
-    }
-    text += number < 0 ? std::string(pattern.substr(at, end - at)) : fmt::format("{:0{}}", number, width);
-    at = end;
-  }
-  return text;
 }
 
 struct Totals {
@@ -174,8 +126,8 @@ class ReadingReport {
 
  private:
   std::string date(TimestampMs at) const {
-    return format_time(at,
-                       options_.has("date-format") ? options_.values("date-format").back() : "yyyy-MM-dd HH:mm:ss:SSS");
+    return format_java_date(
+        at, options_.has("date-format") ? options_.values("date-format").back() : "yyyy-MM-dd HH:mm:ss:SSS");
   }
 
   const Options& options_;

@@ -10,6 +10,7 @@
 #include "base/text/strings.h"
 #include "broker/groups/group_records.h"
 #include "broker/transactions/transaction_records.h"
+#include "cli/console/coordinator_formatter.h"
 #include "command/java_text.h"
 #include "protocol/wire.h"
 
@@ -135,7 +136,7 @@ class DefaultFormatter final : public MessageFormatter {
       separate();
     }
     if (delivery_) {
-      out.write("Delivery:NOT_PRESENT");
+      out.print("Delivery:{}", consumed.delivery_count ? std::to_string(*consumed.delivery_count) : "NOT_PRESENT");
       separate();
     }
     if (epoch_) {
@@ -218,6 +219,7 @@ class JsonFormatter final : public MessageFormatter {
       line_ += '}';
     }
     line_ += ']';
+    if (consumed.delivery_count) fmt::format_to(std::back_inserter(line_), ",\"deliveryCount\":{}", *consumed.delivery_count);
     if (auto mistake = append_field("key", record.key, key_deserializer_)) return mistake;
     if (auto mistake = append_field("value", record.value, value_deserializer_)) return mistake;
     line_ += "}\n";
@@ -256,64 +258,19 @@ class SilentFormatter final : public MessageFormatter {
   std::optional<FormatMistake> write(const client::ConsumedRecord&, Output&) override { return {}; }
 };
 
-std::string quoted(std::string_view text) {
+std::string jackson_string(std::string_view text) {
   std::string json;
   append_jackson_string(json, text);
   return json;
 }
-std::string quoted_or_null(const std::optional<std::string>& text) { return text ? quoted(*text) : "null"; }
-
-// The JSON of records of a coordinator: {"key":{"type":1,"data":{...}},"value":{"version":4,"data":{...}}}, one behind the other.
-class CoordinatorFormatter : public MessageFormatter {
- public:
-  std::optional<FormatMistake> write(const client::ConsumedRecord& consumed, Output& out) final {
-    const record::RecordView& record = consumed.record;
-    if (!record.key || record.key->size() < 2) return {};
-    ByteReader prefix(*record.key);
-    std::int16_t type = prefix.i16();
-    auto could_not = [&](std::string_view why) {
-      return FormatMistake{"java.lang.RuntimeException", fmt::format("Could not read record at offset {} due to: {}", record.offset, why)};
-    };
-    protocol::Decoder key(prefix.rest(), protocol::Form::classic);
-    std::optional<std::string> key_json = key_of(type, key);
-    if (!key_json) return {};
-    if (!key.ok()) return could_not("the key cannot be parsed");
-    std::string value_json = "null";
-    if (record.value) {
-      ByteReader value_prefix(*record.value);
-      std::int16_t version = value_prefix.i16();
-      if (!value_prefix.ok()) return could_not("the value cannot be parsed");
-      auto data = value_of(type, version, value_prefix.rest());
-      if (!data) return could_not("the value cannot be parsed");
-      value_json = fmt::format("{{\"version\":{},\"data\":{}}}", version, *data);
-    }
-    out.print("{{\"key\":{{\"type\":{},\"data\":{}}},\"value\":{}}}", type, *key_json, value_json);
-    return {};
-  }
-
- protected:
-  static constexpr std::string_view kUnknown = "\"unknown\"";
-  // Nothing for a type that this formatter does not print.
-  virtual std::optional<std::string> key_of(std::int16_t type, protocol::Decoder& key) const = 0;
-  // Nothing when the bytes do not parse; kUnknown for a version that nobody here knows.
-  virtual std::optional<std::string> value_of(std::int16_t type, std::int16_t version, BytesView bytes) const = 0;
-
-  template <class Value>
-  static std::optional<Value> read(std::int16_t version, BytesView bytes) {
-    protocol::Decoder decoder(bytes, Value::form(version));
-    Value value;
-    decode(value, decoder, version);
-    if (!decoder.ok()) return {};
-    return value;
-  }
-};
+std::string quoted_or_null(const std::optional<std::string>& text) { return text ? jackson_string(*text) : "null"; }
 
 class OffsetsFormatter final : public CoordinatorFormatter {
   std::optional<std::string> key_of(std::int16_t type, protocol::Decoder& decoder) const override {
     if (type != 0 && type != 1) return {};
     groups::OffsetCommitKey key;
     decode(key, decoder, 0);
-    return fmt::format("{{\"group\":{},\"topic\":{},\"partition\":{}}}", quoted(key.group), quoted(key.topic), key.partition);
+    return fmt::format("{{\"group\":{},\"topic\":{},\"partition\":{}}}", jackson_string(key.group), jackson_string(key.topic), key.partition);
   }
   std::optional<std::string> value_of(std::int16_t, std::int16_t version, BytesView bytes) const override {
     using Value = groups::OffsetCommitValue;
@@ -322,7 +279,7 @@ class OffsetsFormatter final : public CoordinatorFormatter {
     if (!value) return {};
     std::string json = fmt::format("{{\"offset\":{}", value->offset);
     if (version >= 3) json += fmt::format(",\"leaderEpoch\":{}", value->leader_epoch);
-    json += fmt::format(",\"metadata\":{},\"commitTimestamp\":{}", quoted(value->metadata), value->commit_timestamp);
+    json += fmt::format(",\"metadata\":{},\"commitTimestamp\":{}", jackson_string(value->metadata), value->commit_timestamp);
     if (version == 1) json += fmt::format(",\"expireTimestamp\":{}", value->expire_timestamp);
     if (version >= 4 && value->topic_id != Uuid{}) json += fmt::format(",\"topicId\":\"{}\"", value->topic_id.to_string());
     return json + "}";
@@ -334,7 +291,7 @@ class GroupMetadataFormatter final : public CoordinatorFormatter {
     if (type != groups::GroupMetadataKey::kRecordId) return {};
     groups::GroupMetadataKey key;
     decode(key, decoder, 0);
-    return fmt::format("{{\"group\":{}}}", quoted(key.group));
+    return fmt::format("{{\"group\":{}}}", jackson_string(key.group));
   }
   std::optional<std::string> value_of(std::int16_t, std::int16_t version, BytesView bytes) const override {
     using Value = groups::GroupMetadataValue;
@@ -343,15 +300,15 @@ class GroupMetadataFormatter final : public CoordinatorFormatter {
     if (!value) return {};
     std::vector<std::string> members;
     for (const Value::Member& member : value->members) {
-      std::string json = fmt::format("{{\"memberId\":{}", quoted(member.member_id));
+      std::string json = fmt::format("{{\"memberId\":{}", jackson_string(member.member_id));
       if (version >= 3) json += fmt::format(",\"groupInstanceId\":{}", quoted_or_null(member.group_instance_id));
-      json += fmt::format(",\"clientId\":{},\"clientHost\":{}", quoted(member.client_id), quoted(member.client_host));
+      json += fmt::format(",\"clientId\":{},\"clientHost\":{}", jackson_string(member.client_id), jackson_string(member.client_host));
       if (version >= 1) json += fmt::format(",\"rebalanceTimeout\":{}", member.rebalance_timeout);
       json += fmt::format(",\"sessionTimeout\":{},\"subscription\":\"{}\",\"assignment\":\"{}\"}}", member.session_timeout,
                           to_base64(member.subscription), to_base64(member.assignment));
       members.push_back(std::move(json));
     }
-    std::string json = fmt::format("{{\"protocolType\":{},\"generation\":{},\"protocol\":{},\"leader\":{}", quoted(value->protocol_type),
+    std::string json = fmt::format("{{\"protocolType\":{},\"generation\":{},\"protocol\":{},\"leader\":{}", jackson_string(value->protocol_type),
                                    value->generation, quoted_or_null(value->protocol), quoted_or_null(value->leader));
     if (version >= 2) json += fmt::format(",\"currentStateTimestamp\":{}", value->current_state_timestamp);
     return json + fmt::format(",\"members\":[{}]}}", fmt::join(members, ","));
@@ -371,7 +328,7 @@ class TransactionLogFormatter final : public CoordinatorFormatter {
     if (!value.transaction_partitions) return "null";
     std::vector<std::string> topics;
     for (const auto& topic : *value.transaction_partitions) {
-      topics.push_back(fmt::format("{{\"topic\":{},\"partitionIds\":[{}]}}", quoted(topic.topic), fmt::join(topic.partition_ids, ",")));
+      topics.push_back(fmt::format("{{\"topic\":{},\"partitionIds\":[{}]}}", jackson_string(topic.topic), fmt::join(topic.partition_ids, ",")));
     }
     return fmt::format("[{}]", fmt::join(topics, ","));
   }
@@ -380,7 +337,7 @@ class TransactionLogFormatter final : public CoordinatorFormatter {
     if (type != broker::transactions::TransactionLogKey::kRecordId) return {};
     broker::transactions::TransactionLogKey key;
     decode(key, decoder, 0);
-    return fmt::format("{{\"transactionalId\":{}}}", quoted(key.transactional_id));
+    return fmt::format("{{\"transactionalId\":{}}}", jackson_string(key.transactional_id));
   }
   std::optional<std::string> value_of(std::int16_t, std::int16_t version, BytesView bytes) const override {
     if (version < Value::kMinVersion || version > Value::kMaxVersion) return std::string(kUnknown);
@@ -402,6 +359,31 @@ class TransactionLogFormatter final : public CoordinatorFormatter {
 };
 
 }  // namespace
+
+std::optional<FormatMistake> CoordinatorFormatter::write(const client::ConsumedRecord& consumed, Output& out) {
+  const record::RecordView& record = consumed.record;
+  if (!record.key || record.key->size() < 2) return {};
+  ByteReader prefix(*record.key);
+  std::int16_t type = prefix.i16();
+  auto could_not = [&](std::string_view why) {
+    return FormatMistake{"java.lang.RuntimeException", fmt::format("Could not read record at offset {} due to: {}", record.offset, why)};
+  };
+  protocol::Decoder key(prefix.rest(), protocol::Form::classic);
+  std::optional<std::string> key_json = key_of(type, key);
+  if (!key_json) return {};
+  if (!key.ok()) return could_not("the key cannot be parsed");
+  std::string value_json = "null";
+  if (record.value) {
+    ByteReader value_prefix(*record.value);
+    std::int16_t version = value_prefix.i16();
+    if (!value_prefix.ok()) return could_not("the value cannot be parsed");
+    auto data = value_of(type, version, value_prefix.rest());
+    if (!data) return could_not("the value cannot be parsed");
+    value_json = fmt::format("{{\"version\":{},\"data\":{}}}", version, *data);
+  }
+  out.print("{{\"key\":{{\"type\":{},\"data\":{}}},\"value\":{}}}", type, *key_json, value_json);
+  return {};
+}
 
 std::optional<Deserializer> Deserializer::of(std::string_view java_class) {
   constexpr std::string_view kPackage = "org.apache.kafka.common.serialization.";
@@ -434,10 +416,25 @@ Result<std::unique_ptr<MessageFormatter>> make_formatter(std::string_view java_c
   if (name == "OffsetsMessageFormatter") formatter = std::make_unique<OffsetsFormatter>();
   if (name == "GroupMetadataMessageFormatter") formatter = std::make_unique<GroupMetadataFormatter>();
   if (name == "TransactionLogMessageFormatter") formatter = std::make_unique<TransactionLogFormatter>();
+  if (name == "ShareGroupMessageFormatter") formatter = make_share_group_formatter();
+  if (name == "group.share.ShareGroupStateMessageFormatter") formatter = make_share_state_formatter();
   if (formatter == nullptr) return Error{Errc::not_found, std::string(java_class)};
   return formatter;
 }
 
 Result<std::unique_ptr<MessageFormatter>> make_json_formatter(const Properties& properties) { return JsonFormatter::make(properties); }
+
+Result<std::unique_ptr<MessageFormatter>> make_chosen_formatter(const Options& options, Properties properties,
+                                                                Session& session) {
+  for (const std::string_view key : {"key.deserializer", "value.deserializer", "headers.deserializer"}) {
+    const std::string name = property(properties, key);
+    if (name.empty() || Deserializer::of(name)) continue;
+    log_line(session, Level::error, fmt::format("Unable to instantiate a deserializer from {}", name), kDefaultFormatter);
+    session.err.print("java.lang.ClassNotFoundException: {}\n", name);
+    properties.emplace_back(key, "");
+  }
+  if (options.has("json")) return make_json_formatter(properties);
+  return make_formatter(options.has("formatter") ? options.values("formatter").back() : std::string(kDefaultFormatter), properties);
+}
 
 }  // namespace cordwood::cli

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "cli/support/admin_client.h"
+#include "command/options.h"
 #include "command/session.h"
 #include "client/consumer/consumer.h"
 
@@ -50,5 +51,10 @@ Result<std::unique_ptr<MessageFormatter>> make_formatter(std::string_view java_c
 // A JSON object a line, whatever the properties say of what is printed; of them the deserializers count. Without one, bytes that are no
 // UTF-8 are told as key_base64 and value_base64. Errors: invalid for a deserializer that is not there.
 Result<std::unique_ptr<MessageFormatter>> make_json_formatter(const Properties& properties);
+
+// The formatter that --formatter or --json selects. As in Kafka, an unknown deserializer is logged, and the bytes are then
+// printed as they are.
+Result<std::unique_ptr<MessageFormatter>> make_chosen_formatter(const Options& options, Properties properties,
+                                                                Session& session);
 
 }  // namespace cordwood::cli

@@ -12,7 +12,8 @@
 #include <array>
 #include <utility>
 
-#include "cli/support/admin_client.h"
+#include "cli/groups/group_deletion.h"
+#include "cli/groups/offset_reset.h"
 #include "command/command.h"
 #include "cli/input/text_file.h"
 #include "cli/support/json_rows.h"
@@ -73,9 +74,6 @@ constexpr Grammar kConsumerGroupsGrammar{.habit = Habit::joptsimple, .options = 
 
 constexpr std::string_view kGroupActions[] = {"list",          "describe",       "delete",
                                          "reset-offsets", "delete-offsets", "validate-regex"};
-// In the order in which conflicts are looked for.
-constexpr std::string_view kScenarios[] = {"to-offset", "to-datetime", "by-duration", "to-earliest",
-                                           "to-latest", "to-current",  "shift-by",    "from-file"};
 constexpr std::string_view kStates[] = {"Stable", "Dead",      "PreparingRebalance", "Reconciling",
                                         "Empty",  "Assigning", "CompletingRebalance"};
 constexpr std::string_view kTypes[] = {"Consumer", "Classic"};
@@ -85,23 +83,6 @@ std::string type_name(std::string_view type) {
   std::string name(type);
   if (!name.empty()) name.front() = ascii_upper(name.front());
   return name;
-}
-
-// Options that go only with some actions: joptsimple's parser itself refuses them.
-std::vector<std::string> unavailable(const Options& options) {
-  struct Rule {
-    std::string_view option;
-    bool available;
-  };
-  bool describe = options.has("describe");
-  bool list = options.has("list");
-  const Rule rules[] = {
-      {"members", describe}, {"offsets", describe}, {"state", describe || list}, {"type", list}, {"verbose", describe}};
-  std::vector<std::string> refused;
-  for (const Rule& rule : rules) {
-    if (options.has(rule.option) && !rule.available) refused.emplace_back(rule.option);
-  }
-  return refused;
 }
 
 void warn_of_missing_execute(Session& session) {
@@ -119,14 +100,8 @@ std::optional<std::string> mistake_in(const Options& options, Session& session) 
   bool all_groups = options.has("all-groups");
   if (!options.has("bootstrap-server") && !options.has("validate-regex"))
     return "Missing required argument \"[bootstrap-server]\"";
-  if (options.has("describe")) {
-    if (!group && !all_groups) return "Option [describe] takes one of these options: [all-groups], [group]";
-    if (options.has("members") + options.has("offsets") + options.has("state") > 1) {
-      return "Option [describe] takes at most one of these options: [members], [offsets], [state]";
-    }
-    if (options.has("state") && !options.values("state").empty())
-      return "Option [describe] does not take a value for [state]";
-  }
+  constexpr std::string_view kViews[] = {"members", "offsets", "state"};
+  if (auto error = find_describe_error(options, kViews)) return error;
   if (options.has("delete")) {
     if (!group && !all_groups) return "Option [delete] takes one of these options: [all-groups], [group]";
     if (options.has("topic"))
@@ -140,13 +115,7 @@ std::optional<std::string> mistake_in(const Options& options, Session& session) 
       return "Option [reset-offsets] only accepts one of [execute] and [dry-run]";
     if (!options.has("dry-run") && !options.has("execute")) warn_of_missing_execute(session);
     if (!group && !all_groups) return "Option [reset-offsets] takes one of these options: [all-groups], [group]";
-    for (std::string_view scenario : kScenarios) {
-      if (!options.has(scenario)) continue;
-      for (std::string_view other : kScenarios) {
-        if (other != scenario && options.has(other))
-          return fmt::format("Option \"[{}]\" can't be used with option \"[{}]\"", scenario, other);
-      }
-    }
+    if (auto conflict = find_conflict(options, kResetScenarios)) return conflict;
   }
   if (group && all_groups) return "Option \"[group]\" can't be used with option \"[all-groups]\"";
   if (options.has("topic") && (options.has("describe") || options.has("list"))) {
@@ -157,47 +126,14 @@ std::optional<std::string> mistake_in(const Options& options, Session& session) 
   return {};
 }
 
-// The parts of an option's value in Kafka's spelling; nothing when one is none of `names`.
-std::optional<std::vector<std::string>> names_in(std::string_view value, std::span<const std::string_view> names) {
-  std::vector<std::string> found;
-  for (const std::string_view part : split_at(value, ',')) {
-    auto name = std::ranges::find(names, to_ascii_lower(trim_characters(part, " ")), to_ascii_lower);
-    if (name == names.end()) return {};
-    if (std::ranges::find(found, *name) == found.end()) found.emplace_back(*name);
-  }
-  return found;
-}
-
-MaybeStop read_filter(GroupsCommand& command, std::string_view option, std::string_view plural, std::string_view noun,
-                      std::span<const std::string_view> names, std::vector<std::string>& filter) {
-  auto value = command.options.value(option);
-  if (!value) return Stop(java_error(value.error()));
-  if (!*value || (*value)->empty()) return {};
-  auto found = names_in(**value, names);
-  if (!found)
-    return Stop(UsageMistake{
-        fmt::format("Invalid {} list '{}'. Valid {} are: {}", noun, **value, plural, fmt::join(names, ", "))});
-  filter = *std::move(found);
-  return {};
-}
-
-// Failed before any broker was asked.
-bool found_no_broker(const client::Failure& failure) {
-  return failure.message.ends_with("Call: findAllBrokers") || client::is_authentication_failure(failure.code);
-}
-
-JavaError of_listing(const client::Failure& failure) {
-  if (!found_no_broker(failure)) return runtime_execution(failure);
-  JavaError kafka = with_cause({"org.apache.kafka.common.KafkaException", "Failed to find brokers to send ListGroups"}, java_error(failure));
-  return kafka.wrapped("java.util.concurrent.ExecutionException").wrapped("java.lang.RuntimeException");
-}
-
 // Consumer groups, in the order of Java's map.
 MaybeStop listed(GroupsCommand& command, const std::vector<std::string>& states, std::vector<std::string> types,
                  std::vector<client::GroupListing>& listings) {
   if (types.empty()) types = {"Consumer", "Classic"};
   auto answer = command.groups.list(states, types, command.deadline());
-  if (!answer) return Stop(of_listing(answer.error()));
+  if (!answer) return Stop(listing_error(answer.error())
+                               .wrapped("java.util.concurrent.ExecutionException")
+                               .wrapped("java.lang.RuntimeException"));
   std::erase_if(*answer,
                 [](const auto& group) { return !group.protocol_type.empty() && group.protocol_type != "consumer"; });
   listings = in_java_order(*std::move(answer), [](const auto& group) { return java_hash_code(group.group_id); });
@@ -207,12 +143,12 @@ MaybeStop listed(GroupsCommand& command, const std::vector<std::string>& states,
 MaybeStop list_groups(GroupsCommand& command) {
   bool with_state = command.options.has("state");
   bool with_type = command.options.has("type");
-  std::vector<std::string> states;
-  std::vector<std::string> types;
-  if (auto stop = read_filter(command, "type", "types", "types", kTypes, types)) return stop;
-  if (auto stop = read_filter(command, "state", "states", "state", kStates, states)) return stop;
+  const auto types = read_list_filter(command.options, "type", kTypes);
+  if (!types) return types.error();
+  const auto states = read_list_filter(command.options, "state", kStates);
+  if (!states) return states.error();
   std::vector<client::GroupListing> listings;
-  if (auto stop = listed(command, states, types, listings)) return stop;
+  if (auto stop = listed(command, *states, *types, listings)) return stop;
   Output& out = command.session.out;
   if (command.options.has("json")) {
     std::vector<std::vector<std::string>> rows;
@@ -242,13 +178,9 @@ MaybeStop list_groups(GroupsCommand& command) {
 MaybeStop delete_groups(GroupsCommand& command) {
   std::vector<std::string> groups;
   if (auto stop = chosen_groups(command, groups)) return stop;
-  std::vector<std::string> distinct;
-  for (std::string& group : groups) {
-    if (std::ranges::find(distinct, group) == distinct.end()) distinct.push_back(std::move(group));
-  }
   std::vector<std::string> done;
   std::vector<std::pair<std::string, client::Failure>> failed;
-  for (const std::string& group : in_java_order(distinct, [](const std::string& id) { return java_hash_code(id); })) {
+  for (const std::string& group : as_java_set(std::move(groups))) {
     auto outcome = command.groups.remove(group, command.deadline());
     if (outcome) {
       done.push_back(group);
@@ -283,51 +215,9 @@ MaybeStop act_on_groups(GroupsCommand& command) {
   if (command.options.has("describe")) return describe_groups(command);
   if (command.options.has("delete")) return delete_groups(command);
   if (command.options.has("reset-offsets")) return reset_offsets(command);
-  return delete_offsets(command);
-}
-
-// What is wrong with --command-config, --timeout or the addresses; else `options` are filled.
-std::optional<JavaError> read_settings(const Options& words, Session& session, client::ClusterOptions& options) {
-  auto file = words.value("command-config");
-  if (!file) return java_error(file.error());
-  Properties properties;
-  if (*file) {
-    auto read = read_properties_file(session, **file);
-    if (!read && read.error().code != Errc::not_found) return input_error(read.error().message());
-    if (!read)
-      return JavaError{"java.nio.file.NoSuchFileException", read.error().what}.wrapped("java.lang.RuntimeException");
-    properties = *std::move(read);
-  }
-  auto servers = words.value("bootstrap-server");
-  if (!servers) return java_error(servers.error());
-  auto timeout = words.int_value("timeout");
-  if (!timeout) return java_error(timeout.error());
-  auto configured = admin_options(properties, session);
-  if (!configured) return client_not_created(configured.error());
-  options = *std::move(configured);
-  constexpr std::int32_t kDefaultTimeout = 30'000;
-  options.api_timeout = {timeout->value_or(kDefaultTimeout)};
-  auto bootstrap = bootstrap_servers(session, servers->value_or(""));
-  if (!bootstrap) return client_not_created(bootstrap.error());
-  options.bootstrap = *std::move(bootstrap);
-  ConnectionLog log(session, "");
-  if (!client::Cluster(options, session.clock, log).resolvable()) {
-    return client_not_created(Error{Errc::invalid, "No resolvable bootstrap urls given in bootstrap.servers"});
-  }
-  return {};
-}
-
-MaybeStop run_with_cluster(const Options& words, Session& session) {
-  client::ClusterOptions options;
-  if (auto wrong = read_settings(words, session, options)) return Stop(*std::move(wrong));
-  AdminClient admin(session, std::move(options));
-  client::Groups::Log log = [&](const std::string& text, std::string_view logger) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    log_line(session, Level::error, fmt::format("[AdminClient clientId={}] {}", admin.cluster.options().client_id, text.substr(0, end)), logger);
-    if (end < text.size()) session.err.print("{}\n", text.substr(end + 1));
-  };
-  GroupsCommand command{words, session, admin.cluster, client::Groups(admin.cluster, std::move(log))};
-  return act_on_groups(command);
+  const Tried<void> deleted =
+      delete_committed_offsets(command, command.options.values("group").front(), command.options.values("topic"));
+  return deleted ? MaybeStop() : deleted.error();
 }
 
 int usage_mistake(std::string_view message, Session& session) {
@@ -342,12 +232,8 @@ int run_consumer_groups(const Command& self, const Words& words, Session& sessio
                       options.error().message);
     return 1;
   }
-  if (std::vector<std::string> refused = unavailable(*options); !refused.empty()) {
-    session.err.print(
-        "Exception in thread \"main\" joptsimple.UnavailableOptionException: Option(s) [{}] are unavailable given "
-        "other options on "
-        "the command line\n",
-        fmt::join(refused, ", "));
+  if (const auto unavailable = find_unavailable_options(*options)) {
+    session.err.print("Exception in thread \"main\" joptsimple.UnavailableOptionException: {}\n", *unavailable);
     return 1;
   }
   if (words.empty() || options->has("help")) return usage_mistake(self.summary, session);
@@ -369,21 +255,19 @@ int run_consumer_groups(const Command& self, const Words& words, Session& sessio
                       mistake ? fmt::format("invalid: {}", mistake->description) : "valid");
     return 0;
   }
-  MaybeStop stop = run_with_cluster(*options, session);
-  if (!stop) return 0;
-  if (auto* mistake = std::get_if<UsageMistake>(&*stop)) return usage_mistake(mistake->message, session);
-  const JavaError& exception = std::get<JavaError>(*stop);
+  const Tried<void> done = with_group_client(*options, session, [](GroupsCommand& command) -> Tried<void> {
+    if (MaybeStop stop = act_on_groups(command)) return *std::move(stop);
+    return {};
+  });
+  if (done) return 0;
+  const JavaError& exception = done.error();
+  if (is_usage_error(exception)) return usage_mistake(exception.message, session);
   if (is_input_error(exception)) return print_input_error(session, exception);
-  print_error(options->has("json") ? session.err : session.out, fmt::format("Executing consumer group command failed due to {}", exception.message));
-  session.err.write(exception.stack_trace());
+  print_command_failure(*options, session, "consumer", exception);
   return 0;
 }
 
 }  // namespace
-
-JavaError runtime_execution(const client::Failure& failure) {
-  return execution_exception(failure).wrapped("java.lang.RuntimeException");
-}
 
 MaybeStop chosen_groups(GroupsCommand& command, std::vector<std::string>& groups) {
   if (!command.options.has("all-groups")) {
@@ -394,14 +278,6 @@ MaybeStop chosen_groups(GroupsCommand& command, std::vector<std::string>& groups
   if (auto stop = listed(command, {}, {}, listings)) return stop;
   for (auto& group : listings) groups.push_back(std::move(group.group_id));
   return {};
-}
-
-void print_error(Output& out, std::string_view text) {
-  out.print("\nError: {}\n", text);
-}
-
-std::size_t column_width(std::size_t minimum, std::size_t longest) {
-  return std::max(minimum, longest);
 }
 
 extern const Command consumer_groups_command{

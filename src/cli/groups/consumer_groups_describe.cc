@@ -6,7 +6,7 @@
 #include <set>
 
 #include "cli/groups/consumer_groups.h"
-#include "cli/support/json_rows.h"
+#include "cli/groups/table.h"
 
 namespace cordwood::cli {
 namespace {
@@ -14,60 +14,6 @@ namespace {
 using client::GroupDescription;
 using client::DescribedMember;
 using client::GroupPartition;
-
-constexpr std::string_view kMissing = "-";
-
-// Rows whose columns are as wide as their longest cell, but not narrower than a minimum; the last may be left as it is.
-class Table {
- public:
-  struct Column {
-    std::string_view title;
-    std::size_t minimum = 15;
-    bool grows = false;  // with its cells
-    bool filled = true;  // with blanks up to its width; false for a last column
-  };
-  explicit Table(std::vector<Column> columns) : columns_(std::move(columns)) {
-    rows_.emplace_back();
-    for (const Column& column : columns_) rows_.back().emplace_back(column.title);
-  }
-  void add(std::vector<std::string> row) { rows_.push_back(std::move(row)); }
-  bool empty() const { return rows_.size() == 1; }
-
-  // A blank line, then the rows; or lines of JSON.
-  void print(GroupsCommand& command) const {
-    Output& out = command.session.out;
-    if (command.options.has("json")) {
-      out.write(rows_as_json_lines(rows_.front(), {rows_.begin() + 1, rows_.end()}));
-      return;
-    }
-    std::vector<std::vector<std::string>> rows = rows_;
-    for (auto& row : rows) {
-      for (std::string& cell : row) cell = out.one_line(cell);
-    }
-    out.write("\n");
-    for (const auto& row : rows) {
-      std::string line;
-      for (std::size_t i = 0; i < columns_.size(); ++i) {
-        const Column& column = columns_[i];
-        std::size_t width = column.minimum;
-        if (column.grows) {
-          for (std::size_t r = 1; r < rows.size(); ++r) width = std::max(width, rows[r][i].size());
-        }
-        line += fmt::format("{}{:<{}}", i == 0 ? "" : " ", row[i], column.filled ? width : 0);
-      }
-      out.print("{}\n", line);
-    }
-  }
-
- private:
-  std::vector<Column> columns_;
-  std::vector<std::vector<std::string>> rows_;
-};
-
-template <class Value>
-std::string or_missing(const std::optional<Value>& value) {
-  return value ? fmt::format("{}", *value) : std::string(kMissing);
-}
 
 // Says on stderr what there is to say of the state. Answers whether there may be something to show.
 bool tell_state(GroupsCommand& command, const GroupDescription& group) {
@@ -82,23 +28,6 @@ bool tell_state(GroupsCommand& command, const GroupDescription& group) {
     command.session.err.print("\nWarning: Consumer group '{}' is rebalancing.\n", id);
   }
   return true;
-}
-
-// For example "cg10:0;cg1:0,1,2". Kafka sorts the entries as text, with their colons. `partitions` must be sorted.
-std::string assignment_text(const std::vector<GroupPartition>& partitions) {
-  if (partitions.empty()) return std::string(kMissing);
-  std::vector<std::string> entries;
-  std::string_view topic;
-  for (const GroupPartition& key : partitions) {
-    if (entries.empty() || key.topic != topic) {
-      entries.push_back(fmt::format("{}:{}", key.topic, key.partition));
-      topic = key.topic;
-    } else {
-      entries.back() += fmt::format(",{}", key.partition);
-    }
-  }
-  std::ranges::sort(entries);
-  return fmt::format("{}", fmt::join(entries, ";"));
 }
 
 struct OffsetRow {
@@ -136,7 +65,7 @@ MaybeStop describe_offsets(GroupsCommand& command, const std::vector<GroupDescri
     }
     for (const auto& [key, offset] : described.committed) {
       if (!assigned.contains(key)) {
-        described.rows.push_back({key, std::string(kMissing), std::string(kMissing), std::string(kMissing)});
+        described.rows.push_back({key, std::string(kMissingCell), std::string(kMissingCell), std::string(kMissingCell)});
       }
     }
     std::map<GroupPartition, std::int64_t> wanted;
@@ -209,9 +138,9 @@ void describe_members(GroupsCommand& command, const std::vector<GroupDescription
       cells.insert(cells.end(), {member.host, member.client_id, fmt::format("{}", member.assignment.size())});
       if (verbose) {
         cells.push_back(or_missing(member.epoch));
-        cells.push_back(assignment_text(member.assignment));
+        cells.push_back(assignment_cell(member.assignment));
         cells.push_back(or_missing(group.target_assignment_epoch));
-        cells.push_back(assignment_text(member.target_assignment.value_or(std::vector<GroupPartition>())));
+        cells.push_back(assignment_cell(member.target_assignment.value_or(std::vector<GroupPartition>())));
         if (is_migrating) cells.push_back(or_missing(member.upgraded));
       }
       table.add(std::move(cells));
@@ -235,7 +164,7 @@ void describe_states(GroupsCommand& command, const std::vector<GroupDescription>
     std::vector<std::string> cells{
         group.group_id,
         fmt::format("{}:{}  ({})", group.coordinator.host, group.coordinator.port, group.coordinator.id),
-        group.assignor.empty() ? std::string(kMissing) : group.assignor, group.state};
+        group.assignor.empty() ? std::string(kMissingCell) : group.assignor, group.state};
     if (verbose) cells.insert(cells.end(), {or_missing(group.group_epoch), or_missing(group.target_assignment_epoch)});
     cells.push_back(fmt::format("{}", group.members.size()));
     table.add(std::move(cells));

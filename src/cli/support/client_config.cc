@@ -300,4 +300,35 @@ Result<client::ConsumerOptions> consumer_options(const Properties& properties) {
   return options;
 }
 
+Result<client::ShareConsumerOptions> share_consumer_options(Properties properties) {
+  const PropertyReader reader(properties);
+  std::vector<std::string_view> unsupported{
+      "auto.offset.reset",   "enable.auto.commit", "group.instance.id",     "isolation.level", "partition.assignment.strategy",
+      "interceptor.classes", "session.timeout.ms", "heartbeat.interval.ms", "group.protocol",  "group.remote.assignor"};
+  std::erase_if(unsupported, [&](std::string_view key) { return !reader.has(key); });
+  if (!unsupported.empty()) {
+    return Error{Errc::invalid, fmt::format("{} cannot be set when using a share group.", fmt::join(unsupported, ", "))};
+  }
+  const auto invalid_mode = [&](std::string_view key, std::string_view choices) {
+    return Error{Errc::invalid, fmt::format("Invalid value {0} for configuration {1}: Invalid value `{0}` for "
+                                            "configuration {1}. The value must either be {2}.",
+                                            reader.text(key), key, choices)};
+  };
+  // The commands acknowledge every record in either mode.
+  if (const std::string mode = reader.text("share.acknowledgement.mode");
+      reader.has("share.acknowledgement.mode") && mode != "implicit" && mode != "explicit") {
+    return invalid_mode("share.acknowledgement.mode", "'implicit' or 'explicit'");
+  }
+  client::ShareConsumerOptions options;
+  if (const std::string mode = to_ascii_lower(reader.text("share.acquire.mode")); mode == "record_limit") {
+    options.acquire_mode = client::AcquireMode::record_limit;
+  } else if (reader.has("share.acquire.mode") && mode != "batch_optimized") {
+    return invalid_mode("share.acquire.mode", "'batch_optimized' or 'record_limit'");
+  }
+  TRY(reader.number("max.poll.records", options.max_poll_records, 1));
+  std::erase_if(properties, [](const auto& pair) { return pair.first.starts_with("share."); });
+  options.common = TRY(consumer_options(properties));
+  return options;
+}
+
 }  // namespace cordwood::cli

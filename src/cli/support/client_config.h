@@ -13,6 +13,7 @@
 #include "command/session.h"
 #include "client/consumer/consumer.h"
 #include "client/producer/producer.h"
+#include "client/share/share_consumer.h"
 
 namespace cordwood::cli {
 
@@ -20,6 +21,7 @@ namespace cordwood::cli {
 // ("Invalid value 2 for configuration acks: String must be one of: all, -1, 0, 1"); unsupported for what we do not do yet.
 Result<client::ProducerOptions> producer_options(const Properties& properties);
 Result<client::ConsumerOptions> consumer_options(const Properties& properties);
+Result<client::ShareConsumerOptions> share_consumer_options(Properties properties);
 
 // "key=value" words, as the tools take them with --command-property and its like. A word without '=' has an empty value. Errors:
 // invalid naming the word when nothing is left of it.

@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 namespace cordwood::cli {
-namespace {
 
 void log_mistakes(Session& session, const std::string& who, std::int32_t correlation_id,
                   const std::vector<client::TopicMistake>& mistakes) {
@@ -29,7 +28,6 @@ void log_mistakes(Session& session, const std::string& who, std::int32_t correla
   session.err.flush();
 }
 
-// How Java's consumer words the reason for a fatal heartbeat error.
 std::string heartbeat_failure_reason(const client::MemberIdentity& member, protocol::ErrorCode code) {
   using protocol::ErrorCode;
   switch (code) {
@@ -49,8 +47,6 @@ std::string heartbeat_failure_reason(const client::MemberIdentity& member, proto
       return fmt::format("unexpected error {}", protocol::name_of(code));
   }
 }
-
-}  // namespace
 
 ProducerLog::ProducerLog(Session& session, const std::string& client_id)
     : LoggingConnections(session, fmt::format("Producer clientId={}", client_id)), session_(session) {}

@@ -60,6 +60,12 @@ class ConsumerLog : public LoggingConnections<client::ConsumerListener> {
   Session& session_;
 };
 
+// Logs the errors in a metadata response. `who` is such as "Producer clientId=console-producer".
+void log_mistakes(Session& session, const std::string& who, std::int32_t correlation_id,
+                  const std::vector<client::TopicMistake>& mistakes);
+// How Java's consumer words the reason for a fatal heartbeat error.
+std::string heartbeat_failure_reason(const client::MemberIdentity& member, protocol::ErrorCode code);
+
 // Java's lines for what became of a record: "class: message", and one more for its cause.
 std::string java_lines(const client::Delivery& delivery);
 

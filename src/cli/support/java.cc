@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <ctime>
 #include <algorithm>
 #include <charconv>
 #include <chrono>
@@ -152,6 +153,53 @@ std::optional<std::int64_t> parse_java_duration(std::string_view text) {
   }
   if (!any || expects_unit) return {};
   return negative ? -sum : sum;
+}
+
+std::string format_java_date(TimestampMs time, std::string_view pattern) {
+  std::time_t seconds = time.value / 1000;
+  std::tm local{};
+  ::localtime_r(&seconds, &local);
+  std::string text;
+  bool quoted = false;
+  for (std::size_t at = 0; at < pattern.size();) {
+    const char letter = pattern[at];
+    std::size_t end = std::min(pattern.find_first_not_of(letter, at), pattern.size());
+    auto width = static_cast<int>(end - at);
+    if (letter == '\'') {
+      quoted = !quoted;
+      ++at;
+      continue;
+    }
+    std::int64_t number = -1;
+    switch (quoted ? ' ' : letter) {
+      case 'y':
+        number = width == 2 ? (local.tm_year + 1900) % 100 : local.tm_year + 1900;
+        break;
+      case 'M':
+        number = local.tm_mon + 1;
+        break;
+      case 'd':
+        number = local.tm_mday;
+        break;
+      case 'H':
+        number = local.tm_hour;
+        break;
+      case 'm':
+        number = local.tm_min;
+        break;
+      case 's':
+        number = local.tm_sec;
+        break;
+      case 'S':
+        number = time.value % 1000;
+        break;
+      default:
+        break;
+    }
+    text += number < 0 ? std::string(pattern.substr(at, end - at)) : fmt::format("{:0{}}", number, width);
+    at = end;
+  }
+  return text;
 }
 
 }  // namespace cordwood::cli

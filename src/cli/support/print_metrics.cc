@@ -60,6 +60,18 @@ NamedMetrics named_metrics(const client::ConsumerMetrics& metrics) {
   return named;
 }
 
+NamedMetrics named_metrics(const client::ShareConsumerMetrics& metrics) {
+  NamedMetrics named;
+  const MetricGroup fetches{named, "consumer-share-fetch-manager-metrics"};
+  fetches.number("acknowledgements-error-total", metrics.acknowledgements_failed);
+  fetches.number("acknowledgements-send-total", metrics.acknowledgements_sent);
+  fetches.average_and_max("fetch-latency", metrics.fetch_latency_ms);
+  fetches.average_and_max("fetch-throttle-time", metrics.throttle_time_ms);
+  fetches.number("fetch-total", metrics.fetch_latency_ms.count);
+  fetches.number("records-consumed-total", metrics.records_consumed);
+  return named;
+}
+
 std::string metrics_table(const NamedMetrics& metrics, std::string_view client_id) {
   const std::string tags = fmt::format(":{{client-id={}}}", client_id);
   std::size_t width = 0;

@@ -15,6 +15,7 @@ using NamedMetrics = std::map<std::string, double>;
 
 NamedMetrics named_metrics(const client::ProducerMetrics& metrics);
 NamedMetrics named_metrics(const client::ConsumerMetrics& metrics);
+NamedMetrics named_metrics(const client::ShareConsumerMetrics& metrics);
 
 // Kafka's table, with the empty line before it.
 std::string metrics_table(const NamedMetrics& metrics, std::string_view client_id);

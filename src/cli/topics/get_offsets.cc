@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <map>
+#include <string>
 
 #include "command/command.h"
 #include "command/java_text.h"
@@ -119,14 +121,17 @@ Tried<std::vector<client::PartitionKey>> wanted_partitions(const Options& option
 
 void print_offsets(const Offsets& offsets, const Options& options, Session& session) {
   boost::json::array array;
+  // Kafka sorts by the text TOPIC-PARTITION, so partition 10 precedes partition 2.
+  std::map<std::string, std::string> lines;
   for (const auto& [key, offset] : offsets) {
     if (offset == -1) continue;  // there is no such record
     if (options.has("json")) {
       array.push_back({{"topic", key.first}, {"partition", key.second}, {"offset", fmt::format("{}", offset)}});
     } else {
-      session.out.print("{}:{}:{}\n", key.first, key.second, offset);
+      lines[fmt::format("{}-{}", key.first, key.second)] = fmt::format("{}:{}:{}", key.first, key.second, offset);
     }
   }
+  for (const auto& [name, line] : lines) session.out.print("{}\n", line);
   if (options.has("json")) session.out.print("{}\n", boost::json::serialize(array));
 }
 

@@ -1,11 +1,13 @@
 #include "client/admin/groups.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "base/text/java_order.h"
+#include "client/admin/group_call.h"
 #include "protocol/consumer/codec.h"
 #include "protocol/messages/consumer_group_describe.h"
 #include "protocol/messages/delete_groups.h"
@@ -23,14 +25,6 @@ namespace {
 using protocol::ErrorCode;
 
 constexpr std::int16_t kLastWithTopicNames = 9;  // of OffsetFetch and OffsetCommit: later ones carry topic ids
-
-bool has_moved(ErrorCode code) {
-  return code == ErrorCode::NOT_COORDINATOR || code == ErrorCode::COORDINATOR_NOT_AVAILABLE;
-}
-
-bool may_pass(ErrorCode code) {
-  return has_moved(code) || code == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS || code == ErrorCode::NETWORK_EXCEPTION;
-}
 
 // Partitions as a message lists them: by topic.
 template <class Topic, class Partitions>
@@ -68,16 +62,22 @@ std::vector<GroupPartition> parse_consumer_assignment(BytesView bytes) {
   return partitions;
 }
 
-template <class T, class Ask>
-Outcome<T> Groups::at_coordinator(const std::string& group, std::string_view call, MonotonicNs deadline, Ask ask) {
-  std::string finding = fmt::format("{}(api=FIND_COORDINATOR)", call);
-  for (int attempt = 0;; ++attempt) {
-    Link* link = TRY(cluster_.coordinator(CoordinatorType::group, group, finding, deadline));
-    Outcome<T> answer = ask(*link);
-    if (answer || !may_pass(answer.error().code)) return answer;
-    if (has_moved(answer.error().code) || link->broken()) cluster_.forget_coordinator(CoordinatorType::group, group);
-    TRY(cluster_.back_off(attempt, call, deadline));
+Failure alter_offsets_failure(std::vector<std::pair<GroupPartition, Failure>> failures, BrokerMessage broker_message) {
+  order_as_java(failures, [](const auto& failure) { return java_hash_code(failure.first.topic, failure.first.partition); });
+  std::vector<std::string> names;
+  for (const auto& [partition, failure] : failures) names.push_back(partition.to_string());
+  const Failure& first = failures.front().second;
+  return {first.code, fmt::format("{}Failed altering group offsets for the following partitions: [{}]",
+                                  broker_message == BrokerMessage::include ? first.message + " " : "", fmt::join(names, ", "))};
+}
+
+void Groups::log_describe_error(std::string_view call, const std::string& group, ErrorCode code) {
+  if (is_transient_group_error(code) || code == ErrorCode::NONE || code == ErrorCode::GROUP_ID_NOT_FOUND ||
+      code == ErrorCode::GROUP_AUTHORIZATION_FAILED || code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
+    return;
   }
+  log_(fmt::format("`{}` request for group id {} failed due to unexpected error {}", call, group, protocol::name_of(code)),
+       fmt::format("org.apache.kafka.clients.admin.internals.{}Handler", call));
 }
 
 void Groups::log_unexpected(std::string_view request, const std::string& group, ErrorCode code,
@@ -108,7 +108,7 @@ Outcome<std::vector<GroupListing>> Groups::list(const std::vector<std::string>& 
         }
         break;
       }
-      if (!may_pass(failure.code)) return failure;
+      if (!is_transient_group_error(failure.code)) return failure;
       TRY(cluster_.back_off(attempt, "listGroups", deadline));
     }
   }
@@ -163,8 +163,10 @@ GroupDescription description_of(const protocol::DescribeGroupsResponse::Group& g
 
 Outcome<GroupDescription> Groups::describe(const std::string& group, MonotonicNs deadline) {
   constexpr std::string_view kLogger = "DescribeConsumerGroupsHandler";
-  return at_coordinator<GroupDescription>(
-      group, "describeConsumerGroups", deadline, [&](Link& link) -> Outcome<GroupDescription> {
+  return ask_coordinator<GroupDescription>(
+      cluster_, group, "describeConsumerGroups", deadline, [&](Link& link) -> Outcome<GroupDescription> {
+        // For a share or streams group, the first response explains more than the second.
+        std::optional<std::string> not_found_message;
         if (link.version_for<protocol::ConsumerGroupDescribeRequest>()) {
           protocol::ConsumerGroupDescribeRequest request;
           request.group_ids = {group};
@@ -172,10 +174,11 @@ Outcome<GroupDescription> Groups::describe(const std::string& group, MonotonicNs
           if (answer->groups.size() != 1) return failure_of(ErrorCode::UNKNOWN_SERVER_ERROR);
           const auto& found = answer->groups.front();
           if (found.error_code == ErrorCode::NONE) return description_of(found, link.node());
+          if (found.error_code == ErrorCode::GROUP_ID_NOT_FOUND) not_found_message = found.error_message;
           bool is_classic =
               found.error_code == ErrorCode::GROUP_ID_NOT_FOUND || found.error_code == ErrorCode::UNSUPPORTED_VERSION;
           if (!is_classic) {
-            if (!may_pass(found.error_code)) log_unexpected("ConsumerGroupDescribe", group, found.error_code, kLogger);
+            if (!is_transient_group_error(found.error_code)) log_unexpected("ConsumerGroupDescribe", group, found.error_code, kLogger);
             return failure_of(found.error_code, found.error_message);
           }
         }
@@ -185,15 +188,16 @@ Outcome<GroupDescription> Groups::describe(const std::string& group, MonotonicNs
         if (answer->groups.size() != 1) return failure_of(ErrorCode::UNKNOWN_SERVER_ERROR);
         const auto& found = answer->groups.front();
         if (found.error_code == ErrorCode::NONE) return description_of(found, link.node());
-        if (!may_pass(found.error_code) && found.error_code != ErrorCode::GROUP_ID_NOT_FOUND) {
+        if (!is_transient_group_error(found.error_code) && found.error_code != ErrorCode::GROUP_ID_NOT_FOUND) {
           log_unexpected("DescribeGroups", group, found.error_code, kLogger);
         }
+        if (found.error_code == ErrorCode::GROUP_ID_NOT_FOUND && not_found_message) return Failure{found.error_code, *not_found_message};
         return failure_of(found.error_code, found.error_message);
       });
 }
 
 Outcome<Nothing> Groups::remove(const std::string& group, MonotonicNs deadline) {
-  return at_coordinator<Nothing>(group, "deleteConsumerGroups", deadline, [&](Link& link) -> Outcome<Nothing> {
+  return ask_coordinator<Nothing>(cluster_, group, "deleteConsumerGroups", deadline, [&](Link& link) -> Outcome<Nothing> {
     protocol::DeleteGroupsRequest request;
     request.groups_names = {group};
     auto answer = TRY(link.ask<protocol::DeleteGroupsResponse>(request));
@@ -206,7 +210,7 @@ Outcome<Nothing> Groups::remove(const std::string& group, MonotonicNs deadline) 
 
 Outcome<std::map<GroupPartition, CommittedOffset>> Groups::committed(const std::string& group, MonotonicNs deadline) {
   using Offsets = std::map<GroupPartition, CommittedOffset>;
-  return at_coordinator<Offsets>(group, "listConsumerGroupOffsets", deadline, [&](Link& link) -> Outcome<Offsets> {
+  return ask_coordinator<Offsets>(cluster_, group, "listConsumerGroupOffsets", deadline, [&](Link& link) -> Outcome<Offsets> {
     protocol::OffsetFetchRequest request;
     request.group_id = group;
     request.topics.reset();
@@ -234,8 +238,8 @@ Outcome<std::map<GroupPartition, CommittedOffset>> Groups::committed(const std::
 }
 
 Outcome<Nothing> Groups::commit(const std::string& group, const std::map<GroupPartition, std::int64_t>& offsets,
-                                MonotonicNs deadline) {
-  return at_coordinator<Nothing>(group, "alterConsumerGroupOffsets", deadline, [&](Link& link) -> Outcome<Nothing> {
+                                MonotonicNs deadline, BrokerMessage broker_message) {
+  return ask_coordinator<Nothing>(cluster_, group, "alterConsumerGroupOffsets", deadline, [&](Link& link) -> Outcome<Nothing> {
     protocol::OffsetCommitRequest request;
     request.group_id = group;
     using Topic = protocol::OffsetCommitRequest::Topic;
@@ -246,11 +250,14 @@ Outcome<Nothing> Groups::commit(const std::string& group, const std::map<GroupPa
       topic.partitions.back().committed_metadata = "";
     });
     auto answer = TRY(link.ask<protocol::OffsetCommitResponse>(request, kLastWithTopicNames));
+    std::vector<std::pair<GroupPartition, Failure>> failures;
     for (const auto& topic : answer->topics) {
       for (const auto& partition : topic.partitions) {
-        if (partition.error_code != ErrorCode::NONE) return failure_of(partition.error_code);
+        if (partition.error_code == ErrorCode::NONE) continue;
+        failures.emplace_back(GroupPartition{topic.name, partition.partition_index}, failure_of(partition.error_code));
       }
     }
+    if (!failures.empty()) return alter_offsets_failure(std::move(failures), broker_message);
     return Nothing{};
   });
 }
@@ -259,7 +266,7 @@ Outcome<std::map<GroupPartition, ErrorCode>> Groups::remove_offsets(const std::s
                                                                   const std::set<GroupPartition>& which,
                                                                   MonotonicNs deadline) {
   using Codes = std::map<GroupPartition, ErrorCode>;
-  return at_coordinator<Codes>(group, "deleteConsumerGroupOffsets", deadline, [&](Link& link) -> Outcome<Codes> {
+  return ask_coordinator<Codes>(cluster_, group, "deleteConsumerGroupOffsets", deadline, [&](Link& link) -> Outcome<Codes> {
     protocol::OffsetDeleteRequest request;
     request.group_id = group;
     using Topic = protocol::OffsetDeleteRequest::Topic;

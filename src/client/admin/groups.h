@@ -65,6 +65,9 @@ using FoundOffset = std::optional<std::int64_t>;
 inline constexpr std::int64_t kLatestTimestamp = -1;
 inline constexpr std::int64_t kEarliestTimestamp = -2;
 
+// Whether the message of a failure starts with the text of the error code, or with the one that the broker sent.
+enum class BrokerMessage : std::uint8_t { omit, include };
+
 class Groups {
  public:
   // Tells what Java's client logs as ERROR: a text, behind a newline the exception where it has one, and the name of the logger.
@@ -80,9 +83,9 @@ class Groups {
   Outcome<Nothing> remove(const std::string& group, MonotonicNs deadline);
   // Partitions without a committed offset are left out.
   Outcome<std::map<GroupPartition, CommittedOffset>> committed(const std::string& group, MonotonicNs deadline);
-  // The first failure of a partition is that of all.
+  // Fails with alter_offsets_failure() if any partition does.
   Outcome<Nothing> commit(const std::string& group, const std::map<GroupPartition, std::int64_t>& offsets,
-                          MonotonicNs deadline);
+                          MonotonicNs deadline, BrokerMessage broker_message = BrokerMessage::include);
   // NONE or what went wrong, by partition.
   Outcome<std::map<GroupPartition, protocol::ErrorCode>> remove_offsets(const std::string& group,
                                                                       const std::set<GroupPartition>& which,
@@ -94,10 +97,11 @@ class Groups {
   Outcome<std::map<GroupPartition, FoundOffset>> offsets_at(const std::map<GroupPartition, std::int64_t>& timestamps,
                                                           MonotonicNs deadline);
 
+  // Logs an error that Kafka's admin client does not expect in the response to describing a share or streams group.
+  void log_describe_error(std::string_view call, const std::string& group, protocol::ErrorCode code);
+  Cluster& cluster() { return cluster_; }
+
  private:
-  // Calls `ask` with the link to the group's coordinator again while the answer says that it has moved or is loading.
-  template <class T, class Ask>
-  Outcome<T> at_coordinator(const std::string& group, std::string_view call, MonotonicNs deadline, Ask ask);
   Failure invalid_topic(const std::string& topic, const std::map<GroupPartition, std::int64_t>& wanted);
   void log_unexpected(std::string_view request, const std::string& group, protocol::ErrorCode code,
                       std::string_view logger);
@@ -105,6 +109,10 @@ class Groups {
   Cluster& cluster_;
   Log log_;
 };
+
+// The failure of a request to alter offsets, as Kafka's admin client words it. It has the code of one of `failures`, which is
+// not empty.
+Failure alter_offsets_failure(std::vector<std::pair<GroupPartition, Failure>> failures, BrokerMessage broker_message);
 
 // The partitions of an assignment in the embedded consumer protocol, sorted; empty when it cannot be read.
 std::vector<GroupPartition> parse_consumer_assignment(BytesView bytes);

@@ -74,6 +74,7 @@ struct ConsumedRecord {
   record::TimestampType timestamp_type;
   std::int32_t leader_epoch;  // -1: unknown
   const record::RecordView& record;
+  std::optional<std::int16_t> delivery_count = {};  // only in a share group
 };
 
 class Consumer {

@@ -6,10 +6,28 @@
 #include "broker/groups/descriptions.h"
 #include "broker/groups/group_store.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/share_state/store.h"
 #include "inspector/sources/group_facts.h"
 #include "inspector/sources/internal_topic.h"
+#include "inspector/sources/share_progress.h"
 
 namespace cordwood::inspector {
+namespace {
+
+ShareProgress read_share_progress(io::FileSystem& fs, const offline::DataDirectory& data,
+                                  std::vector<std::string>& warnings) {
+  // Each share partition has its records in one partition of the topic, so one store can take them all.
+  broker::share_state::StateStore store;
+  const auto store_for = [&](const offline::PartitionOnDisk&) -> broker::share_state::StateStore& { return store; };
+  for (std::string& warning : replay_internal_topic(fs, data, broker::metadata::kShareGroupState, store_for)) {
+    warnings.push_back(std::move(warning));
+  }
+  ShareProgress progress;
+  for (const auto& [name, stored] : store.all()) progress.add_stored(stored.key, stored.current.state, *data.image);
+  return progress;
+}
+
+}  // namespace
 
 DirectoryGroups read_groups(io::FileSystem& fs, const offline::DataDirectory& data) {
   namespace groups = broker::groups;
@@ -32,7 +50,14 @@ DirectoryGroups read_groups(io::FileSystem& fs, const offline::DataDirectory& da
       GroupFacts& facts = add(store, id);
       if (!group.has_record) facts.generation.reset();
     }
-    for (const auto& [id, group] : store.consumer_groups().groups()) add(store, id);
+    const groups::GroupStore& replayed = store;
+    replayed.for_each_table([&](broker::GroupType, const auto& table) {
+      for (const auto& entry : table.groups()) add(replayed, entry.first);
+    });
+  }
+  ShareProgress progress = read_share_progress(fs, data, found.warnings);
+  for (auto& [name, facts] : by_name) {
+    if (facts.type == api::GroupType::share) facts.share_partitions = progress.take(name);
   }
   for (auto& [name, facts] : by_name) found.groups.push_back(std::move(facts));
   return found;

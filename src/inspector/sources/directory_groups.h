@@ -15,7 +15,7 @@ struct DirectoryGroups {
   std::vector<std::string> warnings;
 };
 
-// Replays __consumer_offsets within the limits of replay_internal_topic().
+// Replays __consumer_offsets and __share_group_state within the limits of replay_internal_topic().
 DirectoryGroups read_groups(io::FileSystem& fs, const offline::DataDirectory& data);
 
 }  // namespace cordwood::inspector

@@ -638,13 +638,15 @@ std::vector<storage::RetentionVerdict> DirectorySource::retention(const TopicPar
 std::shared_ptr<const DirectoryGroups> DirectorySource::groups_of(const std::shared_ptr<const Look>& look) {
   MutexLock lock(groups_mu_);
   if (groups_ && groups_look_) {
-    const auto offsets_of = [](const Look& one) {
-      return std::ranges::equal_range(one.data.partitions, std::string(broker::metadata::kConsumerOffsets), {},
-                                      [](const PartitionOnDisk& partition) -> const std::string& { return partition.partition.topic; });
+    const auto is_unchanged = [&look, &before = groups_look_->data](std::string_view topic) {
+      return std::ranges::equal(partitions_of_topic(before, topic), partitions_of_topic(look->data, topic),
+                                [](const PartitionOnDisk* a, const PartitionOnDisk* b) { return same_files(*a, *b); });
     };
     // The assignments of consumer groups get their topic names from the metadata.
     const bool has_same_metadata = groups_look_->data.image->next_offset == look->data.image->next_offset;
-    if (has_same_metadata && std::ranges::equal(offsets_of(*groups_look_), offsets_of(*look), same_files)) return groups_;
+    if (has_same_metadata && is_unchanged(broker::metadata::kConsumerOffsets) && is_unchanged(broker::metadata::kShareGroupState)) {
+      return groups_;
+    }
   }
   groups_ = std::make_shared<const DirectoryGroups>(read_groups(fs_, look->data));
   groups_look_ = look;

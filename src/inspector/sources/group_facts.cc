@@ -7,7 +7,10 @@
 
 #include "broker/config.h"
 #include "broker/groups/consumer/group.h"
+#include "broker/groups/share/group.h"
+#include "broker/groups/streams/group.h"
 #include "client/admin/groups.h"
+#include "inspector/sources/streams_facts.h"
 
 namespace cordwood::inspector {
 namespace {
@@ -65,6 +68,17 @@ void add_consumer_details(GroupMember& shown, const kip848::Group& group, const 
   shown.consumer = std::move(details);
 }
 
+void add_share_details(GroupMember& shown, const broker::groups::share::Group& group,
+                       const broker::metadata::Image& image) {
+  const broker::groups::share::Member& member = *group.find_member(shown.id);
+  shown.assignment = with_topic_names(member.current.assigned, image);
+  api::ShareMember details;
+  details.epoch = member.current.epoch;
+  details.rack = member.subscription.rack_id;
+  details.topics = member.subscription.subscribed_topic_names;
+  shown.share = std::move(details);
+}
+
 }  // namespace
 
 GroupFacts group_facts(broker::GroupView view, const broker::metadata::Image& image, const broker::Config& config) {
@@ -83,6 +97,13 @@ GroupFacts group_facts(broker::GroupView view, const broker::metadata::Image& im
     if (!facts.assignor && !assignors.empty()) facts.assignor = assignors.front();
   }
   if (view.consumer_group) facts.assignment_epoch = view.consumer_group->assignment_epoch();
+  if (view.type == broker::GroupType::share) facts.type = api::GroupType::share;
+  if (view.share_group) facts.assignment_epoch = view.share_group->assignment_epoch();
+  if (view.type == broker::GroupType::streams) facts.type = api::GroupType::streams;
+  if (view.streams_group) {
+    facts.assignment_epoch = view.streams_group->assignment_epoch();
+    facts.topology = view_topology(*view.streams_group, image);
+  }
   for (broker::MemberView& member : view.members) {
     GroupMember& shown = facts.members.emplace_back();
     shown.id = std::move(member.id);
@@ -91,6 +112,10 @@ GroupFacts group_facts(broker::GroupView view, const broker::metadata::Image& im
     shown.host = member.client_host.starts_with('/') ? member.client_host.substr(1) : member.client_host;
     if (view.consumer_group) {
       add_consumer_details(shown, *view.consumer_group, image);
+    } else if (view.share_group) {
+      add_share_details(shown, *view.share_group, image);
+    } else if (view.streams_group) {
+      add_streams_details(shown, *view.streams_group, image);
     } else if (facts.protocol_type == "consumer") {
       shown.assignment = partitions_of_classic_assignment(member.assignment);
     }

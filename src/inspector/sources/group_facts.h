@@ -1,4 +1,4 @@
-// Converts a group of either type, live or replayed, into what the inspector shows.
+// Converts a group of any type, live or replayed, into what the inspector shows.
 #pragma once
 
 #include <span>

@@ -13,6 +13,7 @@
 #include "broker/security/listener_settings.h"
 #include "inspector/cluster/coordinator_coverage.h"
 #include "inspector/sources/group_facts.h"
+#include "inspector/sources/share_progress.h"
 #include "inspector/sources/settings_text.h"
 
 namespace cordwood::inspector {
@@ -410,6 +411,11 @@ Result<std::vector<GroupFacts>> LiveSource::groups() {
     for (broker::GroupView& group : view.groups()) groups.push_back(group_facts(std::move(group), *image, view.config()));
   });
   keep_one_of_each(groups, &GroupFacts::name);
+  ShareProgress progress;
+  peers_.look_at_all([&](const broker::View& view) { progress.add_stored_on(view); });
+  for (GroupFacts& group : groups) {
+    if (group.type == api::GroupType::share) group.share_partitions = progress.take(group.name);
+  }
   return groups;
 }
 
@@ -422,6 +428,11 @@ Result<GroupFacts> LiveSource::group(const std::string& name) {
   peers_.look_at_all([&](const broker::View& view) {
     if (auto group = found ? std::nullopt : view.group(name)) found = group_facts(std::move(*group), *view.image(), view.config());
   });
+  if (found && found->type == api::GroupType::share) {
+    ShareProgress progress;
+    peers_.look_at_all([&](const broker::View& view) { progress.add_group_on(view, name, clock_); });
+    found->share_partitions = progress.take(name);
+  }
   if (found) return *std::move(found);
   const Placement here = placement();
   const std::optional<NodeId> coordinator = here.coordinator_of(broker::metadata::kConsumerOffsets, name);

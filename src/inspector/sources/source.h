@@ -47,6 +47,8 @@ struct GroupMember {
   std::string host;
   std::vector<TopicPartition> assignment;  // of the consumer protocol
   std::optional<api::ConsumerMember> consumer;  // in a group of type `consumer`
+  std::optional<api::ShareMember> share;
+  std::optional<api::StreamsMember> streams;
 };
 
 struct GroupCommit {
@@ -69,6 +71,8 @@ struct GroupFacts {
   api::GroupType type = api::GroupType::classic;
   std::optional<std::int64_t> assignment_epoch;
   std::vector<broker::PendingOffsetView> pending_offsets;
+  std::vector<api::SharePartition> share_partitions;  // without the bounds of their logs
+  std::optional<api::StreamsTopology> topology;
 };
 
 // What the transaction coordinator knows, or would know after a start.

@@ -164,6 +164,9 @@ broker::Config with_cluster_defaults(broker::Config base, std::int32_t brokers) 
                    factor);
   set_unless_given(base, "transaction.state.log.min.isr", base.transaction_state_log_min_isr,
                    std::max(1, base.transaction_state_log_replication_factor - 1));
+  if (base.given.try_emplace("share.coordinator.state.topic.replication.factor", std::to_string(factor)).second) {
+    base.given.try_emplace("share.coordinator.state.topic.min.isr", std::to_string(std::max(1, factor - 1)));
+  }
   // A controlled shutdown waits for the next heartbeat of every other broker.
   if (base.given.try_emplace("broker.heartbeat.interval.ms", std::to_string(kLocalHeartbeatInterval.value)).second) {
     base.broker_heartbeat_interval_ms = kLocalHeartbeatInterval;
@@ -198,6 +201,7 @@ broker::Config member_config(broker::Config base, NodeId id, const broker::Contr
   base.inter_broker_listener_name = is_advertised(base, named) ? *named : advertised.front().name;
 
   record_identity(base, "broker");
+  base.origins["process.roles"] = broker::configs::kLocalClusterOrigin;
   base.given["controller.quorum.bootstrap.servers"] = fmt::format("{}:{}", controller.host, controller.port);
   base.given["listeners"] = listener_list(base.listeners);
   if (base.advertised_listeners) base.given["advertised.listeners"] = listener_list(advertised);

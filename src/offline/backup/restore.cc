@@ -32,7 +32,7 @@ namespace cordwood::offline {
 namespace {
 
 constexpr cli::OptionSpec kRestoreOptions[] = {
-    {.name = "with-groups", .help = "with TOPIC: also restore the committed offsets of all groups"},
+    {.name = "with-groups", .help = "with TOPIC: also restore all groups, with their offsets and configs"},
     {.name = "keep-all",
      .help = "with TOPIC: discard the topics' own retention settings and cleanup.policy, so that no record is deleted"},
     {.name = "json", .help = "print one JSON object per line"},
@@ -372,7 +372,11 @@ Result<int> restore_backup(const cli::Options& options, cli::Session& session) {
   std::set<TopicPartition> partitions = TRY(restore.choose_partitions(topics));
   if (options.has("with-groups")) {
     for (const TopicPartition& partition : restore.all_partitions()) {
-      if (partition.topic == broker::metadata::kConsumerOffsets) partitions.insert(partition);
+      // Share groups keep their progress in a topic of its own, and cannot fetch without it.
+      if (partition.topic == broker::metadata::kConsumerOffsets ||
+          partition.topic == broker::metadata::kShareGroupState) {
+        partitions.insert(partition);
+      }
     }
   }
   for (const io::Path& target : targets) TRY(expect_nothing_at(session.files, target));

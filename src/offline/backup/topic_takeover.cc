@@ -5,13 +5,46 @@
 #include <algorithm>
 #include <future>
 #include <iterator>
+#include <variant>
 
 #include "broker/metadata/controller/adoption.h"
 #include "broker/metadata/controller/adoption_survey.h"
+#include "broker/metadata/topic_name.h"
 #include "offline/backup/producer_renumbering.h"
 #include "storage/directory_files.h"
 
 namespace cordwood::offline {
+namespace {
+
+// The state of a share group holds the epoch of the partition's last leader, and rejects a leader with a lower one.
+// The files of a partition can end at a lower epoch, because a follower learns epochs only from records.
+void keep_origin_leader_epochs(const broker::metadata::Image& origin,
+                               std::span<broker::metadata::MetadataRecord> records) {
+  for (broker::metadata::MetadataRecord& record : records) {
+    auto* partition = std::get_if<broker::metadata::PartitionRecord>(&record.body);
+    if (partition == nullptr) continue;
+    const auto topic = origin.topic(partition->topic_id);
+    if (!topic) continue;
+    const auto original = topic->partitions.find(PartitionId{partition->partition_id});
+    if (original == topic->partitions.end()) continue;
+    partition->leader_epoch = std::max(partition->leader_epoch, original->second.leader_epoch);
+  }
+}
+
+// Without its configs, a share group would deliver aborted records, for example. A group that already has configs in
+// `target` keeps those.
+void carry_over_group_configs(const broker::metadata::Image& origin, const broker::metadata::Image& target,
+                              std::vector<broker::metadata::MetadataRecord>& records) {
+  for (const auto& [resource, values] : origin.configs) {
+    if (resource.type != broker::metadata::ResourceType::group || !target.config(resource).empty()) continue;
+    for (const auto& [key, value] : values) {
+      const broker::metadata::ConfigRecord config{static_cast<std::int8_t>(resource.type), resource.name, key, value};
+      records.push_back(broker::metadata::record_for(target.metadata_version(), config));
+    }
+  }
+}
+
+}  // namespace
 
 Result<void> write_missing_topic_ids(io::FileSystem& fs, const std::map<TopicPartition, io::Path>& directories,
                                      const broker::metadata::Image* origin, Random& random) {
@@ -69,6 +102,7 @@ Result<std::vector<std::string>> TopicTakeover::prepare(
     } else {
       std::vector<std::string> more = TRY(apply_origin(*fs_, **origin, retention, topic));
       std::ranges::move(more, std::back_inserter(notes));
+      if (topic.name == broker::metadata::kConsumerOffsets) carry_over_group_configs(**origin, *image, records_);
     }
     first_free_id = std::max(first_free_id, broker::metadata::producer_id_block_start(topic.next_producer_id));
   }
@@ -79,6 +113,9 @@ Result<std::vector<std::string>> TopicTakeover::prepare(
     for (const auto& [index, partition] : topic.partitions) TRY(renumbering.renumber(*fs_, partition.path));
     std::ranges::move(broker::metadata::records_of_adopted_topic(topic, node_id, image->metadata_version()),
                       std::back_inserter(records_));
+  }
+  if (topics.contains(std::string(broker::metadata::kShareGroupState))) {
+    for (const auto& origin : origins) keep_origin_leader_epochs(*origin, records_);
   }
   if (renumbering.next_free_id() > image->next_producer_id) {
     const std::int64_t next = broker::metadata::producer_id_block_start(renumbering.next_free_id());

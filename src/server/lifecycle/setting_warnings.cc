@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/configs/groups/group_settings.h"
 #include "broker/metadata/topic_name.h"
 
 namespace cordwood::server {
@@ -18,6 +19,9 @@ void warn_about_replication_factors(broker::Broker& broker) {
         broker.config().offsets_topic_replication_factor, "consumer groups");
   check(broker::metadata::kTransactionState, "transaction.state.log.replication.factor",
         broker.config().transaction_state_log_replication_factor, "transactions");
+  constexpr std::string_view kShareFactor = "share.coordinator.state.topic.replication.factor";
+  check(broker::metadata::kShareGroupState, kShareFactor,
+        static_cast<int>(broker::configs::static_broker_value(broker.config(), kShareFactor).integer), "share groups");
   if (const int factor = broker.config().default_replication_factor; factor > 1) {
     broker.logger().warn(
         "default.replication.factor is {}, so this single broker cannot create topics with the default; set it to 1, "

@@ -84,6 +84,9 @@ struct OpenOptions {
   // The metadata log: batches carry the leader's own offsets and epochs, index files are never trimmed.
   bool is_metadata_log = false;
   LoadWatch* watch = nullptr;  // during open() only
+  // If set, recovery renames an outdated producer snapshot to *.deleted and passes the new path here, instead of
+  // deleting it. Freeing a file's blocks can take longer than the rest of a small recovery. Called during open() only.
+  const std::function<void(const io::Path&)>* delete_later = nullptr;
 };
 
 // What recovery did to one log, for the log line, `explain` and the tests.

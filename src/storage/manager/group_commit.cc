@@ -68,6 +68,9 @@ void GroupCommit::flush_one() {
   mu_.unlock();
   Result<void> flushed = log->flush_records();
   for (Done& function : done) function(flushed);
+  // On a busy machine, this lets the event loops respond and read these producers' next requests, which then share
+  // the next flush. An idle machine returns from it at once.
+  if (done.size() > 1) std::this_thread::yield();
   done.clear();
   mu_.lock();
   Waiting& waiting = waiting_.at(key);

@@ -72,6 +72,7 @@ struct LogManager::Impl {
         .after_registering = [this](const RegisteredLog& entry) { maintenance.flush_after_recovery(entry); },
         .finish_removal = [this](const PendingLogPtr& log) { provisioner.finish_removal(log); },
         .delete_leftover = [this](const io::Path& path) { deleter.delete_after_default_delay(path); },
+        .delete_file = [this](const io::Path& path) { deleter.delete_file_soon(path); },
     };
   }
 
@@ -278,6 +279,7 @@ Result<void> LogManager::shut_down(std::int64_t broker_epoch) {
   Impl& impl = *impl_;
   impl.stop_threads();
   if (!impl.registry.begin_shutdown()) return {};
+  impl.deleter.delete_pending_files();
   return impl.provisioner.shut_down([&] {
     Result<void> closed = close_logs_cleanly(impl.env, *impl.directories, impl.registry, impl.pending, impl.checkpoints,
                                              broker_epoch, impl.options.uses_threads ? kShutdownSyncThreads : 1);

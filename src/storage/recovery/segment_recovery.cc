@@ -129,10 +129,23 @@ class SegmentRecovery {
       is_taken = TRY(snapshots.take_by_renaming(state_, *spared_snapshot_, context_.environment.clock->now()));
     }
     if (!is_taken) {
-      if (spared_snapshot_) TRY(snapshots.remove(*spared_snapshot_));
+      if (spared_snapshot_) TRY(discard_snapshot(*spared_snapshot_));
       is_taken = TRY(snapshots.take_if_there_is_room(state_, defers_sync ? io::Fsync::no : io::Fsync::yes));
     }
     if (is_taken && defers_sync) *context_.unsynced_snapshot = state_.map_end_offset();
+    return {};
+  }
+
+  Result<void> discard_snapshot(Offset offset) {
+    if (context_.options.delete_later == nullptr) return context_.snapshots.remove(offset);
+    const io::Path path = context_.snapshots.path_of(offset);
+    const io::Path new_path = path + std::string(kDeletedSuffix);
+    if (Result<void> renamed = context_.environment.fs->rename(path, new_path); !renamed) {
+      // A full disk may have no space for the longer name.
+      if (renamed.error().code != Errc::no_space && renamed.error().code != Errc::not_found) return renamed;
+      return context_.snapshots.remove(offset);
+    }
+    (*context_.options.delete_later)(new_path);
     return {};
   }
 

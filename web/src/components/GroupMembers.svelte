@@ -1,6 +1,6 @@
-<!-- The members of a group. In a consumer group, each member's current assignment stands above its target. -->
+<!-- The members of a group. In a consumer or streams group, each member's current assignment stands above its target. -->
 <script lang="ts">
-  import type { ConsumerMember, Group, MemberState } from '../lib/api';
+  import type { ConsumerMember, Group, MemberState, Tasks } from '../lib/api';
   import { count } from '../lib/format';
   import Badge from './common/Badge.svelte';
   import PartitionList from './PartitionList.svelte';
@@ -19,12 +19,20 @@
   };
   const subscription = (member: ConsumerMember): string =>
     [...member.topics, ...(member.regex === null ? [] : [`pattern ${member.regex}`])].join(', ') || 'nothing';
+  const taskList = (tasks: Tasks): string =>
+    (['active', 'standby', 'warmup'] as const)
+      .filter((role) => tasks[role].length > 0)
+      .map((role) => `${role} ${tasks[role].join(', ')}`)
+      .join('; ');
 </script>
 
 <ul>
   <!-- Ids that differ only in invalid UTF-8 are equal in JSON, so they cannot be keys. -->
   {#each group.members.slice(0, limit) as member, index (index)}
     {@const consumer = member.consumer}
+    {@const streams = member.streams}
+    {@const progress = consumer ?? streams}
+    {@const epoch = (progress ?? member.share)?.epoch}
     <li>
       <div>
         <span class="mono">{member.id}</span>
@@ -34,20 +42,33 @@
         {#if consumer?.protocol === 'classic'}
           <Badge kind={null} text="classic protocol" from="This member uses JoinGroup and SyncGroup." />
         {/if}
-        {#if consumer !== null && !consumer.reconciled}
+        {#if progress !== null && !progress.reconciled}
           <Badge
             kind="going"
-            text={consumer.state === 'stable' ? 'outdated' : consumer.state}
-            from={explanations[consumer.state]}
+            text={progress.state === 'stable' ? 'outdated' : progress.state}
+            from={explanations[progress.state]}
           />
         {/if}
       </div>
       <div class="quiet small">
         client.id {member.client_id} from {member.host}{member.instance === null
           ? ''
-          : `, group.instance.id ${member.instance}`}{consumer === null ? '' : `, member epoch ${consumer.epoch}`}
+          : `, group.instance.id ${member.instance}`}{epoch === undefined ? '' : `, member epoch ${epoch}`}
       </div>
-      {#if consumer === null}
+      {#if streams !== null}
+        <dl>
+          <dt>process</dt>
+          <dd>{streams.process_id}{streams.endpoint === null ? '' : ` at ${streams.endpoint}`}</dd>
+          <dt>current</dt>
+          <dd>{taskList(streams.current) || 'no tasks'}</dd>
+          <dt>target</dt>
+          <dd>{taskList(streams.target) || 'no tasks'}</dd>
+          {#if taskList(streams.revoking) !== ''}
+            <dt>revoking</dt>
+            <dd>{taskList(streams.revoking)}</dd>
+          {/if}
+        </dl>
+      {:else if consumer === null}
         <div><PartitionList topics={member.assignment} /></div>
       {:else}
         <dl>

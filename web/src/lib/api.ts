@@ -1144,7 +1144,9 @@ export interface Life {
 
 export type GroupType =
   | 'classic' // JoinGroup and SyncGroup: a member computes the assignment
-  | 'consumer'; // ConsumerGroupHeartbeat (KIP-848): the broker computes the assignment
+  | 'consumer' // ConsumerGroupHeartbeat (KIP-848): the broker computes the assignment
+  | 'share' // ShareGroupHeartbeat (KIP-932): members share partitions and acknowledge single records
+  | 'streams'; // StreamsGroupHeartbeat (KIP-1071): the broker assigns the tasks of Kafka Streams
 
 export interface GroupRow {
   /** the group id */
@@ -1159,7 +1161,7 @@ export interface GroupRow {
   assignor: string | null;
   /** the number of members */
   members: number;
-  /** the number of partitions with a committed offset */
+  /** the number of partitions with a committed offset, or of share partitions */
   partitions: number;
   /** the total lag over those partitions */
   lag: Long | null;
@@ -1218,6 +1220,46 @@ export interface ConsumerMember {
   revoking: TopicPartitions[];
 }
 
+/** The fields that exist only for members of a group of type `share`. */
+export interface ShareMember {
+  /** the member epoch */
+  epoch: number;
+  /** its client.rack */
+  rack: string | null;
+  /** the topics that it subscribes to */
+  topics: string[];
+}
+
+/** Tasks of Kafka Streams, each as SUBTOPOLOGY_PARTITION. */
+export interface Tasks {
+  /** the tasks that process records */
+  active: string[];
+  /** the tasks that keep a copy of the state */
+  standby: string[];
+  /** the standby tasks that catch up in order to become active */
+  warmup: string[];
+}
+
+/** The fields that exist only for members of a group of type `streams`. */
+export interface StreamsMember {
+  /** the member epoch */
+  epoch: number;
+  /** the current state */
+  state: MemberState;
+  /** whether it has its target assignment for the group's assignment epoch */
+  reconciled: boolean;
+  /** the application instance that it is a thread of */
+  process_id: string;
+  /** its application.server */
+  endpoint: string | null;
+  /** the tasks that it holds */
+  current: Tasks;
+  /** the tasks that it should hold */
+  target: Tasks;
+  /** the tasks that it has been told to give up */
+  revoking: Tasks;
+}
+
 export interface Member {
   /** the member id */
   id: string;
@@ -1231,6 +1273,80 @@ export interface Member {
   assignment: TopicPartitions[];
   /** present in groups of type `consumer` */
   consumer: ConsumerMember | null;
+  /** present in groups of type `share` */
+  share: ShareMember | null;
+  /** present in groups of type `streams` */
+  streams: StreamsMember | null;
+}
+
+export type DeliveryState =
+  | 'available' // it can be delivered
+  | 'acquired' // a member holds its lock
+  | 'acknowledged' // a member has processed it
+  | 'archiving' // it is being reported to the group's dead-letter topic
+  | 'archived'; // it was rejected, reached the delivery limit or is not a record to deliver
+
+export interface ShareRange {
+  /** the first offset */
+  first_offset: Long;
+  /** the last offset, inclusive */
+  last_offset: Long;
+  /** the state of each of its records */
+  state: DeliveryState;
+  /** how often they have been delivered */
+  delivery_count: number;
+  /** the id of the member that has acquired them */
+  member: string | null;
+  /** when that member's lock expires */
+  lock_expires_ms: number | null;
+}
+
+/** A share group's progress through one partition. */
+export interface SharePartition {
+  /** the topic's name */
+  topic: string;
+  /** the partition number */
+  partition: number;
+  /** true if this is the leader's window; the stored state has no acquired records */
+  live: boolean;
+  /** all earlier records are finished; null until a member has fetched */
+  start_offset: Long | null;
+  /** the acknowledged and archived offsets from `start_offset` on */
+  finished: number | null;
+  /** the log start offset */
+  log_start: Long | null;
+  /** the log end offset */
+  log_end: Long | null;
+  /** how many offsets are not finished */
+  lag: Long | null;
+  /** the first 1,000 ranges from `start_offset` on, ascending */
+  ranges: ShareRange[];
+  /** the number of further ranges */
+  omitted_ranges: number;
+}
+
+export interface Subtopology {
+  /** its id */
+  id: string;
+  /** the number of its tasks; null while that cannot be determined */
+  tasks: number | null;
+  /** the application's topics that it reads */
+  source_topics: string[];
+  /** the internal topics that it reads */
+  repartition_source_topics: string[];
+  /** the internal topics that it writes */
+  repartition_sink_topics: string[];
+  /** the topics that back its state stores */
+  changelog_topics: string[];
+}
+
+export interface StreamsTopology {
+  /** the topology epoch */
+  epoch: number;
+  /** why the topology cannot run, such as a missing topic */
+  problem: string | null;
+  /** its parts */
+  subtopologies: Subtopology[];
 }
 
 export type OffsetStanding =
@@ -1303,9 +1419,9 @@ export interface Group {
   protocol: string;
   /** the assignor in use */
   assignor: string | null;
-  /** the generation, or for type `consumer` the group epoch */
+  /** the generation of a classic group, and otherwise the group epoch */
   generation: number | null;
-  /** for type `consumer`, the group epoch of the target assignment */
+  /** except for classic groups, the group epoch of the target assignment */
   assignment_epoch: number | null;
   /** the member id of the leader */
   leader: string | null;
@@ -1315,6 +1431,10 @@ export interface Group {
   offsets: GroupOffset[];
   /** the offsets in open transactions */
   pending_offsets: PendingOffset[];
+  /** for type `share`, the partitions whose state or window is on this broker */
+  share_partitions: SharePartition[];
+  /** for type `streams` */
+  topology: StreamsTopology | null;
   /** in a cluster, the broker that coordinates the group */
   coordinator: number | null;
 }
@@ -2061,11 +2181,11 @@ export interface GroupsQuery {
   from?: number;
   /** the maximum number of rows, 1 to 500 (default 100) */
   limit?: number;
-  /** only groups with a committed offset for this topic; `partitions`, `lag` and `warnings` then cover only this topic */
+  /** only groups with a committed offset or a share partition for this topic; `partitions`, `lag` and `warnings` then cover only this topic */
   topic?: string;
 }
 
-/** Lists consumer groups. */
+/** Lists the groups of all types. */
 export const groups = (query: GroupsQuery = {}, signal?: AbortSignal): Promise<GroupPage> =>
   get<GroupPage>(address('/api/v1/groups', [], { ...query }), signal);
 

@@ -16,6 +16,8 @@
   import Table from '../components/common/Table.svelte';
   import GroupMembers from '../components/GroupMembers.svelte';
   import OffsetLine from '../components/OffsetLine.svelte';
+  import ShareWindows from '../components/ShareWindows.svelte';
+  import Topology from '../components/Topology.svelte';
 
   const { group, query }: { group: string; query: Query } = $props();
 
@@ -27,8 +29,12 @@
   type Row = api.GroupOffset;
   const idOf = (row: Row): string => `${row.topic}-${row.partition}`;
   const rows = $derived(value?.offsets ?? []);
+  const shares = $derived(value?.share_partitions ?? []);
   const selected = $derived(rows.find((row) => idOf(row) === query['at']) ?? null);
-  const lag = $derived(rows.reduce((sum, row) => sum + BigInt(row.lag ?? '0'), 0n));
+  const lag = $derived([...rows, ...shares].reduce((sum, row) => sum + BigInt(row.lag ?? '0'), 0n));
+  const remote = $derived(
+    rows.filter((row) => row.standing === 'remote').length + shares.filter((row) => row.log_end === null).length,
+  );
   const overtaken = $derived(rows.filter((row) => row.overtaken_at_ms !== null));
   const lost = $derived(rows.filter((row) => row.standing === 'behind_start'));
 
@@ -71,6 +77,8 @@
 
   const says = $derived.by(() => {
     if (value === null) return '';
+    if (value.type === 'share')
+      return `The group has ${plural(value.members.length, 'member')} and ${plural(shares.length, 'share partition')}.`;
     const first =
       value.members.length === 0
         ? `The group has no members and ${plural(rows.length, 'committed offset')}.`
@@ -140,7 +148,7 @@
     <nav class="crumbs" aria-label="Breadcrumb"><a href="/groups">Groups</a> /</nav>
     <h1>{group}</h1>
     {#if value !== null}<Sentence text={says} />{/if}
-    {#if subject.actions && value !== null && loaded.error?.status !== 404}
+    {#if subject.actions && value !== null && value.type !== 'share' && loaded.error?.status !== 404}
       <div class="actions"><button type="button" onclick={() => (resetting = true)}>Reset offsets…</button></div>
     {/if}
   </div>
@@ -167,14 +175,17 @@
       <div>
         <dt>type</dt>
         <dd>
-          <From of="classic: a member computes the assignment; consumer: the broker does (KIP-848)">{value.type}</From>
+          <From
+            of="classic: a member computes the assignment; consumer: the broker does (KIP-848); share: a queue (KIP-932); streams: the broker assigns tasks (KIP-1071)"
+            >{value.type}</From
+          >
         </dd>
       </div>
       <div>
         <dt>lag</dt>
         <dd>
-          <From of="log end minus committed offset, summed over the group’s partitions"
-            >{lagBound(count(lag), rows.filter((row) => row.standing === 'remote').length)}</From
+          <From of="the offsets that the group has not finished, summed over its partitions"
+            >{lagBound(count(lag), remote)}</From
           >
         </dd>
       </div>
@@ -188,7 +199,7 @@
         <dt>members</dt>
         <dd><From of="the group coordinator">{count(value.members.length)}</From></dd>
       </div>
-      {#if value.type === 'consumer'}
+      {#if value.type !== 'classic'}
         <div>
           <dt>group epoch</dt>
           <dd>
@@ -218,7 +229,10 @@
       </div>
     </dl>
 
-    <section class="section" aria-labelledby="positions">
+    {#if value.topology !== null}<Topology topology={value.topology} />{/if}
+    {#if value.type === 'share'}<ShareWindows partitions={shares} />{/if}
+
+    <section class="section" aria-labelledby="positions" hidden={value.type === 'share'}>
       <div class="section-head">
         <h2 id="positions">Committed offsets</h2>
         <Sentence>
@@ -348,7 +362,9 @@
       <div class="section-head"><h2 id="members">Members</h2></div>
       {#if value.members.length === 0}
         <p class="quiet">
-          This group has no members. Its offsets are kept for offsets.retention.minutes after the last member leaves.
+          This group has no members. {value.type === 'share'
+            ? 'Its progress is kept until the group is deleted.'
+            : 'Its offsets are kept for offsets.retention.minutes after the last member leaves.'}
         </p>
       {:else}
         <GroupMembers group={value} />
@@ -362,6 +378,9 @@
 {/if}
 
 <style>
+  section[hidden] {
+    display: none;
+  }
   .actions {
     margin-left: auto;
   }

@@ -47,7 +47,7 @@
       label: 'Type',
       width: '100px',
       wide: true,
-      from: 'classic: a member computes the assignment; consumer: the broker does (KIP-848)',
+      from: 'classic: a member computes the assignment; consumer: the broker does (KIP-848); share: a queue (KIP-932); streams: the broker assigns tasks (KIP-1071)',
     },
     { id: 'protocol', label: 'Protocol', width: '100px', wide: true, from: 'JoinGroup: protocol_type' },
     {
@@ -76,7 +76,7 @@
       width: '84px',
       number: true,
       wide: true,
-      from: '__consumer_offsets: partitions with a committed offset',
+      from: '__consumer_offsets: partitions with a committed offset; for a share group, __share_group_state',
     },
     {
       id: 'lag',

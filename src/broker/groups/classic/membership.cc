@@ -66,13 +66,10 @@ void ClassicMembership::join(const JoinGroupRequest& request, const Caller& call
     respond_to_join(std::move(done), join_error(error, member_id), operation);
   };
   const std::string& id = request.group_id;
-  if (store_.preserved().unserved_type(id) == UnservedType::share) {
-    // Kafka responds the same way. It would replace the share group if it replayed a classic group of this id.
-    return reject(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
-  }
-  const consumer::Group* consumer_group = store_.consumer_groups().find(id);
-  if (consumer_group != nullptr && !consumer_group->is_empty()) return reject(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
   if (store_.find(id) == nullptr) {
+    if (store_.type_of(id) == GroupType::share || store_.has_members(id)) {
+      return reject(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
+    }
     if (!request.member_id.empty()) return reject(ErrorCode::UNKNOWN_MEMBER_ID, request.member_id);
     create_group(id, operation);
   }
@@ -89,10 +86,11 @@ void ClassicMembership::join(const JoinGroupRequest& request, const Caller& call
   join_known_member(group, request, caller, std::move(done), operation);
 }
 
-// A new group is written at once, as an empty one. It replaces an empty consumer group and inherits its offsets.
+// A new group is written at once, as an empty one. It replaces an empty consumer or streams group and inherits its
+// offsets.
 void ClassicMembership::create_group(const std::string& id, Operation& operation) {
-  if (const consumer::Group* replaced = store_.consumer_groups().find(id)) {
-    operation.write_all(store_, consumer::tombstones(id, *replaced));
+  if (store_.has_group(id)) {
+    operation.write_all(store_, store_.tombstones_of(id));
     operation.cancel_timers(id);
   }
   Group empty(id);
@@ -303,7 +301,7 @@ void ClassicMembership::remove_group(const std::string& group_id, Operation& ope
   Group* group = store_.find(group_id);
   if (group == nullptr) return;
   fail_waiting_members(*group, ErrorCode::REBALANCE_IN_PROGRESS, operation);
-  operation.write(store_, GroupRecordOf{group_id, std::nullopt});
+  operation.write_all(store_, store_.tombstones_of(group_id));
   operation.cancel_timers(group_id);
 }
 

@@ -34,7 +34,7 @@ Rejection group_not_found(const std::string& group_id) {
 }
 
 bool is_other_type_of_group(const GroupStore& store, const std::string& group_id) {
-  return store.find(group_id) != nullptr || store.preserved().unserved_type(group_id).has_value();
+  return store.has_group(group_id) || store.preserved().contains(group_id);
 }
 
 // A member sends all its fields after an error or a timeout, and then needs its assignment again.
@@ -74,8 +74,7 @@ OrRejection<const Group*> find_consumer_group(const GroupStore& store, const std
 OrRejection<const Group*> find_consumer_group(const GroupStore& store, const CommittedGroup& committed,
                                               const std::string& group_id) {
   if (committed.consumer() != nullptr) return committed.consumer();
-  if (committed.classic() != nullptr || store.preserved().unserved_type(group_id))
-    return not_a_consumer_group(group_id);
+  if (committed.exists() || store.preserved().contains(group_id)) return not_a_consumer_group(group_id);
   return group_not_found(group_id);
 }
 
@@ -157,8 +156,11 @@ OrRejection<std::optional<Upgrade>> Membership::plan_creation(const Scope& scope
     if (is_other_type_of_group(store_, scope.group_id)) return not_a_consumer_group(scope.group_id);
     return Rejection{ErrorCode::GROUP_ID_NOT_FOUND, fmt::format("Consumer group {} not found.", scope.group_id)};
   }
-  if (store_.preserved().unserved_type(scope.group_id)) return not_a_consumer_group(scope.group_id);
   const ClassicGroup* classic = store_.find(scope.group_id);
+  // As in Kafka, not even an empty share or streams group is converted.
+  if (store_.preserved().contains(scope.group_id) || (classic == nullptr && store_.has_group(scope.group_id))) {
+    return not_a_consumer_group(scope.group_id);
+  }
   if (classic == nullptr || classic->state() == GroupState::empty) return std::optional<Upgrade>();
   return std::optional<Upgrade>(TRY(decide_upgrade(*classic, scope.image, environment_.config)));
 }

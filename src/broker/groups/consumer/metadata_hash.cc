@@ -85,14 +85,21 @@ std::uint64_t hash_topic(const metadata::TopicState& topic, const RacksByBroker&
 }  // namespace
 
 std::int64_t compute_metadata_hash(const Group& group, const metadata::Image& image) {
+  std::vector<std::string_view> topics;
+  topics.reserve(group.subscribed_topics().size());
+  for (const auto& entry : group.subscribed_topics()) topics.emplace_back(entry.first);
+  return compute_metadata_hash(topics, image);
+}
+
+std::int64_t compute_metadata_hash(const std::vector<std::string_view>& topics, const metadata::Image& image) {
   RacksByBroker racks_by_broker;
   for (const auto& [id, registration] : image.brokers) {
     if (registration.rack) racks_by_broker.emplace(id, to_java_string(*registration.rack));
   }
-  // Topic names are ASCII, so the order of the map is Java's.
+  // Topic names are ASCII, so their order is Java's.
   HashInput input;
-  for (const auto& [name, subscribers] : group.subscribed_topics()) {
-    const auto topic = image.topics.find(name);
+  for (const std::string_view name : topics) {
+    const auto topic = image.topics.find(std::string(name));
     if (topic != image.topics.end()) input.put_long(hash_topic(*topic->second, racks_by_broker));
   }
   return input.empty() ? 0 : static_cast<std::int64_t>(input.hash());

@@ -5,35 +5,19 @@
 #include <algorithm>
 #include <utility>
 
-#include "protocol/wire.h"
+#include "broker/groups/record_framing.h"
 
 namespace cordwood::broker::groups::consumer {
 namespace {
 
-// All keys and values of consumer groups have only this version.
-constexpr std::int16_t kRecordVersion = 0;
+using framing::read_fields;
+using framing::read_value;
+using framing::write_key;
+using framing::write_value;
 
 using StoredCurrent = ConsumerGroupCurrentMemberAssignmentValue;
 using StoredTarget = ConsumerGroupTargetAssignmentMemberValue;
 using StoredPartitions = std::vector<StoredCurrent::TopicPartitions>;
-
-template <class Message>
-ByteVector write_with_prefix(const Message& message, std::int16_t prefix) {
-  protocol::Encoder encoder(Message::form(kRecordVersion));
-  encoder.i16(prefix);
-  encode(message, encoder, kRecordVersion);
-  return encoder.take_bytes();
-}
-
-template <class Key>
-ByteVector write_key(const Key& key) {
-  return write_with_prefix(key, Key::kRecordId);
-}
-
-template <class Value>
-ByteVector write_value(const Value& value) {
-  return write_with_prefix(value, kRecordVersion);
-}
 
 StoredPartitions to_stored(const HeldPartitions& partitions) {
   StoredPartitions topics;
@@ -121,28 +105,6 @@ Assignment from_stored(const StoredTarget& stored) {
   return to_assignment(partitions);
 }
 
-// Reads the fields that follow the 16-bit prefix, which the caller has checked.
-template <class Message>
-Result<Message> read_fields(BytesView bytes) {
-  protocol::Decoder decoder(bytes.subspan(sizeof(std::int16_t)), Message::form(kRecordVersion));
-  Message message;
-  decode(message, decoder, kRecordVersion);
-  if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("the {} is malformed", Message::kName)};
-  return message;
-}
-
-template <class Value>
-Result<std::optional<Value>> read_value(std::optional<BytesView> bytes) {
-  if (!bytes) return std::optional<Value>();
-  ByteReader prefix(*bytes);
-  const std::int16_t version = prefix.i16();
-  if (!prefix.ok()) return Error{Errc::corrupt, fmt::format("the {} has no version", Value::kName)};
-  if (version != kRecordVersion) {
-    return Error{Errc::unsupported, fmt::format("the {} has the unknown version {}", Value::kName, version)};
-  }
-  return std::optional<Value>(TRY(read_fields<Value>(*bytes)));
-}
-
 Result<Record> read_subscription_record(BytesView key_bytes, std::optional<BytesView> value_bytes) {
   auto key = TRY(read_fields<ConsumerGroupMemberMetadataKey>(key_bytes));
   auto value = TRY(read_value<Subscription>(value_bytes));
@@ -194,9 +156,7 @@ std::optional<ByteVector> encode_value(const Record& record) {
 }
 
 Result<Record> decode_record(BytesView key, std::optional<BytesView> value) {
-  ByteReader prefix(key);
-  const std::int16_t type = prefix.i16();
-  if (!prefix.ok()) return Error{Errc::corrupt, fmt::format("a key of {} bytes has no type", key.size())};
+  const std::int16_t type = TRY(framing::read_key_type(key));
   switch (type) {
     case ConsumerGroupMetadataKey::kRecordId:
       return read_epoch_record<GroupEpochChange, ConsumerGroupMetadataKey, GroupEpoch>(key, value);

@@ -1,6 +1,7 @@
 #include "broker/groups/offsets/deletion.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <utility>
 
@@ -13,8 +14,9 @@ namespace {
 ErrorCode check_offset_deletion(const GroupStore& store, const std::string& id) {
   if (id.empty()) return ErrorCode::INVALID_GROUP_ID;
   if (!store.has_group(id) && !store.set_aside().contains(id)) return ErrorCode::GROUP_ID_NOT_FOUND;
+  if (store.type_of(id) == GroupType::share) return ErrorCode::GROUP_ID_NOT_FOUND;
   // The members of an unserved group and their subscriptions are unknown, so any of its offsets may be in use.
-  if (store.preserved().unserved_type(id)) return ErrorCode::NON_EMPTY_GROUP;
+  if (store.preserved().contains(id)) return ErrorCode::NON_EMPTY_GROUP;
   const Group* classic = store.find(id);
   if (classic != nullptr && classic->state() != GroupState::empty && classic->protocol_type() != "consumer") {
     return ErrorCode::NON_EMPTY_GROUP;
@@ -22,24 +24,27 @@ ErrorCode check_offset_deletion(const GroupStore& store, const std::string& id) 
   return ErrorCode::NONE;
 }
 
-bool has_members(const GroupStore& store, const std::string& id) {
-  const Group* classic = store.find(id);
-  return classic != nullptr ? classic->state() != GroupState::empty : !store.consumer_groups().find(id)->is_empty();
+bool is_group_subscribed_to(const GroupStore& store, const std::string& id, const std::string& topic) {
+  if (const Group* classic = store.find(id)) return classic->uses_topic(topic);
+  if (const streams::Group* group = store.streams_groups().find(id)) return group->is_subscribed_to(topic);
+  return store.consumer_groups().find_or_blank(id).is_subscribed_to(topic);
+}
+
+// Whether a member has joined since the state was deleted, and has left state in the share coordinator again.
+bool has_share_state(const GroupStore& store, const std::string& id) {
+  const share::StatePartitions& partitions = store.share_groups().find_or_blank(id).state_partitions();
+  return !partitions.initializing.empty() || !partitions.initialized.empty();
 }
 
 void add_group_tombstones(const GroupStore& store, const std::string& id, std::vector<StoreRecord>& records) {
-  if (const consumer::Group* group = store.consumer_groups().find(id)) {
-    for (consumer::Record& tombstone : consumer::tombstones(id, *group)) records.emplace_back(std::move(tombstone));
-  } else {
-    records.emplace_back(GroupRecordOf{id, std::nullopt});
-  }
+  std::ranges::move(store.tombstones_of(id), std::back_inserter(records));
 }
 
 // Adds the tombstones for the offsets for which `is_expired(topic, offset)` holds. Returns whether none is left.
 template <class IsExpired>
 bool expire_group_offsets(const GroupStore& store, const std::string& id, IsExpired is_expired,
                           std::vector<StoreRecord>& records) {
-  if (store.preserved().unserved_type(id)) return false;
+  if (store.preserved().contains(id)) return false;
   bool keeps_offsets = !store.offsets().pending_of_group(id).empty();
   for (const auto& [partition, offset] : store.offsets().of_group(id)) {
     if (is_expired(partition.topic, offset) && !store.offsets().is_pending(id, partition)) {
@@ -77,14 +82,12 @@ OffsetDeletion decide_offset_deletion(const GroupStore& store, const protocol::O
   OffsetDeletion deletion;
   deletion.response.error_code = check_offset_deletion(store, id);
   if (deletion.response.error_code != ErrorCode::NONE) return deletion;
-  const consumer::Group* consumer_group = store.consumer_groups().find(id);
   for (const auto& topic : request.topics) {
     auto& topic_result = deletion.response.topics.emplace_back();
     topic_result.name = topic.name;
     const auto known = image.topic(topic.name);
     const bool is_authorized = is_allowed(may_use_topic, topic.name);
-    const bool is_subscribed = consumer_group != nullptr ? consumer_group->is_subscribed_to(topic.name)
-                                                         : store.find(id)->uses_topic(topic.name);
+    const bool is_subscribed = is_group_subscribed_to(store, id, topic.name);
     for (const auto& partition : topic.partitions) {
       auto& result = topic_result.partitions.emplace_back();
       result.partition_index = partition.partition_index;
@@ -105,9 +108,9 @@ OffsetDeletion decide_offset_deletion(const GroupStore& store, const protocol::O
 
 GroupDeletion decide_group_deletion(const GroupStore& store, const std::string& id) {
   // Deleting only the offsets of an unserved group would leave Kafka with a group that has lost its position.
-  if (store.preserved().unserved_type(id)) return {ErrorCode::NON_EMPTY_GROUP, {}};
+  if (store.preserved().contains(id)) return {ErrorCode::NON_EMPTY_GROUP, {}};
   if (!store.has_group(id)) return {ErrorCode::GROUP_ID_NOT_FOUND, {}};
-  if (has_members(store, id)) return {ErrorCode::NON_EMPTY_GROUP, {}};
+  if (store.has_members(id) || has_share_state(store, id)) return {ErrorCode::NON_EMPTY_GROUP, {}};
   GroupDeletion deletion;
   for (const TopicPartition& partition : store.partitions_with_offsets(id)) {
     deletion.records.emplace_back(OffsetRecord{id, partition, std::nullopt});
@@ -156,16 +159,19 @@ std::vector<StoreRecord> decide_expiry(const GroupStore& store, TimestampMs now,
       add_group_tombstones(store, group.id(), records);
     }
   }
-  for (const auto& entry : store.consumer_groups().groups()) {
-    const consumer::Group& group = entry.second;
-    const auto is_expired = [&](const std::string& topic, const CommittedOffset& offset) {
-      if (group.is_subscribed_to(topic)) return false;
-      return offset.expires_at ? *offset.expires_at <= now : offset.committed_at <= cutoff;
-    };
-    if (expire_group_offsets(store, entry.first, is_expired, records) && group.is_empty()) {
-      add_group_tombstones(store, entry.first, records);
+  const auto expire_in = [&](const auto& table) {
+    for (const auto& entry : table.groups()) {
+      const auto is_expired = [&](const std::string& topic, const CommittedOffset& offset) {
+        if (entry.second.is_subscribed_to(topic)) return false;
+        return offset.expires_at ? *offset.expires_at <= now : offset.committed_at <= cutoff;
+      };
+      if (expire_group_offsets(store, entry.first, is_expired, records) && entry.second.is_empty()) {
+        add_group_tombstones(store, entry.first, records);
+      }
     }
-  }
+  };
+  expire_in(store.consumer_groups());
+  expire_in(store.streams_groups());
   return records;
 }
 

@@ -29,6 +29,7 @@ struct GroupDeletion {
   protocol::ErrorCode error = protocol::ErrorCode::NONE;
   std::vector<StoreRecord> records;  // empty if there is an error
 };
+// For a share group, call share::delete_group_state() first.
 GroupDeletion decide_group_deletion(const GroupStore& store, const std::string& id);
 
 // Returns the tombstones for the offsets of the deleted `topics`. If `image` has a new topic of the same name, the
@@ -47,7 +48,8 @@ std::vector<StoreRecord> decide_missed_topic_deletions(const GroupStore& store, 
 // counts:
 //  - in a classic group that has lost all its members, from that moment or from the commit, whichever is later;
 //  - in all other groups, from the commit.
-// An offset stays while a transaction holds one for the same partition, and so does its group.
+// An offset stays while a transaction holds one for the same partition, and so does its group. Share groups never
+// expire.
 std::vector<StoreRecord> decide_expiry(const GroupStore& store, TimestampMs now, DurationMs retention);
 
 }  // namespace cordwood::broker::groups

@@ -6,6 +6,7 @@
 
 #include "broker/groups/consumer/offset_rules.h"
 #include "broker/groups/group_store.h"
+#include "broker/groups/streams/offset_rules.h"
 
 namespace cordwood::broker::groups {
 
@@ -113,14 +114,28 @@ ErrorCode check_classic_committer(const Group& group, const OffsetCommit& commit
   return awaits_assignment && !commit.is_transactional ? ErrorCode::REBALANCE_IN_PROGRESS : ErrorCode::NONE;
 }
 
+consumer::Committer committer_of(const OffsetCommit& commit) {
+  return {commit.member_id, commit.generation, commit.instance_id.has_value(), commit.is_transactional, commit.version};
+}
+
 ErrorCode check_consumer_committer(const consumer::Group& group, const OffsetCommit& commit) {
-  const consumer::Committer committer{commit.member_id, commit.generation, commit.instance_id.has_value(),
-                                      commit.is_transactional, commit.version};
+  const consumer::Committer committer = committer_of(commit);
   ErrorCode error = consumer::check_offset_commit(group, committer);
   for (const OffsetRecord& record : commit.records) {
     if (error != ErrorCode::NONE) break;
     error =
         consumer::check_committed_partition(group, committer, record.value->topic_id, record.partition.partition.value);
+  }
+  return error;
+}
+
+ErrorCode check_streams_committer(const streams::Group& group, const OffsetCommit& commit) {
+  const consumer::Committer committer = committer_of(commit);
+  ErrorCode error = streams::check_offset_commit(group, committer);
+  for (const OffsetRecord& record : commit.records) {
+    if (error != ErrorCode::NONE) break;
+    error =
+        streams::check_committed_partition(group, committer, record.partition.topic, record.partition.partition.value);
   }
   return error;
 }
@@ -147,12 +162,15 @@ CommitDecision<protocol::TxnOffsetCommitResponse> decide_committed_partitions(
 }
 
 ErrorCode check_committer(const GroupStore& store, const OffsetCommit& commit) {
-  // As in Kafka, a share group has no committed offsets.
-  if (store.preserved().unserved_type(commit.group_id) == UnservedType::share) return ErrorCode::GROUP_ID_NOT_FOUND;
   if (const Group* group = store.find(commit.group_id)) return check_classic_committer(*group, commit);
   if (const consumer::Group* group = store.consumer_groups().find(commit.group_id)) {
     return check_consumer_committer(*group, commit);
   }
+  if (const streams::Group* group = store.streams_groups().find(commit.group_id)) {
+    return check_streams_committer(*group, commit);
+  }
+  // As in Kafka, a share group has no committed offsets.
+  if (store.share_groups().find(commit.group_id) != nullptr) return ErrorCode::GROUP_ID_NOT_FOUND;
   if (commit.generation < 0) return ErrorCode::NONE;
   const bool knows_group_id_not_found = commit.version >= (commit.is_transactional ? 6 : 9);
   return knows_group_id_not_found ? ErrorCode::GROUP_ID_NOT_FOUND : ErrorCode::ILLEGAL_GENERATION;

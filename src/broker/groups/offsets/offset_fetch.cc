@@ -7,6 +7,7 @@
 
 #include "broker/groups/consumer/offset_rules.h"
 #include "broker/groups/group_store.h"
+#include "broker/groups/streams/offset_rules.h"
 
 namespace cordwood::broker::groups {
 
@@ -115,13 +116,15 @@ class GroupOffsetReader {
 
 // An unreadable record may be a commit. An older offset, or none, would make the consumer repeat or skip records.
 bool has_unreadable_records(const GroupStore& store, const std::string& group_id) {
-  const auto group = store.set_aside().find(group_id);
-  return group != store.set_aside().end() && group->second == UnservedType::unknown;
+  return store.set_aside().contains(group_id);
 }
 
 ErrorCode check_fetcher(const GroupStore& store, const std::string& group_id,
                         const std::optional<std::string>& member_id, std::int32_t member_epoch) {
   if (has_unreadable_records(store, group_id)) return ErrorCode::UNSUPPORTED_VERSION;
+  if (const streams::Group* group = store.streams_groups().find(group_id)) {
+    return streams::check_offset_fetch(*group, member_id, member_epoch);
+  }
   const consumer::Group* group = store.consumer_groups().find(group_id);
   return group == nullptr ? ErrorCode::NONE : consumer::check_offset_fetch(*group, member_id, member_epoch);
 }

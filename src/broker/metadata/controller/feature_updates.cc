@@ -86,13 +86,6 @@ std::optional<std::string> check_feature_dependencies(const Image& image, const 
     return fmt::format("{} could not be set to {} because it depends on metadata.version level {}", update.feature,
                        level, kElrRecordsFrom);
   }
-  const bool is_unserved = update.feature == kShareVersion || update.feature == kStreamsVersion;
-  if (is_unserved && level > image.feature(update.feature) && named == updates.end()) {
-    return fmt::format(
-        "Cordwood does not support {} groups. To record this level for Apache Kafka, upgrade it together with "
-        "metadata.version, for example with --release-version.",
-        update.feature == kShareVersion ? "share" : "streams");
-  }
   return std::nullopt;
 }
 

@@ -21,9 +21,6 @@ struct FeatureUpdateDecision {
 // Either all updates of the request succeed or none does.
 //
 // An upgrade of kraft.version yields a FeatureLevelRecord, which the Controller replaces with control records.
-//
-// Cordwood serves neither share groups nor streams groups. Unlike Kafka, it rejects a request that raises their levels,
-// unless the request also names metadata.version, as `kafka-features upgrade --release-version` does.
 FeatureUpdateDecision decide_feature_updates(const Config& config, const Image& image,
                                              const protocol::UpdateFeaturesRequest& request);
 

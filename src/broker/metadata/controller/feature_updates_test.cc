@@ -52,12 +52,10 @@ TEST_F(FeatureUpdatesTest, OtherRegisteredNodesMustSupportTheLevel) {
   EXPECT_EQ(update({.feature_updates = {{"metadata.version", 26}}}), "updated");
 }
 
-TEST_F(FeatureUpdatesTest, UnservedGroupTypesAreRaisedOnlyWithARelease) {
-  EXPECT_THAT(update({.feature_updates = {{"share.version", 1}}}), HasSubstr("does not support share groups"));
-  EXPECT_THAT(update({.feature_updates = {{"streams.version", 1}}}), HasSubstr("does not support streams groups"));
-  EXPECT_EQ(update({.feature_updates = {{"share.version", 1}, {"metadata.version", 28}}}), "updated");
-  EXPECT_EQ(image_.feature("share.version"), 1);
-  EXPECT_EQ(update({.feature_updates = {{"share.version", 1}}}), "updated");
+TEST_F(FeatureUpdatesTest, ShareAndStreamsGroupsDependOnNoMetadataVersion) {
+  EXPECT_EQ(update({.feature_updates = {{"share.version", 2}, {"streams.version", 1}}}), "updated");
+  EXPECT_EQ(image_.feature("share.version"), 2);
+  EXPECT_EQ(image_.feature("streams.version"), 1);
   EXPECT_EQ(update({.feature_updates = {{"share.version", 0, false, 2}}}), "updated");
   EXPECT_EQ(image_.feature("share.version"), 0);
 }

@@ -45,7 +45,10 @@ Result<ByteCount> FollowerLog::append(BytesView records, Offset leader_high_wate
       partition_->change_as_follower(leader_epoch_, [&](storage::PartitionLog& log) -> Result<void> {
         if (!checked.accepted.batches.empty()) TRY(write(log, checked));
         const Offset start = std::min(leader_log_start, log.set_high_watermark(leader_high_watermark));
-        return start > log.log_start_offset() ? log.advance_log_start(start) : Result<void>();
+        if (start <= log.log_start_offset()) return {};
+        // Later snapshots replace the pruned records of this topic, and must not be less durable than the deletion.
+        if (partition_->name().topic == metadata::kShareGroupState) TRY(log.flush());
+        return log.advance_log_start(start);
       });
   if (!changed) {
     context_.log_failed(current, changed.error());

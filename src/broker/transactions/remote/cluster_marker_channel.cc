@@ -9,7 +9,7 @@ namespace cordwood::broker::transactions {
 
 using protocol::ErrorCode;
 
-ClusterMarkerChannel::ClusterMarkerChannel(Broker& broker, BrokerClient& client)
+ClusterMarkerChannel::ClusterMarkerChannel(Broker& broker, coordinator::BrokerClient& client)
     : broker_(broker), requests_(broker.control_loop(), broker.clock(), client) {}
 
 void ClusterMarkerChannel::write(const TxnMarker& marker, std::span<const TopicPartition> partitions, Done done) {

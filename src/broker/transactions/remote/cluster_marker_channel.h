@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "base/types.h"
+#include "broker/coordinator/remote/broker_client.h"
+#include "broker/coordinator/remote/request_batcher.h"
 #include "broker/replication/marker_channel.h"
 #include "broker/replication/marker_results.h"
-#include "broker/transactions/remote/broker_client.h"
-#include "broker/transactions/remote/request_batcher.h"
 #include "protocol/messages/write_txn_markers.h"
 
 namespace cordwood::broker {
@@ -26,7 +26,7 @@ namespace cordwood::broker::transactions {
 
 class ClusterMarkerChannel final : public MarkerChannel {
  public:
-  ClusterMarkerChannel(Broker& broker, BrokerClient& client);
+  ClusterMarkerChannel(Broker& broker, coordinator::BrokerClient& client);
 
   void write(const TxnMarker& marker, std::span<const TopicPartition> partitions, Done done) override;
   // Fails the markers for other brokers, now and later, with NETWORK_EXCEPTION.
@@ -51,7 +51,7 @@ class ClusterMarkerChannel final : public MarkerChannel {
   };
 
   Broker& broker_;
-  RequestBatcher<LeaderMarker> requests_;
+  coordinator::RequestBatcher<LeaderMarker> requests_;
 };
 
 }  // namespace cordwood::broker::transactions

@@ -12,7 +12,8 @@ RemoteChannels::RemoteChannels(Broker& broker)
               {.client_id = fmt::format("broker-{}-transactions", broker.config().node_id),
                .listener_name = broker.config().inter_broker_listener_name,
                .request_timeout = broker.config().request_timeout_ms,
-               .image = [&broker] { return broker.image(); }}),
+               .image = [&broker] { return broker.image(); },
+               .purpose = "Transaction markers and verifications"}),
       markers_(broker, client_),
       verifier_(broker, client_) {}
 

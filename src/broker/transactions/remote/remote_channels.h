@@ -3,7 +3,7 @@
 // Thread safety: safe for all threads. Call stop() and the destructor after the control loop has stopped.
 #pragma once
 
-#include "broker/transactions/remote/broker_client.h"
+#include "broker/coordinator/remote/broker_client.h"
 #include "broker/transactions/remote/cluster_marker_channel.h"
 #include "broker/transactions/remote/remote_verifier.h"
 #include "protocol/client_connection.h"
@@ -24,7 +24,7 @@ class RemoteChannels {
 
  private:
   protocol::ClientLoop& loop_;
-  BrokerClient client_;
+  coordinator::BrokerClient client_;
   ClusterMarkerChannel markers_;
   RemoteVerifier verifier_;
 };

@@ -29,7 +29,7 @@ ErrorCode error_of_whole_request(const protocol::AddPartitionsToTxnResponse* res
 
 }  // namespace
 
-RemoteVerifier::RemoteVerifier(Broker& broker, BrokerClient& client)
+RemoteVerifier::RemoteVerifier(Broker& broker, coordinator::BrokerClient& client)
     : broker_(broker), requests_(broker.control_loop(), broker.clock(), client) {}
 
 void RemoteVerifier::verify(NodeId coordinator, VerificationRequest request, VerificationChannel::Done done) {

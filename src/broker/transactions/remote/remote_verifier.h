@@ -8,8 +8,8 @@
 
 #include "base/clock.h"
 #include "base/types.h"
-#include "broker/transactions/remote/broker_client.h"
-#include "broker/transactions/remote/request_batcher.h"
+#include "broker/coordinator/remote/broker_client.h"
+#include "broker/coordinator/remote/request_batcher.h"
 #include "broker/transactions/verification_channel.h"
 #include "protocol/messages/add_partitions_to_txn.h"
 
@@ -21,7 +21,7 @@ namespace cordwood::broker::transactions {
 
 class RemoteVerifier {
  public:
-  RemoteVerifier(Broker& broker, BrokerClient& client);
+  RemoteVerifier(Broker& broker, coordinator::BrokerClient& client);
 
   // Behaves like VerificationChannel::verify(). A request that fails on its way gets NETWORK_EXCEPTION.
   void verify(NodeId coordinator, VerificationRequest request, VerificationChannel::Done done);
@@ -50,7 +50,7 @@ class RemoteVerifier {
   void warn_about_denial(NodeId coordinator);
 
   Broker& broker_;
-  RequestBatcher<Verification> requests_;
+  coordinator::RequestBatcher<Verification> requests_;
   MonotonicNs next_denial_warning_;  // only the control loop uses it
 };
 

@@ -203,6 +203,7 @@ Result<std::optional<RegisteredLog>> LogLoadScheduler::open_unless_stray(Pending
   if (callbacks_.config_of) options.config = callbacks_.config_of(pending.partition.topic);
   options.producer = deps_.producers.current();
   options.watch = &watch;
+  if (hooks_.delete_file) options.delete_later = &hooks_.delete_file;
   return std::optional<RegisteredLog>(TRY(open_pending_log(env_, pending, options)));
 }
 

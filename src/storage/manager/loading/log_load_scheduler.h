@@ -36,7 +36,7 @@ class LogLoadScheduler {
     CheckpointWriter& checkpoints;
     const ProducerSettings& producers;
   };
-  // All must be set. They are called on the loading threads, while the scheduler holds no lock.
+  // All but the last must be set. They are called on the loading threads, while the scheduler holds no lock.
   struct Hooks {
     // The log is open, and no other thread can reach it yet.
     std::function<void(const RegisteredLog&)> before_registering;
@@ -45,6 +45,8 @@ class LogLoadScheduler {
     std::function<void(const PendingLogPtr&)> finish_removal;
     // The previous process renamed this partition directory for deletion.
     std::function<void(const io::Path&)> delete_leftover;
+    // Recovery has renamed this file to *.deleted.
+    std::function<void(const io::Path&)> delete_file = nullptr;
   };
 
   // `threads_per_directory` is num.recovery.threads.per.data.dir. Without it, load() starts no thread.

@@ -16,12 +16,39 @@ namespace cordwood::storage {
 
 void PartitionDirectoryDeleter::start() {
   std::vector<Request> requests;
+  std::set<io::Path> files;
   {
     const MutexLock lock(mu_);
     is_started_ = true;
     requests.swap(early_requests_);
+    files = pending_files_;
   }
   for (const Request& request : requests) delete_later(request.path, request.delay);
+  for (const io::Path& path : files) delete_file_soon(path);
+}
+
+void PartitionDirectoryDeleter::delete_file_soon(const io::Path& path) {
+  {
+    const MutexLock lock(mu_);
+    pending_files_.insert(path);
+    if (!is_started_) return;
+  }
+  // The delay keeps the deletions out of the way of the logs that are still loading.
+  constexpr DurationMs kDelay{5'000};
+  tasks_.run_after(kDelay, [this, path = path] {
+    env_.fs->remove_file(path).has_value();
+    const MutexLock lock(mu_);
+    pending_files_.erase(path);
+  });
+}
+
+void PartitionDirectoryDeleter::delete_pending_files() {
+  std::set<io::Path> files;
+  {
+    const MutexLock lock(mu_);
+    files.swap(pending_files_);
+  }
+  for (const io::Path& path : files) env_.fs->remove_file(path).has_value();
 }
 
 void PartitionDirectoryDeleter::delete_later(const io::Path& path, DurationMs delay) {

@@ -1,8 +1,9 @@
-// Deletes the directories of logs that were removed or have moved.
+// Deletes the directories of logs that were removed or have moved, and the files that a recovery has left.
 //
 // Thread safety: safe for all threads. The mutex is never held during I/O.
 #pragma once
 
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -36,6 +37,11 @@ class PartitionDirectoryDeleter {
   // For a log whose topic settings are unknown: uses the default of file.delete.delay.ms.
   void delete_after_default_delay(const io::Path& path) { delete_later(path, LogConfig().file_delete_delay_ms); }
 
+  // Deletes a *.deleted file in the background, but not before start(). If that fails, the log's next load deletes it.
+  void delete_file_soon(const io::Path& path);
+  // Deletes those files now, on this thread, so that a clean shutdown leaves the same files as Kafka's.
+  void delete_pending_files();
+
   // Deletes the directory of a closed log on this thread. If `path` is a symbolic link, it also deletes the log's files
   // in the link's target, unless another log uses that target.
   Result<void> delete_now(const io::Path& path);
@@ -58,6 +64,7 @@ class PartitionDirectoryDeleter {
   Mutex mu_;
   bool is_started_ GUARDED_BY(mu_) = false;
   std::vector<Request> early_requests_ GUARDED_BY(mu_);
+  std::set<io::Path> pending_files_ GUARDED_BY(mu_);
 };
 
 }  // namespace cordwood::storage

@@ -1,0 +1,35 @@
+// The parts of a broker that streams groups use. All shards share one Environment, which must outlive them.
+//
+// Thread safety: everything that it refers to is safe for all threads.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "broker/config.h"
+#include "broker/metadata/image.h"
+
+namespace cordwood::metrics {
+class Counter;
+}
+
+namespace cordwood::broker {
+class Broker;
+}
+
+namespace cordwood::broker::groups::streams {
+
+struct Environment {
+  // Registers the metrics of streams groups, so call it once per broker.
+  static Environment of(Broker& broker);
+
+  const Config& config;
+  const Clock& clock;
+  Logger& logger;
+  std::function<std::shared_ptr<const metadata::Image>()> image;  // the current one
+  metrics::Counter& rebalances;
+};
+
+}  // namespace cordwood::broker::groups::streams

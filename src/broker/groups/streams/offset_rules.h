@@ -1,0 +1,29 @@
+// Who may commit and fetch the offsets of a streams group. Thread safety: pure functions.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "broker/groups/consumer/offset_rules.h"
+#include "broker/groups/streams/group.h"
+#include "protocol/error_code.h"
+
+namespace cordwood::broker::groups::streams {
+
+using consumer::Committer;
+
+// Returns NONE, UNKNOWN_MEMBER_ID, UNSUPPORTED_VERSION, STALE_MEMBER_EPOCH or ILLEGAL_GENERATION.
+protocol::ErrorCode check_offset_commit(const Group& group, const Committer& committer);
+
+// A member with an older epoch may commit for the active tasks that it has held since that epoch. Call this after
+// check_offset_commit() for each partition that would be written. As in Kafka, one error rejects all of them.
+protocol::ErrorCode check_committed_partition(const Group& group, const Committer& committer, std::string_view topic,
+                                              std::int32_t partition);
+
+// An OffsetFetch without a member id and epoch comes from an administrator, and is always allowed.
+protocol::ErrorCode check_offset_fetch(const Group& group, const std::optional<std::string>& member_id,
+                                       std::int32_t member_epoch);
+
+}  // namespace cordwood::broker::groups::streams

@@ -1,0 +1,18 @@
+// AddRaftVoter (key 80), versions 0-1, on a single node. A cluster member forwards it.
+//
+// It always fails, because the embedded controller is the only voter.
+#include "broker/broker.h"
+#include "broker/handlers/api_table.h"
+#include "broker/handlers/forwarding/cluster_access.h"
+#include "broker/metadata/controller/cluster/quorum_changes.h"
+
+namespace cordwood::broker {
+
+void handle_add_raft_voter(Broker& broker, Exchange exchange) {
+  protocol::AddRaftVoterRequest request;
+  if (!exchange.decode(request) || !admit_cluster_request(exchange, request)) return;
+  exchange.answer(
+      metadata::reject_new_voter(broker.config(), *broker.image(), broker.metadata_source().cluster_id(), request));
+}
+
+}  // namespace cordwood::broker

@@ -1,0 +1,51 @@
+#include "broker/share_state/pruning.h"
+
+#include <algorithm>
+#include <memory>
+
+#include "base/io_pool.h"
+#include "broker/broker.h"
+#include "broker/metadata/topic_name.h"
+#include "broker/replication/partition.h"
+
+namespace cordwood::broker::share_state {
+namespace {
+
+// Its address is a lane of the I/O pool, so pruning occupies one thread at most.
+constexpr char kPruningLane = 0;
+
+Result<void> flush_and_prune(Partition& partition, LeaderEpoch epoch, Offset offset) {
+  const auto is_leader = [&] { return partition.check_leader(epoch.value) == protocol::ErrorCode::NONE; };
+  if (!is_leader()) return {};
+  TRY(partition.log()->flush());
+  if (!is_leader()) return {};
+  TRY(partition.log()->advance_log_start(offset));
+  partition.wake_all();
+  return {};
+}
+
+}  // namespace
+
+void ReplayStart::note_tombstone(const std::string& name, Offset offset) {
+  first_needed_.erase(name);
+  last_tombstone_ = offset;
+}
+
+Offset ReplayStart::offset() const {
+  if (first_needed_.empty()) return last_tombstone_;
+  return std::ranges::min_element(first_needed_, {}, [](const auto& entry) { return entry.second; })->second;
+}
+
+void prune_log(Broker& broker, PartitionId partition, LeaderEpoch epoch, Offset offset) {
+  const std::shared_ptr<Partition> local = broker.partitions().find(std::string(metadata::kShareGroupState), partition);
+  if (!local || local->log()->log_start_offset() >= offset) return;
+  broker.io_pool().post(&kPruningLane, [&broker, local, epoch, offset] {
+    const Result<void> pruned = flush_and_prune(*local, epoch, offset);
+    if (pruned) return;
+    broker.logger().warn("Cannot delete the records of {} below offset {}: {}", local->name().to_string(), offset,
+                         pruned.error().message());
+    broker.log_failed(*local->log(), pruned.error());
+  });
+}
+
+}  // namespace cordwood::broker::share_state
