@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/executor.h"
 #include "io/faulty_file_system.h"
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"
@@ -136,10 +137,27 @@ TEST(RecoveryCost, AnIntactPartitionNeedsNoFsyncAndFewOtherCalls) {
     EXPECT_EQ(added(sync_directory), 0);
     EXPECT_EQ(added(map), 0);
     EXPECT_EQ(added(reserve), 0);
+    EXPECT_TRUE(history == History::trimmed_by_retention || added(remove) == 0) << added(remove) << " deletions";
     EXPECT_LE(added(truncate), 2 * kAdded);
     EXPECT_LE(added(open), 9 * kAdded);
     EXPECT_EQ(many.first_appends[sync] + many.first_appends[sync_directory], 0);
   }
+}
+
+TEST(RecoveryCost, AnOutdatedSnapshotIsDeletedAfterTheStart) {
+  Machine machine(killed_broker(1, History::restarted_cleanly));
+  ManualExecutor background(machine.clock);
+  const std::unique_ptr<LogManager> manager = start_manager(machine);
+  const io::Path outdated = io::join("/data/t-0", segment_file_name(Offset{1}, kSnapshotSuffix));
+  const io::Path renamed = outdated + std::string(kDeletedSuffix);
+  EXPECT_FALSE(machine.fs->exists(outdated).value());
+  EXPECT_TRUE(machine.fs->exists(renamed).value());
+
+  manager->start_background(background);
+  machine.clock.advance(DurationMs{10'000});
+  background.run_ready();
+  EXPECT_FALSE(machine.fs->exists(renamed).value());
+  EXPECT_EQ(producers_of(*manager->all().front()).at(1).first, Offset{1});
 }
 
 TEST(RecoveryCost, DeletingAPartitionNeedsOneFsync) {

@@ -6,6 +6,7 @@ script_test(differential.configs COMMAND ${Python3_EXECUTABLE} tests/differentia
 add_executable(message_echo message_echo.cc)
 target_link_libraries(message_echo PRIVATE cordwood_settings cordwood_protocol_message_testing
                       cordwood_broker_records_metadata_record_testing cordwood_broker_records_group_record_testing
+                      cordwood_broker_records_share_state_record_testing
                       cordwood_broker_records_transaction_record_testing GTest::gtest)
 script_test(differential.messages COMMAND ${Python3_EXECUTABLE} tests/differential/messages_against_jar.py
                                           $<TARGET_FILE:message_echo>)
@@ -16,6 +17,7 @@ script_test(differential.assignors COMMAND ${Python3_EXECUTABLE} tests/different
 add_executable(server_side_driver assignors/server_side_driver.cc)
 target_link_libraries(server_side_driver PRIVATE cordwood_settings cordwood_broker)
 script_test(differential.server_side COMMAND ${Python3_EXECUTABLE} tests/differential/assignors/server_side.py $<TARGET_FILE:server_side_driver>)
+script_test(differential.simple_assignor COMMAND ${Python3_EXECUTABLE} tests/differential/assignors/simple.py $<TARGET_FILE:server_side_driver>)
 
 add_executable(metadata_driver metadata_driver.cc)
 target_link_libraries(metadata_driver PRIVATE cordwood_settings cordwood_broker)

@@ -28,7 +28,7 @@ import org.apache.kafka.common.record.internal.MemoryRecords;
 public class MessageBytes {
   static final String[] PLACES = {"org.apache.kafka.common.message.%sData", "org.apache.kafka.common.message.%s",
       "org.apache.kafka.common.metadata.%s", "org.apache.kafka.coordinator.group.generated.%s",
-      "org.apache.kafka.coordinator.transaction.generated.%s"};
+      "org.apache.kafka.coordinator.transaction.generated.%s", "org.apache.kafka.coordinator.share.generated.%s"};
 
   static Message make(String name) throws Exception {
     for (String place : PLACES) {

@@ -10,6 +10,7 @@
 
 #include "broker/groups/random_group_records_testing.h"
 #include "broker/metadata/random_metadata_records_testing.h"
+#include "broker/share_state/random_share_state_records_testing.h"
 #include "broker/transactions/random_transaction_records_testing.h"
 #include "protocol/message_bytes_testing.h"
 #include "protocol/messages/random_messages_testing.h"
@@ -22,6 +23,7 @@ void for_each(Visitor&& visitor) {
   protocol::for_each_message(visitor);
   broker::metadata::for_each_message(visitor);
   broker::groups::for_each_message(visitor);
+  broker::share_state::for_each_message(visitor);
   broker::transactions::for_each_message(visitor);
 }
 

@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.join(ROOT, "tools"))
 from schema_language import EMPTY, NEVER, parse  # noqa: E402
 
 JARS = ("kafka-clients-*.jar", "kafka-metadata-*.jar", "kafka-group-coordinator-*.jar",
-        "kafka-transaction-coordinator-*.jar")
+        "kafka-transaction-coordinator-*.jar", "kafka-share-coordinator-*.jar")
 OTHER_NAMES = {"ZkMigrationRecord": "ZkMigrationStateRecord"}  # Kafka's file and its class differ in this one
 FOLDERS = re.compile(r"common/(message|metadata)/\w+\.json$")
 

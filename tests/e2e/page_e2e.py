@@ -21,6 +21,7 @@ import time
 import urllib.request
 
 import coordinator_scene
+import group_types_scene
 import harness
 import wire
 from harness import check, check_equal
@@ -287,6 +288,15 @@ def on_coordinators(folder, chosen):
             look(["coordinators"], inspector_address(broker), "coordinators", chosen)
 
 
+def on_group_types(folder, chosen):
+    if chosen and "group_types" not in chosen:
+        return
+    with harness.Cordwood(folder, ["group-types-data"], group_types_scene.SETTINGS, name="group-types") as broker:
+        broker.start()
+        with group_types_scene.play(broker):
+            look(["group_types"], inspector_address(broker), "group_types", chosen)
+
+
 def on_empty_broker(folder, chosen):
     if chosen and not set(chosen) & set(ON_EMPTY + ON_HOSTILE):
         return
@@ -363,6 +373,7 @@ def on_directories(folder, chosen):
     on_cluster(folder, chosen)
     on_broker_with_token(folder, chosen)
     on_coordinators(folder, chosen)
+    on_group_types(folder, chosen)
     for make, what, scripts in [(lambda at: golden_copy(at, "golden"), "golden", ON_GOLDEN), (damaged_copy, "damaged", ON_DAMAGED),
                                 (big_copy, "big", ON_BIG), (huge_directory, "huge", ["huge"]), (many_directory, "many", ["many"])]:
         if chosen and not set(chosen) & set(scripts):

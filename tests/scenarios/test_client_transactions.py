@@ -218,9 +218,11 @@ def group(bench, client_name, name):
 @for_clients(WITH_CONSUMER_PROTOCOL)
 def test_rolling_upgrade_to_the_consumer_protocol_and_back(group, name):
     group.node.create_topic(name, 6)
-    group.join("classic1", "classic", name)
-    group.join("classic2", "classic", name)
-    group.check("classic", [name])
+    # The first member commits in every partition before the second joins. librdkafka repeats an offset reset that a
+    # rebalance has interrupted, even after it has fetched a committed offset (see Clients in docs/compat.md).
+    for member in ("classic1", "classic2"):
+        group.join(member, "classic", name)
+        group.check("classic", [name])
     for old, new, protocol, group_type in [
         ("classic1", "consumer1", "consumer", "consumer"),
         ("classic2", "consumer2", "consumer", "consumer"),

@@ -8,6 +8,7 @@ import functools
 import os
 import time
 
+import api_comparison
 import pytest
 import wire
 from cluster import Cluster
@@ -79,6 +80,8 @@ def test_records_survive_a_kill_and_swaps_of_product(tmp_path):
     with Cluster(tmp_path, products("CCK")) as cluster:
         cluster.create_topic("orders", partitions=3)
         write_and_check()
+        ours, theirs = (api_comparison.api_versions(cluster.brokers[broker_id].port) for broker_id in (1, 3))
+        assert ours == theirs, "a member advertises the APIs and features of a Kafka broker"
         cluster.brokers[1].kill()
         write_and_check()
         cluster.brokers[1].start()

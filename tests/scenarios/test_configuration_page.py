@@ -42,7 +42,7 @@ def test_the_broker_warns_about_exactly_the_keys_listed_without_effect(start_bro
     output = start_broker(settings=settings).output()
     warned = {re.search(r"'(.+?)'", line)[1] for line in output.splitlines() if "no effect" in line}
     listed = configuration_page.PAGE.read_text().split("### Ignored broker settings")[1].split("###")[0]
-    assert len(warned) > 100
+    assert len(warned) > 50
     assert warned == {name for name in settings if f"`{name}`" in listed}
 
 

@@ -41,7 +41,7 @@ CORDWOOD_SETTINGS = {
     "offsets.retention.minutes": OLD_MINUTES // 2,
     "offsets.retention.check.interval.ms": 100,
     "metadata.log.max.record.bytes.between.snapshots": 1,
-    **{key: value for key, value in KAFKA_SETTINGS.items() if key.startswith("group.consumer.")},
+    **{key: value for key, value in KAFKA_SETTINGS.items() if key.startswith("group.")},
 }
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -185,9 +185,8 @@ def create_with_kafka(driver, tmp_path):
 
 
 def served_part(state):
-    prefixes = ("offset ", "read_", "transaction ")
-    groups = [f"{part} {kind}-group" for part in ("type", "group") for kind in ("classic", "consumer")]
-    return {key: value for key, value in state.items() if key.startswith(prefixes) or key in groups}
+    prefixes = ("offset ", "share offset ", "read_", "transaction ", "type ", "group ")
+    return {key: value for key, value in state.items() if key.startswith(prefixes)}
 
 
 def classic_requests_to(port, group):
@@ -218,7 +217,7 @@ def run_cordwood_and_hand_back(driver, start_broker, cordwood, wait_until):
         snapshots = kafka.metadata / "__cluster_metadata-0"
         kafka_snapshots = set(snapshots.glob("*.checkpoint"))
 
-        # The canary is as old as the preserved groups, so its expiry shows that they survived an expiry check.
+        # The expiry of the canary shows that the other old groups have survived an expiry check.
         expected = {key: value for key, value in kafka.before.items() if key != "offset canary"}
         assert expected != kafka.before
         broker = start_broker(kafka.data, settings=settings)
@@ -229,8 +228,6 @@ def run_cordwood_and_hand_back(driver, start_broker, cordwood, wait_until):
             expected[f"{isolation} orders"] = [*expected[f"{isolation} orders"], "20 from cordwood"]
         force_snapshot(broker, "first-run", expected)
         assert driver("served-state", broker.address()) == served_part(expected)
-        for kind in ("share", "streams"):
-            assert broker.output().count(f"{kind}-group ({kind})") == kafka.features.count(f"{kind}-group")
         if is_shared:
             assert classic_requests_to(broker.port, "share-group") == share_codes
         assert broker.stop() == 0

@@ -17,8 +17,8 @@ def test_help_groups_the_commands_that_work(cordwood):
     assert max(map(len, text.splitlines())) <= 80
     commands = listed_commands(cordwood)
     assert len(commands) == len(set(commands))
-    assert {"broker", "health", "topics", "verify"} <= set(commands)
-    for hidden in ["client-metrics", "connect-standalone", "trogdor"]:
+    assert {"broker", "health", "topics", "verify", "share-groups", "client-metrics"} <= set(commands)
+    for hidden in ["jmx", "connect-standalone", "trogdor"]:
         assert hidden not in commands
         done = cordwood(hidden, check=False)
         assert done.returncode == 1

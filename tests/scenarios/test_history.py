@@ -43,7 +43,14 @@ class Run:
         self.group_offsets = []
         self.reader = stack.enter_context(Reader(node, PARTITIONS))
         self.writers = [self.start("writer") for _ in range(2)]
+        self.commit_start_offsets()
         self.copiers = [self.start("copier", protocol) for protocol in protocols]
+
+    def commit_start_offsets(self):
+        """Spares the copiers an offset reset, which librdkafka may repeat later if a rebalance interrupts it."""
+        with self.node.connect() as client:
+            for partition in range(PARTITIONS["events"]):
+                client.commit(GROUP, "events", 0, partition)
 
     def start(self, role, *args):
         name = f"{role}{len(self.journals)}"

@@ -6,6 +6,7 @@ import re
 import urllib.request
 from pathlib import Path
 
+import group_types_scene
 import harness
 import pytest
 import wire
@@ -24,6 +25,8 @@ DOCUMENTED = {
 }
 SECURITY_SECTION = PAGE.partition("\n## Security metrics\n")[2].partition("\n## ")[0]
 ONLY_WHEN_SECURED = set(re.findall(r"^\| `(\w+)` \|", SECURITY_SECTION, re.MULTILINE))
+SHARE_SECTION = PAGE.partition("\n## Share group metrics\n")[2].partition("\n## ")[0]
+ONLY_WITH_SHARE_CONSUMERS = set(re.findall(r"^\| `(\w+)` \|", SHARE_SECTION, re.MULTILINE))
 
 
 def scrape(broker, token=None):
@@ -47,8 +50,9 @@ def families(text):
 
 
 def test_the_page_lists_exactly_the_metrics_of_a_broker(start_broker):
-    broker = start_broker(settings=INSPECTOR)
-    with wire.Connection(broker.port) as connection:
+    broker = start_broker(settings=group_types_scene.SETTINGS)
+    assert not ONLY_WITH_SHARE_CONSUMERS & families(scrape(broker)).keys()
+    with group_types_scene.play(broker), wire.Connection(broker.port) as connection:
         wire.create_topic(connection, "orders")
         wire.produce(connection, "orders", 0, wire.batch([(b"key", b"value")]))
         connection.send(wire.request(999, 0, b""))
@@ -89,7 +93,7 @@ def test_the_page_lists_exactly_the_metrics_of_a_secured_broker(start_broker, tm
             pass
 
     served = families(scrape(broker, token))
-    assert served.keys() == DOCUMENTED.keys()
+    assert served.keys() == DOCUMENTED.keys() - ONLY_WITH_SHARE_CONSUMERS
     for name in ONLY_WHEN_SECURED:
         kind, labels = DOCUMENTED[name]
         # These have no samples until a session is renewed or expires, or a login times out.

@@ -39,12 +39,15 @@ def deny_all_acl(number):
 
 def append_metadata(directory, *records):
     """Appends one batch to the metadata log, as Kafka's controller would."""
-    path = directory / METADATA_LOG
+    append_batch(directory / METADATA_LOG, [(None, record) for record in records])
+
+
+def append_batch(path, records):
     log = path.read_bytes()
     base_offset, last = list(wire.batches(log))[-1]
     (epoch,) = struct.unpack_from(">i", last, 12)
     (last_delta,) = struct.unpack_from(">i", last, 23)
-    batch = wire.batch([(None, r) for r in records], base_offset=base_offset + last_delta + 1, leader_epoch=epoch)
+    batch = wire.batch(records, base_offset=base_offset + last_delta + 1, leader_epoch=epoch)
     path.write_bytes(log + batch)
 
 
@@ -156,9 +159,18 @@ def test_acls_are_reported_once_and_do_not_stop_the_broker(data, start_broker, c
         assert output.count("2 ACLs") == 1, output
 
 
-def test_groups_of_unserved_types_are_reported_by_verify(golden, cordwood):
-    output = cordwood("verify", golden("consumer-offsets")).stdout
-    assert output.count("groups of a type that Cordwood does not support") == 1, output
+@pytest.mark.parametrize("directory", ["consumer-offsets", "share-group-state"])
+def test_share_and_streams_groups_of_kafka_cause_no_warning(directory, golden, cordwood):
+    output = cordwood("verify", golden(directory)).stdout
+    assert "does not support" not in output and "preserved" not in output, output
+
+
+def test_groups_of_unknown_types_are_reported_by_verify(golden, cordwood):
+    data = golden("consumer-offsets")
+    path = max(data.glob("__consumer_offsets-*/*.log"), key=lambda segment: segment.stat().st_size)
+    append_batch(max(path.parent.glob("*.log")), [(b"\0\x63\0\1g", b"\0\0")])
+    output = cordwood("verify", data, check=False).stdout
+    assert output.count("groups of a type that Cordwood does not support: g.") == 1, output
 
 
 def test_placeholder_is_not_taken_for_a_directory_name(rejection, cordwood, tmp_path):

@@ -125,12 +125,12 @@ def fields_of(structure, version):
 
 
 def array_paths(structure, version):
-    """Yields each array of a request as the list of the array fields that lead to it."""
+    """Yields each array of a request as the list of the fields that lead to it."""
     for field in fields_of(structure, version):
         if field.array:
             yield [field]
-            if field.struct:
-                yield from ([field, *path] for path in array_paths(field.struct, version))
+        if field.struct:
+            yield from ([field, *path] for path in array_paths(field.struct, version))
 
 
 class Filler:
@@ -155,6 +155,8 @@ class Filler:
             return (self.name or ("g" if "group" in field.name else "t")) + (MARK if distinct else "")
         if field.base == "uuid":
             return MARK_ID if distinct and "topic_id" in self.usual else None
+        if field.array and field.base in ("int8", "int16"):
+            return 0
         is_partition = field.name in ("index", "partition", "partition_index")
         if field.base in ("int32", "int64") and (field.array or is_partition):
             return MARK_INT if distinct else 0
@@ -169,11 +171,12 @@ class Filler:
         """Returns a request with `entries` entries in all, as many as possible of them in the last array of `path`."""
         request = parent = self.structure(self.body)
         for field in path[:-1]:
-            parent[field.name] = [self.structure(field.struct)]
-            parent = parent[field.name][0]
+            child = self.structure(field.struct)
+            parent[field.name] = [child] if field.array else child
+            parent = child
         last = path[-1]
         entry = self.structure(last.struct, distinct) if last.struct else self.value(last, distinct)
-        parent[last.name] = Many(entry, entries - len(path) + 1, distinct)
+        parent[last.name] = Many(entry, entries - sum(field.array for field in path) + 1, distinct)
         return request
 
 
@@ -199,7 +202,8 @@ def cases_at_the_limit():
                 yield pytest.param(api, version, path, distinct, id=name, marks=() if everyday else pytest.mark.long)
 
 
-def test_every_served_api_has_a_documented_limit(limited):
+def test_every_served_api_has_a_documented_limit(start_limited):
+    limited = start_limited(**{"cordwood.client.metrics.log": "true"})
     served = {entry["api_key"] for entry in limited.call("ApiVersions", 0, {})["api_keys"]}
     assert served == {messages()[api, "request"].number for api in MAX_ENTRIES}
 

@@ -67,6 +67,8 @@ def test_ids_and_records_are_escaped_only_on_a_terminal(broker, cordwood, on_ter
     group = ["--entity-type", "groups", "--entity-name", NAME]
     cordwood("configs", *server, "--alter", *group, "--add-config", "consumer.session.timeout.ms=50000")
     reset = ["consumer-groups", *server, "--reset-offsets", "--all-groups", "--all-topics", "--to-latest", "--dry-run"]
+    share = ["share-groups", *server, "--group", f"{NAME}-share"]
+    metrics = ["client-metrics", *server, "--name", NAME]
     consume = ["console-consumer", *server, "--topic", "t", "--partition", "0", "--offset", "0", "--max-messages", "1"]
     for command, escaped in [
         (["transactions", *server, "list"], ESCAPED_CELL),
@@ -78,6 +80,11 @@ def test_ids_and_records_are_escaped_only_on_a_terminal(broker, cordwood, on_ter
         (reset, ESCAPED_CELL),
         (["groups", *server, "--list"], ESCAPED_CELL),
         (["configs", *server, "--describe", *group], ESCAPED_CELL),
+        ([*share, "--reset-offsets", "--topic", "t", "--to-latest", "--dry-run"], ESCAPED_CELL),
+        ([*share, "--delete"], ESCAPED_CELL),
+        (["streams-groups", *server, "--delete", "--group", NAME], ESCAPED_CELL),
+        ([*metrics, "--alter", "--interval", "1000"], ESCAPED_CELL),
+        ([*metrics, "--describe"], ESCAPED_CELL),
         (consume, ESCAPED_RECORD),
     ]:
         shown = on_terminal(*command).decode()

@@ -2,8 +2,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <map>
+#include <optional>
 #include <set>
+#include <utility>
 
+#include "broker/handlers/forwarding/advertised_apis.h"
 #include "broker/handlers/forwarding/error_responses.h"
 #include "broker/topic_creation.h"
 #include "cluster_testing.h"
@@ -19,7 +23,6 @@ using namespace protocol;
 using testing::Contains;
 using testing::ElementsAre;
 using testing::HasSubstr;
-using testing::Not;
 
 CreateTopicsRequest create_request(const std::string& name, std::int16_t replicas) {
   return {.topics = {{.name = name, .num_partitions = 3, .replication_factor = replicas}}};
@@ -87,14 +90,33 @@ TEST(Forwarding, SplitsAConfigRequestAndKeepsItsOrder) {
   EXPECT_TRUE(cluster.image()->config({metadata::ResourceType::broker, "2"}).empty());
 }
 
-TEST(Forwarding, AdvertisesOnlyWhatTheControllerHasToo) {
+TEST(Forwarding, AdvertisesWhatItsControllerServes) {
   TestCluster cluster;
   const auto response = cluster.call<ApiVersionsResponse>(1, ApiVersionsRequest(), 2);
   std::vector<std::int16_t> keys;
   for (const auto& api : response->api_keys) keys.push_back(api.api_key);
   EXPECT_TRUE(std::ranges::is_sorted(keys));
   EXPECT_THAT(keys, Contains(UnregisterBrokerRequest::kApiKey));
-  EXPECT_THAT(keys, Not(Contains(AddRaftVoterRequest::kApiKey)));
+  EXPECT_THAT(keys, Contains(AddRaftVoterRequest::kApiKey));
+}
+
+// Has only ApiVersions and versions 3 to 5 of CreateTopics.
+class OldController final : public metadata::ControllerChannel {
+ public:
+  void send(metadata::ControllerLane /*lane*/, Call /*call*/) override { ADD_FAILURE() << "no request is expected"; }
+  std::optional<metadata::VersionRange> versions_of(std::int16_t api_key) const override {
+    if (api_key == ApiVersionsRequest::kApiKey) return metadata::VersionRange{0, 3};
+    if (api_key == CreateTopicsRequest::kApiKey) return metadata::VersionRange{3, 5};
+    return std::nullopt;
+  }
+};
+
+TEST(Forwarding, AdvertisesOnlyWhatTheControllerHasToo) {
+  std::map<std::int16_t, std::pair<int, int>> versions;
+  for (const auto& api : member_api_keys(OldController())) versions[api.api_key] = {api.min_version, api.max_version};
+  EXPECT_EQ(versions.at(CreateTopicsRequest::kApiKey), std::pair(3, 5));
+  EXPECT_TRUE(versions.contains(MetadataRequest::kApiKey));
+  EXPECT_FALSE(versions.contains(AddRaftVoterRequest::kApiKey));
 }
 
 TEST(MemberMetadata, ListsTheUnfencedBrokersAndOfflineReplicas) {

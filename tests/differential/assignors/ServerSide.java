@@ -19,6 +19,7 @@ import org.apache.kafka.coordinator.group.api.assignor.PartitionAssignor;
 import org.apache.kafka.coordinator.group.api.assignor.SubscribedTopicDescriber;
 import org.apache.kafka.coordinator.group.api.assignor.SubscriptionType;
 import org.apache.kafka.coordinator.group.assignor.RangeAssignor;
+import org.apache.kafka.coordinator.group.assignor.SimpleAssignor;
 import org.apache.kafka.coordinator.group.assignor.UniformAssignor;
 import org.apache.kafka.coordinator.group.generated.ConsumerGroupTargetAssignmentMemberValue;
 import org.apache.kafka.coordinator.group.modern.Assignment;
@@ -60,7 +61,11 @@ public class ServerSide implements SubscribedTopicDescriber {
   }
 
   String assign(String name, String type) {
-    PartitionAssignor assignor = name.equals("range") ? new RangeAssignor() : new UniformAssignor();
+    PartitionAssignor assignor = switch (name) {
+      case "range" -> new RangeAssignor();
+      case "simple" -> new SimpleAssignor();
+      default -> new UniformAssignor();
+    };
     Map<String, MemberSubscriptionAndAssignmentImpl> hashed = new HashMap<>();
     members.forEach(hashed::put);
     var spec = new GroupSpecImpl(hashed, SubscriptionType.valueOf(type.toUpperCase()), owners);

@@ -64,7 +64,9 @@ def random_group(rng):
         member = rng.choice(["m", "m", "\ue000", "\U0001f600"]) + random_topic_id(rng)[:8]
         instance = f"i{rng.randint(0, 99)}-{number}" if rng.random() < 0.2 else "-"
         subscription = ",".join(map(str, subscriptions[number]))
-        held = ";".join(f"{topic}:{','.join(map(str, partitions))}" for topic, partitions in target.items())
+        # Cordwood keeps and stores a target in this order. It decides the order within a bucket of Kafka's hash tables.
+        by_id = sorted(target, key=lambda topic: base64.urlsafe_b64decode(topic + "=="))
+        held = ";".join(f"{topic}:{','.join(map(str, target[topic]))}" for topic in by_id)
         lines.append(f"member {member} {instance} {subscription or '-'} {held or '-'}")
     assignor = rng.choice(["uniform", "uniform", "uniform", "range"])
     return "\n".join([*lines, f"assign {assignor} {'homogeneous' if is_homogeneous else 'heterogeneous'}"])

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <numeric>
 #include <span>
 #include <string>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "base/regex/re2j_pattern.h"
 #include "base/text/strings.h"
 #include "broker/groups/assignors/assignor.h"
+#include "broker/groups/share/simple_assignor.h"
 
 namespace {
 using namespace cordwood;
@@ -41,7 +43,19 @@ Member parse_member(const Words& words) {
     TopicPartitions& held = member.target.emplace_back(Uuid::parse(parts[0]).value());
     for (const std::string_view partition : items(parts[1], ',')) held.partitions.push_back(number(partition));
   }
+  std::ranges::sort(member.target, {}, &TopicPartitions::topic_id);
   return member;
+}
+
+// All partitions count as initialized.
+std::vector<Assignment> assign_share_group(const GroupSpec& group) {
+  std::vector<TopicPartitions> topics;
+  for (const auto& [id, partition_count] : group.topics) {
+    std::vector<std::int32_t>& partitions = topics.emplace_back(id).partitions;
+    partitions.resize(static_cast<std::size_t>(partition_count));
+    std::iota(partitions.begin(), partitions.end(), 0);
+  }
+  return broker::groups::share::assign_simple(group.subscription_type, topics, group.members);
 }
 
 std::string assignment_line(const Words& words, const std::vector<TopicSpec>& topics,
@@ -51,7 +65,8 @@ std::string assignment_line(const Words& words, const std::vector<TopicSpec>& to
     group.members.push_back({member.id, std::nullopt, member.topics, &member.target});
     if (member.instance_id != "-") group.members.back().instance_id = member.instance_id;
   }
-  const std::vector<Assignment> assignments = assign(find_assignor(words[1]).value(), group);
+  const std::vector<Assignment> assignments =
+      words[1] == "simple" ? assign_share_group(group) : assign(find_assignor(words[1]).value(), group);
   std::string line;
   for (std::size_t member = 0; member < members.size(); ++member) {
     line += members[member].id + "=";

@@ -1,5 +1,7 @@
 """The rows for settings, the cluster and security."""
 
+import uuid
+
 from authorization.rights import (
     ALLOW,
     ALTER,
@@ -25,6 +27,7 @@ from authorization.world import EVERY_ACL, LONG_MS, METADATA_PARTITION
 
 TOPIC_CONFIG, BROKER_CONFIG, LOGGER_CONFIG, METRICS_CONFIG, GROUP_CONFIG = 2, 4, 8, 16, 32
 UNKNOWN_CONFIG = 99
+UNKNOWN_NODE = 99
 CONFIG_KEYS = {
     TOPIC_CONFIG: "max.message.bytes",
     BROKER_CONFIG: "max.connections",
@@ -57,6 +60,22 @@ def api_versions(turn):
     # Kafka has more APIs, so the list is compared with the one that a super user gets.
     is_complete = response["api_keys"] == turn.world.api_versions(request)["api_keys"]
     turn.record("all", {"error_code": response["error_code"], "is_complete": is_complete})
+
+
+def new_client_instance(world):
+    return {"client_instance_id": uuid.UUID(int=2**64 + next(world.numbers))}
+
+
+@row("GetTelemetrySubscriptions", never_denied=True)
+def get_telemetry_subscriptions(turn):
+    turn.call("new client", **new_client_instance(turn.world))
+
+
+@row("PushTelemetry", never_denied=True)
+def push_telemetry(turn):
+    instance = new_client_instance(turn.world)
+    subscription_id = turn.world.admin("GetTelemetrySubscriptions", 0, **instance)["subscription_id"]
+    turn.call("last push", subscription_id=subscription_id, terminating=True, **instance)
 
 
 def bystander(turn):
@@ -229,3 +248,24 @@ def update_features(turn):
 def describe_cluster(turn):
     turn.call("with operations", include_cluster_authorized_operations=True)
     turn.call("without operations")
+
+
+@row("UnregisterBroker", (CLUSTER, ALTER))
+def unregister_broker(turn):
+    turn.change("unknown broker", broker_id=UNKNOWN_NODE)
+
+
+@row("UnregisterController", (CLUSTER, ALTER))
+def unregister_controller(turn):
+    turn.change("unknown controller", controller_id=UNKNOWN_NODE)
+
+
+# Only Kafka can change its quorum, so these requests are for another cluster.
+@row("AddRaftVoter", (CLUSTER, ALTER))
+def add_raft_voter(turn):
+    turn.change("another cluster", cluster_id="another", voter_id=UNKNOWN_NODE)
+
+
+@row("RemoveRaftVoter", (CLUSTER, ALTER))
+def remove_raft_voter(turn):
+    turn.change("another cluster", cluster_id="another", voter_id=UNKNOWN_NODE)

@@ -3,6 +3,7 @@
 import re
 import uuid
 
+UNKNOWN_TOPIC_ID = 100
 RANDOM_UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 # A field keeps its value if that stands for "none", so that a denial cannot hide a real value behind the mask.
 NO_VALUE = (0, -1, "", b"", None)
@@ -60,5 +61,17 @@ def is_request_dump(_key, path, kafka, cordwood):
     )
 
 
+def is_unknown_topic_id_in_share_session(key, path, kafka, cordwood):
+    """Kafka throws an exception when it authorizes a topic id that has no name. Cordwood reports UNKNOWN_TOPIC_ID."""
+    api, _, _, case = key
+    if api not in ("ShareFetch", "ShareAcknowledge") or not case.endswith("-missing"):
+        return False
+    if path == ".responses":
+        return kafka == [] and [p["error_code"] for topic in cordwood for p in topic["partitions"]] == [
+            UNKNOWN_TOPIC_ID
+        ]
+    return (path, kafka, cordwood) == (".error_code", -1, 0) or (path, kafka) == (".acquisition_lock_timeout_ms", 0)
+
+
 # Each takes (API, version, principal, case), the path and both values. docs/compat.md gives the reasons.
-INTENDED = [is_request_dump]
+INTENDED = [is_request_dump, is_unknown_topic_id_in_share_session]

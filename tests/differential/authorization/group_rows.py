@@ -10,7 +10,9 @@ from authorization.world import consumer_join_request, error_codes, join_request
 
 CLASSIC = [f"{zone}-classic" for zone in ZONES]
 CONSUMER = [f"{zone}-consumer" for zone in ZONES] + [f"{OPEN}-mixed"]
-GROUPS = [*CLASSIC, *CONSUMER, *MISSING, ""]
+SHARE = [f"{zone}-share" for zone in ZONES] + [f"{OPEN}-share-mixed"]
+STREAMS = [f"{zone}-streams" for zone in ZONES] + [f"{OPEN}-streams-mixed"]
+GROUPS = [*CLASSIC, *CONSUMER, *SHARE, *STREAMS, *MISSING, ""]
 
 
 def committed(world, *names):
@@ -44,11 +46,12 @@ def offset_fetch(turn):
 
 @row("FindCoordinator", (GROUP, DESCRIBE), (TRANSACTION, DESCRIBE), (CLUSTER, CLUSTER_ACTION), versions=(3,))
 def find_coordinator(turn):
-    # A share key is malformed here, because only Kafka has a share coordinator.
     kinds = ["group", "transaction", "share"] if turn.version > 0 else ["group"]
     for key_type, kind in enumerate(kinds):
         for key in MISSING:
             turn.call(f"{kind} {key}", key_type=key_type, key=key, coordinator_keys=[key])
+    if turn.version >= 6:
+        turn.call("well-formed share keys", key_type=2, coordinator_keys=[turn.world.share_key(g) for g in MISSING])
 
 
 @row("JoinGroup", (GROUP, READ))

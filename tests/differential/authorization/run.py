@@ -14,9 +14,18 @@ ROOT = Path(__file__).resolve().parents[3]
 sys.path[:1] = [str(ROOT / folder) for folder in ("tests/differential", "tests/e2e", "tools")]
 
 import harness  # noqa: E402
+from sequences.brokers import LONG_LOCK_MS  # noqa: E402
 from sequences.connection import Connection, schemas  # noqa: E402
 
-from authorization import cluster_rows, comparison, group_rows, topic_rows, transaction_rows  # noqa: E402, F401
+from authorization import (  # noqa: E402, F401
+    cluster_rows,
+    comparison,
+    group_rows,
+    share_rows,
+    streams_rows,
+    topic_rows,
+    transaction_rows,
+)
 from authorization.rights import ADMIN, SUPER, principals_for  # noqa: E402
 from authorization.table import DENIALS, ROWS, Turn  # noqa: E402
 from authorization.world import LONG_MS, World, error_codes  # noqa: E402
@@ -28,13 +37,26 @@ SETTINGS = {
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL:SASL_PLAINTEXT",
     "offsets.topic.num.partitions": 1,
     "transaction.state.log.num.partitions": 1,
+    "share.coordinator.state.topic.num.partitions": 1,
     # Nothing depends on the time that a request takes: each delay is zero or out of reach.
     "group.initial.rebalance.delay.ms": 0,
-    "group.consumer.assignment.interval.ms": 0,
+    "group.streams.initial.rebalance.delay.ms": 0,
     "group.consumer.assignor.offload.enable": "false",
     "group.max.session.timeout.ms": LONG_MS,
-    "group.consumer.session.timeout.ms": LONG_MS,
-    "group.consumer.max.session.timeout.ms": LONG_MS,
+    **{
+        f"group.{group_type}.{name}": value
+        for group_type in ("consumer", "share", "streams")
+        for name, value in {
+            "assignment.interval.ms": 0,
+            "session.timeout.ms": LONG_MS,
+            "max.session.timeout.ms": LONG_MS,
+        }.items()
+    },
+    "group.share.record.lock.duration.ms": LONG_LOCK_MS,
+    "group.share.max.record.lock.duration.ms": LONG_LOCK_MS,
+    "share.coordinator.write.timeout.ms": LONG_MS,
+    "share.coordinator.state.topic.prune.interval.ms": LONG_MS,
+    "share.coordinator.cold.partition.snapshot.interval.ms": LONG_MS,
     "offsets.commit.timeout.ms": LONG_MS,
     "offsets.retention.check.interval.ms": LONG_MS,
     "transaction.max.timeout.ms": LONG_MS,
@@ -46,8 +68,11 @@ KAFKA_SETTINGS = {
     "broker.session.timeout.ms": 600_000,
     "controller.quorum.append.linger.ms": 0,
     "group.coordinator.append.linger.ms": 0,
+    "share.coordinator.append.linger.ms": 0,
     "metadata.max.idle.interval.ms": 0,
 }
+# The second setting makes Cordwood advertise the telemetry APIs. Kafka serves them without advertising them.
+CORDWOOD_SETTINGS = {"cordwood.inspector.listener": "", "cordwood.client.metrics.log": "true"}
 PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule"
 CLUSTER_ID = "Q29yZHdvb2RUZXN0MDAwMQ"
 MAX_REPORTED_KINDS = 80
@@ -75,7 +100,7 @@ def create_broker(product, folder, principals, password):
     harness.check_equal(done.returncode, 0, f"kafka-storage format: {done.stderr}")
     if product == "kafka":
         return kafka, sasl
-    return harness.Cordwood(str(folder), overrides={**settings, "cordwood.inspector.listener": ""}), sasl
+    return harness.Cordwood(str(folder), overrides={**settings, **CORDWOOD_SETTINGS}), sasl
 
 
 def served_versions(port):

@@ -1,12 +1,14 @@
 """One running broker with the resources that the rows use, and a connection for each principal."""
 
+import base64
 import itertools
 import uuid
 
 import harness
 import wire
-from sequences import records
+from sequences import records, streams
 from sequences.connection import COORDINATOR_NOT_READY, Connection, poll
+from sequences.topologies import subtopology
 
 from authorization.rights import ADMIN, ANY, HIDDEN, OPEN, ZONES
 
@@ -24,7 +26,7 @@ def error_codes(value):
         return set().union(*map(error_codes, value))
     if not isinstance(value, dict):
         return set()
-    own = {value.get("error_code", 0), value.get("partition_error_code", 0)} - {0}
+    own = {value.get(field, 0) for field in ("error_code", "partition_error_code", "acknowledge_error_code")} - {0}
     return own.union(*(error_codes(child) for child in value.values() if isinstance(child, list)))
 
 
@@ -48,6 +50,10 @@ def consumer_join_request(group, **subscription):
     }
 
 
+def streams_join_request(group, only_subtopology):
+    return {"group_id": group, "member_id": "m", **streams.join_request({"subtopologies": [only_subtopology]}, "p")}
+
+
 class World:
     """Each zone has these resources, whose names begin with the zone's:
 
@@ -55,6 +61,8 @@ class World:
     ZONE-sink      a topic that rows write to
     ZONE-classic   a stable classic group with offsets in both logs
     ZONE-consumer  a consumer group that reads open-log; open-mixed reads both logs
+    ZONE-share     a share group that reads open-log; open-share-mixed reads both logs
+    ZONE-streams   a streams group that reads open-log; open-streams-mixed reads both logs
     ZONE-ongoing   a transaction in both sinks
     ZONE-owner     the owner of a delegation token
     ZONE-missing   never exists
@@ -186,6 +194,29 @@ class World:
             self.tokens[owner] = self.admin("CreateDelegationToken", 3, **request)["hmac"]
         return self.tokens[owner]
 
+    def share_key(self, group):
+        """The key with which FindCoordinator looks up the share coordinator."""
+        return f"{group}:{base64.urlsafe_b64encode(UNKNOWN_ID.bytes).decode().rstrip('=')}:0"
+
+    def wait_for_share_partitions(self, group, topics):
+        """A share group creates the state of a topic in the background, after the heartbeat that subscribed to it."""
+
+        def initialized():
+            described = self.admin("DescribeShareGroupOffsets", 0, groups=[{"group_id": group, "topics": None}])
+            return {topic["topic_name"] for topic in described["groups"][0]["topics"]}
+
+        poll(lambda: initialized() == set(topics), f"the share partitions of {group}")
+
+    def prepare_share_group(self, group, topics):
+        member = {"group_id": group, "member_id": "m", "subscribed_topic_names": topics}
+        epoch = self.admin("ShareGroupHeartbeat", 1, **member)["member_epoch"]
+        self.wait_for_share_partitions(group, topics)
+        self.members[group] = self.admin("ShareGroupHeartbeat", 1, member_epoch=epoch, **member)["member_epoch"]
+
+    def prepare_streams_group(self, group, topics):
+        request = streams_join_request(group, subtopology("0", topics))
+        self.members[group] = self.admin("StreamsGroupHeartbeat", 1, **request)["member_epoch"]
+
     def acl_count(self):
         return sum(len(resource["acls"]) for resource in self.admin("DescribeAcls", 1, **EVERY_ACL)["resources"])
 
@@ -195,6 +226,7 @@ class World:
         self.create_topics(*(f"{zone}-{kind}" for zone in ZONES for kind in ("log", "sink")))
         for key_type in (0, 1):
             self.admin("FindCoordinator", 1, key="any", key_type=key_type)
+        self.admin("FindCoordinator", 6, coordinator_keys=[self.share_key("any")], key_type=2)
         for zone in ZONES:
             self.append(f"{zone}-log")
             group = f"{zone}-classic"
@@ -205,6 +237,10 @@ class World:
         for group, zones in {f"{OPEN}-consumer": [OPEN], f"{HIDDEN}-consumer": [OPEN], f"{OPEN}-mixed": ZONES}.items():
             request = consumer_join_request(group, subscribed_topic_names=[f"{zone}-log" for zone in zones])
             self.members[group] = self.admin("ConsumerGroupHeartbeat", 1, **request)["member_epoch"]
+        for kind, prepare in {"share": self.prepare_share_group, "streams": self.prepare_streams_group}.items():
+            for zone in ZONES:
+                prepare(f"{zone}-{kind}", [f"{OPEN}-log"])
+            prepare(f"{OPEN}-{kind}-mixed", [f"{zone}-log" for zone in ZONES])
         poll(lambda: self.acl_count() == len(acls), "the ACLs")
         poll(lambda: len(self.admin("DescribeDelegationToken", 3, owners=None)["tokens"]) == len(ZONES), "the tokens")
         self.wait_for_metadata()
@@ -214,15 +250,22 @@ class World:
         # The controller works in order, so this waits for a block of producer ids that it reserves in the background.
         self.inspect("DeleteTopics", 1, topic_names=[f"{OPEN}-missing"], timeout_ms=TIMEOUT_MS)
         data = [f"{zone}-{kind}" for zone in ZONES for kind in ("log", "sink")]
-        ends = self.offsets([*data, records.OFFSETS_TOPIC, records.TRANSACTIONS_TOPIC], LATEST)
+        ends = self.offsets(
+            [*data, records.OFFSETS_TOPIC, records.TRANSACTIONS_TOPIC, records.SHARE_STATE_TOPIC], LATEST
+        )
         return self.metadata_end(), ends, self.offsets(data, EARLIEST)
 
     def final_state(self):
         """Yields (name, API, response) for everything that the rows may have changed."""
         groups = self.admin("ListGroups", 5)
         yield "groups", "ListGroups", groups
-        every_group = [{"group_id": group["group_id"], "topics": None} for group in groups["groups"]]
-        yield "committed offsets", "OffsetFetch", self.admin("OffsetFetch", 8, groups=every_group)
+        share_groups, other_groups = [], []
+        for group in groups["groups"]:
+            query = {"group_id": group["group_id"], "topics": None}
+            (share_groups if group["group_type"] == "share" else other_groups).append(query)
+        yield "committed offsets", "OffsetFetch", self.admin("OffsetFetch", 8, groups=other_groups)
+        api = "DescribeShareGroupOffsets"
+        yield "share offsets", api, self.inspect(api, 1, groups=share_groups)
         yield "topics", "Metadata", self.admin("Metadata", 7, topics=None)
         yield "transactions", "ListTransactions", self.admin("ListTransactions", 0)
         yield "quotas", "DescribeClientQuotas", self.admin("DescribeClientQuotas", 1)

@@ -10,7 +10,7 @@ compared. Both kinds of brokers are asked: a pair of Kafka's and a pair of Cordw
   @records TOPIC PARTITION count=N [from=MS] [step=MS]      or one record as JSON: {"key": "k", "value": "v", "timestamp": 1, "headers": [["a", "b"]]}
   @delete_records TOPIC PARTITION before=OFFSET
   @commit GROUP TOPIC:PARTITION:OFFSET[:EPOCH] ... [assigned]     as a consumer that subscribed, or assigned itself partitions
-  @member GROUP TOPIC ... [client=ID] [protocol=classic|consumer]  it stays until  @leave GROUP
+  @member GROUP TOPIC ... [client=ID] [protocol=classic|consumer|share|streams]  it stays until  @leave GROUP
   @transaction ID [TOPIC PARTITION VALUE]                   left open
   @file NAME CONTENT                                        in the directory of the tools; \\n, \\t, \\r, \\u…
   @wait MS                                                  for what a broker applies after it has answered
@@ -27,6 +27,7 @@ compared. Both kinds of brokers are asked: a pair of Kafka's and a pair of Cordw
   ! together                                                it needs no broker and no file: all such wait side by side, first
   ! kafka: REASON     ! cordwood: REASON                    only towards such a broker
   ! unordered: REASON                                       the lines of a stream may come in any order
+  ! distinct: REASON                                        with unordered: a line may be repeated
   ! differs: REASON                                         on purpose; told when it no longer does
   ! mask REGEX        ! drop REGEX                          here alone; what the second finds is left out
   ! seconds N                                               it runs for ever: ended after so long
@@ -61,10 +62,12 @@ TOOLS = "org.apache.kafka.tools."
 MAIN_CLASSES = {
     "kafka-acls": TOOLS + "AclCommand",
     "kafka-broker-api-versions": TOOLS + "BrokerApiVersionsCommand",
+    "kafka-client-metrics": TOOLS + "ClientMetricsCommand",
     "kafka-cluster": TOOLS + "ClusterTool",
     "kafka-configs": TOOLS + "ConfigCommand",
     "kafka-console-consumer": TOOLS + "consumer.ConsoleConsumer",
     "kafka-console-producer": TOOLS + "ConsoleProducer",
+    "kafka-console-share-consumer": TOOLS + "consumer.ConsoleShareConsumer",
     "kafka-consumer-groups": TOOLS + "consumer.group.ConsumerGroupCommand",
     "kafka-consumer-perf-test": TOOLS + "ConsumerPerformance",
     "kafka-delegation-tokens": TOOLS + "DelegationTokenCommand",
@@ -80,7 +83,10 @@ MAIN_CLASSES = {
     "kafka-producer-perf-test": TOOLS + "ProducerPerformance",
     "kafka-reassign-partitions": TOOLS + "reassign.ReassignPartitionsCommand",
     "kafka-replica-verification": TOOLS + "ReplicaVerificationTool",
+    "kafka-share-consumer-perf-test": TOOLS + "ShareConsumerPerformance",
+    "kafka-share-groups": TOOLS + "consumer.group.ShareGroupCommand",
     "kafka-storage": "kafka.tools.StorageTool",
+    "kafka-streams-groups": TOOLS + "streams.StreamsGroupCommand",
     "kafka-topics": TOOLS + "TopicCommand",
     "kafka-transactions": TOOLS + "TransactionsCommand",
 }
@@ -219,7 +225,7 @@ def read_cases(path):
                 case.seconds = int(value)
             elif key == "with":
                 case.extra = value.split()
-            elif key.rstrip(":") in ("slow", "together", "kafka", "cordwood", "unordered", "differs"):
+            elif key.rstrip(":") in ("slow", "together", "kafka", "cordwood", "unordered", "distinct", "differs"):
                 if not value and key not in ("slow", "together"):
                     sys.exit(f"{path}:{number}: '{key}' needs a reason")
                 case.marks[key.rstrip(":")] = value or key
@@ -322,7 +328,8 @@ def normal(text, side, case):
     asks = "--help" in case.words or "-h" in case.words or len(case.words) == 1
     text = collapsed(without_option_help(without_frames(text), asks))
     if "unordered" in case.marks:
-        text = "\n".join(sorted(text.split("\n")))
+        lines = text.split("\n")
+        text = "\n".join(sorted(set(lines) if "distinct" in case.marks else lines))
     return text
 
 
@@ -699,8 +706,15 @@ class Comparison:
         return bool(self.failures)
 
 
+# Members of share and streams groups would otherwise wait for several seconds for their first assignment.
+QUICK_GROUPS = {"group.share.min.heartbeat.interval.ms": "200", "group.share.heartbeat.interval.ms": "200",
+                "group.share.assignment.interval.ms": "0", "group.streams.assignment.interval.ms": "0",
+                "group.streams.initial.rebalance.delay.ms": "0", "share.coordinator.state.topic.num.partitions": "1"}
+
+
 @contextlib.contextmanager
 def brokers(kind, folder, settings):
+    settings = {**QUICK_GROUPS, **dict(settings)}
     with contextlib.ExitStack() as stack:
         pair = []
         for number in (1, 2):

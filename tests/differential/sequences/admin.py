@@ -5,9 +5,10 @@ UPGRADE, SAFE_DOWNGRADE = 1, 2
 
 
 class Admin:
-    def __init__(self, world, topic_count=0):
+    def __init__(self, world, topic_count=0, max_partitions=3):
         """The sequence gets `topic_count` topics of its own. They exist before the first action."""
         self.world = world
+        self.max_partitions = max_partitions
         self.own_topics = [f"{world.name}-topic{i}" for i in range(topic_count)]
         if self.own_topics:
             world.setup.append(lambda: self.create_topics(self.own_topics))
@@ -15,7 +16,11 @@ class Admin:
     def create_topics(self, names=None):
         w = self.world
         names = names or [w.pick(*self.own_topics)]
-        topics = [{"name": name, "num_partitions": w.pick(1, 2, 2, 3), "replication_factor": 1} for name in names]
+        counts = [min(w.pick(1, 2, 2, 3), self.max_partitions) for _ in names]
+        topics = [
+            {"name": name, "num_partitions": count, "replication_factor": 1}
+            for name, count in zip(names, counts, strict=True)
+        ]
         for topic in topics:
             created = w.send("CreateTopics", 7, topics=[topic], timeout_ms=30_000)["topics"][0]
             if created["error_code"] == 0:

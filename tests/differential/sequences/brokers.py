@@ -16,16 +16,20 @@ LONG_MS = 36_000_000  # a timeout that no run reaches
 SHORT_MS = 20  # a timeout that a step waits for
 MAX_GROUP_SIZE = 4
 WORN_EPOCH = 32763
-METADATA_VERSION = 33  # 4.4-IV2
+SHORT_LOCK_MS = 1000  # the limits that Kafka allows for the lock on a share group's record
+LONG_LOCK_MS = 3_600_000
+FEATURE_LEVELS = {"metadata.version": 33, "share.version": 2, "streams.version": 1}  # 33 is 4.4-IV2
 
 # The uniform assignor's result depends on topic ids, so these topics have fixed ones. The ids fall into different
 # buckets of Java's hash tables, in another order than the names.
 FIXED_TOPICS = {"fixed-a": 6, "fixed-b": 3, "fixed-c": 1}
-INTERNAL_TOPICS = {records.OFFSETS_TOPIC: 3, records.TRANSACTIONS_TOPIC: 1}
+INTERNAL_TOPICS = {records.OFFSETS_TOPIC: 3, records.TRANSACTIONS_TOPIC: 1, records.SHARE_STATE_TOPIC: 1}
 BARRIER_TOPIC = "barrier"
 TOPIC_IDS = {
     name: uuid.UUID(int=number)
-    for name, number in zip([*FIXED_TOPICS, *INTERNAL_TOPICS, BARRIER_TOPIC], [22, 25, 19, 100, 101, 102], strict=True)
+    for name, number in zip(
+        [*FIXED_TOPICS, *INTERNAL_TOPICS, BARRIER_TOPIC], [22, 25, 19, 100, 101, 103, 102], strict=True
+    )
 }
 
 
@@ -46,15 +50,32 @@ SETTINGS = {
     "transaction.state.log.num.partitions": INTERNAL_TOPICS[records.TRANSACTIONS_TOPIC],
     "group.max.size": MAX_GROUP_SIZE,
     "group.consumer.max.size": MAX_GROUP_SIZE,
+    "group.share.max.size": MAX_GROUP_SIZE,
+    "group.streams.max.size": MAX_GROUP_SIZE,
+    "share.coordinator.state.topic.num.partitions": INTERNAL_TOPICS[records.SHARE_STATE_TOPIC],
+    "share.coordinator.snapshot.update.records.per.snapshot": 5,
     # Nothing depends on the time that a step takes: each delay is zero, awaited or out of reach.
     "group.initial.rebalance.delay.ms": 0,
-    "group.consumer.assignment.interval.ms": 0,
+    "group.streams.initial.rebalance.delay.ms": 0,
     "group.min.session.timeout.ms": 10,
     "group.max.session.timeout.ms": LONG_MS,
-    "group.consumer.min.heartbeat.interval.ms": 5,
-    "group.consumer.min.session.timeout.ms": 10,
-    "group.consumer.session.timeout.ms": LONG_MS,
-    "group.consumer.max.session.timeout.ms": LONG_MS,
+    **{
+        f"group.{group_type}.{name}": value
+        for group_type in ("consumer", "share", "streams")
+        for name, value in {
+            "assignment.interval.ms": 0,
+            "min.heartbeat.interval.ms": 5,
+            "min.session.timeout.ms": 10,
+            "session.timeout.ms": LONG_MS,
+            "max.session.timeout.ms": LONG_MS,
+        }.items()
+    },
+    "group.share.min.record.lock.duration.ms": SHORT_LOCK_MS,
+    "group.share.record.lock.duration.ms": LONG_LOCK_MS,
+    "group.share.max.record.lock.duration.ms": LONG_LOCK_MS,
+    "share.coordinator.write.timeout.ms": LONG_MS,
+    "share.coordinator.state.topic.prune.interval.ms": LONG_MS,
+    "share.coordinator.cold.partition.snapshot.interval.ms": LONG_MS,
     "group.consumer.regex.refresh.interval.ms": LONG_MS,
     "offsets.commit.timeout.ms": LONG_MS,
     "offsets.retention.check.interval.ms": LONG_MS,
@@ -78,7 +99,7 @@ def metadata_record(name, version, /, **fields):
 def topic_records(topic, partition_count, directory_id):
     topic_id = TOPIC_IDS[topic]
     yield metadata_record("Topic", 0, name=topic, topic_id=topic_id)
-    if topic in INTERNAL_TOPICS:
+    if topic in (records.OFFSETS_TOPIC, records.TRANSACTIONS_TOPIC):
         yield metadata_record("Config", 0, resource_type=2, resource_name=topic, name="cleanup.policy", value="compact")
     # The leader epoch keeps the coordinator epoch apart from the small numbers that requests use.
     state = {"replicas": [1], "isr": [1], "leader": -1, "leader_epoch": 10, "partition_epoch": 10}
@@ -116,7 +137,7 @@ def prepare_directory(folder, sequence_names):
     directory_id = uuid.UUID(bytes=base64.urlsafe_b64decode(properties["directory.id"] + "=="))
     now_ms = int(time.time() * 1000)
 
-    changes = [metadata_record("FeatureLevel", 0, name="metadata.version", feature_level=METADATA_VERSION)]
+    changes = [metadata_record("FeatureLevel", 0, name=name, feature_level=n) for name, n in FEATURE_LEVELS.items()]
     for topic, partition_count in {**FIXED_TOPICS, **INTERNAL_TOPICS, BARRIER_TOPIC: 1}.items():
         changes += topic_records(topic, partition_count, directory_id)
     log = data / f"__cluster_metadata-0/{0:020}.log"
@@ -134,11 +155,18 @@ def prepare_directory(folder, sequence_names):
     return data
 
 
+def wait_for_share_coordinator(connection):
+    """Deletes state that does not exist, which waits for all earlier writes. Returns the result of each partition."""
+    topics = [{"topic_id": TOPIC_IDS[BARRIER_TOPIC], "partitions": [{"partition": 0}]}]
+    return connection.call("DeleteShareGroupState", 0, group_id="absent", topics=topics)["results"][0]["partitions"]
+
+
 def wait_for_coordinators(port):
     def are_loaded():
         groups = connection.call("DescribeGroups", 5, groups=BARRIER_GROUPS)["groups"]
         transactions = connection.call("DescribeTransactions", 0, transactional_ids=["barrier"])["transaction_states"]
-        return not {entry["error_code"] for entry in groups + transactions} & COORDINATOR_NOT_READY
+        shares = wait_for_share_coordinator(connection)
+        return not {entry["error_code"] for entry in groups + transactions + shares} & COORDINATOR_NOT_READY
 
     connection = Connection(port)
     poll(are_loaded, "the coordinators to load")

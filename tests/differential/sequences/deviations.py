@@ -1,9 +1,12 @@
 """The cases in which Cordwood differs from Kafka on purpose. docs/compat.md gives the reasons.
 
 A rule turns Kafka's observation of a step into the one that Cordwood must produce, so the case is still checked.
+A rule that returns True ends the comparison, because the two brokers are in different states from then on.
 """
 
 import copy
+
+from sequences import share_deviations, streams_deviations
 
 UNKNOWN_SERVER_ERROR, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS = -1, 25, 27
 
@@ -29,6 +32,37 @@ def write_each_tombstone_once(expected, actual):
         single = [record for i, record in enumerate(records) if record.get("value", True) or record not in records[:i]]
         if actual["records"].get(log) == single:
             expected["records"][log] = single
+
+
+def write_tombstones_of_forgotten_group(steps, number, expected, actual):
+    """A JoinGroup with an unknown member id makes Kafka forget an empty consumer group, without writing tombstones."""
+    request = steps[number]["request"]
+
+    def is_rejected_join(index, step):
+        error = step["observation"]["responses"].get(str(index), {}).get("error_code")
+        is_join = step["api"] == "JoinGroup" and step["request"]["group_id"] == request["group_id"]
+        return is_join and error == UNKNOWN_MEMBER_ID
+
+    if steps[number]["api"] != "JoinGroup" or not any(is_rejected_join(*entry) for entry in enumerate(steps[:number])):
+        return
+    types = ["ConsumerGroupTargetAssignmentMetadata", "ConsumerGroupPartitionMetadata", "ConsumerGroupMetadata"]
+    tombstones = [{"type": name, "key": {"group_id": request["group_id"]}, "value": None} for name in types]
+    for log, records in expected["records"].items():
+        if actual["records"].get(log) == [*tombstones, *records]:
+            expected["records"][log] = actual["records"][log]
+
+
+def delete_groups_in_request_order(step, expected, actual):
+    """Kafka can write the tombstones of several groups in another order. Within a group, the order must be equal."""
+    if step["api"] != "DeleteGroups":
+        return
+
+    def by_group(records):
+        return sorted(records, key=lambda record: record["key"].get("group", record["key"].get("group_id")))
+
+    for log, records in expected["records"].items():
+        if by_group(actual["records"].get(log, [])) == by_group(records):
+            expected["records"][log] = actual["records"].get(log, [])
 
 
 def upgrade_differently(steps, number, expected, actual):
@@ -74,5 +108,13 @@ def for_cordwood(steps, number, actual):
     expected = copy.deepcopy(steps[number]["observation"])
     respond_to_abandoned_requests(steps, number, expected, actual)
     write_each_tombstone_once(expected, actual)
-    diverging_rules = upgrade_differently, assign_nothing_without_subscription
+    write_tombstones_of_forgotten_group(steps, number, expected, actual)
+    delete_groups_in_request_order(steps[number], expected, actual)
+    share_deviations.word_errors_by_batch(steps, number, expected, actual)
+    diverging_rules = (
+        upgrade_differently,
+        assign_nothing_without_subscription,
+        *share_deviations.DIVERGING_RULES,
+        *streams_deviations.DIVERGING_RULES,
+    )
     return expected, not any(rule(steps, number, expected, actual) for rule in diverging_rules)

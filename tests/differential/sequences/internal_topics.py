@@ -1,9 +1,11 @@
-"""Follows __consumer_offsets and __transaction_state, and reports the records that one sequence causes."""
+"""Follows the coordinators' topics, and reports the records that one sequence causes."""
 
 import itertools
 
 from sequences import records
 from sequences.names import canonical
+
+PREPARE_COMMIT, PREPARE_ABORT = 2, 3
 
 
 class InternalTopics:
@@ -13,6 +15,7 @@ class InternalTopics:
         self.names = names
         self.owners = set(owners)
         self.resolved_regexes = frozenset()  # of (group id, regular expression)
+        self.unfinished = frozenset()  # of (record type, owner), where the last such record announces another one
         topics = [
             {"name": topic, "partitions": [{"partition_index": i, "timestamp": -1} for i in range(count)]}
             for topic, count in partition_counts.items()
@@ -56,6 +59,8 @@ class InternalTopics:
             if record["type"] == "ConsumerGroupRegularExpression":
                 entry = {(owner, *rest)}
                 self.resolved_regexes = self.resolved_regexes | entry if value else self.resolved_regexes - entry
+            entry = {(record["type"], owner)}
+            self.unfinished = self.unfinished | entry if announces_another(record) else self.unfinished - entry
             yield {**record, **producer} if batch["attributes"] & records.TRANSACTIONAL else record
 
     def comparable(self, found):
@@ -69,8 +74,16 @@ class InternalTopics:
         return logs
 
 
+def announces_another(record):
+    """Whether the broker writes a further record by itself: when it has written markers, or created share state."""
+    value = record["value"] or {}
+    return value.get("transaction_status") in (PREPARE_COMMIT, PREPARE_ABORT) or bool(value.get("initializing_topics"))
+
+
 def run_of(record):
-    """Each removed member has several tombstones, which stay in their order."""
+    """Each removed member has several tombstones, which stay in their order. So do a share partition's records."""
+    if record["type"] in ("ShareSnapshot", "ShareUpdate"):
+        return "share state"
     return "removed members" if "member_id" in record.get("key", {}) and record["value"] is None else record["type"]
 
 

@@ -2,12 +2,19 @@
 
 import functools
 
-from sequences import brokers, timeouts
+from sequences import brokers, share_scripts, timeouts
 from sequences.admin import Admin
 from sequences.classic import ClassicMembers
 from sequences.consumers import CONSUMER_MEMBER, ConsumerMembers
+from sequences.group_types import Visitors
 from sequences.offsets import Offsets
 from sequences.producers import Producer
+from sequences.share_consumers import ShareConsumers
+from sequences.share_groups import ShareMembers, ShareOffsets
+from sequences.share_logs import ShareLogs
+from sequences.share_state import ShareStateClient
+from sequences.streams import StreamsMembers
+from sequences.topologies import Topologies
 from sequences.transaction_tools import TransactionTools
 
 FIXED_TOPICS = list(brokers.FIXED_TOPICS)
@@ -135,6 +142,101 @@ def vanishing_members(world):
     return {}
 
 
+def share_group(world):
+    world.features.append("share")
+    world.topics |= brokers.FIXED_TOPICS
+    group_id = add_groups(world)
+    common = [world.some(FIXED_TOPICS)] if world.chance(0.5) else None
+    members = ShareMembers(world, group_id, [common or [FIXED_TOPICS[:1], FIXED_TOPICS[1:], FIXED_TOPICS]] * 5)
+    return {**members.actions(), **ShareOffsets(world).actions(), **scaled(Offsets(world).actions(), 0.4)}
+
+
+def share_group_with_changes(world):
+    """Topics grow, disappear and return. Their ids are random, so no two members subscribe to the same one."""
+    world.features.append("share")
+    group_id = add_groups(world)
+    admin = Admin(world, topic_count=2)
+    first, second = ([topic] for topic in admin.own_topics)
+    members = ShareMembers(world, group_id, world.pick([[first, second, first + second]], [[first], [second]]))
+    changes = {admin.add_partitions: 5, admin.delete_topic: 3, admin.create_topics: 5}
+    return {**members.actions(), **changes, **ShareOffsets(world).actions(), Offsets(world).delete_groups: 3}
+
+
+def share_delivery(world, has_transactions=False, has_few_locks=False):
+    world.features.append("share")
+    group_id = world.add_group()
+    admin = Admin(world, topic_count=world.pick(1, 1, 2), max_partitions=world.pick(1, 2))
+    logs = ShareLogs(world, admin, has_transactions, batch_sizes=(7, 30, 45, 120) if has_few_locks else (1, 2, 3, 5, 9))
+    consumers = ShareConsumers(world, group_id, logs, has_few_locks)
+    return {**consumers.actions(), **logs.actions()}
+
+
+def share_edge_cases(world):
+    world.features.append("share")
+    world.setup += (functools.partial(script, share_scripts.Script(world)) for script in share_scripts.SCRIPTS)
+    return {}
+
+
+def share_state(world):
+    world.features.append("share")
+    world.topics |= brokers.FIXED_TOPICS
+    return ShareStateClient(world, world.add_group()).actions()
+
+
+def streams(world):
+    world.features.append("streams")
+    world.topics |= brokers.FIXED_TOPICS
+    group_id = add_groups(world)
+    topologies = Topologies(world, FIXED_TOPICS, Admin(world, topic_count=world.pick(0, 1, 1)))
+    members = StreamsMembers(world, group_id, world.pick(2, 3, 3, 5), topologies)
+    return {**members.actions(), **scaled(Offsets(world).actions(), 0.7)}
+
+
+def streams_exactly_once(world):
+    """Transactions commit offsets for the members of a streams group."""
+    world.features.append("streams")
+    group_id = add_groups(world)
+    admin = Admin(world, topic_count=2)
+    actions = transactional_actions(world, admin, level=world.pick(1, 2))
+    members = StreamsMembers(world, group_id, 2, Topologies(world, admin.own_topics, admin))
+    offsets = Offsets(world)
+    return {**actions, members.act: 45, **scaled(offsets.actions(), 0.5), offsets.fetch: 8}
+
+
+def streams_with_changes(world):
+    """Source topics grow, disappear and return, and so do internal topics."""
+    world.features.append("streams")
+    group_id = add_groups(world)
+    admin = Admin(world, topic_count=2)
+    topologies = Topologies(world, admin.own_topics, admin)
+    # With endpoints, a missing topic soon ends the comparison (see deviations.py).
+    members = StreamsMembers(world, group_id, world.pick(1, 2, 3), topologies, has_endpoints=world.chance(0.25))
+    changes = {admin.add_partitions: 2, admin.delete_topic: 1.5, admin.create_topics: 5, topologies.delete_topic: 3}
+    return {**members.actions(), **changes, **scaled(Offsets(world).actions(), 0.4)}
+
+
+def streams_topologies(world):
+    world.features.append("streams")
+    world.topics |= brokers.FIXED_TOPICS
+    topologies = Topologies(world, FIXED_TOPICS, Admin(world, topic_count=1))
+    return {StreamsMembers(world, world.add_group(), 1, topologies).try_topology: 1}
+
+
+def group_types(world):
+    """Clients of all four types use one group id."""
+    world.features += ["share", "streams"]
+    world.topics |= brokers.FIXED_TOPICS
+    visitors = Visitors(world, add_groups(world))
+    return {**visitors.actions(), **Offsets(world).actions(), **scaled(ShareOffsets(world).actions(), 0.6)}
+
+
+def vanishing_share_and_streams_members(world):
+    world.features += ["share", "streams"]
+    scripts = timeouts.SHARE_AND_STREAMS_SCRIPTS
+    world.setup += (functools.partial(script, timeouts.Script(world)) for script in scripts)
+    return {}
+
+
 KINDS = {
     "transactions1": functools.partial(transactions, level=1),
     "transactions2": functools.partial(transactions, level=2),
@@ -145,4 +247,17 @@ KINDS = {
     "migration": migration,
     "exactly_once": exactly_once,
     "vanishing_members": vanishing_members,
+    "share_group": share_group,
+    "share_group_with_changes": share_group_with_changes,
+    "share_delivery": share_delivery,
+    "share_transactions": functools.partial(share_delivery, has_transactions=True),
+    "share_few_locks": functools.partial(share_delivery, has_few_locks=True),
+    "share_edge_cases": share_edge_cases,
+    "share_state": share_state,
+    "streams": streams,
+    "streams_with_changes": streams_with_changes,
+    "streams_exactly_once": streams_exactly_once,
+    "streams_topologies": streams_topologies,
+    "group_types": group_types,
+    "vanishing_share_and_streams_members": vanishing_share_and_streams_members,
 }

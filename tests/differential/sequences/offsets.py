@@ -1,5 +1,7 @@
 """Requests that every type of group serves: committing, fetching and deleting offsets; listing and deleting groups."""
 
+from sequences.session import DESCRIBE_APIS
+
 STATES = [
     "Empty",
     "Stable",
@@ -101,11 +103,15 @@ class Offsets:
         w = self.world
         states = w.some([*STATES, "nonsense"]) if w.chance(0.4) else []
         types = w.some(["classic", "Consumer", "share", "nonsense"], 2) if w.chance(0.4) else []
+        if "streams" in w.features:
+            states += w.pick([], [], ["NotReady"], ["not_ready"])
+            types += w.pick([], ["streams"])
         w.send("ListGroups", states_filter=states, types_filter=types)
 
     def describe_groups(self):
         w = self.world
-        api, field = w.pick(("DescribeGroups", "groups"), ("ConsumerGroupDescribe", "group_ids"))
+        modern = ["ConsumerGroupDescribe", *(DESCRIBE_APIS.values() if w.features else [])]
+        api, field = w.pick(("DescribeGroups", "groups"), *((api, "group_ids") for api in modern))
         w.send(api, include_authorized_operations=w.chance(0.3), **{field: self.group_ids()})
 
     def find_coordinator(self):

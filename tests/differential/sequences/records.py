@@ -10,6 +10,7 @@ from sequences.connection import coder, schemas
 
 OFFSETS_TOPIC = "__consumer_offsets"
 TRANSACTIONS_TOPIC = "__transaction_state"
+SHARE_STATE_TOPIC = "__share_group_state"
 TRANSACTIONAL = 0x10
 CONTROL = 0x20
 BATCH_HEADER = struct.Struct(">qiibIhiqqqhii")
@@ -80,7 +81,9 @@ def decode_batches(content):
 def record_type(topic, number):
     if topic == TRANSACTIONS_TOPIC:
         return "TransactionLog"
-    prefixes = ("OffsetCommit", "GroupMetadata", "ConsumerGroup")
+    if topic == SHARE_STATE_TOPIC:
+        return ("ShareSnapshot", "ShareUpdate")[number]
+    prefixes = ("OffsetCommit", "GroupMetadata", "ConsumerGroup", "ShareGroup", "StreamsGroup")
     keys = (m for (kind, name), m in schemas().items() if kind == "data" and name.startswith(prefixes))
     return next(m.name.removesuffix("Key") for m in keys if m.number == number and m.name.endswith("Key"))
 

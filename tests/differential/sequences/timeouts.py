@@ -2,8 +2,10 @@
 
 from sequences import brokers, records
 from sequences.admin import Admin
-from sequences.consumers import UNCHANGED
+from sequences.consumers import LEAVE_TEMPORARILY, UNCHANGED
 from sequences.names import as_hex
+from sequences.streams import NO_TASKS, join_request, tasks_of
+from sequences.topologies import internal_topic, subtopology
 
 TOPICS = ["fixed-a"]
 
@@ -77,7 +79,64 @@ class Script:
         self.classic_heartbeat(self.join("~b", "~b", until=self.until_members(1), **self.short_timeout()))
         self.heartbeat("~a", other["member_epoch"])
 
+    def configure_short_session(self, group_type):
+        configs = {f"{group_type}.session.timeout.ms": brokers.SHORT_MS, f"{group_type}.heartbeat.interval.ms": 5}
+        Admin(self.world).configure_group(self.group_id, configs)
 
+    def share_heartbeat(self, member_id, epoch=0, until=None):
+        request = {"group_id": self.group_id, "member_id": member_id, "member_epoch": epoch}
+        return self.world.send("ShareGroupHeartbeat", until=until, subscribed_topic_names=TOPICS, **request)
+
+    def streams_heartbeat(self, member_id, epoch=0, until=None, **fields):
+        if epoch == 0:
+            topology = {"subtopologies": [subtopology("0", TOPICS)]}
+            instance_id = self.world.pick(None, f"instance{member_id}")
+            fields = {**join_request(topology, f"process{member_id}"), "instance_id": instance_id, **fields}
+        request = {"group_id": self.group_id, "member_id": member_id, "member_epoch": epoch, **fields}
+        return self.world.send("StreamsGroupHeartbeat", until=until, **request)
+
+    def share_member_vanishes(self):
+        """The timeout is shortened after the first member has joined, so that it cannot race with the state's setup."""
+        other = self.share_heartbeat("~a")
+        self.configure_short_session("share")
+        self.share_heartbeat("~b", self.share_heartbeat("~b", until=self.until_members(1))["member_epoch"])
+        self.share_heartbeat("~a", other["member_epoch"], until=self.until_members(0))
+
+    def streams_member_vanishes(self):
+        self.configure_short_session("streams")
+        for member_id in ("~a", "~b"):
+            joined = self.streams_heartbeat(member_id, until=self.until_members(0), shutdown_application=True)
+            self.streams_heartbeat(member_id, joined["member_epoch"])
+
+    def streams_member_returns_after_shutdown(self):
+        self.streams_heartbeat("~a", instance_id="instance")
+        self.streams_heartbeat("~a", LEAVE_TEMPORARILY, instance_id="instance", shutdown_application=True)
+        self.streams_heartbeat("~b", self.streams_heartbeat("~b", instance_id="instance")["member_epoch"])
+
+    def streams_member_does_not_revoke(self):
+        slow = self.streams_heartbeat("~a", rebalance_timeout_ms=brokers.SHORT_MS)
+        other = self.streams_heartbeat("~b")
+        self.streams_heartbeat("~a", slow["member_epoch"], until=self.until_members(1), **tasks_of(slow))
+        self.streams_heartbeat("~a", slow["member_epoch"])
+        self.streams_heartbeat("~b", other["member_epoch"])
+
+    def streams_member_reports_invalid_task(self):
+        """The rejected heartbeat is the first to see the new internal topic, which the description then shows."""
+        changelog = internal_topic(f"{self.world.name}-changelog", 0)
+        topology = {"subtopologies": [subtopology("0", TOPICS, [changelog])]}
+        Admin(self.world).create_topics([f"{self.world.name}-unused"])  # From here on, topic ids are random.
+        joined = self.streams_heartbeat("~a", topology=topology)
+        invalid = [{"subtopology_id": "0", "partitions": [99]}]
+        self.streams_heartbeat("~a", joined["member_epoch"], **NO_TASKS | {"active_tasks": invalid})
+
+
+SHARE_AND_STREAMS_SCRIPTS = [
+    Script.share_member_vanishes,
+    Script.streams_member_vanishes,
+    Script.streams_member_returns_after_shutdown,
+    Script.streams_member_does_not_revoke,
+    Script.streams_member_reports_invalid_task,
+]
 SCRIPTS = [
     Script.only_classic_member_vanishes,
     Script.classic_follower_vanishes,

@@ -1,11 +1,12 @@
 """Records a sequence on one broker, replays it on another and describes the first difference.
 
-A transcript is plain JSON: {"name", "groups", "transactional_ids", "steps"}. Each step holds its "observation".
+A transcript is plain JSON: {"name", "groups", "transactional_ids", "features", "steps"}. Each step holds its
+"observation".
 """
 
 import json
 
-from sequences import deviations, kinds
+from sequences import deviations, kinds, known_differences
 from sequences.session import Session
 from sequences.world import World
 
@@ -15,14 +16,14 @@ MISSING = "<missing>"
 def record(name, port):
     """Generates the sequence `name`, which is KIND-SEED. The generator reacts to this broker's responses."""
     world = World(name)
-    actions = kinds.KINDS[name.rsplit("-", 1)[0]](world)
-    with Session(port, world.groups, world.transactional_ids) as session:
+    actions = (kinds.KINDS | known_differences.KINDS)[name.rsplit("-", 1)[0]](world)
+    with Session(port, world.groups, world.transactional_ids, world.features) as session:
         try:
             world.play(session, actions)
         except (TimeoutError, ConnectionError) as error:
             error.add_note(f"while recording {name}:\n{listing(world.steps)}")
             raise
-    return {"name": name, "groups": world.groups, "transactional_ids": world.transactional_ids, "steps": world.steps}
+    return {part: getattr(world, part) for part in ("name", "groups", "transactional_ids", "features", "steps")}
 
 
 def differences(expected, actual, path=""):
@@ -62,7 +63,7 @@ def listing(steps):
 def replay(transcript, port, product="cordwood"):
     """Yields (step number, report) for each step at which the broker differs from the transcript."""
     steps = transcript["steps"]
-    with Session(port, transcript["groups"], transcript["transactional_ids"]) as session:
+    with Session(port, transcript["groups"], transcript["transactional_ids"], transcript["features"]) as session:
         for number, step in enumerate(steps):
             request = f"{number:3} {step['api']} v{step['version']}: {brief(step['request'])}"
             try:

@@ -4,6 +4,7 @@ import random
 
 from sequences import brokers
 from sequences.connection import schemas
+from sequences.session import DISCONNECT
 
 STEPS = 80
 ODD_SUFFIXES = ["", "", "", "", " with spaces\tand\nlines", "/../é\U0001f332", "\0%s{}", "x" * 400]
@@ -15,6 +16,7 @@ class World:
         self.random = random.Random(name)
         self.groups = []
         self.transactional_ids = []
+        self.features = []  # "share" and "streams", if groups of these types take part
         self.topics = {}  # name -> partition count, as last created
         self.topic_ids = {name: f"<topic {name}>" for name in brokers.TOPIC_IDS}
         self.generations = {}  # classic group -> the last generation that a JoinGroup response had
@@ -31,12 +33,12 @@ class World:
         while actions and len(self.steps) < STEPS:
             self.weighted(actions)()
 
-    def send(self, api, version=None, /, client="tester", until=None, **request):
+    def send(self, api, version=None, /, client="tester", until=None, connection=None, may_wait=False, **request):
         """Returns the response, or None if the broker holds it back. The default is a random version."""
         version = self.version(api) if version is None else version
         step = {"api": api, "version": version, "client": client, "request": request}
-        if until:
-            step["until"] = until
+        options = {"until": until, "connection": connection, "may_wait": may_wait}
+        step |= {name: value for name, value in options.items() if value}
         self.steps.append(step)
         step["observation"] = self.session.run(step)
         responses = step["observation"]["responses"]
@@ -44,6 +46,9 @@ class World:
             for listener in self.listeners:
                 listener(self.steps[int(number)], response)
         return responses.get(str(len(self.steps) - 1))
+
+    def disconnect(self, connection):
+        self.send(DISCONNECT, 0, client=connection, connection=connection)
 
     def chance(self, probability):
         return self.random.random() < probability

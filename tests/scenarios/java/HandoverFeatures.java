@@ -65,7 +65,6 @@ class HandoverFeatures {
                 case "consumer-group" ->
                         consumeAndStay("consumer-group", "consumer", Map.of("group.instance.id", "a"));
                 case "share-group" -> createShareGroup();
-                case "streams-group" -> runStreams();
                 default -> { }
             }
         }
@@ -78,6 +77,7 @@ class HandoverFeatures {
                 case "open-transaction" -> leaveTransactionOpen();
                 case "classic-group" ->
                         consumeAndStay("classic-group", "classic", Map.of("session.timeout.ms", 900000));
+                case "streams-group" -> runStreams();
                 case "acls" -> createAcls();
                 case "scram" -> createScramUsers();
                 case "quotas" -> createQuotas();

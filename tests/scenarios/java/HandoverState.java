@@ -17,7 +17,7 @@ import org.apache.kafka.common.quota.ClientQuotaFilter;
 
 /** Reads a broker's state through Kafka's clients into a flat map, so that two states can be compared key by key. */
 class HandoverState {
-    /** The part that Cordwood serves too: records, offsets, classic and consumer groups, and transactions. */
+    /** The part that is compared on both brokers: records, offsets, groups and transactions. */
     static Map<String, Object> served(String address) throws Exception {
         Map<String, Object> state = new TreeMap<>();
         try (Admin admin = Admin.create(HandoverFeatures.settings(address, Map.of()))) {
@@ -28,11 +28,11 @@ class HandoverState {
                 }
             }
             for (GroupListing group : admin.listGroups().all().get()) {
+                addGroup(admin, group, state);
                 if (group.type().orElseThrow() == GroupType.SHARE) continue;
                 var offset = admin.listConsumerGroupOffsets(group.groupId()).partitionsToOffsetAndMetadata().get()
                         .get(HandoverFeatures.ORDERS);
                 if (offset != null) state.put("offset " + group.groupId(), List.of(offset.offset(), offset.metadata()));
-                if (isServed(group)) addGroup(admin, group, state);
             }
             List<String> transactionalIds = admin.listTransactions().all().get().stream()
                     .map(listing -> listing.transactionalId()).toList();
@@ -46,9 +46,6 @@ class HandoverState {
     static Map<String, Object> full(String address, List<String> features) throws Exception {
         Map<String, Object> state = served(address);
         try (Admin admin = Admin.create(HandoverFeatures.settings(address, Map.of()))) {
-            for (GroupListing group : admin.listGroups().all().get()) {
-                if (!isServed(group)) addGroup(admin, group, state);
-            }
             admin.describeUserScramCredentials().all().get()
                     .forEach((user, description) -> state.put("scram " + user, description.toString()));
             admin.describeClientQuotas(ClientQuotaFilter.all()).entities().get()
@@ -67,10 +64,6 @@ class HandoverState {
         return state;
     }
 
-    private static boolean isServed(GroupListing group) {
-        return List.of(GroupType.CLASSIC, GroupType.CONSUMER).contains(group.type().orElseThrow());
-    }
-
     private static void addGroup(Admin admin, GroupListing group, Map<String, Object> state) throws Exception {
         String id = group.groupId();
         GroupType type = group.type().orElseThrow();
@@ -79,15 +72,18 @@ class HandoverState {
         state.put("type " + id, type.toString());
         switch (type) {
             case SHARE -> {
-                state.put("group " + id, admin.describeShareGroups(List.of(id)).all().get().get(id).toString());
+                var description = admin.describeShareGroups(List.of(id)).all().get().get(id);
+                state.put("group " + id, description.toString().replace(description.coordinator().toString(), "node"));
                 var offsets = admin.listShareGroupOffsets(Map.of(id, new ListShareGroupOffsetsSpec())).all().get();
                 state.put("share offset " + id, offsets.get(id).get(HandoverFeatures.ORDERS).startOffset());
                 ConfigResource resource = new ConfigResource(ConfigResource.Type.GROUP, id);
                 state.put("group setting " + id, admin.describeConfigs(List.of(resource)).all().get().get(resource)
                         .get("share.auto.offset.reset").value());
             }
-            case STREAMS ->
-                    state.put("group " + id, admin.describeStreamsGroups(List.of(id)).all().get().get(id).toString());
+            case STREAMS -> {
+                var description = admin.describeStreamsGroups(List.of(id)).all().get().get(id);
+                state.put("group " + id, description.toString().replace(description.coordinator().toString(), "node"));
+            }
             default -> {
                 var description = admin.describeConsumerGroups(List.of(id)).all().get().get(id);
                 state.put("group " + id, description.toString().replace(description.coordinator().toString(), "node"));

@@ -7,7 +7,11 @@ import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThr
 import org.apache.kafka.streams.kstream.*;
 import org.apache.kafka.streams.state.BuiltInDslStoreSuppliers;
 
-/** A word count and a join with exactly_once_v2, for test_streams.py: StreamsApplication ADDRESS STATE_DIRECTORY */
+/**
+ * A word count and a join with exactly_once_v2, for test_streams.py: StreamsApplication ADDRESS STATE_DIRECTORY [HOST]
+ *
+ * <p>With HOST it uses a streams group, advertises that name for interactive queries, and prints which tasks it has.
+ */
 public class StreamsApplication {
     static Topology topology() {
         StreamsBuilder builder = new StreamsBuilder();
@@ -28,7 +32,21 @@ public class StreamsApplication {
         return builder.build();
     }
 
-    public static void main(String[] args) {
+    /** Prints "tasks: ACTIVE STANDBY HOSTS" whenever one of these counts changes. HOSTS run some active task. */
+    static void reportTasks(KafkaStreams streams) throws InterruptedException {
+        for (String last = ""; !streams.state().hasStartedOrFinishedShuttingDown(); Thread.sleep(100)) {
+            if (streams.state() != KafkaStreams.State.RUNNING) continue;
+            var threads = streams.metadataForLocalThreads();
+            String report = "tasks: " + threads.stream().mapToInt(thread -> thread.activeTasks().size()).sum()
+                    + " " + threads.stream().mapToInt(thread -> thread.standbyTasks().size()).sum()
+                    + " " + streams.metadataForAllStreamsClients().stream().filter(host -> !host.topicPartitions().isEmpty()).count();
+            if (!report.equals(last)) System.out.println(report);
+            last = report;
+        }
+    }
+
+    public static void main(String[] args) throws InterruptedException {
+        boolean usesStreamsGroup = args.length > 2;
         Properties settings = new Properties();
         settings.put("application.id", "application");
         settings.put("bootstrap.servers", args[0]);
@@ -38,8 +56,14 @@ public class StreamsApplication {
         settings.put("default.value.serde", Serdes.StringSerde.class);
         // Without a cache every update of a count is emitted, so the test can predict the whole output.
         settings.put("statestore.cache.max.bytes", 0);
-        settings.put("session.timeout.ms", 3000);
-        settings.put("heartbeat.interval.ms", 200);
+        if (usesStreamsGroup) {
+            settings.put("group.protocol", "streams");
+            // Nothing connects to this address.
+            settings.put("application.server", args[2] + ":1");
+        } else {
+            settings.put("session.timeout.ms", 3000);
+            settings.put("heartbeat.interval.ms", 200);
+        }
         settings.put("fetch.max.wait.ms", 100);
         settings.put("reconnect.backoff.max.ms", 200);
         settings.put("retry.backoff.max.ms", 200);
@@ -52,5 +76,6 @@ public class StreamsApplication {
         });
         Runtime.getRuntime().addShutdownHook(new Thread(streams::close));
         streams.start();
+        if (usesStreamsGroup) reportTasks(streams);
     }
 }

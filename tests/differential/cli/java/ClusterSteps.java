@@ -36,6 +36,7 @@ class ClusterSteps {
     private static final Map<String, Admin> ADMINS = new ConcurrentHashMap<>();
     private static final Map<String, KafkaProducer<byte[], byte[]>> PRODUCERS = new ConcurrentHashMap<>();
     private static final Map<String, Member> MEMBERS = new ConcurrentHashMap<>();
+    private static final Map<String, HeartbeatMember> HEARTBEAT_MEMBERS = new ConcurrentHashMap<>();
 
     static void act(JsonNode step) throws Exception {
         String server = step.get("server").asText();
@@ -75,6 +76,9 @@ class ClusterSteps {
     private static void leave(String prefix) throws InterruptedException {
         for (String key : Set.copyOf(MEMBERS.keySet())) {
             if (key.startsWith(prefix)) MEMBERS.remove(key).leave();
+        }
+        for (String key : Set.copyOf(HEARTBEAT_MEMBERS.keySet())) {
+            if (key.startsWith(prefix)) HEARTBEAT_MEMBERS.remove(key).leave();
         }
     }
 
@@ -221,7 +225,14 @@ class ClusterSteps {
         if (step.has("instance")) properties.put("group.instance.id", step.get("instance").asText());
         List<String> topics = new ArrayList<>();
         for (JsonNode topic : step.get("topics")) topics.add(topic.asText());
-        MEMBERS.put(server + " " + group + " " + step.get("client").asText(), new Member(properties, topics));
+        String client = step.get("client").asText();
+        String key = server + " " + group + " " + client;
+        String protocol = step.get("protocol").asText();
+        if (protocol.equals("share") || protocol.equals("streams")) {
+            HEARTBEAT_MEMBERS.put(key, new HeartbeatMember(server, protocol, group, client, topics));
+        } else {
+            MEMBERS.put(key, new Member(properties, topics));
+        }
     }
 
     // Leaves a transaction open, with the records given; without any, the id has only its producer id.

@@ -1,5 +1,6 @@
 // Runs the commands of ../../client_driver.py with a Go client: go-client-driver franz-go|sarama ADDRESS
 // Runs the jobs of ../../job_driver.py: go-client-driver jobs franz-go|sarama
+// Runs a worker of ../../share_workers.py: go-client-driver share ADDRESS GROUP TOPIC
 package main
 
 import (
@@ -24,6 +25,10 @@ func number(word string) int {
 func main() {
 	if os.Args[1] == "jobs" {
 		runJobs(os.Args[2])
+		return
+	}
+	if os.Args[1] == "share" {
+		runShareWorker(os.Args[2], os.Args[3], os.Args[4])
 		return
 	}
 	clients := map[string]func(address string) map[string]command{"franz-go": franzCommands, "sarama": saramaCommands}
