@@ -16,7 +16,7 @@ from .peers import TITLES
 from .results import Results
 from .session import Session
 
-SUITES = [name for name in ("raw", "scaling", "clients") if any(Path(__file__).parent.glob(f"{name}*"))]
+SUITES = ["raw", "scaling", "clients", "share"]
 REPORT = "report"
 
 

@@ -16,14 +16,19 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.Metric;
 import org.apache.kafka.common.MetricName;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
@@ -156,6 +161,69 @@ public class JavaWorker {
         }
     }
 
+    static class ShareMember implements Client {
+        final KafkaShareConsumer<byte[], byte[]> consumer;
+        final boolean isExplicit;
+        final AtomicLong remaining;  // of the whole group
+        final AtomicReference<Exception> failure = new AtomicReference<>();
+
+        ShareMember(String topic, Properties settings, AtomicLong remaining) {
+            this.remaining = remaining;
+            isExplicit = settings.getProperty("share.acknowledgement.mode").equals("explicit");
+            consumer = new KafkaShareConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+            consumer.setAcknowledgementCommitCallback((offsets, error) -> failure.compareAndSet(null, error));
+            consumer.subscribe(List.of(topic));
+        }
+
+        /** Returns the bytes of the values that one poll received. */
+        long poll() {
+            long bytes = 0;
+            var records = consumer.poll(Duration.ofMillis(10));
+            for (var record : records) {
+                if (record.deliveryCount().orElseThrow() != 1) throw new IllegalStateException("redelivered: " + record);
+                if (isExplicit) consumer.acknowledge(record);
+                bytes += record.value().length;
+            }
+            remaining.addAndGet(-records.count());
+            return bytes;
+        }
+
+        public long run() throws Exception {
+            long bytes = 0;
+            while (remaining.get() > 0) bytes += poll();
+            consumer.commitSync();
+            if (failure.get() != null) throw failure.get();
+            return bytes;
+        }
+
+        public long requests() {
+            return metric(consumer.metrics(), "consumer-share-fetch-manager-metrics", "fetch-total");
+        }
+
+        public void close() {
+            consumer.close();
+        }
+    }
+
+    /** Returns the members of a new share group once each has fetched, and they have consumed the empty records. */
+    static List<ShareMember> joinShareGroup(Properties options, Properties settings) throws Exception {
+        try (Admin admin = Admin.create(Map.of("bootstrap.servers", settings.get("bootstrap.servers")))) {
+            var group = new ConfigResource(ConfigResource.Type.GROUP, settings.getProperty("group.id"));
+            var earliest = new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET);
+            admin.incrementalAlterConfigs(Map.of(group, List.of(earliest))).all().get();
+        }
+        AtomicLong remaining = new AtomicLong(Long.parseLong(options.getProperty("partitions")));
+        List<ShareMember> members = new ArrayList<>();
+        while (members.size() < Integer.parseInt(options.getProperty("members"))) {
+            members.add(new ShareMember(options.getProperty("topic"), settings, remaining));
+        }
+        while (remaining.get() > 0 || members.stream().anyMatch(member -> member.requests() == 0)) {
+            members.forEach(ShareMember::poll);
+        }
+        remaining.set(Long.parseLong(options.getProperty("records")));
+        return members;
+    }
+
     static List<Event> readEvents(String file) throws Exception {
         List<Event> events = new ArrayList<>();
         for (String line : Files.readAllLines(Path.of(file))) {
@@ -196,6 +264,7 @@ public class JavaWorker {
             switch (words[0]) {
                 case "producer" -> clients.add(new Producer(events, options, settings));
                 case "consumer" -> clients.add(new Consumer(options, settings));
+                case "share-group" -> clients.addAll(joinShareGroup(options, settings));
                 case "requests" -> result = clients.stream().mapToLong(Client::requests).sum();
                 case "run" -> result = inParallel(clients, Client::run);
                 case "close" -> {

@@ -5,11 +5,12 @@ responds with one number. Any error of a client ends the worker. The commands ar
 
     producer --OPTION=VALUE... SETTING=VALUE...   connects, and sends one empty record to each partition
     consumer --OPTION=VALUE... SETTING=VALUE...   joins its group, and does not fetch yet
+    share-group --OPTION=VALUE... SETTING=VALUE...   its members join, and consume the producer's empty records
     run        runs all open clients at once, and responds with the bytes of the values acknowledged or received
     requests   responds with the number of requests that the open clients have sent
     close      closes all clients
 
-The options are those of Worker.open_producer() and Worker.open_consumer(). Consumers do not count empty records.
+The options are those of the open_ methods of Worker. Consumers do not count empty records.
 """
 
 import select
@@ -76,6 +77,11 @@ class Worker:
 
     def open_consumer(self, topic: str, settings: Settings, *, records: int) -> None:
         self._open("consumer", {"topic": topic, "records": records}, settings)
+
+    def open_share_group(self, topic: str, settings: Settings, *, partitions: int, members: int, records: int) -> None:
+        """Only for Java. The members consume `records` records in all."""
+        options = {"topic": topic, "partitions": partitions, "members": members, "records": records}
+        self._open("share-group", options, settings)
 
     def run(self) -> int:
         return self._call("run")

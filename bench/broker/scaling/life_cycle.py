@@ -116,7 +116,7 @@ def first_crash(session: Session, name: str) -> Figures:
 
 
 def restart_and_crash(session: Session, name: str) -> Figures:
-    """A clean stop leaves a snapshot in each partition. After further records, recovery must delete them all."""
+    """A clean stop leaves a snapshot in each partition. After further records, recovery must replace them all."""
     with new_broker(session, name) as broker:
         broker.create_topic()
         broker.produce()
