@@ -36,7 +36,8 @@ class Maintenance {
   Result<Retained> apply_retention(const TopicPartition& partition) const;
 
   // Compacts the log. Returns nullopt if it is clean up to the active segment. Fails with Errc::invalid if the topic is
-  // not compacted, and with Errc::locked while the cleaner works on the log.
+  // not compacted, and with Errc::locked while the cleaner is paused for the log, as during a move or a truncation.
+  // Waits for the background cleaner if that is working on the log.
   Result<std::optional<storage::CleanerStatus::Run>> compact(const TopicPartition& partition) const;
 
   // Rebuilds the offset and time indexes. Returns the number of segments.

@@ -405,15 +405,16 @@ TEST_F(CoordinatorTest, GroupsAndOffsetsSurviveCompaction) {
   EXPECT_TRUE(config.cleanup_compact);
   config.segment_bytes = {2000};
   config.min_cleanable_dirty_ratio = 0.01;
+  storage::LogCleaner& cleaner = broker->logs().cleaner();
+  cleaner.abort_and_pause(log->partition());
   log->update_config(config);
   for (int i = 0; i < 100; ++i) {
     EXPECT_EQ(commit(1, one.member_id, i), ErrorCode::NONE);
     EXPECT_EQ(commit(-1, "", i, 8, "simple"), ErrorCode::NONE);
   }
   const ByteCount before = log->size();
-  // The broker's own thread may have been quicker.
-  broker->logs().cleaner().clean_once();
-  broker->logs().cleaner().abort_and_pause(log->partition());
+  cleaner.resume(log->partition());
+  cleaner.clean_now(log->partition()).value();
   EXPECT_LT(log->size().value, before.value / 2);
   log.reset();
   broker.restart();

@@ -146,9 +146,11 @@ Result<std::optional<CleanerStatus::Run>> LogCleaner::clean_now(const TopicParti
     MutexLock lock(mu_);
     options = options_;
   }
-  const std::shared_ptr<Claim> claimed = claim(partition);
-  if (!claimed)
-    return Error{Errc::locked, fmt::format("{} is being compacted, moved or truncated", partition.to_string())};
+  const std::shared_ptr<Claim> claimed = claim_when_idle(partition);
+  if (!claimed) {
+    return Error{Errc::locked,
+                 fmt::format("{} is being deleted, moved, truncated or checked for retention", partition.to_string())};
+  }
   const auto facts = managed->log->cleanable_facts(checkpoints_.find(managed->directory, partition));
   if (!facts) {
     release(partition);
@@ -274,6 +276,20 @@ std::shared_ptr<LogCleaner::Claim> LogCleaner::claim(const TopicPartition& parti
   auto fresh = std::make_shared<Claim>();
   fresh->running = true;
   if (!claims_.emplace(partition, fresh).second) return nullptr;
+  return fresh;
+}
+
+// Waits while the cleaner itself works on the log, as it does in every round. Returns null if the log is paused.
+std::shared_ptr<LogCleaner::Claim> LogCleaner::claim_when_idle(const TopicPartition& partition) {
+  MutexLock lock(mu_);
+  for (auto held = claims_.find(partition); held != claims_.end(); held = claims_.find(partition)) {
+    const std::shared_ptr<Claim> other = held->second;
+    if (other->pauses > 0) return nullptr;
+    changed_.wait(mu_, [&] { return !other->running; });
+  }
+  auto fresh = std::make_shared<Claim>();
+  fresh->running = true;
+  claims_.emplace(partition, fresh);
   return fresh;
 }
 

@@ -91,8 +91,8 @@ class LogCleaner {
   bool clean_once();
 
   // A run over this log now, on this thread, however dirty it is. Answers the run; nothing when there is nothing to clean. Errors:
-  // not_found; invalid where cleanup.policy has no compact; locked while another run works on it or it is paused; what the run
-  // failed with.
+  // not_found; invalid where cleanup.policy has no compact; locked while it is paused; what the run
+  // failed with. If another thread of the cleaner is working on the log, this waits for it first.
   Result<std::optional<CleanerStatus::Run>> clean_now(const TopicPartition& partition);
 
   // Whether retention of the compacted logs is the cleaner's.
@@ -132,6 +132,7 @@ class LogCleaner {
   std::optional<CleaningVerdict> look_at(const ManagedLog& managed);
   void note_verdict(const TopicPartition& partition, const CleaningVerdict& verdict, TimestampMs now);
   std::shared_ptr<Claim> claim(const TopicPartition& partition);
+  std::shared_ptr<Claim> claim_when_idle(const TopicPartition& partition);
   void release(const TopicPartition& partition);
   bool clean(const Candidate& candidate, const std::shared_ptr<Claim>& claim, OffsetMap& map);
   Result<void> between(const Claim& claim, ByteCount bytes);

@@ -1,5 +1,8 @@
 #include "storage/cleaner/log_cleaner.h"
 
+#include <chrono>
+#include <future>
+
 #include "io/faulty_file_system.h"
 #include "storage/cleaner/cleaner_testing.h"
 #include "storage/manager/log_manager.h"
@@ -333,6 +336,58 @@ TEST(LogCleaner, WaitsForItsTurnAtTheDisk) {
   // Read twice and written once, at 1000 bytes a second.
   EXPECT_GT(waited.value, size.value * 5 / 2 * 1'000'000);
   EXPECT_LT(waited.value, size.value * 4 * 1'000'000);
+}
+
+// The two steps of a background round that hold a log.
+enum class BackgroundStep { compaction, retention };
+
+class CleanNowDuring : public testing::TestWithParam<BackgroundStep> {};
+
+TEST_P(CleanNowDuring, WaitsForTheBackgroundRound) {
+  World world;
+  auto log = open_log(world, compacted());
+  const auto add_dirty_segment = [&] {
+    append_keyed(*log, {{{"key", "value", world.clock.now()}}, {}});
+    log->roll().value();
+  };
+  add_dirty_segment();
+  std::optional<LogCleaner> cleaner;
+  std::future<Result<std::optional<CleanerStatus::Run>>> requested;
+  std::atomic<bool> was_requested = false;
+  const auto request_during = [&](BackgroundStep step) {
+    if (step != GetParam() || was_requested.exchange(true)) return;
+    add_dirty_segment();
+    requested = std::async(std::launch::async, [&] { return cleaner->clean_now(log->partition()); });
+    EXPECT_EQ(requested.wait_for(std::chrono::milliseconds(100)), std::future_status::timeout);
+  };
+  LogCleaner::Owner owner;
+  owner.logs = [&] { return std::vector<LogCleaner::ManagedLog>{{log, 0}}; };
+  owner.directory_failed = [](std::size_t, const Error& why) { ADD_FAILURE() << why.message(); };
+  owner.wait = [&](DurationNs) { request_during(BackgroundStep::compaction); };
+  owner.apply_retention = [&](const LogCleaner::ManagedLog&) { request_during(BackgroundStep::retention); };
+  CleanerOptions options;
+  options.io_max_bytes_per_second = 1;
+  cleaner.emplace(world.environment(), std::vector<io::Path>{"/data"}, options, owner);
+
+  EXPECT_TRUE(cleaner->clean_once());
+  ASSERT_TRUE(requested.valid());
+  const auto run = requested.get();
+  ASSERT_TRUE(run.has_value()) << run.error().message();
+  ASSERT_TRUE(run->has_value());
+  EXPECT_EQ((*run)->to, Offset{2});
+  EXPECT_EQ(records_of(*log).size(), 1U);
+}
+
+INSTANTIATE_TEST_SUITE_P(LogCleaner, CleanNowDuring,
+                         testing::Values(BackgroundStep::compaction, BackgroundStep::retention));
+
+TEST(LogCleaner, CleanNowRejectsAPausedLog) {
+  Cleaning c;
+  c.log(kA);
+  c.cleaner().abort_and_pause(kA);
+  EXPECT_EQ(c.cleaner().clean_now(kA).error().code, Errc::locked);
+  c.cleaner().resume(kA);
+  EXPECT_TRUE(c.cleaner().clean_now(kA).value().has_value());
 }
 
 TEST(LogCleaner, ANewLogInheritsNoLine) {
