@@ -8,6 +8,32 @@
 
 namespace cordwood::broker {
 
+BytesView Exchange::read_ahead() {
+  const BytesView following = request_.responder.read_ahead();
+  if (following.empty() || meter_ || min_pause_.value > 0) return {};
+  return admission_.pipeline == nullptr || admission_.pipeline->allows_merging() ? following : BytesView();
+}
+
+std::unique_ptr<protocol::Frame> Exchange::merge(std::size_t count, std::size_t size) {
+  request_count_ += count;
+  if (admission_.pipeline != nullptr) admission_.pipeline->admit_merged(*this, count);
+  return request_.responder.merge(count, size);
+}
+
+void Exchange::send_merged(protocol::Payload responses, std::span<const std::size_t> ends,
+                           const protocol::ErrorCounts& errors) {
+  CHECK(ends.size() == request_count_ && responses.pieces.size() == 1, "{} responses in {} pieces for {} requests",
+        ends.size(), responses.pieces.size(), request_count_);
+  auto& bytes = std::get<ByteVector>(responses.pieces.front());
+  std::size_t start = 0;
+  for (const std::size_t end : ends) {
+    store_be<std::int32_t>(bytes, start, static_cast<std::int32_t>(end - start - sizeof(std::int32_t)));
+    start = end;
+  }
+  complete(Ending::response, errors, ByteCount{std::ssize(bytes)});
+  request_.responder.send(std::move(responses));
+}
+
 void Exchange::answer_nothing() {
   complete(Ending::no_response, {}, ByteCount{0});
   request_.responder.send_nothing();

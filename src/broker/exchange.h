@@ -5,8 +5,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
+#include <type_traits>
 #include <utility>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/threads/spares.h"
@@ -72,6 +75,7 @@ class Exchange {
   Executor& loop() const { return *request_.peer->loop; }
   MonotonicNs received() const { return request_.received; }
   MutableBytesView body() { return request_.frame->bytes().subspan(body_at_); }
+  BytesView frame() const { return request_.frame->bytes(); }  // the header and the body
   bool pending() const { return request_.responder.pending(); }
   ByteCount request_bytes() const { return request_.frame ? ByteCount{std::ssize(request_.frame->bytes())} : released_bytes_; }
   // Frees the frame of a request that only waits for its response. body() must not be called afterwards.
@@ -93,6 +97,12 @@ class Exchange {
   void set_meter(std::shared_ptr<RequestMeter> meter) { meter_ = std::move(meter); }
   const Admission& admission() const { return admission_; }
 
+  // For a handler that handles several requests as one; see protocol::ResponseChannel. read_ahead() is empty if each
+  // request has to be throttled. After merge(), the exchange must end with answer_merged() or close().
+  BytesView read_ahead();
+  std::unique_ptr<protocol::Frame> merge(std::size_t count, std::size_t size);
+  std::size_t request_count() const { return request_count_; }
+
   // Reads the body into `into`. False when it is malformed: the connection has then been closed and the handler ends.
   // Bytes left over are ignored, as Kafka does.
   template <class Message>
@@ -113,9 +123,8 @@ class Exchange {
   template <class Message>
   void answer_as(const Message& message, std::int16_t version) {
     protocol::Encoder encoder = protocol::Encoder::for_response(Message::form(version));
-    encoder.i32(correlation_id_);
     const bool has_tags = protocol::response_header_form(Message::kApiKey, version) == protocol::Form::flexible;
-    if (has_tags) encoder.uvarint(0);
+    encode_header(encoder, correlation_id_, has_tags);
     exchange_detail::encode_message(message, encoder, version);
     protocol::Payload response = encoder.take();
     protocol::ErrorCounts errors;
@@ -127,6 +136,25 @@ class Exchange {
       if (const auto at = throttle_time_position(message, version)) set_throttle_time(response, header_size + *at, pause);
     }
     request_.responder.send(std::move(response));
+  }
+  // Sends `response_at(0)` for this request, and `response_at(i + 1)` for the one with `merged_correlation_ids[i]`.
+  // Each message is encoded before the next call, and must not have file ranges.
+  template <class ResponseAt>
+  void answer_merged(std::span<const std::int32_t> merged_correlation_ids, ResponseAt response_at) {
+    using Message = std::remove_cvref_t<std::invoke_result_t<ResponseAt, std::size_t>>;
+    protocol::Encoder encoder = protocol::Encoder::for_response(Message::form(version_));
+    const bool has_tags = protocol::response_header_form(Message::kApiKey, version_) == protocol::Form::flexible;
+    protocol::ErrorCounts errors;
+    Reused<std::vector<std::size_t>> ends;
+    for (std::size_t i = 0; i <= merged_correlation_ids.size(); ++i) {
+      const Message& message = response_at(i);
+      encoder.i32(0);  // the size, which send_merged() fills in
+      encode_header(encoder, i == 0 ? correlation_id_ : merged_correlation_ids[i - 1], has_tags);
+      exchange_detail::encode_message(message, encoder, version_);
+      count_errors(message, version_, errors);
+      ends.push_back(encoder.bytes_so_far());
+    }
+    send_merged(encoder.take(), ends, errors);
   }
   void answer_nothing();
   void close(std::string why);
@@ -140,6 +168,11 @@ class Exchange {
   }
 
  private:
+  static void encode_header(protocol::Encoder& encoder, std::int32_t correlation_id, bool has_tags) {
+    encoder.i32(correlation_id);
+    if (has_tags) encoder.uvarint(0);
+  }
+  void send_merged(protocol::Payload responses, std::span<const std::size_t> ends, const protocol::ErrorCounts& errors);
   void close_with_errors(std::string why, const protocol::ErrorCounts& errors);
   // Reports to the pipeline, and mutes the connection for the pause that it returns.
   DurationMs complete(Ending ending, const protocol::ErrorCounts& errors, ByteCount response_bytes);
@@ -151,6 +184,7 @@ class Exchange {
   std::int32_t correlation_id_;
   Reused<std::string, Exchange> client_id_;
   std::size_t body_at_;
+  std::size_t request_count_ = 1;  // including the merged ones
   Admission admission_;
   ByteCount released_bytes_;
   DurationMs min_pause_{0};

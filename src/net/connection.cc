@@ -71,6 +71,15 @@ void ConnectionChannel::close_after(std::uint64_t sequence, std::string why) {
   on_loop([sequence, why = std::move(why)](Connection& connection) mutable { connection.close_after(sequence, std::move(why)); });
 }
 
+BytesView ConnectionChannel::read_ahead(std::uint64_t sequence) {
+  return loop_.on_loop_thread() && connection_ != nullptr ? connection_->read_ahead(sequence) : BytesView();
+}
+
+std::unique_ptr<protocol::Frame> ConnectionChannel::merge(std::uint64_t sequence, std::size_t count, std::size_t size) {
+  CHECK(size > 0 && size <= read_ahead(sequence).size(), "{} bytes cannot be merged into a request", size);
+  return connection_->merge(sequence, count, size);
+}
+
 Connection::Connection(ConnectionSet& set, std::uint64_t id, std::unique_ptr<Transport> transport,
                        std::shared_ptr<const protocol::Peer> peer)
     : set_(set),
@@ -286,7 +295,26 @@ void Connection::hand_over(std::unique_ptr<protocol::Frame> frame) {
   request.peer = peer_;
   request.responder = protocol::Responder(channel_, ++sequence_);
   request.received = set_.clock().monotonic();
+  is_handing_over_ = true;
   set_.sink().handle(std::move(request));
+  is_handing_over_ = false;
+}
+
+BytesView Connection::read_ahead(std::uint64_t sequence) const {
+  if (!is_handing_over_ || sequence != sequence_ || login_ || last_request_ || unmute_timer_ != 0) return {};
+  // No whole frame within this limit is larger than socket.request.max.bytes.
+  const auto limit = std::min(FrameReader::kFirstPiece, static_cast<std::size_t>(set_.settings().request_max_bytes.value));
+  return input_.first(std::min(input_.size(), limit));
+}
+
+std::unique_ptr<protocol::Frame> Connection::merge(std::uint64_t sequence, std::size_t count, std::size_t size) {
+  Awaited* const request = find_awaited(sequence);
+  CHECK(request != nullptr, "requests were merged into one that has its response");
+  request->is_merged = true;
+  turn_left_ -= static_cast<std::int64_t>(count) * ConnectionSet::kRequestCost;
+  std::unique_ptr<protocol::Frame> frame = reader_.frame_of(input_.first(size));
+  input_ = input_.subspan(size);
+  return frame;
 }
 
 void Connection::answer(std::uint64_t sequence, protocol::Payload payload) { answered(sequence, std::move(payload)); }
@@ -323,10 +351,14 @@ Connection::Step Connection::begin_answer() {
   Answer& first = *(next++)->answer;
   if (const auto* refusal = std::get_if<Refusal>(&first)) step = end(refusal->why);
   if (auto* payload = std::get_if<protocol::Payload>(&first)) {
-    writer_.start(std::move(*payload));
+    if (awaited_.front().is_merged) {
+      writer_.start_framed(std::move(*payload));
+    } else {
+      writer_.start(std::move(*payload));
+    }
     for (; next != awaited_.end() && next->answer; ++next) {
       auto* const further = std::get_if<protocol::Payload>(&*next->answer);
-      if (further == nullptr || !writer_.join(*further)) break;
+      if (further == nullptr || !(next->is_merged ? writer_.join_framed(*further) : writer_.join(*further))) break;
     }
   }
   awaited_.erase(awaited_.begin(), next);

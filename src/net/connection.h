@@ -9,6 +9,8 @@
 // Requests that only wait for their responses can allow pipelining (ResponseChannel::allow_pipelining()). The connection
 // then keeps reading, and hands over requests of the same API until kMaxPipelinedRequests wait.
 //
+// A handler may also take further frames of the same read into its own request (ResponseChannel::merge()).
+//
 // Responses that become ready in one loop iteration leave in one system call.
 //
 // Until a SASL login has succeeded, requests are handed over strictly one at a time, and SaslLimits apply to them.
@@ -54,6 +56,8 @@ class ConnectionChannel final : public protocol::ResponseChannel,
   void allow_pipelining(std::uint64_t sequence, std::int16_t api_key) override;
   void authenticated(std::shared_ptr<const protocol::Peer> peer) override;
   void close_after(std::uint64_t sequence, std::string why) override;
+  BytesView read_ahead(std::uint64_t sequence) override;
+  std::unique_ptr<protocol::Frame> merge(std::uint64_t sequence, std::size_t count, std::size_t size) override;
   // On the loop.
   void detach() { connection_ = nullptr; }
 
@@ -92,6 +96,8 @@ class Connection final : public EventLoop::Handler {
   void allow_pipelining(std::uint64_t sequence, std::int16_t api_key);
   void authenticated(std::shared_ptr<const protocol::Peer> peer);
   void close_after(std::uint64_t sequence, std::string why);
+  BytesView read_ahead(std::uint64_t sequence) const;
+  std::unique_ptr<protocol::Frame> merge(std::uint64_t sequence, std::size_t count, std::size_t size);
 
   // Hands over no further request for `duration`. A pause that already lasts longer is kept.
   void mute(DurationMs duration);
@@ -114,6 +120,7 @@ class Connection final : public EventLoop::Handler {
   struct Awaited {
     std::optional<Answer> answer;
     std::optional<std::int16_t> pipelined_api;  // set once the request allows pipelining
+    bool is_merged = false;                     // its payload holds several responses, with their sizes
   };
 
   struct LastRequest {
@@ -177,6 +184,7 @@ class Connection final : public EventLoop::Handler {
   bool memory_wake_set_ = false;
   bool is_reading_cold_range_ = false;
   bool driving_ = false;
+  bool is_handing_over_ = false;  // the sink is handling request `sequence_`
   bool is_drive_deferred_ = false;
   bool over_ = false;
 };

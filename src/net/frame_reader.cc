@@ -106,6 +106,14 @@ std::unique_ptr<protocol::Frame> FrameReader::frame() {
   return whole;
 }
 
+std::unique_ptr<protocol::Frame> FrameReader::frame_of(BytesView bytes) {
+  CHECK(bytes.size() <= kFirstPiece, "{} bytes are too many to copy into a frame", bytes.size());
+  budget().take({std::ssize(bytes)});
+  MemoryBlock block = sources_->pool->take_small(bytes.size());
+  std::ranges::copy(bytes, block.data());
+  return std::make_unique<PooledFrame>(std::move(block), bytes.size(), bytes.size(), sources_);
+}
+
 bool FrameReader::make_room() {
   if (filled_ < block_.capacity()) return true;
   if (advance_ == Advance::minimal) return make_minimal_room();

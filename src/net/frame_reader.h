@@ -45,6 +45,8 @@ class FrameReader {
 
   // After frame_ready, once.
   std::unique_ptr<protocol::Frame> frame();
+  // Copies at most kFirstPiece bytes into a frame that counts towards the budget like any other.
+  std::unique_ptr<protocol::Frame> frame_of(BytesView bytes);
 
   bool inside_frame() const { return size_bytes_ > 0; }
   std::int32_t announced_size() const { return size_; }

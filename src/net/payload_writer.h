@@ -35,6 +35,9 @@ class PayloadWriter {
   // Takes a further response, so that both leave in one system call. Call it between start() and write(). Returns
   // false, and leaves `payload` alone, unless it is small and in memory.
   bool join(protocol::Payload& payload);
+  // The same two for a payload that already has the size in front of each response in it.
+  void start_framed(protocol::Payload payload);
+  bool join_framed(protocol::Payload& payload);
   bool busy() const { return busy_; }
   // `mode` applies under TLS. Only with ReadMode::cached_only can the result be cold_file.
   Progress write(Transport& transport, ByteCount at_most, ReadMode mode);
@@ -62,6 +65,7 @@ class PayloadWriter {
     More more = More::no;  // yes if a range follows that goes by sendfile
   };
 
+  bool append(protocol::Payload& payload, std::size_t length_bytes);
   Moved send_rest(Transport& transport);
   Moved send_range(Transport& transport, FileRange& range, ByteCount at_most);
   Moved send_joined(Transport& transport, const Joined& joined);

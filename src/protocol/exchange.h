@@ -3,6 +3,7 @@
 // net makes them, broker uses them; neither knows the other.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -64,6 +65,14 @@ class ResponseChannel {
   // Closes the connection as soon as the response to `sequence` has been written, and hands over no further request.
   // Call it before the response is sent.
   virtual void close_after(std::uint64_t /*sequence*/, std::string /*why*/) {}
+  // Returns bytes that have already been received after this request. They start with the size of the next frame, and
+  // may end inside a frame. They are available, and stay valid, only until RequestSink::handle() returns.
+  virtual BytesView read_ahead(std::uint64_t /*sequence*/) { return {}; }
+  // Makes the first `count` frames of read_ahead(), which take `size` bytes, part of this request, and returns a copy
+  // of those bytes. The payload of the response must then hold all `count` + 1 responses, each after its size.
+  virtual std::unique_ptr<Frame> merge(std::uint64_t /*sequence*/, std::size_t /*count*/, std::size_t /*size*/) {
+    return nullptr;
+  }
 };
 
 // Answers one request exactly once, from any thread. Destroyed unanswered, it closes the connection: a client must never
@@ -110,6 +119,9 @@ class Responder {
   void close_after_response(std::string why) {
     if (channel_) channel_->close_after(sequence_, std::move(why));
   }
+  // See ResponseChannel::read_ahead() and merge().
+  BytesView read_ahead() { return channel_ ? channel_->read_ahead(sequence_) : BytesView(); }
+  std::unique_ptr<Frame> merge(std::size_t count, std::size_t size) { return channel_->merge(sequence_, count, size); }
 
  private:
   void drop() {

@@ -97,7 +97,7 @@ void recycle(Payload& payload) {
     if (auto* bytes = std::get_if<ByteVector>(&*piece)) keep_spare<ResponseBuffers>(*bytes);
   }
   keep_spare(payload.pieces);
-  payload = {};
+  if (payload.pieces.capacity() > 0) payload = {};
 }
 
 Encoder Encoder::for_response(Form form) {

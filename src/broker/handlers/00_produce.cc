@@ -7,7 +7,7 @@
 // written at once, because nothing that comes behind a failure may be. Where flush.messages makes a flush due the answer
 // waits for the disk, and the loop does not. Every code was seen on Apache Kafka 4.4.0. Transactional batches are
 // verified with their coordinator first (produce_verification.h). With acks=all the response waits for the followers
-// (produce_wait.h).
+// (produce_wait.h). Pipelined requests for one partition may be handled as one (produce_merge.h).
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -23,6 +23,7 @@
 #include "broker/handlers/dispatch.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/produce_layout.h"
+#include "broker/handlers/produce_merge.h"
 #include "broker/handlers/produce_verification.h"
 #include "broker/handlers/produce_wait.h"
 #include "broker/handlers/produced_batch.h"
@@ -67,6 +68,8 @@ class ProduceCall final : public StagedProduce {
   void begin() {
     lay_out_produce(scratch_, by_id() ? TopicsNamed::by_id : TopicsNamed::by_name);
     verification_ = ProduceVerification::inspect(broker_, exchange_, scratch_);
+    // A cluster member responds to each request as soon as its own batch is replicated.
+    if (!broker_.is_cluster_member()) merged_ = merge_following_produces(exchange_, scratch_);
   }
 
   // Verifies transactional batches, and then goes on where the request arrived. `self` owns this call.
@@ -100,7 +103,8 @@ class ProduceCall final : public StagedProduce {
     const bool write_at_once = request_.acks == 0;
     // add() may finish and destroy this call. It also writes at once if holds_too_much() is true.
     ProduceTurns& turns = broker_.scratch().produce_turns;
-    turns.add(exchange_.peer(), std::move(self), exchange_.body().size() + rebuilt_bytes_);
+    const std::size_t frame_bytes = exchange_.body().size() + (merged_ ? merged_->bytes().size() : 0);
+    turns.add(exchange_.peer(), std::move(self), frame_bytes + rebuilt_bytes_);
     if (write_at_once) turns.run(loop);
   }
 
@@ -164,7 +168,7 @@ class ProduceCall final : public StagedProduce {
       into.error_code = take(staged, into);
       if (into.error_code != ErrorCode::NONE) failed_ = into.error_code;
     }
-    if (waits_.empty()) return respond_to_produce(exchange_, request_.acks, response_, failed_);
+    if (waits_.empty()) return respond_to_produce(exchange_, request_.acks, scratch_, failed_);
     respond_after_waits(broker_, std::move(exchange_),
                         {request_.acks, DurationMs{request_.timeout_ms}, std::move(lease_), failed_, std::move(waits_)});
   }
@@ -180,6 +184,7 @@ class ProduceCall final : public StagedProduce {
   static_assert(std::is_nothrow_move_constructible_v<Staged>);
 
   bool by_id() const { return exchange_.version() >= kTopicIdsFrom; }
+  bool is_merged_entry() const { return merged_ && next_entry_ > 0; }
 
   void produce(const ProduceRequest::Topic& topic, const ProduceRequest::Partition& asked,
                ProduceResponse::Partition& into) {
@@ -191,7 +196,7 @@ class ProduceCall final : public StagedProduce {
     into.record_errors = std::vector<ProduceResponse::RecordError>();
     into.error_message.reset();
     into.current_leader = {};
-    into.error_code = stage(topic, asked, into);
+    into.error_code = is_merged_entry() ? stage_merged(topic, asked, into) : stage(topic, asked, into);
     if (into.error_code != ErrorCode::NONE) failed_ = into.error_code;
   }
 
@@ -244,23 +249,38 @@ class ProduceCall final : public StagedProduce {
     if (needs_worker_) return ErrorCode::NONE;
 
     set_rules(partition, config);
+    return validate(std::move(located.partition), records, transaction_rules, into);
+  }
+
+  // A merged entry is a request of its own. It differs from the earlier ones only in its batch, so once one of them is
+  // staged, the other checks need not be repeated.
+  ErrorCode stage_merged(const ProduceRequest::Topic& topic, const ProduceRequest::Partition& asked,
+                         ProduceResponse::Partition& into) {
+    record_errors_left_ = kMaxRecordErrors;
+    if (staged_.empty() || scratch_.rules.target_compression) return stage(topic, asked, into);
+    return validate(staged_.back().partition, asked.records->bytes, {}, into);
+  }
+
+  // Stages the batch if it satisfies `scratch_.rules`.
+  ErrorCode validate(std::shared_ptr<Partition> partition, BytesView records,
+                     const storage::TransactionRules& transaction_rules, ProduceResponse::Partition& into) {
     record::ValidatedBatch validated = record::validate_produce(in_frame(records), scratch_.rules);
     needs_worker_ = !is_on_worker_ && validated.exceeds_decompression_limit;
     if (needs_worker_) return ErrorCode::NONE;
     decompressed_bytes_ += validated.decompressed_bytes.value;
     codec_bytes_ += validated.decompressed_bytes.value;
     if (validated.fault == record::ProduceFault::unknown_server_error) codec_bytes_ += kCorruptBatchCost;
-    if (validated.fault != record::ProduceFault::none) return refuse(partition, records, validated, into);
+    if (validated.fault != record::ProduceFault::none) return refuse(*partition, records, validated, into);
 
     Staged& staged = staged_.emplace_back();
     staged.produce = this;
-    staged.partition = std::move(located.partition);
+    staged.partition = std::move(partition);
     staged.validated = std::move(validated);
     staged.batch = staged.validated.batch;
     staged.rules = transaction_rules;
     staged.topic = topic_here_;
     staged.index = index_here_;
-    staged.gets_append_time = config.message_timestamp_type == record::TimestampType::log_append_time;
+    staged.gets_append_time = scratch_.rules.timestamp_type == record::TimestampType::log_append_time;
     rebuilt_bytes_ += staged.validated.rebuilt.size();
     return ErrorCode::NONE;
   }
@@ -337,7 +357,7 @@ class ProduceCall final : public StagedProduce {
 
   // The decoder only hands out bytes to read; these are the same ones, to be rewritten where they lie.
   MutableBytesView in_frame(BytesView records) {
-    MutableBytesView body = exchange_.body();
+    MutableBytesView body = is_merged_entry() ? merged_->bytes() : exchange_.body();
     if (records.empty()) return body.first(0);
     return body.subspan(static_cast<std::size_t>(records.data() - body.data()), records.size());
   }
@@ -404,6 +424,7 @@ class ProduceCall final : public StagedProduce {
 
   Broker& broker_;
   Exchange exchange_;
+  std::unique_ptr<protocol::Frame> merged_;  // holds the batches of the entries after the first, if requests were merged
   ProduceScratchLease lease_;  // passed on if the response has to wait
   ProduceRequest& request_;
   ProduceResponse& response_;

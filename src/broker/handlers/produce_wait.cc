@@ -8,6 +8,7 @@
 #include "base/threads/spares.h"
 #include "broker/broker.h"
 #include "broker/handlers/partition_lookup.h"
+#include "broker/handlers/produce_merge.h"
 #include "broker/handlers/produced_batch.h"
 #include "broker/handlers/request_worker.h"
 #include "broker/replication/delayed_operation.h"
@@ -149,7 +150,7 @@ class DelayedProduce final : public DelayedOperation {
         fail(entry, unfinished);
       }
     }
-    respond_to_produce(exchange_, pending_.acks, pending_.scratch->response, pending_.failed);
+    respond_to_produce(exchange_, pending_.acks, *pending_.scratch, pending_.failed);
   }
 
   // As in Kafka, the response keeps the offset at which the batch was appended.
@@ -179,11 +180,12 @@ class DelayedProduce final : public DelayedOperation {
 
 }  // namespace
 
-void respond_to_produce(Exchange& exchange, std::int16_t acks, const ProduceResponse& response,
+void respond_to_produce(Exchange& exchange, std::int16_t acks, ProduceScratch& scratch,
                         std::optional<ErrorCode> failed) {
-  if (acks != 0) return exchange.answer(response);
+  if (exchange.request_count() > 1) return respond_to_merged_produces(exchange, scratch);
+  if (acks != 0) return exchange.answer(scratch.response);
   if (!failed) return exchange.answer_nothing();
-  exchange.close_instead_of(response,
+  exchange.close_instead_of(scratch.response,
                             "a Produce request with acks=0 failed: " + std::string(protocol::name_of(*failed)));
 }
 

@@ -42,8 +42,8 @@ struct PendingProduce {
   std::vector<ProduceWait> waits;
 };
 
-// With acks=0 there is no response, and a failure closes the connection.
-void respond_to_produce(Exchange& exchange, std::int16_t acks, const protocol::ProduceResponse& response,
+// Sends `scratch.response`. With acks=0 there is no response, and a failure closes the connection.
+void respond_to_produce(Exchange& exchange, std::int16_t acks, ProduceScratch& scratch,
                         std::optional<protocol::ErrorCode> failed);
 
 // Responds once all waits have ended. Call it on the connection's event loop or on the request worker.

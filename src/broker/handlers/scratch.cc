@@ -28,6 +28,7 @@ void KeepProduceScratch::operator()(ProduceScratch* scratch) const {
   using Asked = protocol::ProduceRequest::Topic;
   using Answered = protocol::ProduceResponse::Topic;
   std::unique_ptr<ProduceScratch> owned(scratch);
+  owned->merged_correlation_ids.clear();
   // Error texts can be large, and are not worth keeping.
   for (Answered& topic : owned->response.responses) {
     for (protocol::ProduceResponse::Partition& partition : topic.partition_responses) {

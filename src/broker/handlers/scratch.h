@@ -27,6 +27,7 @@ struct ProduceScratch {
   protocol::ProduceRequest request;
   protocol::ProduceResponse response;
   std::vector<Entry> entries;
+  std::vector<std::int32_t> merged_correlation_ids;  // see produce_merge.h
   record::ValidationRules rules;
 };
 

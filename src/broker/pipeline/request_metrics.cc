@@ -43,6 +43,10 @@ metrics::Buckets request_time_buckets() {
           1'000};
 }
 
+std::uint64_t rounded_microseconds(DurationNs time) {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(time.value, 0) + 500) / 1'000;
+}
+
 }  // namespace
 
 RequestMetrics::RequestMetrics(metrics::Registry& registry)
@@ -73,10 +77,14 @@ void RequestMetrics::record_received(std::size_t api) {
 
 void RequestMetrics::record_completed(std::size_t api, DurationNs total_time, const protocol::ErrorCounts& errors) {
   constexpr std::size_t kNoneIndex = error_label_index(protocol::ErrorCode::NONE);
-  total_time_.record(api, static_cast<std::uint64_t>(std::max<std::int64_t>(total_time.value, 0) + 500) / 1'000);
+  total_time_.record(api, rounded_microseconds(total_time));
   const std::size_t first_series = api * kAllErrorCodes.size();
   errors_.add(first_series + kNoneIndex, errors.none());
   for (const auto& [code, count] : errors.errors()) errors_.add(first_series + error_label_index(code), count);
+}
+
+void RequestMetrics::record_merged(std::size_t api, DurationNs total_time, std::size_t count) {
+  for (std::size_t i = 0; i < count; ++i) total_time_.record(api, rounded_microseconds(total_time));
 }
 
 void RequestMetrics::record_throttled(std::size_t api, DurationMs pause) {

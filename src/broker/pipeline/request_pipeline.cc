@@ -71,16 +71,23 @@ void RequestPipeline::close_unserved(protocol::Request& request, UnservedReason 
   request.responder.close(std::move(why));
 }
 
+void RequestPipeline::admit_merged(const Exchange& exchange, std::size_t count) {
+  for (std::size_t i = 0; i < count; ++i) metrics_.record_received(exchange.admission().api_index);
+}
+
 DurationMs RequestPipeline::complete(const Exchange& exchange, Exchange::Ending ending,
                                      const protocol::ErrorCounts& errors, ByteCount response_bytes) {
   const std::size_t api = exchange.admission().api_index;
   const MonotonicNs now = clock_.monotonic();
   DurationMs pause = exchange.min_pause();
-  if (throttle_) pause = std::max(pause, throttle_->record(exchange, {exchange.request_bytes(), response_bytes, now}));
+  if (throttle_ && exchange.request_count() == 1) {
+    pause = std::max(pause, throttle_->record(exchange, {exchange.request_bytes(), response_bytes, now}));
+  }
   pause.value = std::clamp<std::int64_t>(pause.value, 0, INT32_MAX);
   metrics_.record_completed(api, now - exchange.received(), errors);
+  metrics_.record_merged(api, now - exchange.received(), exchange.request_count() - 1);
   if (ending == Exchange::Ending::closed) {
-    metrics_.record_closed(api);
+    for (std::size_t i = 0; i < exchange.request_count(); ++i) metrics_.record_closed(api);
     return DurationMs{0};
   }
   if (pause.value > 0) metrics_.record_throttled(api, pause);

@@ -37,6 +37,10 @@ class RequestPipeline {
   // Runs stages 1 to 3. Must be called on the event loop of the connection.
   void handle(Broker& broker, protocol::Request request);
 
+  // Whether a handler may merge further requests into its exchange. They skip stages 1 and 2, and are not throttled.
+  bool allows_merging() const { return !throttle_ || throttle_->is_idle(); }
+  void admit_merged(const Exchange& exchange, std::size_t count);
+
   // Runs stage 4 for an exchange that is about to end. Returns how long its connection must pause, which is at most
   // INT32_MAX milliseconds, or zero.
   DurationMs complete(const Exchange& exchange, Exchange::Ending ending, const protocol::ErrorCounts& errors,

@@ -348,8 +348,9 @@ std::optional<Partition::Verification> Partition::try_begin_verification(const s
 }
 
 bool Partition::has_enough_replicas(std::int32_t min_insync_replicas) const {
-  std::shared_lock lock(role_mu_);
   const auto wanted = static_cast<std::size_t>(std::max(min_insync_replicas, 0));
+  if (isr_size_ >= wanted) return true;
+  std::shared_lock lock(role_mu_);
   return isr_size_ >= std::min(wanted, role_.replicas.size());
 }
 
