@@ -63,6 +63,49 @@ struct Stepped {
 
 std::string text_of(const ByteVector& bytes) { return std::string(as_text(bytes)); }
 
+std::string framed_texts(std::initializer_list<std::string_view> bodies) {
+  std::string all;
+  for (const std::string_view body : bodies) all += text_of(framed(body));
+  return all;
+}
+
+TEST(Connection, AHandlerMayMergeTheNextFramesIntoItsRequest) {
+  HeldRequests held;
+  std::vector<std::unique_ptr<protocol::Frame>> merged;
+  Stepped s([&](protocol::Request request) {
+    if (as_text(request.frame->bytes()) == "+a") {
+      EXPECT_TRUE(as_text(request.responder.read_ahead()).starts_with(framed_texts({"+b"})));
+      merged.push_back(request.responder.merge(1, framed("+b").size()));
+    }
+    held.hold(std::move(request));
+  });
+  s.sink.joining = "+";
+  auto client = s.connect();
+  s.send(client, as_bytes(framed_texts({"+a", "+b", "+c", "+a", "+b", "last"})));
+  s.run();
+  ASSERT_EQ(held.count(), 3U);
+  EXPECT_EQ(as_text(merged.at(1)->bytes()), framed_texts({"+b"}));
+  EXPECT_EQ(s.budget->used(), ByteCount{3 * 2 + 2 * 6});
+  std::array requests{held.take(), held.take(), held.take()};
+  EXPECT_TRUE(requests[2].responder.read_ahead().empty()) << "handle() has returned";
+  requests[2].responder.send(payload_of(framed_texts({"A2", "B2"})));
+  requests[1].responder.send(payload_of("C"));
+  requests[0].responder.send(payload_of(framed_texts({"A", "B"})));
+  s.run();
+  EXPECT_EQ(s.received(client), framed_texts({"A", "B", "C", "A2", "B2"}));
+  EXPECT_EQ(as_text(held.take().frame->bytes()), "last");
+}
+
+TEST(Connection, ReadAheadHoldsNoFrameThatIsTooLarge) {
+  std::size_t offered = 0;
+  Stepped s([&](protocol::Request request) { offered = request.responder.read_ahead().size(); },
+            {.request_max_bytes = {10}});
+  auto client = s.connect();
+  s.send(client, as_bytes(framed_texts({"first", "eleven long"})));
+  s.run();
+  EXPECT_EQ(offered, 10U);
+}
+
 TEST(Connection, HandsOverOneRequestAtATime) {
   HeldRequests held;
   Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });

@@ -1,0 +1,124 @@
+"""Produce requests that arrive together get the same responses and leave the same logs as when sent one at a time."""
+
+import contextlib
+import gzip
+import random
+import re
+import struct
+import urllib.request
+from pathlib import Path
+
+import harness
+import pytest
+import wire
+from bulk_requests import BulkConnection, decode, frame
+
+TOPICS = {
+    "plain": {"max.message.bytes": "20000"},
+    "compacted": {"cleanup.policy": "compact", "min.compaction.lag.ms": str(2**62)},
+    "flushed": {"flush.messages": "3"},
+    "recompressed": {"compression.type": "gzip"},
+    "rolling": {"segment.bytes": "1048576"},
+}
+PARTITIONS = 2
+
+
+def random_batch(rng):
+    records = [(b"key", rng.randbytes(rng.choice([0, 1, 60, 200, 7000]))) for _ in range(rng.randint(1, 3))]
+    if rng.random() < 0.8:
+        return wire.batch(records)
+    one_record = wire.record(0, b"key", b"value")
+    return rng.choice(
+        [
+            lambda: None,
+            lambda: b"",
+            lambda: wire.batch(records)[:-1],
+            lambda: wire.batch(records) * 2,
+            lambda: wire.batch(records, crc=1),
+            lambda: wire.batch(records, count=9),
+            lambda: wire.batch(records, magic=1),
+            lambda: wire.batch(records, base_offset=5),
+            lambda: wire.batch([*records, (None, b"no key")]),
+            lambda: wire.batch(records, attributes=0x10),
+            lambda: wire.batch([(b"", b"")], attributes=1, payload=gzip.compress(one_record, mtime=0)),
+            lambda: wire.batch(records, producer_id=rng.randrange(2**40), producer_epoch=0, base_sequence=0),
+        ]
+    )()
+
+
+def random_requests(seed):
+    """Returns (version, frame) pairs, in runs that differ only in their correlation ids and batches."""
+    rng = random.Random(seed)
+    requests = []
+    while len(requests) < 700:
+        version, acks = rng.randint(3, 12), rng.choice([1, 1, -1, -1, 2])
+        topic, partition = rng.choice([*TOPICS, "rolling", "missing"]), rng.choice([0, 0, 0, 1, 1, PARTITIONS])
+        for _ in range(rng.choice([1, 2, 5, 20])):
+            data = [{"name": topic, "partition_data": [{"index": partition, "records": random_batch(rng)}]}]
+            encoded = frame("Produce", version, {"acks": acks, "timeout_ms": 30_000, "topic_data": data})
+            requests.append((version, encoded[:8] + struct.pack(">i", len(requests)) + encoded[12:]))
+    return requests
+
+
+def play(port, requests, at_a_time):
+    """Creates the topics, sends the requests and returns the decoded responses."""
+    with wire.Connection(port) as connection:
+        for name, configs in TOPICS.items():
+            wire.create_topic(connection, name, PARTITIONS, {"retention.ms": "-1", **configs})
+            for partition in range(PARTITIONS):
+                harness.wait_until(lambda n=name, p=partition: wire.is_served(connection, n, p), "a leader", 60)
+        assert wire.produce(connection, "rolling", 0, wire.batch([(None, bytes(1_040_000))])) == (0, 0)
+    responses = []
+    with contextlib.closing(BulkConnection(port)) as connection:
+        for first in range(0, len(requests), at_a_time):
+            group = requests[first : first + at_a_time]
+            connection.send(b"".join(encoded for _, encoded in group))
+            for version, _ in group:
+                response = connection.receive()
+                assert struct.unpack_from(">i", response) == (len(responses),)
+                responses.append(decode("Produce", version, response))
+    return responses
+
+
+def results(responses):
+    return [result for response in responses for result in response["responses"][0]["partition_responses"]]
+
+
+def log_files(directory):
+    paths = (path for topic in TOPICS for path in Path(directory).glob(f"{topic}-*/*.log"))
+    return {str(path.relative_to(directory)): path.read_bytes() for path in paths}
+
+
+def produce_counters(broker):
+    url = re.search(r"inspector at (http://[\d.:]+)", broker.output()).group(1)
+    with urllib.request.urlopen(f"{url}/metrics", timeout=60) as response:
+        return re.findall(r'^\w+(?:_total|_count)\{request="Produce".*', response.read().decode(), re.MULTILINE)
+
+
+@pytest.mark.parametrize("seed", [1, 2])
+def test_pipelining_changes_no_result(start_broker, tmp_path, seed):
+    requests = random_requests(seed)
+    settings = {"cordwood.inspector.listener": "127.0.0.1:0"}
+    single, pipelined = (start_broker(tmp_path / name, settings=settings) for name in ("single", "pipelined"))
+    expected = play(single.port, requests, 1)
+    assert len({result["error_code"] for result in results(expected)}) >= 6
+
+    assert play(pipelined.port, requests, 30) == expected
+    assert log_files(tmp_path / "pipelined") == log_files(tmp_path / "single")
+    assert len(log_files(tmp_path / "single")) > len(TOPICS) * PARTITIONS, "no segment was rolled"
+    assert produce_counters(pipelined) == produce_counters(single)
+    assert f'kafka_network_requestmetrics_requests_total{{request="Produce"}} {len(requests)}' in produce_counters(
+        single
+    )
+
+
+@pytest.mark.kafka
+@pytest.mark.long
+def test_pipelined_requests_get_the_same_offsets_as_from_kafka(start_broker, tmp_path):
+    requests = random_requests(3)
+    (tmp_path / "kafka").mkdir()
+    with harness.Kafka(str(tmp_path / "kafka")).format(release="4.4").start() as kafka:
+        expected = results(play(kafka.port, requests, 30))
+    actual = results(play(start_broker().port, requests, 30))
+    for got, wanted in zip(actual, expected, strict=True):
+        assert (got["error_code"], got["base_offset"]) == (wanted["error_code"], wanted["base_offset"])
