@@ -37,7 +37,7 @@ class Maintenance {
 
   // Compacts the log. Returns nullopt if it is clean up to the active segment. Fails with Errc::invalid if the topic is
   // not compacted, and with Errc::locked while the cleaner is paused for the log, as during a move or a truncation.
-  // Waits for the background cleaner if that is working on the log.
+  // It also fails with that code if the background cleaner is still working on the log after ten seconds.
   Result<std::optional<storage::CleanerStatus::Run>> compact(const TopicPartition& partition) const;
 
   // Rebuilds the offset and time indexes. Returns the number of segments.

@@ -12,6 +12,9 @@ namespace {
 constexpr DurationMs kFirstRetry{60'000};
 constexpr DurationMs kLongestRetry{3'600'000};
 
+// A requested compaction occupies its caller's thread, and a shutdown waits for that.
+constexpr std::chrono::seconds kMaxWaitForClaim{10};
+
 DurationMs retry_delay(std::int32_t faults_in_a_row) {
   DurationMs delay = kFirstRetry;
   for (std::int32_t i = 1; i < faults_in_a_row && delay < kLongestRetry; ++i) delay += delay;
@@ -147,10 +150,8 @@ Result<std::optional<CleanerStatus::Run>> LogCleaner::clean_now(const TopicParti
     options = options_;
   }
   const std::shared_ptr<Claim> claimed = claim_when_idle(partition);
-  if (!claimed) {
-    return Error{Errc::locked,
-                 fmt::format("{} is being deleted, moved, truncated or checked for retention", partition.to_string())};
-  }
+  if (!claimed)
+    return Error{Errc::locked, fmt::format("{} is being compacted, moved or truncated", partition.to_string())};
   const auto facts = managed->log->cleanable_facts(checkpoints_.find(managed->directory, partition));
   if (!facts) {
     release(partition);
@@ -279,13 +280,14 @@ std::shared_ptr<LogCleaner::Claim> LogCleaner::claim(const TopicPartition& parti
   return fresh;
 }
 
-// Waits while the cleaner itself works on the log, as it does in every round. Returns null if the log is paused.
+// Waits while the cleaner itself works on the log, as it does briefly in every round. Returns null if the log is
+// paused, or if a long compaction holds it.
 std::shared_ptr<LogCleaner::Claim> LogCleaner::claim_when_idle(const TopicPartition& partition) {
+  const auto deadline = std::chrono::steady_clock::now() + kMaxWaitForClaim;
   MutexLock lock(mu_);
   for (auto held = claims_.find(partition); held != claims_.end(); held = claims_.find(partition)) {
     const std::shared_ptr<Claim> other = held->second;
-    if (other->pauses > 0) return nullptr;
-    changed_.wait(mu_, [&] { return !other->running; });
+    if (other->pauses > 0 || !changed_.wait_until(mu_, deadline, [&] { return !other->running; })) return nullptr;
   }
   auto fresh = std::make_shared<Claim>();
   fresh->running = true;

@@ -92,7 +92,7 @@ class LogCleaner {
 
   // A run over this log now, on this thread, however dirty it is. Answers the run; nothing when there is nothing to clean. Errors:
   // not_found; invalid where cleanup.policy has no compact; locked while it is paused; what the run
-  // failed with. If another thread of the cleaner is working on the log, this waits for it first.
+  // failed with. If the cleaner is working on the log, this waits for up to ten seconds, and then fails with locked.
   Result<std::optional<CleanerStatus::Run>> clean_now(const TopicPartition& partition);
 
   // Whether retention of the compacted logs is the cleaner's.
