@@ -1,5 +1,7 @@
 #include "broker/broker_testing.h"
 
+#include <chrono>
+#include <future>
 #include <stdexcept>
 
 #include "base/io_pool.h"
@@ -43,11 +45,23 @@ TestBroker::~TestBroker() {
 void TestBroker::start() {
   faults_.reset();
   gate_ = std::make_unique<io::GatedFileSystem>(*files_);
-  if (!gate_at_start_.empty()) gate_->close_gate(std::exchange(gate_at_start_, {}));
+  const bool is_gated = !gate_at_start_.empty();
+  if (is_gated) gate_->close_gate(std::exchange(gate_at_start_, {}));
   faults_ = std::make_unique<io::FaultyFileSystem>(*gate_);
   auto started = Broker::start({faults_.get(), &clock_, &random_, &logger_}, config_, start_options);
   if (!started) fail_test("the broker does not start: " + started.error().message());
   broker_ = std::move(*started);
+  // The first check of the free space would otherwise run at any point of the test.
+  if (!is_gated && start_options.background_executor == nullptr) wait_for_background();
+}
+
+void TestBroker::wait_for_background() {
+  // A timer, because posted functions run before the timers that are due.
+  const auto reached = std::make_shared<std::promise<void>>();
+  broker_->background().schedule(clock_.monotonic(), [reached] { reached->set_value(); });
+  if (reached->get_future().wait_for(std::chrono::seconds(60)) != std::future_status::ready) {
+    fail_test("the background thread is stuck");
+  }
 }
 
 void TestBroker::restart() {

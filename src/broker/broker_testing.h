@@ -113,6 +113,8 @@ class TestBroker {
   void advance(DurationMs by);
   // Runs what is ready on the loop.
   void step() { loop_.run_ready(); }
+  // Returns once the background thread has done all that was posted or due.
+  void wait_for_background();
 
   // Waits until every partition of it leads. Throws when it cannot be made.
   void create_topic(const std::string& name, std::int32_t partitions = 1,

@@ -95,6 +95,7 @@ TEST_F(DataPathFaultsTest, FailedWriteTakesItsDirectoryOffline) {
   for (const auto& result : dirs->results) {
     EXPECT_EQ(result.error_code, result.log_dir == "/data" ? ErrorCode::KAFKA_STORAGE_ERROR : ErrorCode::NONE);
   }
+  broker_.wait_for_background();
   // The controller has heard of it by the time it has made another topic.
   broker_.create_topic("later");
   auto image = broker_->image();
@@ -289,6 +290,7 @@ TEST_F(DataPathFaultsTest, LastDirectoryAndTheMetadataAreFatal) {
   broker_->on_fatal([&](const std::string& why) { fatal.set_value(why); });
   broker_.faults().arm({.counted = io::FileCall::write, .fail_at = 1});
   EXPECT_EQ(produce(lost_), ErrorCode::KAFKA_STORAGE_ERROR);
+  broker_.wait_for_background();
   broker_.create_topic("lives");
   broker_.faults().arm({.counted = io::FileCall::write, .fail_at = 1});
   EXPECT_EQ(produce(kept_), ErrorCode::KAFKA_STORAGE_ERROR);

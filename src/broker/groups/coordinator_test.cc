@@ -473,7 +473,7 @@ TEST_F(CoordinatorTest, OffsetsExpireSevenDaysAfterTheGroupBecameEmpty) {
   leave.members.emplace_back().member_id = one.member_id;
   broker.call<LeaveGroupResponse>(leave, 4);
   const DurationMs week{7LL * 24 * 3600 * 1000};
-  broker.clock().advance(week - DurationMs{1});
+  advance(week - DurationMs{1});
   EXPECT_EQ(broker->groups().expire(), 0u);
   broker.clock().advance({1});
   EXPECT_EQ(broker->groups().expire(), 2u);
