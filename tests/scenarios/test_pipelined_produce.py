@@ -107,9 +107,9 @@ def test_pipelining_changes_no_result(start_broker, tmp_path, seed):
     assert log_files(tmp_path / "pipelined") == log_files(tmp_path / "single")
     assert len(log_files(tmp_path / "single")) > len(TOPICS) * PARTITIONS, "no segment was rolled"
     assert produce_counters(pipelined) == produce_counters(single)
-    assert f'kafka_network_requestmetrics_requests_total{{request="Produce"}} {len(requests)}' in produce_counters(
-        single
-    )
+    # One more request has filled the segment of rolling-0.
+    total = f'kafka_network_requestmetrics_requests_total{{request="Produce"}} {len(requests) + 1}'
+    assert total in produce_counters(single)
 
 
 @pytest.mark.kafka

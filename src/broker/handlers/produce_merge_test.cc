@@ -31,7 +31,10 @@ class OwnedFrame final : public protocol::Frame {
 struct ReadAheadChannel final : protocol::ResponseChannel {
   void send(std::uint64_t /*sequence*/, protocol::Payload payload) override { sent = flatten(payload); }
   void send_nothing(std::uint64_t /*sequence*/) override { sent.emplace(); }
-  void close(std::uint64_t /*sequence*/, std::string why) override { ADD_FAILURE() << why; }
+  void close(std::uint64_t /*sequence*/, std::string why) override {
+    ADD_FAILURE() << why;
+    sent.emplace();
+  }
   BytesView read_ahead(std::uint64_t /*sequence*/) override { return following; }
   std::unique_ptr<protocol::Frame> merge(std::uint64_t /*sequence*/, std::size_t count, std::size_t size) override {
     merged = count;
@@ -48,6 +51,7 @@ struct Produce {
   std::string client_id = "producer";
   std::optional<std::string> transactional_id;
   std::int16_t acks = 1;
+  Uuid topic_id;
   std::int32_t partition = 0;
   record::BatchOptions batch;
 };
@@ -57,7 +61,9 @@ ByteVector frame_of(const Produce& produce, std::int32_t correlation_id) {
   builder.add(TimestampMs{1'700'000'000'000}, {}, as_bytes(std::string(static_cast<std::size_t>(correlation_id), 'v')));
   const ByteVector batch = builder.build();
   ProduceRequest request{.transactional_id = produce.transactional_id, .acks = produce.acks};
-  request.topic_data.push_back({.name = "t", .partition_data = {{produce.partition, protocol::Records{batch, {}}}}});
+  request.topic_data.push_back({.name = "t",
+                                .topic_id = produce.topic_id,
+                                .partition_data = {{produce.partition, protocol::Records{batch, {}}}}});
   protocol::Encoder encoder(ProduceRequest::form(produce.version));
   protocol::encode_request_header({ProduceRequest::kApiKey, produce.version, correlation_id, produce.client_id},
                                   encoder);
@@ -108,16 +114,24 @@ class ProduceMergeTest : public testing::Test {
 
 TEST_F(ProduceMergeTest, EachMergedRequestGetsItsOwnResponse) {
   std::int64_t next_offset = 1;
-  for (std::int16_t version = 3; version <= 12; ++version) {
+  for (std::int16_t version = 3; version <= 13; ++version) {
     const std::uint64_t received = broker_->requests_of(ProduceRequest::kApiKey);
     // The length of the last batches takes two bytes in a flexible version.
-    const auto channel = deliver(std::vector<Produce>(64, {.version = version}));
+    const auto channel = deliver(std::vector<Produce>(64, {.version = version, .topic_id = broker_.topic_id("t")}));
     EXPECT_EQ(channel->merged, 63U);
     EXPECT_EQ(broker_->requests_of(ProduceRequest::kApiKey) - received, 64U);
     const auto results = results_in(channel->sent.value_or(ByteVector()), version);
     ASSERT_EQ(results.size(), 64U);
     for (const ProduceResponse::Partition& result : results) EXPECT_EQ(result.base_offset, next_offset++);
   }
+}
+
+TEST_F(ProduceMergeTest, EachGetsTheLogAppendTime) {
+  broker_.create_topic("stamped", 1, {{"message.timestamp.type", "LogAppendTime"}});
+  const auto channel = deliver(std::vector<Produce>(3, {.version = 13, .topic_id = broker_.topic_id("stamped")}));
+  const auto results = results_in(channel->sent.value_or(ByteVector()), 13);
+  ASSERT_EQ(results.size(), 3U);
+  for (const auto& result : results) EXPECT_EQ(result.log_append_time_ms, broker_.clock().now().value);
 }
 
 TEST_F(ProduceMergeTest, AFailedWriteFailsAllOfThem) {
