@@ -110,7 +110,7 @@ std::unique_ptr<protocol::Frame> FrameReader::frame_of(BytesView bytes) {
   CHECK(bytes.size() <= kFirstPiece, "{} bytes are too many to copy into a frame", bytes.size());
   budget().take({std::ssize(bytes)});
   MemoryBlock block = sources_->pool->take_small(bytes.size());
-  std::ranges::copy(bytes, block.data());
+  std::memcpy(block.data(), bytes.data(), bytes.size());
   return std::make_unique<PooledFrame>(std::move(block), bytes.size(), bytes.size(), sources_);
 }
 

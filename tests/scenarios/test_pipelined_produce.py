@@ -23,14 +23,14 @@ TOPICS = {
 PARTITIONS = 2
 
 
-def random_batch(rng):
+def random_batch(rng, no_records):
     records = [(b"key", rng.randbytes(rng.choice([0, 1, 60, 200, 7000]))) for _ in range(rng.randint(1, 3))]
     if rng.random() < 0.8:
         return wire.batch(records)
     one_record = wire.record(0, b"key", b"value")
     return rng.choice(
         [
-            lambda: None,
+            lambda: no_records,
             lambda: b"",
             lambda: wire.batch(records)[:-1],
             lambda: wire.batch(records) * 2,
@@ -46,7 +46,7 @@ def random_batch(rng):
     )()
 
 
-def random_requests(seed):
+def random_requests(seed, no_records=None):
     """Returns (version, frame) pairs, in runs that differ only in their correlation ids and batches."""
     rng = random.Random(seed)
     requests = []
@@ -54,7 +54,8 @@ def random_requests(seed):
         version, acks = rng.randint(3, 12), rng.choice([1, 1, -1, -1, 2])
         topic, partition = rng.choice([*TOPICS, "rolling", "missing"]), rng.choice([0, 0, 0, 1, 1, PARTITIONS])
         for _ in range(rng.choice([1, 2, 5, 20])):
-            data = [{"name": topic, "partition_data": [{"index": partition, "records": random_batch(rng)}]}]
+            records = random_batch(rng, no_records)
+            data = [{"name": topic, "partition_data": [{"index": partition, "records": records}]}]
             encoded = frame("Produce", version, {"acks": acks, "timeout_ms": 30_000, "topic_data": data})
             requests.append((version, encoded[:8] + struct.pack(">i", len(requests)) + encoded[12:]))
     return requests
@@ -115,7 +116,7 @@ def test_pipelining_changes_no_result(start_broker, tmp_path, seed):
 @pytest.mark.kafka
 @pytest.mark.long
 def test_pipelined_requests_get_the_same_offsets_as_from_kafka(start_broker, tmp_path):
-    requests = random_requests(3)
+    requests = random_requests(3, no_records=b"")  # Kafka never responds to null records.
     (tmp_path / "kafka").mkdir()
     with harness.Kafka(str(tmp_path / "kafka")).format(release="4.4").start() as kafka:
         expected = results(play(kafka.port, requests, 30))
