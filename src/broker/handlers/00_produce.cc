@@ -175,6 +175,7 @@ class ProduceCall final : public StagedProduce {
 
   // With its place in the answer.
   struct Staged : StagedAppend {
+    explicit Staged(record::ValidatedBatch&& batch_to_stage) : validated(std::move(batch_to_stage)) {}
     record::ValidatedBatch validated;
     std::size_t topic = 0;
     std::size_t index = 0;
@@ -272,10 +273,9 @@ class ProduceCall final : public StagedProduce {
     if (validated.fault == record::ProduceFault::unknown_server_error) codec_bytes_ += kCorruptBatchCost;
     if (validated.fault != record::ProduceFault::none) return refuse(*partition, records, validated, into);
 
-    Staged& staged = staged_.emplace_back();
+    Staged& staged = staged_.emplace_back(std::move(validated));
     staged.produce = this;
     staged.partition = std::move(partition);
-    staged.validated = std::move(validated);
     staged.batch = staged.validated.batch;
     staged.rules = transaction_rules;
     staged.topic = topic_here_;
