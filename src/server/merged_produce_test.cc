@@ -11,7 +11,7 @@
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
 
-namespace cordwood::node::merged_produce_test {
+namespace cordwood::server::merged_produce_test {
 namespace {
 
 struct WriteCounter final : broker::Authorizer {
@@ -39,13 +39,13 @@ TEST(MergedProduce, RequestsOfOneReadAreAuthorizedOnce) {
   io::MemFileSystem files{&clock};
   const auto config =
       broker::Config::from_properties({{"log.dirs", "/data"}, {"listeners", "PLAINTEXT://127.0.0.1:0"}}, logger);
-  const auto node = Node::bind({&files, &clock, &random, &logger}, config.value()).value();
+  const auto running = node::Node::bind({&files, &clock, &random, &logger}, config.value()).value();
   const auto authorizer = std::make_shared<WriteCounter>();
   broker::Broker::StartOptions options;
   options.authorizer = authorizer;
-  node->start(std::move(options)).value();
+  running->start(std::move(options)).value();
 
-  net::TestClient client(node->listeners().front().port);
+  net::TestClient client(running->listeners().front().port);
   const protocol::CreateTopicsRequest creation{.topics = {{.name = "t", .num_partitions = 1, .replication_factor = 1}},
                                                .timeout_ms = 30'000};
   client.send(as_bytes(framed_request(creation, 4)));
@@ -71,4 +71,4 @@ TEST(MergedProduce, RequestsOfOneReadAreAuthorizedOnce) {
 }
 
 }  // namespace
-}  // namespace cordwood::node::merged_produce_test
+}  // namespace cordwood::server::merged_produce_test
