@@ -283,12 +283,12 @@ std::shared_ptr<LogCleaner::Claim> LogCleaner::claim(const TopicPartition& parti
 // Waits while the cleaner itself works on the log, as it does briefly in every round. Returns null if the log is
 // paused, or if a long compaction holds it.
 std::shared_ptr<LogCleaner::Claim> LogCleaner::claim_when_idle(const TopicPartition& partition) {
-  const auto deadline = std::chrono::steady_clock::now() + kMaxWaitForClaim;
   MutexLock lock(mu_);
-  for (auto held = claims_.find(partition); held != claims_.end(); held = claims_.find(partition)) {
-    const std::shared_ptr<Claim> other = held->second;
-    if (other->pauses > 0 || !changed_.wait_until(mu_, deadline, [&] { return !other->running; })) return nullptr;
-  }
+  changed_.wait_for(mu_, kMaxWaitForClaim, [&]() REQUIRES(mu_) {
+    const auto held = claims_.find(partition);
+    return held == claims_.end() || held->second->pauses > 0;
+  });
+  if (claims_.contains(partition)) return nullptr;
   auto fresh = std::make_shared<Claim>();
   fresh->running = true;
   claims_.emplace(partition, fresh);
