@@ -21,6 +21,7 @@ TOPICS = {
     "rolling": {"segment.bytes": "1048576"},
 }
 PARTITIONS = 2
+INVALID_REQUIRED_ACKS, INVALID_RECORD = 21, 87
 
 
 def random_batch(rng, no_records):
@@ -59,6 +60,11 @@ def random_requests(seed, no_records=None):
             encoded = frame("Produce", version, {"acks": acks, "timeout_ms": 30_000, "topic_data": data})
             requests.append((version, encoded[:8] + struct.pack(">i", len(requests)) + encoded[12:]))
     return requests
+
+
+def acks_of(request):
+    """In all versions, the size, the header and the null transactional id of these requests take 16 bytes."""
+    return struct.unpack_from(">h", request, 16)[0]
 
 
 def play(port, requests, at_a_time):
@@ -121,5 +127,9 @@ def test_pipelined_requests_get_the_same_offsets_as_from_kafka(start_broker, tmp
     with harness.Kafka(str(tmp_path / "kafka")).format(release="4.4").start() as kafka:
         expected = results(play(kafka.port, requests, 30))
     actual = results(play(start_broker().port, requests, 30))
-    for got, wanted in zip(actual, expected, strict=True):
-        assert (got["error_code"], got["base_offset"]) == (wanted["error_code"], wanted["base_offset"])
+    for (_, request), got, wanted in zip(requests, actual, expected, strict=True):
+        error = wanted["error_code"]
+        # docs/compat.md: an invalid acks takes precedence over malformed records.
+        if error == INVALID_RECORD and acks_of(request) not in (1, -1):
+            error = INVALID_REQUIRED_ACKS
+        assert (got["error_code"], got["base_offset"]) == (error, wanted["base_offset"])
