@@ -276,6 +276,7 @@ def check_reset(broker):
     topic, partition = TOPICS[-1], 1
     group = "resetters"
     member = consumer_of(broker, group)
+    committed_offsets(member, topic)  # Waits for the coordinator.
     member.commit(offsets=[TopicPartition(topic, partition, 10)], asynchronous=False)
     end = member.get_watermark_offsets(TopicPartition(topic, partition), timeout=30)[1]
     admin = AdminClient({"bootstrap.servers": broker.address()})

@@ -7,8 +7,10 @@ import threading
 import tty
 
 import confluent_kafka
+import harness
 import pytest
 import wire
+from log_client import RETRIABLE
 
 NAME = "a\x1b[2J\rb\x9b\u202ec\nd\te"
 ESCAPED_CELL = r"a\x1b[2J\rb\u009b\u202ec\nd\te"
@@ -46,6 +48,17 @@ def has_only_text(shown):
     return shown.replace("\n", "").replace("\t", "").isprintable()
 
 
+def try_commit(consumer):
+    """Returns False while the coordinator loads, because librdkafka gives up on a commit after a few attempts."""
+    try:
+        consumer.commit(offsets=[confluent_kafka.TopicPartition("t", 0, 0)], asynchronous=False)
+    except confluent_kafka.KafkaException as error:
+        if error.args[0].code() not in RETRIABLE:
+            raise
+        return False
+    return True
+
+
 def write_name_everywhere(broker):
     """Uses NAME as a transactional id, a record value and a group id."""
     with wire.Connection(broker.port) as connection:
@@ -57,7 +70,7 @@ def write_name_everywhere(broker):
     producer.produce("t", NAME.encode(), partition=0)
     producer.commit_transaction(60)
     consumer = confluent_kafka.Consumer({"bootstrap.servers": broker.address(), "group.id": NAME})
-    consumer.commit(offsets=[confluent_kafka.TopicPartition("t", 0, 0)], asynchronous=False)
+    harness.wait_until(lambda: try_commit(consumer), "the group coordinator")
     consumer.close()
 
 
