@@ -21,7 +21,7 @@ struct Grant {
 
 struct AcquisitionPlan {
   std::vector<Grant> grants;  // ascending
-  // If set, no record up to this offset was passed over for want of capacity when `grants` is empty.
+  // If this is set and `grants` is empty, no record up to this offset was skipped because of a limit.
   std::optional<Offset> examined_last;
 };
 
