@@ -77,6 +77,8 @@ void GroupCommit::flush_one() {
   waiting.is_flushing = false;
   if (waiting.done.empty()) {
     waiting_.erase(key);
+  } else if (executor_ == nullptr) {
+    ready_.push_back(key);  // This thread goes on with the queue, so no other needs to be woken.
   } else {
     make_ready(key);
   }
