@@ -36,6 +36,8 @@ class ByteBudget {
   void forget_waiters();
 
   ByteCount used() const;
+  // Another thread may take that space at any time.
+  bool has_space_for(ByteCount bytes) const { return used() + bytes <= limit_; }
 
  private:
   struct Waiter {

@@ -28,6 +28,8 @@ constexpr std::int64_t kLoginBytesPerTurn = 64 * KiB;
 // as a lost connection.
 constexpr DurationMs kTimeToReadLastResponse{100};
 
+constexpr std::size_t kFrameSizeBytes = 4;
+
 }  // namespace
 
 template <class Function>
@@ -152,12 +154,9 @@ void Connection::drive() {
   Step step = Step::again;
   while (step == Step::again && !over_) step = writer_.busy() ? write_some() : is_answered() ? begin_answer() : read_some();
   driving_ = false;
+  if (!over_) keep_leftover();
   set_.end_driving();
-  if (over_) {
-    set_.remove(id_);  // destroys this
-    return;
-  }
-  keep_leftover();
+  if (over_) set_.remove(id_);  // destroys this
 }
 
 void Connection::drive_if_deferred() {
@@ -190,9 +189,13 @@ Connection::Step Connection::read_some() {
   if (set_.quiet() || unmute_timer_ != 0) return Step::wait;
   if (!awaited_.empty() && (held_ || !pipelined_api())) {
     if (held_ || login_ || turn_left_ <= 0 || !next_joins()) return Step::wait;
-    const FrameReader::State state = reader_.take(input_);
-    if (state != FrameReader::State::frame_ready) return next_frame(state);
-    hand_over(reader_.frame());
+    std::unique_ptr<protocol::Frame> frame = borrow_frame();
+    if (!frame) {
+      const FrameReader::State state = reader_.take(input_);
+      if (state != FrameReader::State::frame_ready) return next_frame(state);
+      frame = reader_.frame();
+    }
+    hand_over(std::move(frame));
     return Step::again;
   }
   if (turn_left_ <= 0) {
@@ -200,7 +203,7 @@ Connection::Step Connection::read_some() {
     return Step::wait;
   }
   if (held_) return hand_over_or_hold(std::move(held_));
-  if (!input_.empty() || needs_memory_ || has_bad_size_) return next_frame(reader_.take(input_));
+  if (!input_.empty() || needs_memory_ || has_bad_size_) return take_input();
   // Half-closed by the peer. The connection ends once everything it has asked is answered.
   if (read_ended_) return awaited_.empty() ? end() : Step::wait;
   if (!readable_) return Step::wait;
@@ -221,8 +224,30 @@ Connection::Step Connection::read_some() {
   // A short read has emptied the socket, and what comes later is a new edge; only the end of the stream may be behind it.
   if (moved.count < room.size() && !moved.may_have_more && !peer_shut_down_) readable_ = false;
   if (into_frame) return next_frame(reader_.filled(moved.count));
+  set_.read_buffer().commit(moved.count);
   input_ = room.first(moved.count);
+  return take_input();
+}
+
+Connection::Step Connection::take_input() {
+  if (std::unique_ptr<protocol::Frame> frame = borrow_frame()) return hand_over_or_hold(std::move(frame));
   return next_frame(reader_.take(input_));
+}
+
+BytesView Connection::whole_frame() const {
+  if (reader_.inside_frame() || input_.size() < kFrameSizeBytes) return {};
+  const std::int64_t size = load_be<std::int32_t>(input_, 0);
+  const BytesView rest = input_.subspan(kFrameSizeBytes);
+  if (size <= 0 || size > std::ssize(rest) || size > set_.settings().request_max_bytes.value) return {};
+  return rest.first(static_cast<std::size_t>(size));
+}
+
+std::unique_ptr<protocol::Frame> Connection::borrow_frame() {
+  if (login_ || input_.size() < ReadBuffer::kMinBorrowedBytes) return nullptr;
+  const BytesView body = whole_frame();
+  std::unique_ptr<protocol::Frame> frame = set_.read_buffer().borrow(body);
+  if (frame) input_ = input_.subspan(kFrameSizeBytes + body.size());
+  return frame;
 }
 
 Connection::Step Connection::next_frame(FrameReader::State state) {
@@ -312,7 +337,8 @@ std::unique_ptr<protocol::Frame> Connection::merge(std::uint64_t sequence, std::
   CHECK(request != nullptr, "requests were merged into one that has its response");
   request->is_merged = true;
   turn_left_ -= static_cast<std::int64_t>(count) * ConnectionSet::kRequestCost;
-  std::unique_ptr<protocol::Frame> frame = reader_.frame_of(input_.first(size));
+  std::unique_ptr<protocol::Frame> frame = set_.read_buffer().borrow(input_.first(size));
+  if (!frame) frame = reader_.frame_of(input_.first(size));
   input_ = input_.subspan(size);
   return frame;
 }
@@ -366,12 +392,8 @@ Connection::Step Connection::begin_answer() {
 }
 
 bool Connection::next_joins() const {
-  constexpr std::size_t kSizeField = 4;
-  if (reader_.inside_frame() || input_.size() < kSizeField) return false;
-  const std::int64_t size = load_be<std::int32_t>(input_, 0);
-  const auto there = static_cast<std::int64_t>(input_.size() - kSizeField);
-  if (size <= 0 || size > there || size > set_.settings().request_max_bytes.value) return false;
-  return set_.sink().joins(*peer_, input_.subspan(kSizeField, static_cast<std::size_t>(size)));
+  const BytesView body = whole_frame();
+  return !body.empty() && set_.sink().joins(*peer_, body);
 }
 
 Connection::Step Connection::end(std::string_view why) {
@@ -385,7 +407,8 @@ Connection::Step Connection::end_after_last_request() {
   if (!std::exchange(last_request_->is_answered, true)) mute(kTimeToReadLastResponse);
   if (unmute_timer_ != 0 && !peer_shut_down_) return Step::wait;
   // Closing a socket with unread input resets the connection, which may discard the response.
-  std::ignore = ::recv(transport_->fd(), set_.scratch().data(), set_.scratch().size(), MSG_DONTWAIT);
+  const MutableBytesView discarded = set_.scratch();
+  std::ignore = ::recv(transport_->fd(), discarded.data(), discarded.size(), MSG_DONTWAIT);
   return end(last_request_->why);
 }
 

@@ -131,6 +131,11 @@ class Connection final : public EventLoop::Handler {
 
   Step write_some();
   Step read_some();
+  Step take_input();
+  // The body of the next frame, if input_ holds all of it and its size is valid. Otherwise empty.
+  BytesView whole_frame() const;
+  // Takes that frame off input_ without a copy. Returns null if reader_ must take it instead.
+  std::unique_ptr<protocol::Frame> borrow_frame();
   Step next_frame(FrameReader::State state);
   void hand_over(std::unique_ptr<protocol::Frame> frame);
   // The API whose requests may be handed over, if all waiting requests allow that.

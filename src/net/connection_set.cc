@@ -20,7 +20,7 @@ ConnectionSet::ConnectionSet(EventLoop& loop, RequestSink& sink, const Clock& cl
       budget_(std::move(budget)),
       limits_(limits),
       closings_(clock, logger),
-      scratch_(kScratch) {}
+      read_buffer_(kScratch, budget_) {}
 
 ConnectionSet::~ConnectionSet() { close_all(); }
 
@@ -65,6 +65,11 @@ bool ConnectionSet::begin_driving() {
   if (driving_) return false;
   driving_ = true;
   return true;
+}
+
+void ConnectionSet::end_driving() {
+  read_buffer_.release();
+  driving_ = false;
 }
 
 void ConnectionSet::drive_later(std::uint64_t id) {

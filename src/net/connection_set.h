@@ -17,6 +17,7 @@
 #include "net/connection_limits.h"
 #include "net/event_loop.h"
 #include "net/frame_memory.h"
+#include "net/frames/read_buffer.h"
 #include "net/log_throttle.h"
 #include "net/request_sink.h"
 
@@ -64,10 +65,11 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   const std::shared_ptr<FramePool>& pool() const { return pool_; }
   const std::shared_ptr<ByteBudget>& budget() const { return budget_; }
   // For one read at a time. Its content is gone when another connection is driven.
-  MutableBytesView scratch() { return scratch_; }
+  MutableBytesView scratch() { return read_buffer_.prepare(); }
+  ReadBuffer& read_buffer() { return read_buffer_; }
   // False while a connection is being driven: another one must then use drive_later().
   bool begin_driving();
-  void end_driving() { driving_ = false; }
+  void end_driving();
   void drive_later(std::uint64_t id);
   // Drives the connection at the end of this loop iteration.
   void drive_deferred(std::uint64_t id);
@@ -91,7 +93,7 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   ConnectionLimits& limits_;
   IoPool* disk_pool_ = nullptr;
   LogThrottle closings_;
-  ByteVector scratch_;
+  ReadBuffer read_buffer_;
   std::unordered_map<std::uint64_t, std::unique_ptr<Connection>> connections_;
   bool driving_ = false;
   bool quiet_ = false;

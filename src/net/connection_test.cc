@@ -96,6 +96,89 @@ TEST(Connection, AHandlerMayMergeTheNextFramesIntoItsRequest) {
   EXPECT_EQ(as_text(held.take().frame->bytes()), "last");
 }
 
+// Enough for one read to fill more than half of the read buffer.
+std::string large_frames(char first) {
+  std::string all;
+  for (char letter = first; letter < first + 4; ++letter) all += text_of(framed("+" + std::string(16'000, letter)));
+  return all;
+}
+
+TEST(Connection, FramesOfALargeReadShareItsBufferAndSurviveLaterReads) {
+  HeldRequests held;
+  Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
+  s.sink.joining = "+";
+  const std::array clients{s.connect(), s.connect()};
+  s.send(clients[0], as_bytes(large_frames('a')));
+  s.run();
+  s.send(clients[1], as_bytes(large_frames('e')));
+  s.run();
+  ASSERT_EQ(held.count(), 8U);
+  EXPECT_EQ(s.budget->used(), ByteCount{2 * ConnectionSet::kScratch});
+  for (char letter = 'a'; letter < 'i'; ++letter) {
+    protocol::Request request = held.take();
+    EXPECT_EQ(as_text(request.frame->bytes()), "+" + std::string(16'000, letter));
+    request.responder.send(payload_of("ok"));
+  }
+  EXPECT_EQ(s.budget->used(), ByteCount{0});
+}
+
+TEST(Connection, MergedFramesShareTheBufferToo) {
+  HeldRequests held;
+  std::unique_ptr<protocol::Frame> merged;
+  const std::string sent = large_frames('a');
+  const std::size_t frame_size = sent.size() / 4;
+  Stepped s([&](protocol::Request request) {
+    merged = request.responder.merge(3, 3 * frame_size);
+    held.hold(std::move(request));
+  });
+  auto client = s.connect();
+  s.send(client, as_bytes(sent));
+  s.run();
+  EXPECT_EQ(as_text(held.take().frame->bytes()), sent.substr(4, frame_size - 4));
+  EXPECT_EQ(as_text(merged->bytes()), sent.substr(frame_size));
+  EXPECT_EQ(s.budget->used(), ByteCount{ConnectionSet::kScratch});
+  merged.reset();
+  EXPECT_EQ(s.budget->used(), ByteCount{0});
+}
+
+TEST(Connection, FramesAreCopiedIfSharingWouldWasteMemory) {
+  const auto memory_for = [](const std::string& sent, std::int64_t budget) {
+    HeldRequests held;
+    Stepped s([&](protocol::Request request) { held.hold(std::move(request)); }, {}, budget);
+    auto client = s.connect();
+    s.send(client, as_bytes(sent));
+    s.run();
+    return s.budget->used().value;
+  };
+  EXPECT_EQ(memory_for(text_of(framed(std::string(16'000, 'a'))), 1 * MiB), 16'000) << "a small read";
+  EXPECT_EQ(memory_for(framed_texts({"small"}) + large_frames('a'), 1 * MiB), 5) << "a small frame";
+  EXPECT_EQ(memory_for(large_frames('a'), 80'000), 16'001) << "a small budget";
+}
+
+TEST(Connection, LargeFramesArriveWholeHoweverTheStreamIsCut) {
+  std::string sent;
+  for (std::size_t i = 0; i < 60; ++i) {
+    sent += text_of(framed(std::string(1 + i * 7'919 % 70'000, static_cast<char>('0' + i))));
+  }
+  for (const std::size_t piece : {10'000U, 50'001U, 98'304U, 120'000U}) {
+    HeldRequests held;
+    Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
+    auto client = s.connect();
+    std::vector<std::unique_ptr<protocol::Frame>> frames;
+    for (std::size_t at = 0; at < sent.size(); at += piece) {
+      s.send(client, as_bytes(std::string_view(sent).substr(at, piece)));
+      for (s.run(); held.count() > 0; s.run()) {
+        protocol::Request request = held.take();
+        frames.push_back(std::move(request.frame));
+        request.responder.send_nothing();
+      }
+    }
+    std::string arrived;
+    for (const auto& frame : frames) arrived += text_of(framed(as_text(frame->bytes())));
+    EXPECT_TRUE(arrived == sent) << "in pieces of " << piece;
+  }
+}
+
 TEST(Connection, ReadAheadHoldsNoFrameThatIsTooLarge) {
   std::size_t offered = 0;
   Stepped s([&](protocol::Request request) { offered = request.responder.read_ahead().size(); },
