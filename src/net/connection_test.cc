@@ -148,6 +148,7 @@ TEST(Connection, FramesAreCopiedIfSharingWouldWasteMemory) {
     auto client = s.connect();
     s.send(client, as_bytes(sent));
     s.run();
+    const protocol::Request first = held.take();
     return s.budget->used().value;
   };
   EXPECT_EQ(memory_for(text_of(framed(std::string(16'000, 'a'))), 1 * MiB), 16'000) << "a small read";
