@@ -1,5 +1,6 @@
-"""CPU clocks of processes and of the machine."""
+"""The CPU time of processes and of the machine, and their priority for it."""
 
+import contextlib
 import ctypes
 import os
 import time
@@ -53,8 +54,28 @@ def total_cpu(pids: Iterable[int]) -> CpuTime:
     return sum(map(process_cpu, pids), CpuTime())
 
 
+def machine_ticks() -> list[int]:
+    """Returns the first line of /proc/stat: user, nice, system, idle, iowait, irq, softirq, steal and so on."""
+    with open("/proc/stat", encoding="ascii") as stat:
+        return [int(field) for field in stat.readline().split()[1:]]
+
+
 def idle_seconds() -> float:
     """Returns how long the machine's cores have been idle or waiting for a disk, summed over the cores."""
-    with open("/proc/stat", encoding="ascii") as stat:
-        fields = stat.readline().split()
-    return (int(fields[4]) + int(fields[5])) * TICK_SECONDS
+    return sum(machine_ticks()[3:5]) * TICK_SECONDS
+
+
+def stolen_seconds() -> float:
+    """Returns how long the hypervisor has kept runnable cores waiting, summed over the cores."""
+    return machine_ticks()[7] * TICK_SECONDS
+
+
+def run_first(pid: int) -> None:
+    """Gives the process's main thread real-time priority, if this user may do that."""
+    with contextlib.suppress(PermissionError):
+        os.sched_setscheduler(pid, os.SCHED_FIFO, os.sched_param(1))
+
+
+def run_last(pid: int) -> None:
+    """Makes the process's main thread give way to all others."""
+    os.sched_setscheduler(pid, os.SCHED_IDLE, os.sched_param(0))

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from . import PROGRAMS, BenchmarkError
-from .cpu import idle_seconds
+from .cpu import idle_seconds, stolen_seconds
 from .peers import Peer
 from .results import Figures
 
@@ -48,9 +48,14 @@ class Generator:
         self._process = process
         self._read_line()
 
+    @property
+    def pid(self) -> int:
+        return self._process.pid
+
     def start(self) -> None:
         assert self._process.stdin
         self._idle_before = idle_seconds()
+        self._stolen_before = stolen_seconds()
         self._cpu_before = self._peer.cpu()
         print(file=self._process.stdin, flush=True)
 
@@ -63,6 +68,7 @@ class Generator:
         line = self._read_line()
         cpu = self._peer.cpu() - self._cpu_before
         idle = idle_seconds() - self._idle_before
+        stolen = stolen_seconds() - self._stolen_before
         # The generator goes on to check that the logs have grown by the acknowledged records.
         self._process.communicate("\n")
         if self._process.returncode:
@@ -82,6 +88,7 @@ class Generator:
             "generator_cores": counts["generator_cpu_s"] / seconds,
             "generator_busy": counts["generator_cpu_s"] / seconds / self._threads,
             "idle_cores": idle / seconds,
+            "stolen_cores": stolen / seconds,
             "other_cores": max(0, (os.cpu_count() or 1) - (idle + cpu.total + counts["generator_cpu_s"]) / seconds),
         }
 

@@ -3,8 +3,12 @@
 import dataclasses
 import functools
 import os
+import subprocess
+import time
 from pathlib import Path
 
+from . import BenchmarkError
+from .cpu import run_first, run_last
 from .load import Load, connected, run_load
 from .peers import BARE, CORDWOOD, GATHERING, KAFKA, KFAKE, Kfake, Peer
 from .raw_report import report as report
@@ -14,7 +18,7 @@ from .session import Row, Session
 ALL = (CORDWOOD, KAFKA, BARE, KFAKE)
 # Only small batches leave room to gather those of several connections.
 SMALL_WRITERS = (*ALL, GATHERING)
-# The bare server has no fsync and reads on its event loops, so it is no limit for the rows that wait for a disk.
+# The bare server has no fsync and reads on its event loops, so it is no limit for requests that wait for a disk.
 BROKERS = (CORDWOOD, KAFKA, KFAKE)
 
 PARTITIONS = 10
@@ -25,6 +29,7 @@ FETCH = Load("fetch", connections=10, threads=min(10, len(os.sched_getaffinity(0
 # Kafka handles one request of a connection at a time. With a single producer, a slow moment would build up a queue of
 # requests that a real client would have merged into one batch.
 TAILING = Load("latency", connections=PARTITIONS, in_flight=5)
+TAILING_BESIDE_READERS = dataclasses.replace(TAILING, rate=1000)
 READERS = 4
 LATENCY_ROUNDS = 5
 
@@ -46,6 +51,18 @@ def write_back(peer: Peer, topic: str, evict: bool) -> None:
 def disk_bytes_read(peer: Peer) -> int:
     counters = dict(line.split(": ") for line in Path(f"/proc/{peer.pid}/io").read_text().splitlines())
     return int(counters["read_bytes"])
+
+
+def read_with_cat(paths: list[Path]) -> Figures:
+    """Reads the files at the same time, each in a process that gives way to all others."""
+    began = time.monotonic()
+    readers = [subprocess.Popen(["cat", path], stdout=subprocess.DEVNULL) for path in paths]
+    for reader in readers:
+        run_last(reader.pid)
+    statuses = [reader.wait() for reader in readers]
+    if any(statuses):
+        raise BenchmarkError(f"cat could not read the files in {paths[0].parent}")
+    return {"readers_mb_per_s": sum(path.stat().st_size for path in paths) / (time.monotonic() - began) / 1e6}
 
 
 class RawRows:
@@ -91,9 +108,12 @@ class RawRows:
         write_back(peer, old, evict=is_cold)
         limit = Load("fetch", megabytes=self._megabytes) if is_cold else Load("fetch", seconds=self._seconds)
         with (
-            connected(peer, peer.kept_topic("latency", PARTITIONS), dataclasses.replace(TAILING, rate=1000)) as tail,
+            connected(peer, peer.kept_topic("latency", PARTITIONS), TAILING_BESIDE_READERS) as tail,
             connected(peer, old, dataclasses.replace(limit, connections=READERS)) as readers,
         ):
+            # Clients on machines of their own would neither wait for a core nor keep the server waiting.
+            run_first(tail.pid)
+            run_last(readers.pid)
             disk_before = disk_bytes_read(peer)
             tail.start()
             readers.start()
@@ -101,6 +121,19 @@ class RawRows:
             tail.stop()
             disk_share = (disk_bytes_read(peer) - disk_before) / read["bytes"]
             return tail.finish() | {"readers_mb_per_s": read["mb_per_s"], "disk_share": disk_share}
+
+    def latency_beside_cold_readers(self, peer: Peer) -> Figures:
+        """The bare server does not serve the readers. It shows how much the disk's activity alone delays a server."""
+        if peer.kind != BARE:
+            return self.latency_beside_readers(True, peer)
+        old = self._filled_topic(peer, READERS, self._megabytes)
+        write_back(peer, old, evict=True)
+        with connected(peer, peer.kept_topic("latency", PARTITIONS), TAILING_BESIDE_READERS) as tail:
+            run_first(tail.pid)
+            tail.start()
+            read = read_with_cat(topic_files(peer, old))
+            tail.stop()
+            return tail.finish() | read
 
     def _filled_topic(self, peer: Peer, partitions: int, megabytes: int) -> str:
         def fill(topic: str) -> None:
@@ -126,7 +159,7 @@ def run(session: Session) -> None:
     latency = [
         Row("raw/latency", rows.latency, "p50_us", ALL),
         Row("raw/latency-cached", functools.partial(rows.latency_beside_readers, False), "p99_us", BROKERS),
-        Row("raw/latency-cold", functools.partial(rows.latency_beside_readers, True), "p99_us", BROKERS),
+        Row("raw/latency-cold", rows.latency_beside_cold_readers, "p99_us", ALL),
     ]
     selected = [row.key for row in latency if session.selects(row.key)]
     stand_in = [Row(key, rows.busy_latency, "cpu_us_per_request") for key in selected[:1]]

@@ -125,7 +125,7 @@ def report_limit(results: Results, page: Page) -> None:
 
 
 def report_readers(results: Results, page: Page) -> None:
-    peers = (CORDWOOD, KAFKA, KFAKE)
+    peers = (CORDWOOD, KAFKA, KFAKE, BARE)
     page.table(
         "readers",
         ["the other consumers", *(TITLES[peer] for peer in peers)],
@@ -133,6 +133,7 @@ def report_readers(results: Results, page: Page) -> None:
             ["MB per second from the page cache", *(results.spread(CACHED.row, p, "readers_mb_per_s") for p in peers)],
             ["MB per second from a cold disk", *(results.spread(COLD.row, p, "readers_mb_per_s") for p in peers)],
             ["share that the disk delivered", *(percent(results.median(COLD.row, p, "disk_share")) for p in peers)],
+            ["cores that the hypervisor took meanwhile", *(results.median(COLD.row, p, "stolen_cores") for p in peers)],
         ],
     )
 
