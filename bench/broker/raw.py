@@ -3,14 +3,11 @@
 import dataclasses
 import functools
 import os
-import subprocess
-import time
 from pathlib import Path
 
-from . import BenchmarkError
 from .cpu import run_first, run_last
 from .load import Load, connected, run_load
-from .peers import BARE, CORDWOOD, GATHERING, KAFKA, KFAKE, Kfake, Peer
+from .peers import BARE, CORDWOOD, GATHERING, KAFKA, KFAKE, Bare, Kfake, Peer
 from .raw_report import report as report
 from .results import Figures
 from .session import Row, Session
@@ -18,7 +15,7 @@ from .session import Row, Session
 ALL = (CORDWOOD, KAFKA, BARE, KFAKE)
 # Only small batches leave room to gather those of several connections.
 SMALL_WRITERS = (*ALL, GATHERING)
-# The bare server has no fsync and reads on its event loops, so it is no limit for requests that wait for a disk.
+# The bare server has no fsync.
 BROKERS = (CORDWOOD, KAFKA, KFAKE)
 
 PARTITIONS = 10
@@ -51,18 +48,6 @@ def write_back(peer: Peer, topic: str, evict: bool) -> None:
 def disk_bytes_read(peer: Peer) -> int:
     counters = dict(line.split(": ") for line in Path(f"/proc/{peer.pid}/io").read_text().splitlines())
     return int(counters["read_bytes"])
-
-
-def read_with_cat(paths: list[Path]) -> Figures:
-    """Reads the files at the same time, each in a process that gives way to all others."""
-    began = time.monotonic()
-    readers = [subprocess.Popen(["cat", path], stdout=subprocess.DEVNULL) for path in paths]
-    for reader in readers:
-        run_last(reader.pid)
-    statuses = [reader.wait() for reader in readers]
-    if any(statuses):
-        raise BenchmarkError(f"cat could not read the files in {paths[0].parent}")
-    return {"readers_mb_per_s": sum(path.stat().st_size for path in paths) / (time.monotonic() - began) / 1e6}
 
 
 class RawRows:
@@ -104,36 +89,25 @@ class RawRows:
 
     def latency_beside_readers(self, is_cold: bool, peer: Peer) -> Figures:
         """Measures for as long as other consumers read a topic as fast as they can: once if it is cold."""
-        old = self._filled_topic(peer, READERS, self._megabytes)
-        write_back(peer, old, evict=is_cold)
+        # The bare server reads on its event loops, so a second one serves the readers.
+        source = self._second_bare if peer.kind == BARE else peer
+        old = self._filled_topic(source, READERS, self._megabytes)
+        write_back(source, old, evict=is_cold)
         limit = Load("fetch", megabytes=self._megabytes) if is_cold else Load("fetch", seconds=self._seconds)
         with (
             connected(peer, peer.kept_topic("latency", PARTITIONS), TAILING_BESIDE_READERS) as tail,
-            connected(peer, old, dataclasses.replace(limit, connections=READERS)) as readers,
+            connected(source, old, dataclasses.replace(limit, connections=READERS)) as readers,
         ):
             # Clients on machines of their own would neither wait for a core nor keep the server waiting.
             run_first(tail.pid)
             run_last(readers.pid)
-            disk_before = disk_bytes_read(peer)
+            disk_before = disk_bytes_read(source)
             tail.start()
             readers.start()
             read = readers.finish()
             tail.stop()
-            disk_share = (disk_bytes_read(peer) - disk_before) / read["bytes"]
+            disk_share = (disk_bytes_read(source) - disk_before) / read["bytes"]
             return tail.finish() | {"readers_mb_per_s": read["mb_per_s"], "disk_share": disk_share}
-
-    def latency_beside_cold_readers(self, peer: Peer) -> Figures:
-        """The bare server does not serve the readers. It shows how much the disk's activity alone delays a server."""
-        if peer.kind != BARE:
-            return self.latency_beside_readers(True, peer)
-        old = self._filled_topic(peer, READERS, self._megabytes)
-        write_back(peer, old, evict=True)
-        with connected(peer, peer.kept_topic("latency", PARTITIONS), TAILING_BESIDE_READERS) as tail:
-            run_first(tail.pid)
-            tail.start()
-            read = read_with_cat(topic_files(peer, old))
-            tail.stop()
-            return tail.finish() | read
 
     def _filled_topic(self, peer: Peer, partitions: int, megabytes: int) -> str:
         def fill(topic: str) -> None:
@@ -141,6 +115,10 @@ class RawRows:
             write_back(peer, topic, evict=False)
 
         return peer.kept_topic(f"{megabytes} MB", partitions, fill=fill)
+
+    @functools.cached_property
+    def _second_bare(self) -> Peer:
+        return self._session.enter_context(Bare(BARE, self._session.folder / "second-bare"))
 
     @functools.cached_property
     def _syncing_kfake(self) -> Peer:
@@ -158,8 +136,8 @@ def run(session: Session) -> None:
     ]
     latency = [
         Row("raw/latency", rows.latency, "p50_us", ALL),
-        Row("raw/latency-cached", functools.partial(rows.latency_beside_readers, False), "p99_us", BROKERS),
-        Row("raw/latency-cold", rows.latency_beside_cold_readers, "p99_us", ALL),
+        Row("raw/latency-cached", functools.partial(rows.latency_beside_readers, False), "p99_us", ALL),
+        Row("raw/latency-cold", functools.partial(rows.latency_beside_readers, True), "p99_us", ALL),
     ]
     selected = [row.key for row in latency if session.selects(row.key)]
     stand_in = [Row(key, rows.busy_latency, "cpu_us_per_request") for key in selected[:1]]

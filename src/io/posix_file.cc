@@ -121,6 +121,9 @@ Result<std::size_t> PosixFile::read_at_if_cached(FilePosition position, MutableB
 // Reading is the only way to load a range that waits for it, reports errors and works on every file system.
 Result<void> PosixFile::prefetch(FilePosition position, ByteCount size) const {
   if (is_cached(position, size)) return {};
+  // A consumer that misses the page cache is catching up, and goes on to the end of the segment. The hint makes the
+  // kernel read ahead in larger pieces, which costs it much less per byte. Failure only loses that gain.
+  ::posix_fadvise(fd_.get(), 0, 0, POSIX_FADV_SEQUENTIAL);
   constexpr std::int64_t kChunkBytes = 256 * KiB;
   ByteVector chunk;
   for (std::int64_t done = 0; done < size.value; done += kChunkBytes) {

@@ -62,6 +62,7 @@ Result<void> Topics::create(const std::string& name, std::int32_t partitions) {
     const std::filesystem::path path = file_of(name, topic->logs.size());
     net::UniqueFd file(::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0644));
     if (!file.valid()) return Error{Errc::io, "cannot create " + path.string(), errno};
+    ::posix_fadvise(file.get(), 0, 0, POSIX_FADV_SEQUENTIAL);  // as Cordwood does for cold reads
     topic->logs.emplace_back(std::move(file));
   }
   topics_[name] = std::move(topic);
