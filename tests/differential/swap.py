@@ -26,6 +26,7 @@ from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, 
 import harness  # noqa: E402
 import readiness  # noqa: E402
 from harness import check, check_equal  # noqa: E402
+from rebootstrap import add_bootstrap_address  # noqa: E402
 
 TURNS = int(os.environ.get("CORDWOOD_SWAP_TURNS", 10 if harness.LONG else 6))
 KILLED = {2, 5, 7, 8}  # of both kinds
@@ -140,6 +141,11 @@ class Load:
         if message.offset() in known:
             self.failure = self.failure or f"{message.topic()}-{message.partition()}: offset {message.offset()} twice"
         known[message.offset()] = record
+
+    def reconnect_after_kafka(self, broker):
+        """Only Kafka's shutdown may leave a producer without a broker. After Cordwood's, producers get no help."""
+        for producer in self.producers.values():
+            add_bootstrap_address(producer, broker.address())
 
     def settle(self, who):
         """Nothing is on its way any more: all that was sent is acknowledged."""
@@ -333,6 +339,8 @@ def take_turn(turn, broker, directory, load, group, topics, was_killed):
     if turn == 0:
         for future in admin.create_topics([NewTopic(n, PARTITIONS, 1, config=c) for n, c in TOPICS.items()]).values():
             future.result()
+    if turn > 0 and isinstance(broker, harness.Cordwood):
+        load.reconnect_after_kafka(broker)
     load.settle(who)
     held = check_records(broker, load, who)
     topics.check(admin, who)
@@ -396,6 +404,7 @@ def main():
             for turn, broker in ((TURNS, kafka), (TURNS + 1, cordwood)):
                 who = f"at the end, {type(broker).__name__}"
                 broker.start()
+                load.reconnect_after_kafka(broker)
                 load.settle(who)
                 check_records(broker, load, who)
                 topics.check(AdminClient({"bootstrap.servers": broker.address(), "log_level": 0}), who)
