@@ -41,7 +41,9 @@ await run('search', { allowed: [400] }, async (page) => {
   await quick(page, 'listing 50 matches', async () => {
     await page.getByRole('link', { name: 'Search' }).click();
     await page.getByText('50 matches so far').waitFor();
+    await settle(page);
   });
+  expect('all 50 matches are listed', (await matches(page).count()) === 50);
   await button(page, 'Find more').click();
   await page.getByText('Search complete: 60 matches').waitFor();
   await search({ Key: 'user-1' }, 'Search complete: 10 matches');
@@ -66,6 +68,7 @@ await run('search', { allowed: [400] }, async (page) => {
   await page.unroute(/search\?.*cursor=/);
   await button(page, 'Continue').click();
   await page.getByText('Search complete: 60 matches').waitFor();
+  await soon('all 60 matches are listed', async () => (await matches(page).count()) === 60);
   await matches(page)
     .last()
     .getByRole('link', { name: /^Partition/ })

@@ -2,6 +2,7 @@
 <script lang="ts">
   import Badge from '../../components/common/Badge.svelte';
   import type { Match } from '../../lib/api';
+  import { gradually } from '../../lib/gradually.svelte';
   import { href } from '../../lib/router';
   import RecordRow from '../partition/RecordRow.svelte';
 
@@ -10,11 +11,22 @@
     keyed,
     matches,
     form,
-  }: { topic: string; keyed: boolean; matches: readonly Match[]; form: 'text' | 'json' | 'hex' } = $props();
+    kind,
+  }: {
+    topic: string;
+    keyed: boolean;
+    matches: readonly Match[];
+    form: 'text' | 'json' | 'hex';
+    kind: 'search' | 'follow';
+  } = $props();
+
+  // A follow adds rows at the top, so a shortened list would lose rows that are already on the page.
+  const listed = gradually(() => (kind === 'search' ? matches.length : 0), 8, 4);
+  const shown = $derived(kind === 'search' ? matches.slice(0, listed.made) : matches);
 </script>
 
 <ul aria-label="Records">
-  {#each matches as match (match)}
+  {#each shown as match (match)}
     {@const { partition, record, in_open_transaction, excerpt } = match}
     {@const place = ['topics', topic, partition]}
     <li class="match">

@@ -128,7 +128,7 @@
       <p class="quiet">Only the last {count(scan.matches.length)} matches are listed.</p>
     {/if}
     {#if scan.matches.length > 0}
-      <MatchList {topic} {keyed} matches={scan.matches} {form} />
+      <MatchList {topic} {keyed} matches={scan.matches} {form} {kind} />
     {:else if scan.state === 'complete'}
       <p class="quiet">No records match.</p>
     {:else if kind === 'follow' && running && !scan.reconnecting && last !== null}
