@@ -29,9 +29,11 @@
 
   /** What scrolls is a stop of the tabulator key, for the arrow keys; what does not is none. */
   function reachable(element: HTMLElement): { destroy: () => void } {
+    // A row that `content-visibility` skips is not observed until it comes near the window, so assume that it scrolls.
+    element.tabIndex = 0;
     const observer = new ResizeObserver(() => {
       if (element.scrollHeight > element.clientHeight) element.tabIndex = 0;
-      else element.removeAttribute('tabindex');
+      else if (element !== document.activeElement) element.removeAttribute('tabindex');
     });
     observer.observe(element);
     return {
