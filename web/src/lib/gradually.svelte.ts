@@ -37,3 +37,24 @@ export function gradually(total: () => number, step: number, first = 0): { made:
   });
   return parts;
 }
+
+/**
+ * Like gradually(), with one step in each frame. For rows with `content-visibility: auto`: only a frame lays them out, so
+ * the next frame would get the rows of several tasks at once.
+ */
+export function frameByFrame(total: () => number, step: number, first: number): { made: number } {
+  const parts = $state({ made: first });
+  busyWhile(() => parts.made < total());
+  $effect(() => {
+    if (parts.made >= total()) return;
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const frame = requestAnimationFrame(() => {
+      timer = setTimeout(() => (parts.made += step));
+    });
+    return () => {
+      cancelAnimationFrame(frame);
+      clearTimeout(timer);
+    };
+  });
+  return parts;
+}

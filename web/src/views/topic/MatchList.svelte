@@ -2,7 +2,7 @@
 <script lang="ts">
   import Badge from '../../components/common/Badge.svelte';
   import type { Match } from '../../lib/api';
-  import { gradually } from '../../lib/gradually.svelte';
+  import { frameByFrame } from '../../lib/gradually.svelte';
   import { href } from '../../lib/router';
   import RecordRow from '../partition/RecordRow.svelte';
 
@@ -21,7 +21,7 @@
   } = $props();
 
   // A follow adds rows at the top, so a shortened list would lose rows that are already on the page.
-  const listed = gradually(() => (kind === 'search' ? matches.length : 0), 8, 4);
+  const listed = frameByFrame(() => (kind === 'search' ? matches.length : 0), 8, 4);
   const shown = $derived(kind === 'search' ? matches.slice(0, listed.made) : matches);
 </script>
 
