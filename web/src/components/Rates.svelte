@@ -51,7 +51,8 @@
   const boxes = $state<Record<Which, HTMLElement | null>>({ records: null, bytes: null });
   // Loaded apart: reading it is a long task's worth, and most views have no chart.
   let library = $state.raw<typeof UPlot | null>(null);
-  void import('uplot').then((module) => (library = module.default));
+  // The timer keeps the first drawing out of the task that evaluates the module.
+  void import('uplot').then((module) => setTimeout(() => (library = module.default)));
   let plots: Partial<Record<Which, UPlot>> = {};
 
   const now = $derived({
