@@ -198,7 +198,7 @@ INSTANTIATE_TEST_SUITE_P(RecordSkim, RecordsOfOneLayout,
 // After 63 comes the two-byte varint for 64, not the next value of one byte.
 TEST(RecordSkim, RejectsAnOffsetDeltaThatOverflowsItsByte) {
   ByteWriter plain;
-  for (int index = 0; index < 70; ++index) {
+  for (int index = 0; index < 65; ++index) {
     for (const int byte : {18, 0, 0, 2 * index, 1, 6, 0, 0, 0, 0}) plain.u8(static_cast<std::uint8_t>(byte));
   }
   BatchHeader header;
@@ -206,7 +206,7 @@ TEST(RecordSkim, RejectsAnOffsetDeltaThatOverflowsItsByte) {
   header.base_timestamp = rules.now = kSomeTime;
   header.record_count = 64;
   EXPECT_EQ(skim_records(header, plain.view().first(640), rules), kSomeTime);
-  header.record_count = 70;
+  header.record_count = 65;
   EXPECT_EQ(skim_records(header, plain.view(), rules), std::nullopt);
 }
 
