@@ -139,6 +139,7 @@ constexpr Word mask_of_first(std::size_t count) {
 // Comparing them is several times faster than parsing them, because no load depends on the previous one.
 [[gnu::noinline]] std::size_t count_records_like_first(BytesView bytes, std::size_t size, std::size_t index,
                                                        std::size_t max_count) {
+  if (bytes.size() < 2 * size || bytes[size] != bytes[0]) return 0;  // The next record has another length.
   ByteReader first(bytes.first(size));
   first.varint();   // length
   first.i8();       // attributes
