@@ -211,10 +211,13 @@ ValidatedBatch rebuild(const BatchHeader& header, BytesView plain, const Compres
   return accepted;
 }
 
+TimestampMs stored_max_timestamp(TimestampMs max_record_timestamp, const ValidationRules& rules) {
+  return rules.timestamp_type == TimestampType::log_append_time ? rules.now : max_record_timestamp;
+}
+
 // The batch is stored as it arrived, with its timestamp fields corrected.
 ValidatedBatch accept_in_place(MutableBytesView bytes, TimestampMs max_record_timestamp, const ValidationRules& rules) {
-  const bool append_time = rules.timestamp_type == TimestampType::log_append_time;
-  set_max_timestamp(bytes, rules.timestamp_type, append_time ? rules.now : max_record_timestamp);
+  set_max_timestamp(bytes, rules.timestamp_type, stored_max_timestamp(max_record_timestamp, rules));
   return {.message = std::nullopt, .batch = bytes, .header = BatchView(bytes).header()};
 }
 
@@ -284,32 +287,50 @@ ValidatedBatch validate_batch(MutableBytesView bytes, const ValidationRules& rul
   return validate_records(bytes, header, Codec::none, view.payload(), rules);
 }
 
+// Checks that `records` holds one batch of magic 2 with a valid CRC. `first` is its next_batch().
+ProduceFault check_envelope(BytesView records, const NextBatch& first, const ValidationRules& rules) {
+  // As the request's check does.
+  if (first.kind == NextBatch::Kind::corrupt) return ProduceFault::corrupt_message;
+  if (first.kind == NextBatch::Kind::none) return ProduceFault::invalid_record;
+  const BytesView bytes = records.first(first.size);
+  if (load_be<std::int8_t>(bytes, kMagic) != 2) return ProduceFault::invalid_record;
+  const std::uint8_t codec_bits = static_cast<std::uint8_t>(load_be<std::int16_t>(bytes, kAttributes) & 7);
+  if (!rules.zstd_allowed && codec_bits == static_cast<std::uint8_t>(Codec::zstd))
+    return ProduceFault::unsupported_compression;
+  // Before version 7 the codec is looked at here, so that an id which is none fails before the checksum.
+  if (!rules.zstd_allowed && !codec_from_bits(codec_bits)) return ProduceFault::unknown_server_error;
+  const NextBatch second = next_batch(records.subspan(first.size));
+  if (second.kind == NextBatch::Kind::corrupt) return ProduceFault::corrupt_message;
+  if (second.kind == NextBatch::Kind::batch) return ProduceFault::invalid_record;
+
+  // As the log's analysis does, before anything is believed that the batch says.
+  if (load_be<std::int64_t>(bytes, kBaseOffset) != 0) return ProduceFault::invalid_record;
+  if (static_cast<std::int64_t>(bytes.size()) > rules.max_message_bytes.value) return ProduceFault::message_too_large;
+  // The analysis reads the last offset delta before it asks whether the batch is long enough for a header.
+  if (bytes.size() < kBaseTimestamp) return ProduceFault::unknown_server_error;
+  if (bytes.size() < kHeaderSize || !BatchView(bytes).crc_is_valid()) return ProduceFault::corrupt_message;
+  return ProduceFault::none;
+}
+
 }  // namespace
 
 ValidatedBatch validate_produce(MutableBytesView records, const ValidationRules& rules) {
-  // As the request's check does: one batch, of magic 2.
-  NextBatch first = next_batch(records);
-  if (first.kind == NextBatch::Kind::corrupt) return refuse(ProduceFault::corrupt_message, corrupt_batch_message(records));
-  if (first.kind == NextBatch::Kind::none) return refuse(ProduceFault::invalid_record);
-  MutableBytesView bytes = records.first(first.size);
-  if (load_be<std::int8_t>(bytes, kMagic) != 2) return refuse(ProduceFault::invalid_record);
-  const std::uint8_t codec_bits = static_cast<std::uint8_t>(load_be<std::int16_t>(bytes, kAttributes) & 7);
-  if (!rules.zstd_allowed && codec_bits == static_cast<std::uint8_t>(Codec::zstd))
-    return refuse(ProduceFault::unsupported_compression);
-  // Before version 7 the codec is looked at here, so that an id which is none fails before the checksum.
-  if (!rules.zstd_allowed && !codec_from_bits(codec_bits)) return refuse(ProduceFault::unknown_server_error);
-  NextBatch second = next_batch(records.subspan(first.size));
-  if (second.kind == NextBatch::Kind::corrupt) return refuse(ProduceFault::corrupt_message);
-  if (second.kind == NextBatch::Kind::batch) return refuse(ProduceFault::invalid_record);
+  const NextBatch first = next_batch(records);
+  const ProduceFault fault = check_envelope(records, first, rules);
+  if (fault == ProduceFault::none) return validate_batch(records.first(first.size), rules);
+  return first.kind == NextBatch::Kind::corrupt ? refuse(fault, corrupt_batch_message(records)) : refuse(fault);
+}
 
-  // As the log's analysis does, before anything is believed that the batch says.
-  if (load_be<std::int64_t>(bytes, kBaseOffset) != 0) return refuse(ProduceFault::invalid_record);
-  if (static_cast<std::int64_t>(bytes.size()) > rules.max_message_bytes.value)
-    return refuse(ProduceFault::message_too_large);
-  // The analysis reads the last offset delta before it asks whether the batch is long enough for a header.
-  if (bytes.size() < kBaseTimestamp) return refuse(ProduceFault::unknown_server_error);
-  if (bytes.size() < kHeaderSize || !BatchView(bytes).crc_is_valid()) return refuse(ProduceFault::corrupt_message);
-  return validate_batch(bytes, rules);
+std::optional<TimestampMs> check_uncompressed_produce(BytesView records, const ValidationRules& rules) {
+  const NextBatch first = next_batch(records);
+  if (first.size != records.size() || check_envelope(records, first, rules) != ProduceFault::none) return std::nullopt;
+  const BatchView view(records);
+  const BatchHeader header = view.header();
+  if (header.codec_bits() != 0 || !header_is_acceptable(header)) return std::nullopt;
+  if (rules.target_compression && rules.target_compression->codec != Codec::none) return std::nullopt;
+  const std::optional<TimestampMs> max_timestamp = validation_detail::skim_records(header, view.payload(), rules);
+  if (!max_timestamp) return std::nullopt;
+  return stored_max_timestamp(*max_timestamp, rules);
 }
 
 }  // namespace cordwood::record

@@ -551,5 +551,49 @@ TEST(Validation, EveryFlippedBitIsRefusedOrHarmless) {
   }
 }
 
+// Returns whether the cheaper check accepts `records`. If it does, validate_produce() must store the same bytes.
+bool is_accepted_by_cheaper_check(ByteVector records, const ValidationRules& rules) {
+  const std::optional<TimestampMs> max_timestamp = check_uncompressed_produce(records, rules);
+  if (!max_timestamp) return false;
+  ByteVector copy = records;
+  const ValidatedBatch validated = validate_produce(copy, rules);
+  set_max_timestamp(records, rules.timestamp_type, *max_timestamp);
+  EXPECT_EQ(to_vector(validated.batch), records) << name_of(validated.fault);
+  return true;
+}
+
+TEST(Validation, TheCheaperCheckAgreesAfterAnyBitIsFlipped) {
+  std::vector<ValidationRules> all_rules(3, plain_rules());
+  all_rules[1].timestamp_type = TimestampType::log_append_time;
+  all_rules[2].compacted = true;
+  const ByteVector good = batch_of_records({{.timestamp = kSomeTime.value - 5}, {.timestamp = kSomeTime.value - 9}});
+  for (const ValidationRules& rules : all_rules) {
+    EXPECT_TRUE(is_accepted_by_cheaper_check(good, rules));
+    std::size_t accepted = 0;
+    for (std::size_t bit = 0; bit < 8 * good.size(); ++bit) {
+      SCOPED_TRACE(bit);
+      ByteVector bytes = good;
+      bytes[bit / 8] ^= static_cast<std::byte>(1 << bit % 8);
+      is_accepted_by_cheaper_check(bytes, rules);
+      update_crc(bytes);
+      accepted += is_accepted_by_cheaper_check(bytes, rules) ? 1 : 0;
+    }
+    EXPECT_GE(accepted, 64U) << "a wrong max timestamp is corrected";
+  }
+}
+
+TEST(Validation, TheCheaperCheckTakesOnlyOneWholeUncompressedBatch) {
+  const ByteVector good = batch_of_records({{}});
+  ValidationRules rules = plain_rules();
+  EXPECT_FALSE(is_accepted_by_cheaper_check({}, rules));
+  EXPECT_FALSE(is_accepted_by_cheaper_check(followed_by(good, good), rules));
+  EXPECT_FALSE(is_accepted_by_cheaper_check(followed_by(good, ByteVector(1)), rules));
+  EXPECT_FALSE(is_accepted_by_cheaper_check(batch_of_records({{}}, with_codec(Codec::lz4)), rules));
+  rules.target_compression = CompressionSettings{Codec::none, std::nullopt};
+  EXPECT_TRUE(is_accepted_by_cheaper_check(good, rules));
+  rules.target_compression = CompressionSettings{Codec::gzip, std::nullopt};
+  EXPECT_FALSE(is_accepted_by_cheaper_check(good, rules));
+}
+
 }  // namespace
 }  // namespace cordwood::record::validation_test
