@@ -20,17 +20,8 @@ std::unique_ptr<protocol::Frame> Exchange::merge(std::size_t count, std::size_t 
   return request_.responder.merge(count, size);
 }
 
-void Exchange::send_merged(protocol::Payload responses, std::span<const std::size_t> ends,
-                           const protocol::ErrorCounts& errors) {
-  CHECK(ends.size() == request_count_ && responses.pieces.size() == 1, "{} responses in {} pieces for {} requests",
-        ends.size(), responses.pieces.size(), request_count_);
-  auto& bytes = std::get<ByteVector>(responses.pieces.front());
-  std::size_t start = 0;
-  for (const std::size_t end : ends) {
-    store_be<std::int32_t>(bytes, start, static_cast<std::int32_t>(end - start - sizeof(std::int32_t)));
-    start = end;
-  }
-  complete(Ending::response, errors, ByteCount{std::ssize(bytes)});
+void Exchange::answer_merged(protocol::Payload responses, const protocol::ErrorCounts& errors) {
+  complete(Ending::response, errors, ByteCount{responses.size()});
   request_.responder.send(std::move(responses));
 }
 

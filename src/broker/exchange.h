@@ -122,40 +122,28 @@ class Exchange {
   // In the layout of another version than the request's.
   template <class Message>
   void answer_as(const Message& message, std::int16_t version) {
-    protocol::Encoder encoder = protocol::Encoder::for_response(Message::form(version));
-    const bool has_tags = protocol::response_header_form(Message::kApiKey, version) == protocol::Form::flexible;
-    encode_header(encoder, correlation_id_, has_tags);
-    exchange_detail::encode_message(message, encoder, version);
-    protocol::Payload response = encoder.take();
+    protocol::Payload response = encode_response(message, version);
     protocol::ErrorCounts errors;
     count_errors(message, version, errors);
     // The pause can depend on the size of the response, so it is written into the encoded bytes.
     const DurationMs pause = complete(Ending::response, errors, ByteCount{response.size()});
     if (pause.value > 0) [[unlikely]] {
-      const std::size_t header_size = sizeof(correlation_id_) + (has_tags ? 1 : 0);
+      const std::size_t header_size = sizeof(correlation_id_) + (has_header_tags<Message>(version) ? 1 : 0);
       if (const auto at = throttle_time_position(message, version)) set_throttle_time(response, header_size + *at, pause);
     }
     request_.responder.send(std::move(response));
   }
-  // Sends `response_at(0)` for this request, and `response_at(i + 1)` for the one with `merged_correlation_ids[i]`.
-  // Each message is encoded before the next call, and must not have file ranges.
-  template <class ResponseAt>
-  void answer_merged(std::span<const std::int32_t> merged_correlation_ids, ResponseAt response_at) {
-    using Message = std::remove_cvref_t<std::invoke_result_t<ResponseAt, std::size_t>>;
-    protocol::Encoder encoder = protocol::Encoder::for_response(Message::form(version_));
-    const bool has_tags = protocol::response_header_form(Message::kApiKey, version_) == protocol::Form::flexible;
-    protocol::ErrorCounts errors;
-    Reused<std::vector<std::size_t>> ends;
-    for (std::size_t i = 0; i <= merged_correlation_ids.size(); ++i) {
-      const Message& message = response_at(i);
-      encoder.i32(0);  // the size, which send_merged() fills in
-      encode_header(encoder, i == 0 ? correlation_id_ : merged_correlation_ids[i - 1], has_tags);
-      exchange_detail::encode_message(message, encoder, version_);
-      count_errors(message, version_, errors);
-      ends.push_back(encoder.bytes_so_far());
-    }
-    send_merged(encoder.take(), ends, errors);
+  // The header and the body of a response, which is not sent.
+  template <class Message>
+  protocol::Payload encode_response(const Message& message, std::int16_t version) const {
+    protocol::Encoder encoder = protocol::Encoder::for_response(Message::form(version));
+    encoder.i32(correlation_id_);
+    if (has_header_tags<Message>(version)) encoder.uvarint(0);
+    exchange_detail::encode_message(message, encoder, version);
+    return encoder.take();
   }
+  // `responses` holds the responses to this request and to the merged ones, each with its size in front.
+  void answer_merged(protocol::Payload responses, const protocol::ErrorCounts& errors);
   void answer_nothing();
   void close(std::string why);
   // Closes the connection in place of a response, as for a failed Produce with acks=0. The error codes in `unsent` are
@@ -168,11 +156,10 @@ class Exchange {
   }
 
  private:
-  static void encode_header(protocol::Encoder& encoder, std::int32_t correlation_id, bool has_tags) {
-    encoder.i32(correlation_id);
-    if (has_tags) encoder.uvarint(0);
+  template <class Message>
+  static bool has_header_tags(std::int16_t version) {
+    return protocol::response_header_form(Message::kApiKey, version) == protocol::Form::flexible;
   }
-  void send_merged(protocol::Payload responses, std::span<const std::size_t> ends, const protocol::ErrorCounts& errors);
   void close_with_errors(std::string why, const protocol::ErrorCounts& errors);
   // Reports to the pipeline, and mutes the connection for the pause that it returns.
   DurationMs complete(Ending ending, const protocol::ErrorCounts& errors, ByteCount response_bytes);

@@ -50,13 +50,13 @@ Histogram::Histogram(Description description, Buckets buckets)
   CHECK(std::ranges::is_sorted(buckets_.upper_bounds), "the buckets of {} are not ascending", name());
 }
 
-void Histogram::record(std::size_t series, std::uint64_t value) {
+void Histogram::record(std::size_t series, std::uint64_t value, std::uint64_t times) {
   // Most values are in the first buckets, where a linear search is faster than a binary one.
   std::size_t bucket = 0;
   while (bucket < buckets_.upper_bounds.size() && value > buckets_.upper_bounds[bucket]) ++bucket;
   const std::size_t first = first_cell(checked(series));
-  cells_.add(first + bucket, 1);
-  cells_.add(first + bucket_count(), value);
+  cells_.add(first + bucket, times);
+  cells_.add(first + bucket_count(), value * times);
 }
 
 void Histogram::write(TextWriter& writer) const {

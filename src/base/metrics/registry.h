@@ -98,7 +98,7 @@ class Histogram final : public Metric {
  public:
   Histogram(Description description, Buckets buckets);
 
-  void record(std::size_t series, std::uint64_t value);
+  void record(std::size_t series, std::uint64_t value, std::uint64_t times = 1);
   void write(TextWriter& writer) const override;
 
  private:

@@ -56,6 +56,14 @@ TEST(MetricsRegistry, HistogramBucketsAreInclusiveAndCumulative) {
             "ms_count{api=\"a\"} 5\n");
 }
 
+TEST(MetricsRegistry, HistogramRecordsAValueSeveralTimes) {
+  Registry registry;
+  registry.add_histogram({"ms", "Time.", {}}, {{500}, 1000}).record(0, 400, 3);
+  EXPECT_EQ(text_of(registry),
+            "# HELP ms Time.\n# TYPE ms histogram\n"
+            "ms_bucket{le=\"0.5\"} 3\nms_bucket{le=\"+Inf\"} 3\nms_sum 1.2\nms_count 3\n");
+}
+
 // The first round exceeds the copies, so some threads share one. The second round takes over the copies of the first.
 TEST(MetricsRegistry, LosesNoAdditionOfAnyThread) {
   constexpr std::size_t kThreads = ThreadCells::kMaxOwnCopies + 4;

@@ -44,7 +44,6 @@ using protocol::ErrorCode;
 using protocol::ProduceRequest;
 using protocol::ProduceResponse;
 
-constexpr std::int16_t kTopicIdsFrom = 13;
 // The client id with which Kafka's own tools may write to internal topics.
 constexpr std::string_view kAdminClientId = "__admin_client";
 // A codec may clear a whole block, up to this size, before it finds that its input is corrupt.
@@ -68,8 +67,6 @@ class ProduceCall final : public StagedProduce {
   void begin() {
     lay_out_produce(scratch_, by_id() ? TopicsNamed::by_id : TopicsNamed::by_name);
     verification_ = ProduceVerification::inspect(broker_, exchange_, scratch_);
-    // A cluster member responds to each request as soon as its own batch is replicated.
-    if (!broker_.is_cluster_member()) merged_ = merge_following_produces(exchange_, scratch_);
   }
 
   // Verifies transactional batches, and then goes on where the request arrived. `self` owns this call.
@@ -100,6 +97,9 @@ class ProduceCall final : public StagedProduce {
       return run_on_worker(broker_, loop, [this, self = std::move(self)] { complete_on_worker(); });
     }
     if (written_ == staged_.size()) return finish();
+    // A cluster member responds to each request as soon as its own batch is replicated.
+    if (!broker_.is_cluster_member()) merged_ = merge_following_produces(exchange_, scratch_);
+    if (merged_) staged_.front().following = &scratch_.merged_batches;
     const bool write_at_once = request_.acks == 0;
     // add() may finish and destroy this call. It also writes at once if holds_too_much() is true.
     ProduceTurns& turns = broker_.scratch().produce_turns;
@@ -163,11 +163,8 @@ class ProduceCall final : public StagedProduce {
   }
 
   void finish() {
-    for (Staged& staged : staged_) {
-      ProduceResponse::Partition& into = response_.responses[staged.topic].partition_responses[staged.index];
-      into.error_code = take(staged, into);
-      if (into.error_code != ErrorCode::NONE) failed_ = into.error_code;
-    }
+    for (const Staged& staged : staged_) take(staged, staged.appended, staged.index);
+    if (merged_) take_merged();
     if (waits_.empty()) return respond_to_produce(exchange_, request_.acks, scratch_, failed_);
     respond_after_waits(broker_, std::move(exchange_),
                         {request_.acks, DurationMs{request_.timeout_ms}, std::move(lease_), failed_, std::move(waits_)});
@@ -184,20 +181,23 @@ class ProduceCall final : public StagedProduce {
   // Moved when there are more of them, never copied: `batch` may lie in `validated`.
   static_assert(std::is_nothrow_move_constructible_v<Staged>);
 
-  bool by_id() const { return exchange_.version() >= kTopicIdsFrom; }
-  bool is_merged_entry() const { return merged_ && next_entry_ > 0; }
+  bool by_id() const { return exchange_.version() >= kTopicIdsProduceVersion; }
+
+  static void reset(ProduceResponse::Partition& result, std::int32_t index) {
+    result.index = index;
+    result.error_code = ErrorCode::NONE;
+    result.base_offset = -1;
+    result.log_append_time_ms = -1;
+    result.log_start_offset = -1;
+    result.record_errors = std::vector<ProduceResponse::RecordError>();
+    result.error_message.reset();
+    result.current_leader = {};
+  }
 
   void produce(const ProduceRequest::Topic& topic, const ProduceRequest::Partition& asked,
                ProduceResponse::Partition& into) {
-    into.index = asked.index;
-    into.error_code = ErrorCode::NONE;
-    into.base_offset = -1;
-    into.log_append_time_ms = -1;
-    into.log_start_offset = -1;
-    into.record_errors = std::vector<ProduceResponse::RecordError>();
-    into.error_message.reset();
-    into.current_leader = {};
-    into.error_code = is_merged_entry() ? stage_merged(topic, asked, into) : stage(topic, asked, into);
+    reset(into, asked.index);
+    into.error_code = stage(topic, asked, into);
     if (into.error_code != ErrorCode::NONE) failed_ = into.error_code;
   }
 
@@ -253,15 +253,6 @@ class ProduceCall final : public StagedProduce {
     return validate(std::move(located.partition), records, transaction_rules, into);
   }
 
-  // A merged entry is a request of its own. It differs from the earlier ones only in its batch, so once one of them is
-  // staged, the other checks need not be repeated.
-  ErrorCode stage_merged(const ProduceRequest::Topic& topic, const ProduceRequest::Partition& asked,
-                         ProduceResponse::Partition& into) {
-    record_errors_left_ = kMaxRecordErrors;
-    if (staged_.empty() || scratch_.rules.target_compression) return stage(topic, asked, into);
-    return validate(staged_.back().partition, asked.records->bytes, {}, into);
-  }
-
   // Stages the batch if it satisfies `scratch_.rules`.
   ErrorCode validate(std::shared_ptr<Partition> partition, BytesView records,
                      const storage::TransactionRules& transaction_rules, ProduceResponse::Partition& into) {
@@ -302,11 +293,14 @@ class ProduceCall final : public StagedProduce {
     rebuilt_bytes_ = 0;
   }
 
-  // What became of it in the log.
-  ErrorCode take(const Staged& staged, ProduceResponse::Partition& into) {
-    const Partition::Appended& appended = staged.appended;
-    note_wait(staged);
-    if (appended.code != ErrorCode::NONE) return explain(*staged.partition, appended, into);
+  // Puts the result of an append into partition `index` of the response. `staged` is that batch, or the one it follows.
+  void take(const Staged& staged, const Partition::Appended& appended, std::size_t index) {
+    ProduceResponse::Partition& into = response_.responses[staged.topic].partition_responses[index];
+    note_wait(staged, appended, index);
+    if (appended.code != ErrorCode::NONE) {
+      failed_ = into.error_code = explain(*staged.partition, appended, into);
+      return;
+    }
     into.base_offset = appended.base_offset.value;
     into.log_start_offset = appended.log_start_offset.value;
     if (appended.duplicate) {
@@ -314,14 +308,27 @@ class ProduceCall final : public StagedProduce {
     } else if (staged.gets_append_time) {
       into.log_append_time_ms = staged.validated.header.max_timestamp.value;
     }
-    return ErrorCode::NONE;
   }
 
-  void note_wait(const Staged& staged) {
-    const Partition::Appended& appended = staged.appended;
+  // A merged request gets a partition of the response only if it cannot share that of the request before it.
+  void take_merged() {
+    const Staged& first = staged_.front();
+    std::vector<ProduceResponse::Partition>& results = response_.responses.front().partition_responses;
+    const Partition::Appended* previous = &first.appended;
+    for (std::size_t i = 0; i < scratch_.merged.size(); ++i) {
+      const Partition::Appended& appended = scratch_.merged_batches.appended[i];
+      if (!can_share_response(*std::exchange(previous, &appended), appended)) {
+        reset(results.emplace_back(), first.partition->name().partition.value);
+        take(first, appended, results.size() - 1);
+      }
+      scratch_.merged[i].response_partition = static_cast<std::uint32_t>(results.size() - 1);
+    }
+  }
+
+  void note_wait(const Staged& staged, const Partition::Appended& appended, std::size_t index) {
     const bool is_cluster_member = broker_.is_cluster_member();
     if (!appended.flush_to && !is_cluster_member) return;
-    ProduceWait wait{staged.partition, staged.topic, staged.index, appended.leader_epoch, appended.flush_to.has_value()};
+    ProduceWait wait{staged.partition, staged.topic, index, appended.leader_epoch, appended.flush_to.has_value()};
     if (is_cluster_member && appended.code == ErrorCode::NONE && request_.acks == -1) {
       // A duplicate waits too: its first append may not be replicated yet.
       const Offset end = next(appended.last_offset);
@@ -357,7 +364,7 @@ class ProduceCall final : public StagedProduce {
 
   // The decoder only hands out bytes to read; these are the same ones, to be rewritten where they lie.
   MutableBytesView in_frame(BytesView records) {
-    MutableBytesView body = is_merged_entry() ? merged_->bytes() : exchange_.body();
+    MutableBytesView body = exchange_.body();
     if (records.empty()) return body.first(0);
     return body.subspan(static_cast<std::size_t>(records.data() - body.data()), records.size());
   }
@@ -424,7 +431,7 @@ class ProduceCall final : public StagedProduce {
 
   Broker& broker_;
   Exchange exchange_;
-  std::unique_ptr<protocol::Frame> merged_;  // holds the batches of the entries after the first, if requests were merged
+  std::unique_ptr<protocol::Frame> merged_;  // holds the batches of merged requests, if there are any
   ProduceScratchLease lease_;  // passed on if the response has to wait
   ProduceRequest& request_;
   ProduceResponse& response_;

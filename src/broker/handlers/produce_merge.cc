@@ -4,16 +4,22 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <iterator>
 #include <optional>
 #include <span>
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/threads/spares.h"
 #include "broker/handlers/produced_batch.h"
+#include "record/batch.h"
+#include "record/validation.h"
 
 namespace cordwood::broker {
 namespace {
+
+using protocol::ProduceResponse;
 
 constexpr std::size_t kMaxMergedProduces = 64;
 constexpr std::size_t kFrameSizeBytes = 4;
@@ -21,9 +27,10 @@ constexpr std::size_t kCorrelationIdPosition = 4;
 constexpr std::size_t kClientIdPosition = 8;
 
 // Idempotent batches must be acknowledged one by one, and compressed ones count towards limits of their own request.
-bool is_mergeable_batch(BytesView records) {
-  const std::optional<record::BatchHeader> header = peek_batch_header(records);
-  return header && header->producer_id == -1 && !header->is_transactional() && header->codec_bits() == 0;
+// `batch` must have been validated.
+bool is_mergeable_batch(BytesView batch) {
+  const record::BatchHeader header = record::BatchView(batch).header();
+  return header.producer_id == -1 && !header.is_transactional() && header.codec_bits() == 0;
 }
 
 // The bytes that surround the batch in a Produce request for one partition.
@@ -77,6 +84,50 @@ std::optional<ProduceEnvelope> mergeable_envelope(const Exchange& exchange, cons
   return ProduceEnvelope::of(exchange.frame(), records->bytes, protocol::ProduceRequest::form(exchange.version()));
 }
 
+// The encoded response for one partition, from which the responses of several requests are made.
+class ResponseTemplate {
+ public:
+  ResponseTemplate(const Exchange& exchange, const ProduceResponse& response)
+      : encoded_(exchange.encode_response(response, exchange.version())),
+        result_(response.responses.front().partition_responses.front()),
+        base_offset_position_(base_offset_position(response.responses.front(), exchange.version())) {
+    CHECK(load_be<std::int64_t>(bytes(), base_offset_position_) == result_.base_offset,
+          "base_offset is not at byte {} of a Produce v{} response", base_offset_position_, exchange.version());
+  }
+  ~ResponseTemplate() { protocol::recycle(encoded_); }
+  ResponseTemplate(const ResponseTemplate&) = delete;
+  ResponseTemplate& operator=(const ResponseTemplate&) = delete;
+
+  // Writes the response as it is, with its size in front.
+  void write(protocol::Encoder& into) const {
+    into.i32(static_cast<std::int32_t>(bytes().size()));
+    into.raw(bytes());
+  }
+  // The same for another request. A response with an error keeps its own offset.
+  void write(protocol::Encoder& into, std::int32_t correlation_id, Offset base_offset) const {
+    const BytesView original = bytes();
+    into.i32(static_cast<std::int32_t>(original.size()));
+    into.i32(correlation_id);
+    into.raw(original.first(base_offset_position_).subspan(sizeof(correlation_id)));
+    into.i64(result_.error_code == protocol::ErrorCode::NONE ? base_offset.value : result_.base_offset);
+    into.raw(original.subspan(base_offset_position_ + sizeof(base_offset.value)));
+  }
+
+ private:
+  // Before it come the header, the count and name or id of the topic, the count of partitions, an index and an error.
+  static std::size_t base_offset_position(const ProduceResponse::Topic& topic, std::int16_t version) {
+    const std::size_t name = topic.name.size();
+    if (ProduceResponse::form(version) != protocol::Form::flexible) return 4 + 4 + (2 + name) + 4 + 4 + 2;
+    return 5 + 1 + (version >= kTopicIdsProduceVersion ? 16 : uvarint_size(name + 1) + name) + 1 + 4 + 2;
+  }
+
+  BytesView bytes() const { return std::get<ByteVector>(encoded_.pieces.front()); }
+
+  protocol::Payload encoded_;
+  const ProduceResponse::Partition& result_;
+  const std::size_t base_offset_position_;
+};
+
 }  // namespace
 
 std::unique_ptr<protocol::Frame> merge_following_produces(Exchange& exchange, ProduceScratch& scratch) {
@@ -85,48 +136,67 @@ std::unique_ptr<protocol::Frame> merge_following_produces(Exchange& exchange, Pr
   const std::optional<ProduceEnvelope> envelope = mergeable_envelope(exchange, scratch.request);
   if (!envelope) return nullptr;
 
-  auto& partitions = scratch.request.topic_data.front().partition_data;
+  Reused<std::vector<BytesView>> batches;
   std::size_t merged_bytes = 0;
-  for (ByteReader reader(following); partitions.size() < kMaxMergedProduces;) {
+  for (ByteReader reader(following); 1 + batches.size() < kMaxMergedProduces;) {
     const BytesView frame = reader.bytes(reader.i32());
-    const std::optional<BytesView> records = envelope->records_in(frame);
-    if (!records || !is_mergeable_batch(*records)) break;
-    const auto place = static_cast<std::uint32_t>(partitions.size());
-    partitions.push_back({partitions.front().index, protocol::Records{*records, {}}});
-    scratch.entries.push_back({.partition = place, .response_partition = place});
-    scratch.merged_correlation_ids.push_back(load_be<std::int32_t>(frame, kCorrelationIdPosition));
+    const std::optional<BytesView> batch = envelope->records_in(frame);
+    if (!batch) break;
+    const std::optional<TimestampMs> max_timestamp = record::check_uncompressed_produce(*batch, scratch.rules);
+    if (!max_timestamp || !is_mergeable_batch(*batch)) break;
+    batches.push_back(*batch);
+    scratch.merged.push_back(
+        {.correlation_id = load_be<std::int32_t>(frame, kCorrelationIdPosition), .max_timestamp = *max_timestamp});
     merged_bytes += kFrameSizeBytes + frame.size();
   }
-  if (merged_bytes == 0) return nullptr;
+  if (batches.empty()) return nullptr;
 
-  scratch.response.responses.front().partition_responses.resize(partitions.size());
-  std::unique_ptr<protocol::Frame> merged = exchange.merge(scratch.merged_correlation_ids.size(), merged_bytes);
-  // The batches still point into the connection's read buffer.
-  const BytesView copy = merged->bytes();
-  for (auto& partition : std::span(partitions).subspan(1)) {
-    if (!partition.records) continue;
-    BytesView& batch = partition.records->bytes;
-    batch = copy.subspan(static_cast<std::size_t>(batch.data() - following.data()), batch.size());
+  // `batches` point into the connection's read buffer, which the next read overwrites.
+  std::unique_ptr<protocol::Frame> merged = exchange.merge(batches.size(), merged_bytes);
+  const MutableBytesView copy = merged->bytes();
+  for (std::size_t i = 0; i < batches.size(); ++i) {
+    const MutableBytesView batch =
+        copy.subspan(static_cast<std::size_t>(batches[i].data() - following.data()), batches[i].size());
+    record::set_max_timestamp(batch, scratch.rules.timestamp_type, scratch.merged[i].max_timestamp);
+    scratch.merged_batches.batches.push_back(batch);
   }
   return merged;
 }
 
+bool can_share_response(const Partition::Appended& earlier, const Partition::Appended& later) {
+  return earlier.code == protocol::ErrorCode::NONE && later.code == protocol::ErrorCode::NONE &&
+         earlier.log_start_offset == later.log_start_offset &&
+         earlier.flush_to.has_value() == later.flush_to.has_value();
+}
+
 void respond_to_merged_produces(Exchange& exchange, ProduceScratch& scratch) {
-  using protocol::ProduceResponse;
   ProduceResponse& response = scratch.response;
   std::vector<ProduceResponse::Partition>& partitions = response.responses.front().partition_responses;
-  Reused<std::vector<ProduceResponse::Partition>> results;
-  results.swap(partitions);
+  std::vector later(std::make_move_iterator(partitions.begin() + 1), std::make_move_iterator(partitions.end()));
   partitions.resize(1);
+  ProduceResponse::Partition& result = partitions.front();
   const auto leaders = std::exchange(response.node_endpoints, {});
-  exchange.answer_merged(scratch.merged_correlation_ids, [&](std::size_t index) -> const ProduceResponse& {
-    const ProduceResponse::Partition& result = partitions.front() = std::move(results[index]);
+
+  auto encoder = protocol::Encoder::for_response(ProduceResponse::form(exchange.version()));
+  protocol::ErrorCounts errors;
+  std::size_t next = 0;  // in scratch.merged
+  for (std::size_t index = 0; index <= later.size(); ++index) {
+    if (index > 0) result = std::move(later[index - 1]);
     response.node_endpoints.clear();
     for (const ProduceResponse::NodeEndpoint& leader : leaders) {
       if (leader.node_id == result.current_leader.leader_id) response.node_endpoints.push_back(leader);
     }
-    return response;
-  });
+    const ResponseTemplate encoded(exchange, response);
+    if (index == 0) {
+      encoded.write(encoder);
+      errors.add(result.error_code);
+    }
+    for (; next < scratch.merged.size() && scratch.merged[next].response_partition == index; ++next) {
+      encoded.write(encoder, scratch.merged[next].correlation_id, scratch.merged_batches.appended[next].base_offset);
+      errors.add(result.error_code);
+    }
+  }
+  exchange.answer_merged(encoder.take(), errors);
 }
 
 }  // namespace cordwood::broker

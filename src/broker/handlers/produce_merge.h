@@ -1,8 +1,9 @@
 // Handles a run of pipelined Produce requests for one partition as one request with several batches.
 //
 // Such requests differ only in their correlation ids and their batches. Merged, they share the decoding, the lookups
-// and the objects of one request, which cost more than appending a small batch does. Each batch is still validated and
-// answered on its own. Why, and which requests qualify: docs/decisions/0011-gathered-appends.md
+// and the objects of one request, which cost more than appending a small batch does. Each batch is still validated on
+// its own, and each request gets its own response. A request with an invalid batch is not merged.
+// Why, and which requests qualify: docs/decisions/0011-gathered-appends.md
 #pragma once
 
 #include <memory>
@@ -13,12 +14,15 @@
 
 namespace cordwood::broker {
 
-// Call this after lay_out_produce(), before the handler first returns. For each request that can be merged into this
-// one, it adds an entry, a partition of the request and of the response, and a correlation id to `scratch`.
-// Returns the frame that holds their batches, or null if nothing was merged.
+// Call this once the request's own batch has satisfied `scratch.rules`, before the handler first returns. It fills
+// `scratch.merged` and `scratch.merged_batches`. Returns the frame that holds those batches, or null if there are none.
 std::unique_ptr<protocol::Frame> merge_following_produces(Exchange& exchange, ProduceScratch& scratch);
 
-// Sends one response for each partition of `scratch.response`, which is unspecified afterwards.
+// Whether the responses for two merged batches differ only in their offsets, and can be sent at the same time.
+bool can_share_response(const Partition::Appended& earlier, const Partition::Appended& later);
+
+// Sends the first partition of `scratch.response` to this request, and a response to each of `scratch.merged`.
+// `scratch.response` is unspecified afterwards.
 void respond_to_merged_produces(Exchange& exchange, ProduceScratch& scratch);
 
 }  // namespace cordwood::broker

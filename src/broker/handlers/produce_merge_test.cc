@@ -51,17 +51,20 @@ struct Produce {
   std::string client_id = "producer";
   std::optional<std::string> transactional_id;
   std::int16_t acks = 1;
+  std::string topic = "t";
   Uuid topic_id;
   std::int32_t partition = 0;
   record::BatchOptions batch;
+  bool is_corrupt = false;
 };
 
 ByteVector frame_of(const Produce& produce, std::int32_t correlation_id) {
   record::BatchBuilder builder(produce.batch);
   builder.add(TimestampMs{1'700'000'000'000}, {}, as_bytes(std::string(static_cast<std::size_t>(correlation_id), 'v')));
-  const ByteVector batch = builder.build();
+  ByteVector batch = builder.build();
+  if (produce.is_corrupt) batch[record::kCrc] ^= std::byte{1};
   ProduceRequest request{.transactional_id = produce.transactional_id, .acks = produce.acks};
-  request.topic_data.push_back({.name = "t",
+  request.topic_data.push_back({.name = produce.topic,
                                 .topic_id = produce.topic_id,
                                 .partition_data = {{produce.partition, protocol::Records{batch, {}}}}});
   protocol::Encoder encoder(ProduceRequest::form(produce.version));
@@ -126,6 +129,34 @@ TEST_F(ProduceMergeTest, EachMergedRequestGetsItsOwnResponse) {
   }
 }
 
+TEST_F(ProduceMergeTest, TheOffsetIsFoundAfterATopicNameOfAnyLength) {
+  for (const std::size_t length : {126, 127, 249}) {
+    const std::string topic(length, 'n');
+    broker_.create_topic(topic, 1);
+    std::int64_t next_offset = 0;
+    for (const std::int16_t version : std::initializer_list<std::int16_t>{8, 9}) {
+      const auto channel = deliver(std::vector<Produce>(2, {.version = version, .topic = topic}));
+      for (const auto& result : results_in(channel->sent.value_or(ByteVector()), version)) {
+        EXPECT_EQ(result.base_offset, next_offset++);
+      }
+    }
+    EXPECT_EQ(next_offset, 4);
+  }
+}
+
+TEST_F(ProduceMergeTest, AFailedFlushFailsThoseThatNeededIt) {
+  broker_.create_topic("flushed", 1, {{"flush.messages", "4"}});
+  broker_.produce("flushed", 0, {"first"});
+  broker_.faults().arm({.counted = io::FileCall::sync, .fail_at = 1, .sys_errno = EIO});
+  const auto channel = deliver(std::vector<Produce>(5, {.topic = "flushed"}));
+  const auto results = results_in(channel->sent.value_or(ByteVector()), 12);
+  ASSERT_EQ(results.size(), 5U);
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    EXPECT_EQ(results[i].error_code, i < 2 ? ErrorCode::NONE : ErrorCode::KAFKA_STORAGE_ERROR) << i;
+    EXPECT_EQ(results[i].base_offset, i < 2 ? static_cast<std::int64_t>(i) + 1 : -1) << i;
+  }
+}
+
 TEST_F(ProduceMergeTest, EachGetsTheLogAppendTime) {
   broker_.create_topic("stamped", 1, {{"message.timestamp.type", "LogAppendTime"}});
   const auto channel = deliver(std::vector<Produce>(3, {.version = 13, .topic_id = broker_.topic_id("stamped")}));
@@ -148,6 +179,7 @@ TEST_F(ProduceMergeTest, StopsAtTheFirstRequestThatDiffers) {
       {.transactional_id = "tx"},
       {.acks = -1},
       {.partition = 1},
+      {.is_corrupt = true},
       {.batch = {.compression = {record::Codec::lz4, {}}}},
       {.batch = {.producer_id = 7, .producer_epoch = 0, .base_sequence = 0}},
   };

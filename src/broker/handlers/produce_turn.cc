@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <mutex>
 #include <optional>
 #include <shared_mutex>
@@ -60,6 +61,17 @@ void group_by_partition(std::vector<StagedAppend*>& appends) {
   Reused<std::vector<StagedAppend*>> grouped;
   for (const std::uint64_t key : keys) grouped.push_back(appends[key & UINT32_MAX]);
   appends.swap(grouped);
+}
+
+// `results` has one entry for each batch of `group`, in order.
+void hand_out_results(std::span<StagedAppend* const> group, std::vector<Partition::Appended>& results) {
+  auto next = std::make_move_iterator(results.begin());
+  for (StagedAppend* append : group) {
+    append->appended = *next++;
+    if (append->following == nullptr) continue;
+    const auto end = next + std::ssize(append->following->batches);
+    append->following->appended.assign(std::exchange(next, end), end);
+  }
 }
 
 }  // namespace
@@ -148,15 +160,19 @@ class alignas(kFalseSharingBytes) ProduceTurns::Turn : public std::enable_shared
     const SharedAppendTime shared_time(group);
     Reused<std::vector<MutableBytesView>> batches;
     Reused<std::vector<storage::TransactionRules>> rules;  // empty if no batch needs more than the defaults
-    for (std::size_t i = 0; i < group.size(); ++i) {
-      batches.push_back(group[i]->batch);
-      if (!group[i]->rules.requires_verification) continue;
-      rules.resize(group.size());
-      rules[i] = group[i]->rules;
+    for (const StagedAppend* append : group) {
+      batches.push_back(append->batch);
+      if (append->rules.requires_verification) {
+        rules.resize(batches.size());
+        rules.back() = append->rules;
+      }
+      if (append->following == nullptr) continue;
+      batches.insert(batches.end(), append->following->batches.begin(), append->following->batches.end());
     }
+    if (!rules.empty()) rules.resize(batches.size());
     auto results = group.front()->partition->try_append_all(batches, storage::AppendOrigin::client, rules);
     if (!results) return write_on_pool(group, batches, rules);
-    for (std::size_t i = 0; i < group.size(); ++i) group[i]->appended = std::move((*results)[i]);
+    hand_out_results(group, *results);
     keep_spare(*results);
   }
 
@@ -196,9 +212,9 @@ class alignas(kFalseSharingBytes) ProduceTurns::Turn : public std::enable_shared
     // Only drop_all() removes a produce before its results arrive.
     if (on_pool_.empty()) return;
     std::vector<std::shared_ptr<StagedProduce>> written;
-    for (std::size_t i = 0; i < appends.size(); ++i) {
-      appends[i]->appended = std::move(results[i]);
-      const auto entry = on_pool_.find(appends[i]->produce);
+    hand_out_results(appends, results);
+    for (const StagedAppend* append : appends) {
+      const auto entry = on_pool_.find(append->produce);
       if (--entry->second.unwritten_batches > 0) continue;
       written.push_back(std::move(entry->second.produce));
       on_pool_.erase(entry);

@@ -25,6 +25,12 @@ namespace cordwood::broker {
 class RequestMeter;
 class StagedProduce;
 
+// Validated batches without a producer id that are appended directly after another one.
+struct FollowingBatches {
+  std::vector<MutableBytesView> batches;
+  std::vector<Partition::Appended> appended;  // one for each batch, once they are written
+};
+
 // A validated batch on its way into the log, and what became of it.
 struct StagedAppend {
   StagedProduce* produce = nullptr;  // the owner
@@ -32,6 +38,7 @@ struct StagedAppend {
   MutableBytesView batch;
   storage::TransactionRules rules;
   Partition::Appended appended;
+  FollowingBatches* following = nullptr;  // those of merged requests, if any; the owner keeps them
 };
 
 // A produce that was validated. Destroyed without on_written() when its loop goes first.

@@ -15,6 +15,8 @@ namespace cordwood::broker {
 inline constexpr std::int16_t kZstdProduceVersion = 7;
 // The first version whose response names the current leader (KIP-951).
 inline constexpr std::int16_t kLeaderHintProduceVersion = 10;
+// The first version that names topics by their ids.
+inline constexpr std::int16_t kTopicIdsProduceVersion = 13;
 
 // The header of the first batch if it has magic 2, whatever else is wrong with the bytes.
 inline std::optional<record::BatchHeader> peek_batch_header(BytesView records) {

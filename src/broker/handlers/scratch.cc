@@ -28,7 +28,9 @@ void KeepProduceScratch::operator()(ProduceScratch* scratch) const {
   using Asked = protocol::ProduceRequest::Topic;
   using Answered = protocol::ProduceResponse::Topic;
   std::unique_ptr<ProduceScratch> owned(scratch);
-  owned->merged_correlation_ids.clear();
+  owned->merged.clear();
+  owned->merged_batches.batches.clear();
+  owned->merged_batches.appended.clear();
   // Error texts can be large, and are not worth keeping.
   for (Answered& topic : owned->response.responses) {
     for (protocol::ProduceResponse::Partition& partition : topic.partition_responses) {
@@ -38,6 +40,7 @@ void KeepProduceScratch::operator()(ProduceScratch* scratch) const {
     }
   }
   const std::size_t bytes = sizeof(ProduceScratch) + owned->entries.capacity() * sizeof(ProduceScratch::Entry) +
+                            owned->merged_batches.appended.capacity() * sizeof(Partition::Appended) +
                             (owned->request.transactional_id ? owned->request.transactional_id->capacity() : 0) +
                             retained_bytes(owned->request.topic_data, &Asked::name, &Asked::partition_data) +
                             retained_bytes(owned->response.responses, &Answered::name, &Answered::partition_responses);

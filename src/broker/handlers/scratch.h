@@ -24,10 +24,17 @@ struct ProduceScratch {
     std::uint32_t response_topic = 0;      // index into response.responses
     std::uint32_t response_partition = 0;  // index into its partition_responses
   };
+  // A request that was merged into this one (produce_merge.h).
+  struct Merged {
+    std::int32_t correlation_id = 0;
+    std::uint32_t response_partition = 0;  // the entry of the response that has its result, except for the offset
+    TimestampMs max_timestamp;
+  };
   protocol::ProduceRequest request;
   protocol::ProduceResponse response;
   std::vector<Entry> entries;
-  std::vector<std::int32_t> merged_correlation_ids;  // see produce_merge.h
+  std::vector<Merged> merged;
+  FollowingBatches merged_batches;  // in the same order
   record::ValidationRules rules;
 };
 

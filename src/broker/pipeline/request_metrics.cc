@@ -71,20 +71,17 @@ RequestMetrics::RequestMetrics(metrics::Registry& registry)
                                       "Requests that reached no handler. The broker closed their connection.",
                                       {{"reason", {"malformed_header", "unknown_api", "unsupported_version"}}}})) {}
 
-void RequestMetrics::record_received(std::size_t api) {
-  requests_.add(api);
+void RequestMetrics::record_received(std::size_t api, std::size_t requests) {
+  requests_.add(api, requests);
 }
 
-void RequestMetrics::record_completed(std::size_t api, DurationNs total_time, const protocol::ErrorCounts& errors) {
+void RequestMetrics::record_completed(std::size_t api, DurationNs total_time, const protocol::ErrorCounts& errors,
+                                      std::size_t requests) {
   constexpr std::size_t kNoneIndex = error_label_index(protocol::ErrorCode::NONE);
-  total_time_.record(api, rounded_microseconds(total_time));
+  total_time_.record(api, rounded_microseconds(total_time), requests);
   const std::size_t first_series = api * kAllErrorCodes.size();
   errors_.add(first_series + kNoneIndex, errors.none());
   for (const auto& [code, count] : errors.errors()) errors_.add(first_series + error_label_index(code), count);
-}
-
-void RequestMetrics::record_merged(std::size_t api, DurationNs total_time, std::size_t count) {
-  for (std::size_t i = 0; i < count; ++i) total_time_.record(api, rounded_microseconds(total_time));
 }
 
 void RequestMetrics::record_throttled(std::size_t api, DurationMs pause) {

@@ -26,10 +26,10 @@ class RequestMetrics {
   // `registry` must outlive this object.
   explicit RequestMetrics(metrics::Registry& registry);
 
-  void record_received(std::size_t api);
-  void record_completed(std::size_t api, DurationNs total_time, const protocol::ErrorCounts& errors);
-  // For `count` further requests that ended with the one of record_completed(), which counted their errors.
-  void record_merged(std::size_t api, DurationNs total_time, std::size_t count);
+  void record_received(std::size_t api, std::size_t requests = 1);
+  // `errors` are those of all `requests`, which ended together.
+  void record_completed(std::size_t api, DurationNs total_time, const protocol::ErrorCounts& errors,
+                        std::size_t requests = 1);
   void record_throttled(std::size_t api, DurationMs pause);
   void record_closed(std::size_t api);
   void record_unserved(UnservedReason reason);

@@ -72,7 +72,7 @@ void RequestPipeline::close_unserved(protocol::Request& request, UnservedReason 
 }
 
 void RequestPipeline::admit_merged(const Exchange& exchange, std::size_t count) {
-  for (std::size_t i = 0; i < count; ++i) metrics_.record_received(exchange.admission().api_index);
+  metrics_.record_received(exchange.admission().api_index, count);
 }
 
 DurationMs RequestPipeline::complete(const Exchange& exchange, Exchange::Ending ending,
@@ -84,8 +84,7 @@ DurationMs RequestPipeline::complete(const Exchange& exchange, Exchange::Ending 
     pause = std::max(pause, throttle_->record(exchange, {exchange.request_bytes(), response_bytes, now}));
   }
   pause.value = std::clamp<std::int64_t>(pause.value, 0, INT32_MAX);
-  metrics_.record_completed(api, now - exchange.received(), errors);
-  metrics_.record_merged(api, now - exchange.received(), exchange.request_count() - 1);
+  metrics_.record_completed(api, now - exchange.received(), errors, exchange.request_count());
   if (ending == Exchange::Ending::closed) {
     for (std::size_t i = 0; i < exchange.request_count(); ++i) metrics_.record_closed(api);
     return DurationMs{0};

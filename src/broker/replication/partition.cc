@@ -17,6 +17,10 @@ bool added_records(const Partition::Appended& appended) {
   return appended.fault == storage::AppendFault::none && !appended.duplicate;
 }
 
+std::int64_t record_count(const Partition::Appended& appended) {
+  return appended.last_offset.value - appended.base_offset.value + 1;
+}
+
 Partition::Verification verification_of(const storage::VerificationStart& start) {
   return {start.is_fenced ? ErrorCode::INVALID_PRODUCER_EPOCH : ErrorCode::NONE, start.guard};
 }
@@ -224,7 +228,7 @@ Partition::Appended Partition::append_locked(MutableBytesView batch, storage::Ap
   appended.code = error_code_of(appended);
   appended.leader_epoch = LeaderEpoch{role_.leader_epoch};
   if (added_records(appended)) {
-    count_appended(appended, batch.size());
+    count_appended(record_count(appended), batch.size());
     advance_high_watermark();
   }
   return appended;
@@ -243,13 +247,19 @@ std::vector<Partition::Appended> Partition::append_all_locked(std::span<const Mu
   Reused<std::vector<storage::AppendResult>> results;
   log_->append_all_as_leader(batches, LeaderEpoch{role_.leader_epoch}, origin, rules, results);
   all.reserve(batches.size());
+  std::int64_t records = 0;
+  std::size_t bytes = 0;
   for (std::size_t i = 0; i < results.size(); ++i) {
-    Appended& appended = all.emplace_back(Appended{std::move(results[i])});
-    appended.code = error_code_of(appended);
-    appended.leader_epoch = LeaderEpoch{role_.leader_epoch};
-    if (added_records(appended)) count_appended(appended, batches[i].size());
+    const ErrorCode code = error_code_of(results[i]);
+    const Appended& appended = all.emplace_back(std::move(results[i]), code, LeaderEpoch{role_.leader_epoch});
+    if (!added_records(appended)) continue;
+    records += record_count(appended);
+    bytes += batches[i].size();
   }
-  if (std::ranges::any_of(all, added_records)) advance_high_watermark();
+  if (bytes > 0) {
+    count_appended(records, bytes);
+    advance_high_watermark();
+  }
   return all;
 }
 
@@ -371,8 +381,8 @@ void Partition::write_queued() {
   for (QueuedAppends& entry : queued) entry.done(std::move(entry.results));
 }
 
-void Partition::count_appended(const storage::AppendResult& result, std::size_t bytes) {
-  records_in_.fetch_add(static_cast<std::uint64_t>(result.last_offset.value - result.base_offset.value + 1), std::memory_order_relaxed);
+void Partition::count_appended(std::int64_t records, std::size_t bytes) {
+  records_in_.fetch_add(static_cast<std::uint64_t>(records), std::memory_order_relaxed);
   bytes_in_.fetch_add(bytes, std::memory_order_relaxed);
 }
 

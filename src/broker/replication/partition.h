@@ -252,7 +252,7 @@ class Partition {
   // Of all running try_append_all() calls, so that two event loops do not both count on the last free bytes of a segment.
   std::atomic<std::int64_t> bytes_in_flight_ = 0;
 
-  void count_appended(const storage::AppendResult& result, std::size_t bytes);
+  void count_appended(std::int64_t records, std::size_t bytes);
   std::atomic<std::uint64_t> records_in_{0};
   std::atomic<std::uint64_t> bytes_in_{0};
   std::atomic<std::uint64_t> bytes_out_{0};
