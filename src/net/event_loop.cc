@@ -139,7 +139,11 @@ void EventLoop::unwatch(WatchId id) {
 
 void EventLoop::run() {
   thread_.store(std::this_thread::get_id(), std::memory_order_relaxed);
-  while (!stopping_.load(std::memory_order_acquire)) turn(INT64_MAX);
+  while (!stopping_.load(std::memory_order_acquire)) {
+    turn(INT64_MAX);
+    if (const std::optional<Wakeups> wakeups = load_.update(clock_.monotonic())) set_wakeups(*wakeups);
+  }
+  set_wakeups(Wakeups::preempt);
   thread_.store(std::thread::id(), std::memory_order_relaxed);
   refuse_and_drop();
 }
@@ -181,6 +185,7 @@ std::size_t EventLoop::turn(std::int64_t wait_at_most_ms) {
     if (events[i].data.u64 == kWakeToken) continue;
     // Looked up anew for each event: a handler that ran before may have unwatched this one.
     if (Watch* watch = find(events[i].data.u64)) {
+      load_.note_event(events[i].data.u64);
       watch->handler->on_events(events[i].events);
       ++ran;
     }

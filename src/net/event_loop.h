@@ -17,6 +17,7 @@
 #include "base/mutex.h"
 #include "base/result.h"
 #include "base/threads/per_thread.h"
+#include "net/scheduling/loop_load.h"
 #include "net/timer_heap.h"
 #include "net/unique_fd.h"
 
@@ -56,7 +57,8 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   Result<void> change(WatchId id, std::uint32_t epoll_events);
   void unwatch(WatchId id);
 
-  // Turns until stop(). The turn that is under way is finished.
+  // Turns until stop(). The turn that is under way is finished. Under heavy traffic, this changes the scheduling policy of
+  // the calling thread (net/scheduling/loop_load.h).
   void run();
   // One turn: waits at most `at_most` for something to do, does what is there, and answers how many functions and
   // handlers ran.
@@ -99,6 +101,8 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   TimerHeap timers_ GUARDED_BY(mu_);
   bool wake_written_ GUARDED_BY(mu_) = false;
   bool closed_ GUARDED_BY(mu_) = false;
+
+  LoopLoad load_;
 };
 
 }  // namespace cordwood::net

@@ -4,11 +4,15 @@
 
 #include <utility>
 
+#include "base/threads/wakeups.h"
+
 namespace cordwood::storage {
 
 GroupCommit::GroupCommit(std::size_t most_threads) : most_threads_(most_threads) {}
 
-GroupCommit::~GroupCommit() { stop(); }
+GroupCommit::~GroupCommit() {
+  stop();
+}
 
 void GroupCommit::when_flushed(std::shared_ptr<PartitionLog> log, Done done) {
   {
@@ -43,6 +47,7 @@ void GroupCommit::make_ready(PartitionLog* log) {
 }
 
 void GroupCommit::work() {
+  set_wakeups(Wakeups::preempt);
   MutexLock lock(mu_);
   while (true) {
     ++idle_;
