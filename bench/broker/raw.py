@@ -20,6 +20,8 @@ BROKERS = (CORDWOOD, KAFKA, KFAKE)
 
 PARTITIONS = 10
 BATCHES_16K = Load("produce", connections=10, in_flight=5, records_per_batch=148)  # just below batch.size
+# The batches of Java's producer in the clients' row with 100 partitions.
+WIDE = Load("produce", in_flight=5, partitions_per_request=100, record_bytes=500, records_per_batch=31)
 ONE_RECORD = Load("produce", connections=100)
 # Receiving copies the bytes and sendfile does not, so the generator needs more threads for a fetch.
 FETCH = Load("fetch", connections=10, threads=min(10, len(os.sched_getaffinity(0))))
@@ -63,6 +65,10 @@ class RawRows:
         with peer.topic(PARTITIONS) as topic:
             load = dataclasses.replace(BATCHES_16K, seconds=self._seconds, megabytes=self._megabytes)
             return run_load(peer, topic, load)
+
+    def produce_wide(self, peer: Peer) -> Figures:
+        with peer.topic(WIDE.partitions_per_request) as topic:
+            return run_load(peer, topic, dataclasses.replace(WIDE, seconds=self._seconds, megabytes=self._megabytes))
 
     def produce_records(self, in_flight: int, peer: Peer) -> Figures:
         load = dataclasses.replace(ONE_RECORD, in_flight=in_flight, seconds=self._seconds)
@@ -129,6 +135,7 @@ def run(session: Session) -> None:
     rows = RawRows(session)
     throughput = [
         Row("raw/produce-16k", rows.produce_batches, "cpu_s_per_gb", ALL),
+        Row("raw/produce-wide", rows.produce_wide, "cpu_s_per_gb", ALL),
         Row("raw/produce-pipelined", functools.partial(rows.produce_records, 5), "cpu_us_per_request", SMALL_WRITERS),
         Row("raw/produce-single", functools.partial(rows.produce_records, 1), "cpu_us_per_request", SMALL_WRITERS),
         Row("raw/fetch", rows.fetch, "cpu_s_per_gb", ALL),

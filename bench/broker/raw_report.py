@@ -23,6 +23,12 @@ BATCHES = Line(
     "CPU seconds per GB produced: 16 KB batches of 100 B records, 10 connections, 5 in flight",
     "produce 16 KB batches",
 )
+WIDE = Line(
+    "raw/produce-wide",
+    "cpu_s_per_gb",
+    "the same with 500 B records, 100 partitions in each request, 1 connection",
+    "produce to 100 partitions",
+)
 PIPELINED = Line(
     "raw/produce-pipelined",
     "cpu_us_per_request",
@@ -56,7 +62,7 @@ CACHED = Line(
 COLD = Line(
     "raw/latency-cold", "p99_us", "the same while they read from a cold disk", "p99 beside readers of a cold disk"
 )
-CPU_LINES = [BATCHES, PIPELINED, SINGLE, FETCH]
+CPU_LINES = [BATCHES, WIDE, PIPELINED, SINGLE, FETCH]
 LINES = [*CPU_LINES, FLUSH, P50, P99, CACHED, COLD]
 # A generator thread that is busier than this may have limited the broker's rate.
 MAX_GENERATOR_BUSY = 0.9
@@ -176,7 +182,7 @@ def report_warm_up(results: Results, page: Page) -> None:
 
 
 def report_targets(results: Results, page: Page) -> None:
-    for line, limit in ((BATCHES, 1.25), (PIPELINED, 1.25), (SINGLE, 1), (FETCH, 1.25)):
+    for line, limit in ((BATCHES, 1.25), (WIDE, 1.25), (PIPELINED, 1.25), (SINGLE, 1), (FETCH, 1.25)):
         ratio = results.ratio(line.row, line.figure, CORDWOOD, BARE)
         page.target(f"{line.label}: CPU time over the bare server's", ratio, at_most=limit)
     page.target(f"{FLUSH.label} over Kafka's", advantage(results, FLUSH, KAFKA), at_least=10)
