@@ -108,11 +108,37 @@ CORDWOOD_FOLD_INSTRUCTIONS std::array<std::byte, 64> fold_crc(std::uint32_t stat
   return folded;
 }
 
+// Like fold_crc(), for processors without AVX-512. `bytes` must hold at least one word.
+template <std::uint32_t kPolynomial>
+CORDWOOD_CRC_INSTRUCTIONS std::array<std::byte, 64> fold_crc_in_quarters(std::uint32_t state, BytesView& bytes) {
+  constexpr std::int64_t kLow = crc_shift(kCrcOne, 8 * 64 + 31, kPolynomial);
+  constexpr std::int64_t kHigh = crc_shift(kCrcOne, 8 * 64 - 33, kPolynomial);
+  const __m128i factors = {kLow, kHigh};
+  __m128i quarters[4];
+  std::memcpy(quarters, bytes.data(), sizeof quarters);
+  quarters[0] ^= __m128i{state};
+  BytesView rest = bytes.subspan(64);
+  for (; rest.size() >= 64; rest = rest.subspan(64)) {
+#pragma GCC unroll 4
+    for (std::size_t i = 0; i < 4; ++i) {
+      __m128i next;
+      std::memcpy(&next, rest.data() + sizeof next * i, sizeof next);
+      quarters[i] = _mm_clmulepi64_si128(quarters[i], factors, 0x00) ^ _mm_clmulepi64_si128(quarters[i], factors, 0x11) ^ next;
+    }
+  }
+  bytes = rest;
+  std::array<std::byte, 64> folded;
+  std::memcpy(folded.data(), quarters, sizeof quarters);
+  return folded;
+}
+
 // x86 has no checksum instruction for this polynomial.
 std::uint32_t crc32_ieee_by_instructions(BytesView bytes) {
   constexpr std::uint32_t kIeeePolynomial = 0xedb88320;
-  if (!can_fold_crc(bytes)) return crc32_ieee_by_zlib(0, bytes);
-  const auto folded = fold_crc<kIeeePolynomial>(~0U, bytes);
+  constexpr std::size_t kMinBytes = 512;
+  if (bytes.size() < kMinBytes) return crc32_ieee_by_zlib(0, bytes);
+  const auto folded =
+      can_fold_crc(bytes) ? fold_crc<kIeeePolynomial>(~0U, bytes) : fold_crc_in_quarters<kIeeePolynomial>(~0U, bytes);
   return crc32_ieee_by_zlib(crc32_ieee_by_zlib(~0U, folded), bytes);
 }
 
