@@ -38,6 +38,7 @@ TLS: dict[str, int | str] = {
 }
 SCENARIOS = {
     "disjoint": Scenario("each loop has the producer and the waiting consumer of a partition of its own"),
+    "medium": Scenario("disjoint, with records of 60 KB, which fit into one read", options={"record_bytes": 60_000}),
     "large": Scenario("disjoint, with records of 100 KB", options={"record_bytes": 100_000}),
     "acls": Scenario("disjoint, with the authorizer", options=AUTHORIZER),
     "tls": Scenario("disjoint, with TLS", options=TLS),
@@ -51,7 +52,7 @@ SCENARIOS = {
     "connections": Scenario("each request comes on a new connection", "connections"),
     "calibration": Scenario("two threads that share one thing of each kind, without a broker", "calibration"),
 }
-UNSHARED_SCENARIOS = ("disjoint", "acls", "member")
+UNSHARED_SCENARIOS = ("disjoint", "medium", "acls", "member")
 CALIBRATION_FINDINGS = {
     ("lock", "share_mutex"),
     ("lock", "share_read_lock"),

@@ -36,7 +36,8 @@ class ByteBudget {
   void forget_waiters();
 
   ByteCount used() const;
-  // Another thread may take that space at any time.
+  // Another thread may take that space at any time. Both read every thread's counter.
+  ByteCount available() const { return limit_ - used(); }
   bool has_space_for(ByteCount bytes) const { return used() + bytes <= limit_; }
 
  private:

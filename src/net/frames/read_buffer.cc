@@ -68,10 +68,22 @@ std::unique_ptr<protocol::Frame> ReadBuffer::borrow(BytesView part) {
   const std::less<const std::byte*> is_before;
   if (is_before(part.data(), data_) || is_before(data_ + filled_, part.data() + part.size())) return nullptr;
   if (!shared_) {
-    if (!sources_->budget->has_space_for({static_cast<std::int64_t>(capacity_)})) return nullptr;
+    if (!may_lend_block()) return nullptr;
     shared_ = make_shared_reused<SharedBlock>(std::move(block_), sources_);
   }
   return std::make_unique<BorrowedFrame>(shared_, MutableBytesView(data_ + (part.data() - data_), part.size()));
+}
+
+// Checking the budget reads a cache line of every loop. So one check covers this loop's share of the available bytes.
+bool ReadBuffer::may_lend_block() {
+  const ByteCount size{static_cast<std::int64_t>(capacity_)};
+  if (allowance_ >= size) {
+    allowance_ -= size;
+    return true;
+  }
+  const ByteCount rest = sources_->budget->available() - size;
+  allowance_ = {rest.value / static_cast<std::int64_t>(ThreadSlot::kCount)};
+  return rest.value >= 0;
 }
 
 void ReadBuffer::release() {

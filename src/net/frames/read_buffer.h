@@ -38,12 +38,15 @@ class ReadBuffer {
   class SharedBlock;
   class BorrowedFrame;
 
+  bool may_lend_block();
+
   const std::size_t capacity_;
   const std::shared_ptr<Sources> sources_;
   MemoryBlock block_;                    // moves into shared_ when the first frame borrows it
   std::shared_ptr<SharedBlock> shared_;  // null until then
   std::byte* data_ = nullptr;
   std::size_t filled_ = 0;
+  ByteCount allowance_;  // may be lent before the budget is checked again
 };
 
 }  // namespace cordwood::net
