@@ -89,7 +89,8 @@ Connection::Connection(ConnectionSet& set, std::uint64_t id, std::unique_ptr<Tra
       transport_(std::move(transport)),
       peer_(std::move(peer)),
       channel_(std::make_shared<ConnectionChannel>(set.loop(), *this)),
-      reader_(set.pool(), set.budget(), set.settings().request_max_bytes) {}
+      reader_(set.pool(), set.budget(), set.settings().request_max_bytes),
+      writer_(set.shared_reads()) {}
 
 Connection::~Connection() {
   channel_->detach();
@@ -343,7 +344,11 @@ std::unique_ptr<protocol::Frame> Connection::merge(std::uint64_t sequence, std::
   return frame;
 }
 
-void Connection::answer(std::uint64_t sequence, protocol::Payload payload) { answered(sequence, std::move(payload)); }
+void Connection::answer(std::uint64_t sequence, protocol::Payload payload) {
+  set_.shared_reads().note_response(payload);
+  answered(sequence, std::move(payload));
+}
+
 void Connection::answer_nothing(std::uint64_t sequence) { answered(sequence, Nothing{}); }
 void Connection::refuse(std::uint64_t sequence, std::string why) { answered(sequence, Refusal{std::move(why)}); }
 
@@ -365,9 +370,8 @@ void Connection::answered(std::uint64_t sequence, Answer answer) {
   if (request == nullptr) return;
   request->answer = std::move(answer);
   if (driving_) return;
-  // The other requests were probably handled together with this one, and then their responses come next.
-  const auto has_answer = [](const Awaited& other) { return other.answer.has_value(); };
-  if (std::all_of(awaited_.rbegin(), awaited_.rend(), has_answer) || !set_.loop().on_loop_thread()) return drive();
+  if (!set_.loop().on_loop_thread()) return drive();
+  // The responses of one loop iteration leave together: docs/decisions/0001-own-epoll-loop.md
   if (!std::exchange(is_drive_deferred_, true)) set_.drive_deferred(id_);
 }
 

@@ -11,7 +11,8 @@
 //
 // A handler may also take further frames of the same read into its own request (ResponseChannel::merge()).
 //
-// Responses that become ready in one loop iteration leave in one system call.
+// A response that the handler does not give at once leaves at the end of its loop iteration. Those of one connection
+// share a system call.
 //
 // Until a SASL login has succeeded, requests are handed over strictly one at a time, and SaslLimits apply to them.
 #pragma once

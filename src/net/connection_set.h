@@ -18,6 +18,7 @@
 #include "net/event_loop.h"
 #include "net/frame_memory.h"
 #include "net/frames/read_buffer.h"
+#include "net/frames/shared_reads.h"
 #include "net/log_throttle.h"
 #include "net/request_sink.h"
 
@@ -67,6 +68,7 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   // For one read at a time. Its content is gone when another connection is driven.
   MutableBytesView scratch() { return read_buffer_.prepare(); }
   ReadBuffer& read_buffer() { return read_buffer_; }
+  SharedReads& shared_reads() { return shared_reads_; }
   // False while a connection is being driven: another one must then use drive_later().
   bool begin_driving();
   void end_driving();
@@ -94,6 +96,7 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   IoPool* disk_pool_ = nullptr;
   LogThrottle closings_;
   ReadBuffer read_buffer_;
+  SharedReads shared_reads_;
   std::unordered_map<std::uint64_t, std::unique_ptr<Connection>> connections_;
   bool driving_ = false;
   bool quiet_ = false;

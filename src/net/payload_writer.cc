@@ -165,13 +165,20 @@ Result<PayloadWriter::Joined> PayloadWriter::join_pieces(const Transport& transp
     } else if (const auto& range = std::get<FileRange>(payload_.pieces[i]); range.size.value > 0) {
       if (goes_by_sendfile(range, transport)) return Joined{into.first(size), More::yes};
       const std::size_t count = std::min(static_cast<std::size_t>(range.size.value), room.size());
-      const Result<void> read = read_whole_range(*range.source, range.position, room.first(count), mode);
+      const Result<void> read = read_start_of(range, room.first(count), mode);
       if (!read && is_would_wait(read.error())) break;
       if (!read) return read.error();
       size += count;
     }
   }
   return Joined{into.first(size)};
+}
+
+Result<void> PayloadWriter::read_start_of(const FileRange& range, MutableBytesView into, ReadMode mode) const {
+  if (shared_reads_ != nullptr && shared_reads_->find(range, into)) return {};
+  TRY(read_whole_range(*range.source, range.position, into, mode));
+  if (shared_reads_ != nullptr) shared_reads_->offer(range, into);
+  return {};
 }
 
 // Moves past `count` bytes, and past any empty pieces after them.

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "net/frames/shared_reads.h"
 #include "net/transport.h"
 #include "protocol/payload.h"
 
@@ -28,6 +29,10 @@ class PayloadWriter {
     failed,       // error() says why; the stream is broken in the middle of a frame
     cold_file,    // read cold_range() where blocking is allowed, and pass the result to set_cold_bytes()
   };
+
+  PayloadWriter() = default;
+  // `shared_reads` must outlive the writer, and must have noted each payload that the writer gets.
+  explicit PayloadWriter(SharedReads& shared_reads) : shared_reads_(&shared_reads) {}
 
   // Takes over the next answer. The one before must be done. If it is too large for a frame (2 GiB), write() fails
   // without sending a byte.
@@ -70,10 +75,12 @@ class PayloadWriter {
   Moved send_range(Transport& transport, FileRange& range, ByteCount at_most);
   Moved send_joined(Transport& transport, const Joined& joined);
   Result<Joined> join_pieces(const Transport& transport, ReadMode mode) const;
+  Result<void> read_start_of(const FileRange& range, MutableBytesView into, ReadMode mode) const;
   void advance(std::size_t count);
   Progress fail_to_send(const Moved& moved, const Transport& transport);
   Progress fail(std::string why, bool peer_is_gone = false);
 
+  SharedReads* shared_reads_ = nullptr;
   protocol::Payload payload_;
   ByteVector rest_;  // joined bytes that the socket did not take; they come before everything else
   std::size_t rest_sent_ = 0;

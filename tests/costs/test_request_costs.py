@@ -100,7 +100,8 @@ CASES = {
     "fetch_tls_large": (fetch, LARGE | {"batches": 4, "tls": True}, TLS_FETCH | in_openssl(1, 5)),
     "fetch_woken": (woken_fetch, {}, WOKEN),
     "fetch_woken_session": (woken_fetch, {"session": True}, WOKEN),
-    "fetch_woken_3_consumers": (woken_fetch, {"consumers": 3}, WOKEN | {"recvfrom": 4, "pread64": 3, "sendto": 4}),
+    # Their responses share one read.
+    "fetch_woken_3_consumers": (woken_fetch, {"consumers": 3}, WOKEN | {"recvfrom": 4, "sendto": 4}),
     # The write goes to the other loop's eventfd.
     "fetch_woken_from_other_loop": (woken_fetch, {"settings": TWO_LOOPS}, WOKEN | {"write": 1}),
     "fetch_timeout": (expired_fetch, {}, EXPIRED),
