@@ -271,8 +271,8 @@ void Broker::log_failed(const storage::PartitionLog& log, const Error& error) {
 
 void Broker::when_flushed(std::shared_ptr<Partition> partition, Executor& loop,
                           std::function<void(const Result<void>&)> then) {
-  when_flushed(std::move(partition), [&loop, then = std::move(then)](const Result<void>& flushed) {
-    loop.post([then, flushed] { then(flushed); });
+  when_flushed(std::move(partition), [&loop, then = std::move(then)](const Result<void>& flushed) mutable {
+    loop.post([then = std::move(then), flushed] { then(flushed); });
   });
 }
 
