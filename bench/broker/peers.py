@@ -64,7 +64,7 @@ class Peer:
         self.folder = folder
         self.data = folder / "data"
         self.port: int = harness.free_port()
-        self.tls_port: int = harness.free_port()  # Only Cordwood and Kafka listen on it, if they have a key store.
+        self.tls_port: int = harness.free_port()  # Only a peer with a key store listens on it.
         self.server = harness.Process(str(folder / "server.log"))
         self._topic_numbers = itertools.count()
         self._kept_topics: dict[str, str] = {}
@@ -94,6 +94,9 @@ class Peer:
 
     def cpu(self) -> CpuTime:
         return process_cpu(self.pid)
+
+    def log_files(self, topic: str) -> list[Path]:
+        return list(self.data.glob(f"{topic}-*/*.log"))
 
     def settle(self, max_seconds: float = 3) -> None:
         """Waits until the server is idle, so that its background work falls into no measurement."""
@@ -205,6 +208,14 @@ class Bare(Peer):
 
     kind = BARE
     options: tuple[str, ...] = ()
+
+    def __init__(self, name: str, folder: Path, pem_key_store: str | None = None) -> None:
+        super().__init__(name, folder)
+        if pem_key_store:
+            self.options = ("--tls", str(self.tls_port), pem_key_store)
+
+    def log_files(self, topic: str) -> list[Path]:
+        return list(self.data.glob(f"{topic}-*.log"))
 
     def start(self) -> None:
         threads = len(os.sched_getaffinity(0))

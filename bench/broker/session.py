@@ -95,10 +95,12 @@ class Session(contextlib.ExitStack):
             return Cordwood(name, folder, self._programs[name].resolve(), settings or {})
         if name == KAFKA:
             return Kafka(name, folder, self.heap_gib, settings or {})
-        return {BARE: Bare, GATHERING: GatheringBare, KFAKE: Kfake}[name](name, folder)
+        if name == BARE:
+            return Bare(name, folder, (settings or {}).get("ssl.keystore.location"))
+        return {GATHERING: GatheringBare, KFAKE: Kfake}[name](name, folder)
 
     def peer(self, name: str) -> Peer:
-        """Returns the running peer that all suites share. Cordwood and Kafka also have a TLS listener."""
+        """Returns the running peer that all suites share. Cordwood, Kafka and the bare server also have a TLS listener."""
         if name not in self._shared:
             self._shared[name] = self.enter_context(self.new_peer(name, self._key_store))
             self._is_memory_warm &= name != KAFKA
@@ -191,7 +193,7 @@ class Session(contextlib.ExitStack):
 
     @functools.cached_property
     def _key_store(self) -> Settings:
-        settings: Settings = self.authority.server().key_store("PKCS12")
+        settings: Settings = self.authority.server().key_store("PEM")
         return settings
 
     @functools.cached_property

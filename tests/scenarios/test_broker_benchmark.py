@@ -16,7 +16,7 @@ from broker.cpu import CpuTime  # noqa: E402
 from broker.page import Page  # noqa: E402
 from broker.results import Results  # noqa: E402
 
-from broker import BenchmarkError, charts, raw_report, session, stats  # noqa: E402
+from broker import BenchmarkError, charts, clients, raw_report, session, stats  # noqa: E402
 
 SVG = "{http://www.w3.org/2000/svg}"
 
@@ -122,6 +122,26 @@ def test_the_report_replaces_its_blocks_and_prints_the_targets(tmp_path):
     assert "MISSED      1.50  at most 1.25  produce 16 KB batches" in page.terminal_text()
     page.write(tmp_path)
     assert manual.read_text() == text
+
+
+@pytest.mark.parametrize(
+    ("row", "bare_cost", "verdict", "limit"),
+    [
+        ("gzip", 2, "MISSED      1.50", "the bare server"),
+        ("tls-produce", 10, "met         1.20", "the bare server"),
+        ("tls-consume", None, "met         1.09", "the kernel's share"),
+    ],
+)
+def test_a_client_row_has_one_limit(tmp_path, row, bare_cost, verdict, limit):
+    results = Results(tmp_path / "results.json")
+    others = {"kernel_us_per_record": 5, "codec_or_cipher_us_per_record": 6}
+    results.record(f"clients/{row}", "cordwood", [{"cpu_us_per_record": 12, **others}])
+    if bare_cost:
+        results.record(f"clients/{row}", "bare", [{"cpu_us_per_record": bare_cost, **others}])
+    page = Page(results)
+    clients.report(results, page)
+    (line,) = [line for line in page.terminal_text().splitlines() if "cost relative to" in line]
+    assert line.startswith(verdict) and line.endswith(limit)
 
 
 def test_a_missing_marker_changes_nothing(tmp_path):

@@ -2,16 +2,35 @@
 
 #include <fmt/format.h>
 
+#include "../framing.h"
 #include "protocol/header.h"
+#include "protocol/messages/api_versions.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/delete_topics.h"
+#include "protocol/messages/init_producer_id.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/messages/metadata.h"
+#include "protocol/messages/produce.h"
 
 namespace cordwood::bench {
 namespace {
 
 using protocol::ErrorCode;
+
+// Lists only what Java's producer needs. The load generator does not send this request.
+Result<protocol::ApiVersionsResponse> handle(Topics& /*topics*/, const protocol::ApiVersionsRequest& /*request*/) {
+  return protocol::ApiVersionsResponse{
+      .api_keys = {{protocol::ProduceRequest::kApiKey, kProduceVersion, kProduceVersion},
+                   {protocol::MetadataRequest::kApiKey, 0, protocol::MetadataRequest::kMaxVersion},
+                   {protocol::ApiVersionsRequest::kApiKey, 0, protocol::ApiVersionsRequest::kMaxVersion},
+                   {protocol::InitProducerIdRequest::kApiKey, 0, protocol::InitProducerIdRequest::kMaxVersion}}};
+}
+
+// Without producer state, all producers can have the same id.
+Result<protocol::InitProducerIdResponse> handle(Topics& /*topics*/,
+                                                const protocol::InitProducerIdRequest& /*request*/) {
+  return protocol::InitProducerIdResponse{.producer_id = 0};
+}
 
 Result<protocol::CreateTopicsResponse> handle(Topics& topics, const protocol::CreateTopicsRequest& request) {
   protocol::CreateTopicsResponse response;
@@ -33,8 +52,9 @@ Result<protocol::DeleteTopicsResponse> handle(Topics& topics, const protocol::De
   return response;
 }
 
-Result<protocol::MetadataResponse> handle(Topics& topics, const protocol::MetadataRequest& request) {
-  protocol::MetadataResponse response;
+Result<protocol::MetadataResponse> handle(Topics& topics, const protocol::MetadataRequest& request,
+                                          std::uint16_t port) {
+  protocol::MetadataResponse response{.brokers = {{.host = "127.0.0.1", .port = port}}};
   if (!request.topics) return response;
   for (const auto& wanted : *request.topics) {
     const auto topic = topics.find(wanted.name.value_or(""));
@@ -66,31 +86,36 @@ Result<protocol::ListOffsetsResponse> handle(Topics& topics, const protocol::Lis
 }
 
 template <class Message>
-Result<ByteVector> exchange(Topics& topics, std::int16_t version, BytesView body) {
+Result<ByteVector> exchange(Topics& topics, std::int16_t version, BytesView body, auto... arguments) {
   Message request;
   protocol::Decoder decoder(body, Message::form(version));
   if (version < Message::kMinVersion || version > Message::kMaxVersion) decoder.fail();
   if (decoder.ok()) decode(request, decoder, version);
   if (!decoder.ok()) return Error{Errc::corrupt, fmt::format("malformed {}", Message::kName)};
   protocol::Encoder encoder(Message::form(version));
-  if (encoder.form() == protocol::Form::flexible) encoder.uvarint(0);  // the header's tagged fields
-  const auto response = TRY(handle(topics, request));
+  const bool header_has_tags = protocol::response_header_form(Message::kApiKey, version) == protocol::Form::flexible;
+  if (header_has_tags) encoder.uvarint(0);
+  const auto response = TRY(handle(topics, request, arguments...));
   encode(response, encoder, version);
   return encoder.take_bytes();
 }
 
 }  // namespace
 
-Result<ByteVector> respond_to_admin_request(Topics& topics, BytesView frame) {
+Result<ByteVector> respond_to_admin_request(Topics& topics, std::uint16_t port, BytesView frame) {
   const protocol::RequestHeader header = TRY(protocol::decode_request_header(frame));
   const BytesView body = frame.subspan(header.body_at);
   switch (header.api_key) {
+    case protocol::ApiVersionsRequest::kApiKey:
+      return exchange<protocol::ApiVersionsRequest>(topics, header.version, body);
+    case protocol::InitProducerIdRequest::kApiKey:
+      return exchange<protocol::InitProducerIdRequest>(topics, header.version, body);
     case protocol::CreateTopicsRequest::kApiKey:
       return exchange<protocol::CreateTopicsRequest>(topics, header.version, body);
     case protocol::DeleteTopicsRequest::kApiKey:
       return exchange<protocol::DeleteTopicsRequest>(topics, header.version, body);
     case protocol::MetadataRequest::kApiKey:
-      return exchange<protocol::MetadataRequest>(topics, header.version, body);
+      return exchange<protocol::MetadataRequest>(topics, header.version, body, port);
     case protocol::ListOffsetsRequest::kApiKey:
       return exchange<protocol::ListOffsetsRequest>(topics, header.version, body);
     default:

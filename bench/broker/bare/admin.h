@@ -1,4 +1,5 @@
-// The requests before and after a load: CreateTopics, DeleteTopics, Metadata and ListOffsets.
+// The requests before and after a load: ApiVersions, InitProducerId, CreateTopics, DeleteTopics, Metadata and
+// ListOffsets.
 #pragma once
 
 #include "base/bytes.h"
@@ -7,7 +8,8 @@
 
 namespace cordwood::bench {
 
-// Returns the response from after its correlation id. Errors: unsupported for any other API, corrupt, io.
-Result<ByteVector> respond_to_admin_request(Topics& topics, BytesView frame);
+// Returns the response from after its correlation id. Metadata advertises `port`.
+// Errors: unsupported for any other API, corrupt, io.
+Result<ByteVector> respond_to_admin_request(Topics& topics, std::uint16_t port, BytesView frame);
 
 }  // namespace cordwood::bench

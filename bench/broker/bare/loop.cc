@@ -21,10 +21,12 @@ Error malformed_request() {
 
 }  // namespace
 
-Result<void> Loop::adopt(net::UniqueFd socket) {
+Result<void> Loop::adopt(net::UniqueFd socket, std::uint16_t port, std::unique_ptr<net::Transport> tls) {
   const int fd = socket.get();
   auto connection = std::make_unique<Connection>();
   connection->socket = std::make_shared<net::UniqueFd>(std::move(socket));
+  connection->tls = std::move(tls);
+  connection->port = port;
   epoll_event event{.events = EPOLLIN, .data = {.ptr = connection.get()}};
   if (::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &event) != 0) return system_error("epoll_ctl failed", errno);
   std::ignore = connection.release();  // write_and_respond() deletes it.
@@ -50,7 +52,7 @@ Result<void> Loop::run() {
 }
 
 Result<void> Loop::receive(Connection& connection) {
-  TRY(connection.input.read(connection.socket->get()));
+  TRY(connection.tls ? connection.input.read(*connection.tls) : connection.input.read(connection.socket->get()));
   while (const auto frame = connection.input.next()) {
     ByteReader header(*frame);
     const std::int16_t api_key = header.i16();
@@ -58,7 +60,7 @@ Result<void> Loop::receive(Connection& connection) {
     const std::int32_t correlation_id = header.i32();
     const bool is_produce = api_key == protocol::ProduceRequest::kApiKey && version == kProduceVersion;
     if (!is_produce && (api_key != protocol::FetchRequest::kApiKey || version != kFetchVersion)) {
-      const ByteVector response = TRY(respond_to_admin_request(topics_, *frame));
+      const ByteVector response = TRY(respond_to_admin_request(topics_, connection.port, *frame));
       connection.output.add(correlation_id, response);
       continue;
     }
@@ -105,6 +107,7 @@ Result<void> Loop::produce(Connection& connection, std::int32_t correlation_id, 
 }
 
 Result<void> Loop::fetch(Connection& connection, std::int32_t correlation_id, BytesView body) {
+  if (connection.tls) return Error{Errc::unsupported, "Fetch is not served over TLS"};
   protocol::Decoder decoder(body, protocol::Form::flexible);
   decode(fetch_request_, decoder, kFetchVersion);
   if (!decoder.ok() || fetch_request_.topics.size() != 1) return malformed_request();
@@ -174,7 +177,8 @@ Result<void> Loop::respond_to_waiter(const Waiter& waiter, BareTopic& topic, std
 }
 
 Result<void> Loop::respond(Connection& connection) {
-  const bool awaits_writable = !TRY(connection.output.send(connection.socket->get()));
+  const bool awaits_writable =
+      !TRY(connection.tls ? connection.output.send(*connection.tls) : connection.output.send(connection.socket->get()));
   if (std::exchange(connection.awaits_writable, awaits_writable) == awaits_writable) return {};
   epoll_event event{.events = awaits_writable ? EPOLLOUT : EPOLLIN, .data = {.ptr = &connection}};
   if (::epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, connection.socket->get(), &event) == 0) return {};

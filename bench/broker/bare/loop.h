@@ -25,13 +25,16 @@ class Loop {
   Loop(net::UniqueFd epoll, Topics& topics, Gathering gathering)
       : epoll_(std::move(epoll)), topics_(topics), gathering_(gathering) {}
 
-  Result<void> adopt(net::UniqueFd socket);
+  // `port` is the listener's. `tls` is null for plaintext.
+  Result<void> adopt(net::UniqueFd socket, std::uint16_t port, std::unique_ptr<net::Transport> tls);
   // Returns only if a log cannot be written or epoll fails.
   Result<void> run();
 
  private:
   struct Connection {
     std::shared_ptr<net::UniqueFd> socket;  // shared with its waiting fetch
+    std::unique_ptr<net::Transport> tls;
+    std::uint16_t port = 0;
     FrameBuffer input;
     Output output;
     std::shared_ptr<BareTopic> topic;  // a connection serves one topic

@@ -1,4 +1,6 @@
-// bare_server PORT FOLDER THREADS [--gather]: the least that any broker must do for the load generator's requests.
+// bare_server PORT FOLDER THREADS [--gather | --tls PORT KEY_STORE]
+//
+// The least that any broker must do for the requests of the load generator and of Java's producer.
 //
 // For a produce it reads the frame, verifies the checksum, sets the offset, writes the batch to the partition's file
 // and sends a canned response. For a fetch it calls sendfile. The frames of one read share a pwritev for each
@@ -9,10 +11,13 @@
 
 #include <boost/lexical_cast/try_lexical_convert.hpp>
 #include <csignal>
-#include <string_view>
+#include <optional>
+#include <string>
 #include <thread>
+#include <vector>
 
 #include "loop.h"
+#include "tls.h"
 
 namespace cordwood::bench {
 namespace {
@@ -39,45 +44,86 @@ net::UniqueFd listen_on(std::uint16_t port) {
   return listener;
 }
 
-[[noreturn]] void serve(std::uint16_t port, const std::filesystem::path& folder, std::size_t threads,
-                        Gathering gathering) {
-  (void)std::signal(SIGPIPE, SIG_IGN);
-  raise_descriptor_limit();
-  std::error_code error;
-  std::filesystem::create_directories(folder, error);
-  if (error) fail(system_error("cannot create " + folder.string(), error.value()));
-  const net::UniqueFd listener = listen_on(port);
-  Topics topics(folder);
-  std::deque<Loop> loops;
-  while (loops.size() < threads) {
-    Loop& loop = loops.emplace_back(net::UniqueFd(::epoll_create1(EPOLL_CLOEXEC)), topics, gathering);
-    std::thread([&loop] { or_fail(loop.run()); }).detach();
+struct ServerOptions {
+  std::uint16_t port = 0;
+  std::filesystem::path folder;
+  std::size_t threads = 0;
+  Gathering gathering = Gathering::per_read;
+  std::uint16_t tls_port = 0;  // 0 without a TLS listener
+  std::string key_store;
+};
+
+// Returns 0 unless `text` is a number from 1 to `max`.
+std::uint16_t number_up_to(const std::string& text, std::uint16_t max) {
+  int number = 0;
+  const bool is_valid = boost::conversion::try_lexical_convert(text, number) && number >= 1 && number <= max;
+  return is_valid ? static_cast<std::uint16_t>(number) : 0;
+}
+
+std::optional<ServerOptions> parse_server_options(const std::vector<std::string>& arguments) {
+  constexpr std::uint16_t kMaxThreads = 1024;
+  if (arguments.size() < 3) return std::nullopt;
+  ServerOptions options{number_up_to(arguments[0], UINT16_MAX), arguments[1], number_up_to(arguments[2], kMaxThreads)};
+  if (arguments.size() == 4 && arguments[3] == "--gather") {
+    options.gathering = Gathering::across_connections;
+  } else if (arguments.size() == 6 && arguments[3] == "--tls") {
+    options.tls_port = number_up_to(arguments[4], UINT16_MAX);
+    options.key_store = arguments[5];
+    if (options.tls_port == 0) return std::nullopt;
+  } else if (arguments.size() != 3) {
+    return std::nullopt;
   }
-  fmt::print(stderr, "ready\n");
+  if (options.port == 0 || options.threads == 0) return std::nullopt;
+  return options;
+}
+
+// `context` is null for plaintext.
+[[noreturn]] void accept_connections(const net::UniqueFd& listener, std::uint16_t port,
+                                     const std::shared_ptr<const security::TlsContext>& context,
+                                     std::deque<Loop>& loops) {
   for (std::size_t accepted = 0;;) {
     net::UniqueFd socket(::accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (!socket.valid() && errno == ECONNABORTED) continue;
     if (!socket.valid()) fail(system_error("cannot accept a connection", errno));
     disable_nagle(socket.get());
-    or_fail(loops[accepted++ % threads].adopt(std::move(socket)));
+    Result<std::unique_ptr<net::Transport>> tls = std::unique_ptr<net::Transport>();
+    if (context) tls = accept_tls(socket.get(), context);
+    if (tls) {
+      or_fail(loops[accepted++ % loops.size()].adopt(std::move(socket), port, std::move(*tls)));
+    } else {
+      fmt::print(stderr, "{}\n", tls.error().message());
+    }
   }
+}
+
+[[noreturn]] void serve(const ServerOptions& options) {
+  (void)std::signal(SIGPIPE, SIG_IGN);
+  raise_descriptor_limit();
+  std::error_code error;
+  std::filesystem::create_directories(options.folder, error);
+  if (error) fail(system_error("cannot create " + options.folder.string(), error.value()));
+  const net::UniqueFd listener = listen_on(options.port);
+  Topics topics(options.folder);
+  std::deque<Loop> loops;
+  while (loops.size() < options.threads) {
+    Loop& loop = loops.emplace_back(net::UniqueFd(::epoll_create1(EPOLL_CLOEXEC)), topics, options.gathering);
+    std::thread([&loop] { or_fail(loop.run()); }).detach();
+  }
+  if (options.tls_port != 0) {
+    const auto context = load_tls_context(options.key_store);
+    if (!context) fail(context.error());
+    std::thread(accept_connections, listen_on(options.tls_port), options.tls_port, *context, std::ref(loops)).detach();
+  }
+  fmt::print(stderr, "ready\n");
+  accept_connections(listener, options.port, nullptr, loops);
 }
 
 }  // namespace
 }  // namespace cordwood::bench
 
 int main(int argc, char** argv) {
-  using boost::conversion::try_lexical_convert;
-  using cordwood::bench::Gathering;
-  constexpr int kMaxThreads = 1024;
-  int port = 0;
-  int threads = 0;
-  const bool gathers = argc == 5 && std::string_view(argv[4]) == "--gather";
-  if ((argc != 4 && !gathers) || !try_lexical_convert(argv[1], port) || port < 1 || port > UINT16_MAX ||
-      !try_lexical_convert(argv[3], threads) || threads < 1 || threads > kMaxThreads) {
-    fmt::print(stderr, "usage: bare_server PORT FOLDER THREADS [--gather]\n");
-    return 2;
-  }
-  cordwood::bench::serve(static_cast<std::uint16_t>(port), argv[2], static_cast<std::size_t>(threads),
-                         gathers ? Gathering::across_connections : Gathering::per_read);
+  const auto options = cordwood::bench::parse_server_options({argv + 1, argv + argc});
+  if (options) cordwood::bench::serve(*options);
+  fmt::print(stderr, "usage: bare_server PORT FOLDER THREADS [--gather | --tls PORT KEY_STORE]\n");
+  return 2;
 }

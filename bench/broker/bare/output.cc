@@ -122,4 +122,18 @@ Result<bool> Output::send(int socket) {
   return true;
 }
 
+Result<bool> Output::send(net::Transport& tls) {
+  while (true) {
+    const BytesView rest = bytes_.view().subspan(bytes_sent_);
+    const net::Moved moved = rest.empty() ? tls.flush() : tls.write({&rest, 1}, net::More::no);
+    if (moved.status == net::Moved::Status::would_block) return false;
+    if (moved.status != net::Moved::Status::some) return Error{Errc::closed, "cannot send a response", moved.sys_errno};
+    if (rest.empty()) break;
+    bytes_sent_ += moved.count;
+  }
+  bytes_.clear();
+  bytes_sent_ = 0;
+  return true;
+}
+
 }  // namespace cordwood::bench

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "logs.h"
+#include "net/transport.h"
 
 namespace cordwood::bench {
 
@@ -33,6 +34,8 @@ class Output {
 
   // Returns whether everything has been sent.
   Result<bool> send(int socket);
+  // The same through TLS, for anything but fetch responses.
+  Result<bool> send(net::Transport& tls);
 
  private:
   struct FilePart {

@@ -20,7 +20,7 @@ from .tables import COST, report
 from .workloads import REPLICATED, SINGLE_NODE
 
 __all__ = ["report", "run"]
-ROUNDS = 5
+ROUNDS = 9
 # A warm-up needs several passes over all rows to see a trend, so its rounds are shorter.
 WARM_UP_SCALE = 0.5
 CLUSTER_HEAP_GIB = 1
@@ -31,7 +31,9 @@ def run(session: Session) -> None:
     rounds = Rounds(session)
 
     def rows(scale: float) -> list[Row]:
-        return [Row(one.key, functools.partial(rounds.measure, one, scale=scale), COST) for one in SINGLE_NODE]
+        return [
+            Row(one.key, functools.partial(rounds.measure, one, scale=scale), COST, one.peers) for one in SINGLE_NODE
+        ]
 
     session.warm_up("clients", rows(WARM_UP_SCALE), share=1.6)
     for row in rows(1):

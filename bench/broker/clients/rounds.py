@@ -33,7 +33,7 @@ def client_limits(*arguments: object) -> Figures:
 
 
 def describe_log(peer: Peer, topic: str) -> Figures:
-    return client_limits("segments", *peer.data.glob(f"{topic}-*/*.log"))
+    return client_limits("segments", *peer.log_files(topic))
 
 
 def expect(peer: Peer, what: str, actual: float, expected: int) -> None:

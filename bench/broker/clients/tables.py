@@ -4,7 +4,7 @@ import statistics
 
 from ..charts import bar_chart
 from ..page import Cell, Page
-from ..peers import CORDWOOD, KAFKA, TITLES
+from ..peers import BARE, CORDWOOD, KAFKA, TITLES
 from ..results import Results, divide
 from .workloads import REPLICATED, SINGLE_NODE, Workload
 
@@ -29,8 +29,18 @@ def limit_shares(results: Results, workload: Workload) -> tuple[float | None, fl
     return kernel, share_of_cost(results, workload, "codec_or_cipher_us_per_record")
 
 
-def ratio_to_limit(results: Results, workload: Workload) -> float | None:
+def ratio_to_kernel(results: Results, workload: Workload) -> float | None:
+    """Compares Cordwood with its own time in the kernel, plus the codec or cipher alone."""
     return divide(1, sum(share or 0 for share in limit_shares(results, workload)))
+
+
+def ratio_to_bare(results: Results, workload: Workload) -> float | None:
+    """The bare server decrypts but does not decompress, so the codec's time is added to its own."""
+    bare = results.median(workload.key, BARE, COST)
+    if bare is None:
+        return None
+    codec = 0 if workload.uses_tls else results.median(workload.key, CORDWOOD, "codec_or_cipher_us_per_record")
+    return divide(results.median(workload.key, CORDWOOD, COST), bare + (codec or 0))
 
 
 def ratio_to_kafka(results: Results, workload: Workload) -> float | None:
@@ -38,9 +48,13 @@ def ratio_to_kafka(results: Results, workload: Workload) -> float | None:
 
 
 def cost_row(results: Results, workload: Workload) -> list[Cell]:
-    costs = [results.spread(workload.key, peer, COST) for peer in (CORDWOOD, KAFKA)]
+    costs = [results.spread(workload.key, peer, COST) for peer in (CORDWOOD, KAFKA, BARE)]
+    return [workload.title, *costs, ratio_to_kafka(results, workload)]
+
+
+def limit_row(results: Results, workload: Workload) -> list[Cell]:
     shares = [f"{share:.0%}" if share else None for share in limit_shares(results, workload)]
-    return [workload.title, *costs, ratio_to_kafka(results, workload), *shares, ratio_to_limit(results, workload)]
+    return [workload.title, ratio_to_bare(results, workload), *shares, ratio_to_kernel(results, workload)]
 
 
 def size_row(results: Results, workload: Workload) -> list[Cell]:
@@ -49,14 +63,16 @@ def size_row(results: Results, workload: Workload) -> list[Cell]:
 
 
 def add_target(results: Results, page: Page, workload: Workload) -> None:
-    """A row needs to meet only one of the two targets."""
+    """A row needs to meet only one of the two targets. The limit is the bare server wherever that has run."""
     to_kafka = ratio_to_kafka(results, workload) or 0
-    to_limit = ratio_to_limit(results, workload)
+    to_bare = ratio_to_bare(results, workload)
+    to_limit = to_bare or ratio_to_kernel(results, workload)
+    limit = "the bare server" if to_bare else "the kernel's share"
     is_near_limit = to_limit is not None and to_limit <= TARGET_RATIO_TO_LIMIT
     if to_kafka >= TARGET_RATIO_TO_KAFKA or (to_kafka and not is_near_limit):
         page.target(f"{workload.title}: work relative to Kafka", to_kafka, at_least=TARGET_RATIO_TO_KAFKA)
     if to_kafka < TARGET_RATIO_TO_KAFKA:
-        page.target(f"{workload.title}: cost relative to the limit", to_limit, at_most=TARGET_RATIO_TO_LIMIT)
+        page.target(f"{workload.title}: cost relative to {limit}", to_limit, at_most=TARGET_RATIO_TO_LIMIT)
     batch_ratio = results.ratio(workload.key, "kb_per_batch", CORDWOOD, KAFKA) or 0
     if batch_ratio > MAX_FAIR_BATCH_RATIO:
         title = f"{workload.title}: batch size relative to Kafka's; this row favours Cordwood"
@@ -69,11 +85,15 @@ def report(results: Results, page: Page) -> None:
     title = "Records per broker CPU second, relative to Kafka"
     bars = {workload.title: {CORDWOOD: ratio_to_kafka(results, workload)} for workload in measured}
     page.chart("clients", "broker-clients", title, bar_chart(title, bars))
-    limits = ["kernel's share", "codec or cipher alone", "cost / limit"]
     page.table(
         "clients",
-        ["broker CPU us per record", *names, "Kafka / Cordwood", *limits],
+        ["broker CPU us per record", *names, TITLES[BARE], "Kafka / Cordwood"],
         [cost_row(results, workload) for workload in measured],
+    )
+    page.table(
+        "clients-limits",
+        ["", "cost / bare server", "kernel's share", "codec or cipher alone", "cost / those two"],
+        [limit_row(results, workload) for workload in measured],
     )
     page.table(
         "clients-sizes",

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field
 
-from ..peers import Settings
+from ..peers import BARE, CORDWOOD, KAFKA, Settings
 from .workers import JAVA, LIBRDKAFKA
 
 
@@ -26,6 +26,12 @@ class Workload:
     @property
     def key(self) -> str:
         return f"clients/{self.name}"
+
+    @property
+    def peers(self) -> tuple[str, ...]:
+        """The bare server has no coordinators, and only the Produce version of Java's client."""
+        is_plain_producer = self.library == JAVA and not self.consumers and not self.records_per_transaction
+        return (CORDWOOD, KAFKA, BARE) if is_plain_producer else (CORDWOOD, KAFKA)
 
 
 def compressed(codec: str, records: int) -> Workload:
