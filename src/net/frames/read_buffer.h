@@ -28,7 +28,7 @@ class ReadBuffer {
   // Records how many bytes that read has returned.
   void commit(std::size_t count) { filled_ = count; }
   // Returns a frame that refers to `part`, or null if the caller must copy: `part` is small or not from the last read,
-  // that read has filled less than half of the buffer, or the budget is used up.
+  // that read has filled less than half of the buffer, or a check finds the budget used up.
   std::unique_ptr<protocol::Frame> borrow(BytesView part);
   // Ends the use of the last read, so that its frames alone keep a borrowed block.
   void release();
@@ -46,7 +46,7 @@ class ReadBuffer {
   std::shared_ptr<SharedBlock> shared_;  // null until then
   std::byte* data_ = nullptr;
   std::size_t filled_ = 0;
-  ByteCount allowance_;  // may be lent before the budget is checked again
+  ByteCount allowance_;  // may be lent before the budget is checked again; at most a 64th of the budget
 };
 
 }  // namespace cordwood::net
