@@ -67,7 +67,7 @@ def add_target(results: Results, page: Page, workload: Workload) -> None:
     to_kafka = ratio_to_kafka(results, workload) or 0
     to_bare = ratio_to_bare(results, workload)
     to_limit = to_bare or ratio_to_kernel(results, workload)
-    limit = "the bare server" if to_bare else "the kernel's share"
+    limit = "the bare server" if BARE in results.rows[workload.key] else "the kernel's share"
     is_near_limit = to_limit is not None and to_limit <= TARGET_RATIO_TO_LIMIT
     if to_kafka >= TARGET_RATIO_TO_KAFKA or (to_kafka and not is_near_limit):
         page.target(f"{workload.title}: work relative to Kafka", to_kafka, at_least=TARGET_RATIO_TO_KAFKA)
