@@ -100,7 +100,7 @@ class Session(contextlib.ExitStack):
         return {GATHERING: GatheringBare, KFAKE: Kfake}[name](name, folder)
 
     def peer(self, name: str) -> Peer:
-        """Returns the running peer that all suites share. Cordwood, Kafka and the bare server also have a TLS listener."""
+        """Returns the running peer that all suites share. Cordwood, Kafka and the bare server also serve TLS."""
         if name not in self._shared:
             self._shared[name] = self.enter_context(self.new_peer(name, self._key_store))
             self._is_memory_warm &= name != KAFKA

@@ -20,7 +20,7 @@ from .tables import COST, report
 from .workloads import REPLICATED, SINGLE_NODE
 
 __all__ = ["report", "run"]
-ROUNDS = 9
+ROUNDS = 7
 # A warm-up needs several passes over all rows to see a trend, so its rounds are shorter.
 WARM_UP_SCALE = 0.5
 CLUSTER_HEAP_GIB = 1
