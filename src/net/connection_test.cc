@@ -372,9 +372,10 @@ TEST(Connection, AResponseWaitsForOthersOnlyUntilTheEndOfTheLoopIteration) {
   EXPECT_EQ(s.received(client), text_of(in_one_go({"1", "2"})));
   s.loop->post([&] {
     requests[2].responder.send(payload_of("3"));
-    EXPECT_EQ(s.received(client), text_of(framed("3"))) << "the last response waits for nothing";
+    EXPECT_EQ(s.received(client), "") << "it leaves together with the responses of other connections";
   });
   s.loop->step({0});
+  EXPECT_EQ(s.received(client), text_of(framed("3")));
 }
 
 TEST(Connection, ARefusalWaitsForTheAnswersBeforeIt) {
