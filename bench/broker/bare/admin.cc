@@ -7,6 +7,7 @@
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/delete_topics.h"
+#include "protocol/messages/fetch.h"
 #include "protocol/messages/init_producer_id.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/messages/metadata.h"
@@ -17,10 +18,12 @@ namespace {
 
 using protocol::ErrorCode;
 
-// Lists only what Java's producer needs. The load generator does not send this request.
+// Lists only what the producers of Java and librdkafka need. The load generator does not send this request.
+// librdkafka writes batches of magic 2 only if Produce v3 and Fetch v4 are listed, although it uses neither.
 Result<protocol::ApiVersionsResponse> handle(Topics& /*topics*/, const protocol::ApiVersionsRequest& /*request*/) {
   return protocol::ApiVersionsResponse{
-      .api_keys = {{protocol::ProduceRequest::kApiKey, kProduceVersion, kProduceVersion},
+      .api_keys = {{protocol::ProduceRequest::kApiKey, 0, kProduceVersion},
+                   {protocol::FetchRequest::kApiKey, 0, kFetchVersion},
                    {protocol::MetadataRequest::kApiKey, 0, protocol::MetadataRequest::kMaxVersion},
                    {protocol::ApiVersionsRequest::kApiKey, 0, protocol::ApiVersionsRequest::kMaxVersion},
                    {protocol::InitProducerIdRequest::kApiKey, 0, protocol::InitProducerIdRequest::kMaxVersion}}};

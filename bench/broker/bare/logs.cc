@@ -57,6 +57,7 @@ Result<void> Topics::create(const std::string& name, std::int32_t partitions) {
   const std::scoped_lock lock(mutex_);
   if (topics_.contains(name)) return Error{Errc::exists, "the topic exists"};
   auto topic = std::make_shared<BareTopic>();
+  topic->name = name;
   topic->id = {1, ++created_};
   while (std::ssize(topic->logs) < partitions) {
     const std::filesystem::path path = file_of(name, topic->logs.size());

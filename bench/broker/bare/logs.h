@@ -61,6 +61,7 @@ class Log {
 };
 
 struct BareTopic {
+  std::string name;
   Uuid id;
   std::deque<Log> logs;
 };

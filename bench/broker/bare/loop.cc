@@ -12,6 +12,8 @@ namespace cordwood::bench {
 namespace {
 
 constexpr int kMaxEvents = 256;
+// From this version on, requests and responses differ only in how they name a topic.
+constexpr std::int16_t kMinProduceVersion = 9;
 // Batches are written while they are still in the core's cache.
 constexpr std::size_t kMaxGatheredBytes = 64 << 10;
 
@@ -58,7 +60,8 @@ Result<void> Loop::receive(Connection& connection) {
     const std::int16_t api_key = header.i16();
     const std::int16_t version = header.i16();
     const std::int32_t correlation_id = header.i32();
-    const bool is_produce = api_key == protocol::ProduceRequest::kApiKey && version == kProduceVersion;
+    const bool is_produce =
+        api_key == protocol::ProduceRequest::kApiKey && version >= kMinProduceVersion && version <= kProduceVersion;
     if (!is_produce && (api_key != protocol::FetchRequest::kApiKey || version != kFetchVersion)) {
       const ByteVector response = TRY(respond_to_admin_request(topics_, connection.port, *frame));
       connection.output.add(correlation_id, response);
@@ -67,7 +70,7 @@ Result<void> Loop::receive(Connection& connection) {
     header.skip(header.i16());  // the client id
     if (header.u8() != 0 || !header.ok()) return malformed_request();
     const MutableBytesView body = frame->subspan(header.position());
-    TRY(is_produce ? produce(connection, correlation_id, body) : fetch(connection, correlation_id, body));
+    TRY(is_produce ? produce(connection, version, correlation_id, body) : fetch(connection, correlation_id, body));
   }
   return {};
 }
@@ -81,13 +84,24 @@ Result<Log*> Loop::find_log(Connection& connection, Uuid topic, std::int32_t par
   return &connection.topic->logs[static_cast<std::size_t>(partition)];
 }
 
-Result<void> Loop::produce(Connection& connection, std::int32_t correlation_id, MutableBytesView body) {
+Result<Uuid> Loop::read_topic_name(Connection& connection, ByteReader& reader) {
+  const std::string_view name = as_text(reader.bytes(std::int64_t{reader.uvarint()} - 1));
+  if (!connection.topic) connection.topic = topics_.find(std::string(name));
+  if (connection.topic && connection.topic->name == name) return connection.topic->id;
+  return Error{Errc::not_found, "a request names an unknown topic, or a second topic on its connection"};
+}
+
+Result<void> Loop::produce(Connection& connection, std::int16_t version, std::int32_t correlation_id,
+                           MutableBytesView body) {
   ByteReader reader(body);
   reader.skip(1 + 2 + 4);  // no transactional id, acks, timeout
   if (reader.u8() != 1 + 1) return malformed_request();
-  const Uuid topic = reader.uuid();
+  const std::size_t topic_start = reader.position();
+  const Uuid topic = TRY(version == kProduceVersion ? reader.uuid() : read_topic_name(connection, reader));
+  if (!reader.ok()) return malformed_request();
+  const BytesView encoded_topic = body.subspan(topic_start, reader.position() - topic_start);
   const std::uint32_t partitions = reader.uvarint() - 1;
-  connection.output.begin_produce_response(correlation_id, topic, partitions);
+  connection.output.begin_produce_response(correlation_id, encoded_topic, partitions);
   for (std::uint32_t i = 0; i < partitions; ++i) {
     const std::int32_t partition = reader.i32();
     const std::size_t size = reader.uvarint() - 1;

@@ -51,7 +51,10 @@ class Loop {
   };
 
   Result<void> receive(Connection& connection);
-  Result<void> produce(Connection& connection, std::int32_t correlation_id, MutableBytesView body);
+  Result<void> produce(Connection& connection, std::int16_t version, std::int32_t correlation_id,
+                       MutableBytesView body);
+  // Returns the id of that topic.
+  Result<Uuid> read_topic_name(Connection& connection, ByteReader& reader);
   Result<void> fetch(Connection& connection, std::int32_t correlation_id, BytesView body);
   Result<Log*> find_log(Connection& connection, Uuid topic, std::int32_t partition);
   Result<void> write_and_respond();

@@ -1,6 +1,6 @@
 // bare_server PORT FOLDER THREADS [--gather | --tls PORT KEY_STORE]
 //
-// The least that any broker must do for the requests of the load generator and of Java's producer.
+// The least that any broker must do for the requests of the load generator, and of Java's and librdkafka's producers.
 //
 // For a produce it reads the frame, verifies the checksum, sets the offset, writes the batch to the partition's file
 // and sends a canned response. For a fetch it calls sendfile. The frames of one read share a pwritev for each

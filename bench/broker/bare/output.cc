@@ -79,11 +79,11 @@ Result<void> Output::add_fetch_response(std::int32_t correlation_id, Uuid topic,
   return {};
 }
 
-void Output::begin_produce_response(std::int32_t correlation_id, Uuid topic, std::size_t partitions) {
+void Output::begin_produce_response(std::int32_t correlation_id, BytesView topic, std::size_t partitions) {
   begin_frame(correlation_id);
   bytes_.u8(kNoTags);
   bytes_.u8(1 + 1);
-  bytes_.uuid(topic);
+  bytes_.bytes(topic);
   bytes_.uvarint(partitions + 1);
 }
 

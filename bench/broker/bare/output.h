@@ -26,8 +26,8 @@ class Output {
   Result<void> add_fetch_response(std::int32_t correlation_id, Uuid topic, std::span<const Fetched> partitions);
 
   // A produce response is begun, gets its partitions and is ended. add_produced() returns a position for
-  // set_base_offset(), which is valid until the next send().
-  void begin_produce_response(std::int32_t correlation_id, Uuid topic, std::size_t partitions);
+  // set_base_offset(), which is valid until the next send(). `topic` is the name or id as the request encodes it.
+  void begin_produce_response(std::int32_t correlation_id, BytesView topic, std::size_t partitions);
   std::size_t add_produced(std::int32_t partition);
   void end_produce_response();
   void set_base_offset(std::size_t position, std::int64_t offset) { bytes_.patch(position, offset); }

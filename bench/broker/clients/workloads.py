@@ -29,8 +29,8 @@ class Workload:
 
     @property
     def peers(self) -> tuple[str, ...]:
-        """The bare server has no coordinators, and only the Produce version of Java's client."""
-        is_plain_producer = self.library == JAVA and not self.consumers and not self.records_per_transaction
+        """The bare server has no coordinators."""
+        is_plain_producer = not self.consumers and not self.records_per_transaction
         return (CORDWOOD, KAFKA, BARE) if is_plain_producer else (CORDWOOD, KAFKA)
 
 
