@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/threads/spare_store.h"
+
 #if __has_include(<sanitizer/asan_interface.h>)
 #include <sanitizer/asan_interface.h>
 #endif
@@ -57,18 +59,15 @@ class Spares {
     std::size_t bytes;
   };
 
+  friend class SpareStore;
   Spares() = default;
-  ~Spares() { is_destroyed_ = true; }
 
   // Null for destructors that run at the end of the thread.
   static Spares* of_thread() {
-    if (is_destroyed_) [[unlikely]]
-      return nullptr;
-    thread_local Spares spares;
-    return &spares;
+    SpareStore* const store = SpareStore::current();
+    return store != nullptr ? &store->get<Spares>() : nullptr;
   }
 
-  static inline thread_local bool is_destroyed_ = false;
   std::vector<Kept> kept_;
   std::size_t bytes_ = 0;
   std::size_t needed_ = 0;  // how often take() found nothing
