@@ -13,6 +13,9 @@ namespace cordwood::net {
 namespace {
 constexpr int kEventsPerTurn = 128;
 constexpr std::uint64_t kWakeToken = 0;  // watch ids are never 0
+
+// The loop of this thread, while it is ready to stand in for another.
+thread_local EventLoop* idle_loop = nullptr;
 }  // namespace
 
 Result<std::unique_ptr<EventLoop>> EventLoop::open(const Clock& clock) {
@@ -46,15 +49,23 @@ void EventLoop::refuse_and_drop() {
 
 void EventLoop::defer(std::function<void()> function) { deferred_.emplace_back(std::move(function)); }
 
-void EventLoop::post(std::function<void()> function) { post_bound(BoundFunction(std::move(function))); }
+void EventLoop::post(std::function<void()> function) { enqueue(BoundFunction(std::move(function)), StandIn::forbidden); }
 
-void EventLoop::post_bound(BoundFunction function) {
+void EventLoop::post_bound(BoundFunction function) { enqueue(std::move(function), StandIn::allowed); }
+
+void EventLoop::enqueue(BoundFunction function, StandIn stand_in) {
+  const bool has_stand_in = stand_in == StandIn::allowed && idle_loop != nullptr && idle_loop->group_ == group_;
   bool must_wake = false;
   {
     MutexLock lock(mu_);
     if (closed_) return;
     posted_.push_back(std::move(function));
     must_wake = !wake_written_ && !on_loop_thread();
+    // A second function wakes this loop after all, so that larger amounts of work stay on their own core.
+    if (must_wake && has_stand_in && posted_.size() == 1) {
+      std::exchange(idle_loop, nullptr)->stands_in_for_ = this;
+      return;
+    }
     wake_written_ = wake_written_ || must_wake;
   }
   if (must_wake) wake();
@@ -138,14 +149,46 @@ void EventLoop::unwatch(WatchId id) {
 }
 
 void EventLoop::run() {
+  const std::lock_guard working(work_mu_);
+  spares_ = SpareStore::current();
+  iteration_end_ = clock_.monotonic();
   thread_.store(std::this_thread::get_id(), std::memory_order_relaxed);
   while (!stopping_.load(std::memory_order_acquire)) {
     turn(INT64_MAX);
-    if (const std::optional<Wakeups> wakeups = load_.update(clock_.monotonic())) set_wakeups(*wakeups);
+    idle_loop = nullptr;
+    if (EventLoop* other = std::exchange(stands_in_for_, nullptr); other && other->run_as_stand_in()) other->wake();
+    iteration_end_ = clock_.monotonic();
+    if (const std::optional<Wakeups> wakeups = load_.update(iteration_end_)) set_wakeups(*wakeups);
   }
+  spares_ = nullptr;
   set_wakeups(Wakeups::preempt);
   thread_.store(std::thread::id(), std::memory_order_relaxed);
   refuse_and_drop();
+}
+
+bool EventLoop::run_as_stand_in() {
+  const std::unique_lock working(work_mu_, std::try_to_lock);
+  if (!working || spares_ == nullptr) return true;
+  std::optional<MonotonicNs> earliest_before;
+  {
+    MutexLock lock(mu_);
+    if (wake_written_) return false;
+    earliest_before = timers_.earliest();
+    std::swap(running_, posted_);
+  }
+  // The function frees objects that this loop's thread will need for its next request.
+  const SpareStore::Borrowed spares(*spares_);
+  const std::thread::id sleeping = thread_.exchange(std::this_thread::get_id(), std::memory_order_relaxed);
+  run_all();
+  std::swap(running_, deferred_);
+  run_all();
+  thread_.store(sleeping, std::memory_order_relaxed);
+
+  // Calls from the stand-in have not woken the sleeping thread.
+  MutexLock lock(mu_);
+  const std::optional<MonotonicNs> earliest = timers_.earliest();
+  const bool has_earlier_timer = earliest && (!earliest_before || *earliest < *earliest_before);
+  return has_earlier_timer || !posted_.empty() || !deferred_.empty() || stopping_.load(std::memory_order_relaxed);
 }
 
 std::size_t EventLoop::step(DurationMs at_most) {
@@ -175,10 +218,21 @@ int EventLoop::wait_ms(std::int64_t at_most_ms) {
   return static_cast<int>(std::clamp<std::int64_t>(wait, 0, INT32_MAX));
 }
 
+int EventLoop::wait_for_events(std::span<epoll_event> events, int timeout_ms) {
+  const bool sleeps_in_group = timeout_ms != 0 && group_ != nullptr && spares_ != nullptr;
+  if (sleeps_in_group) work_mu_.unlock();
+  const int count = ::epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()), timeout_ms);
+  CHECK(count >= 0 || errno == EINTR, "epoll_wait: errno {}", errno);
+  if (sleeps_in_group) {
+    work_mu_.lock();
+    if (count == 1 && clock_.monotonic() - iteration_end_ >= kIdleSleep) idle_loop = this;
+  }
+  return std::max(count, 0);
+}
+
 std::size_t EventLoop::turn(std::int64_t wait_at_most_ms) {
   epoll_event events[kEventsPerTurn];
-  int count = ::epoll_wait(epoll_.get(), events, kEventsPerTurn, wait_ms(wait_at_most_ms));
-  CHECK(count >= 0 || errno == EINTR, "epoll_wait: errno {}", errno);
+  const int count = wait_for_events(events, wait_ms(wait_at_most_ms));
 
   std::size_t ran = 0;
   for (int i = 0; i < count; ++i) {

@@ -9,6 +9,8 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
+#include <span>
 #include <thread>
 #include <vector>
 
@@ -17,9 +19,12 @@
 #include "base/mutex.h"
 #include "base/result.h"
 #include "base/threads/per_thread.h"
+#include "base/threads/spare_store.h"
 #include "net/scheduling/loop_load.h"
 #include "net/timer_heap.h"
 #include "net/unique_fd.h"
+
+struct epoll_event;
 
 namespace cordwood::net {
 
@@ -51,6 +56,13 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   // a deferred function calls it, `function` runs in the next iteration.
   void defer(std::function<void()> function);
 
+  // Lets loops with the same `group` stand in for each other. If a mostly idle loop calls post_bound() of a sleeping one,
+  // it runs that function itself after its own iteration, which is faster than waking a thread. Meanwhile it counts as
+  // the other loop's thread. Call this before run(), and destroy no loop of the group while another is running.
+  void join_group(const void* group) { group_ = group; }
+  // A loop is mostly idle if it has slept this long, and a single event has woken it.
+  static constexpr DurationNs kIdleSleep{200'000};
+
   // Calls `handler` when `fd` has one of `epoll_events`. The handler must be unwatched before it or the descriptor goes;
   // once unwatched it is not called again, not even for events of the turn that is under way.
   Result<WatchId> watch(int fd, std::uint32_t epoll_events, Handler& handler);
@@ -65,7 +77,7 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   std::size_t step(DurationMs at_most);
   void stop();
 
-  // True inside of run() and step() of this loop.
+  // True inside of run() and step() of this loop, and while standing in for it.
   bool on_loop_thread() const { return thread_.load(std::memory_order_relaxed) == std::this_thread::get_id(); }
 
  private:
@@ -79,6 +91,12 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   std::size_t turn(std::int64_t wait_at_most_ms);
   Watch* find(WatchId id);
   int wait_ms(std::int64_t at_most_ms);
+  // Returns the number of events.
+  int wait_for_events(std::span<epoll_event> events, int timeout_ms);
+  enum class StandIn { allowed, forbidden };
+  void enqueue(BoundFunction function, StandIn stand_in);
+  // Runs the posted function on the calling thread, if this loop sleeps. Returns whether this loop must be woken.
+  bool run_as_stand_in();
   std::size_t run_due_timers();
   // Runs and empties running_.
   std::size_t run_all();
@@ -90,6 +108,13 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   UniqueFd wake_;
   std::atomic<std::thread::id> thread_{};
   std::atomic<bool> stopping_{false};
+
+  const void* group_ = nullptr;
+  // Held by the thread that does this loop's work. run() releases it only to sleep.
+  std::mutex work_mu_;  // not a Mutex, because the analysis cannot follow a conditional release
+  SpareStore* spares_ = nullptr;  // of the thread in run(), and null outside of it
+  MonotonicNs iteration_end_;
+  EventLoop* stands_in_for_ = nullptr;  // after this iteration
 
   std::vector<Watch> watches_;
   std::vector<std::uint32_t> free_watches_;

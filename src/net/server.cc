@@ -65,6 +65,7 @@ Result<void> Server::start_loops_and_listeners() {
   for (std::int32_t i = 0; i < count; ++i) {
     auto loop = std::make_unique<Loop>();
     loop->events = TRY(EventLoop::open(clock_));
+    loop->events->join_group(this);
     loop->connections = std::make_unique<ConnectionSet>(*loop->events, sink_, clock_, logger_, options_.connections,
                                                         budget_, limits_);
     loops_.push_back(std::move(loop));

@@ -104,6 +104,8 @@ CASES = {
     "fetch_woken_3_consumers": (woken_fetch, {"consumers": 3}, WOKEN | {"recvfrom": 4, "sendto": 4}),
     # The write goes to the other loop's eventfd.
     "fetch_woken_from_other_loop": (woken_fetch, {"settings": TWO_LOOPS}, WOKEN | {"write": 1}),
+    # An idle loop completes the fetch itself, and the other loop sleeps on.
+    "fetch_woken_by_stand_in": (woken_fetch, {"settings": TWO_LOOPS, "idle_loops": True}, WOKEN | {"epoll_wait": 2}),
     "fetch_timeout": (expired_fetch, {}, EXPIRED),
     "fetch_timeout_session": (expired_fetch, {"session": True}, EXPIRED),
 }

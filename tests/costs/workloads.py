@@ -221,12 +221,14 @@ def transactional_fetch(broker, *, committed):
     return run_round
 
 
-def woken_fetch(broker, *, consumers=1, **options):
+def woken_fetch(broker, *, consumers=1, idle_loops=False, **options):
     """One round: each consumer's fetch finds nothing and waits, and then a produce request wakes them all."""
     producer = Producer(broker)
     waiting = [Consumer(producer, **options) for _ in range(consumers)]
 
     def run_round():
+        if not idle_loops:
+            broker.expire_timers()  # Every loop has then just run.
         with broker.counting():
             broker.deliver({consumer.connection: consumer.request() for consumer in waiting})
             assert not any(consumer.connection.has_response() for consumer in waiting)
