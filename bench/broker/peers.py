@@ -25,6 +25,7 @@ KAFKA = "kafka"
 BARE = "bare"
 GATHERING = "gathering"
 KFAKE = "kfake"
+PGO = "pgo"  # the name of the baseline that --pgo adds
 TITLES = {
     CORDWOOD: "Cordwood",
     KAFKA: "Kafka 4.4.0",

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from .charts import bar_chart, line_chart
 from .page import Cell, Page
-from .peers import BARE, CORDWOOD, GATHERING, KAFKA, KFAKE, TITLES
+from .peers import BARE, CORDWOOD, GATHERING, KAFKA, KFAKE, PGO, TITLES
 from .results import Results, divide
 
 
@@ -88,7 +88,7 @@ def report_machine(results: Results, page: Page) -> None:
 
 def report_figures(results: Results, page: Page) -> None:
     measured = dict.fromkeys(peer for line in LINES for peer in results.rows.get(line.row, {}))
-    peers = [CORDWOOD, *(peer for peer in measured if peer not in TITLES), KAFKA, KFAKE, BARE]
+    peers = [CORDWOOD, *(peer for peer in measured if peer not in (*TITLES, PGO)), KAFKA, KFAKE, BARE]
     page.table(
         "raw",
         ["", *(TITLES.get(peer, peer) for peer in peers), "times better than Kafka"],

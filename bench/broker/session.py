@@ -26,7 +26,21 @@ from pathlib import Path
 import security_keys
 from warm_memory import warm_memory
 
-from .peers import BARE, CORDWOOD, GATHERING, KAFKA, KFAKE, Bare, Cordwood, GatheringBare, Kafka, Kfake, Peer, Settings
+from .peers import (
+    BARE,
+    CORDWOOD,
+    GATHERING,
+    KAFKA,
+    KFAKE,
+    PGO,
+    Bare,
+    Cordwood,
+    GatheringBare,
+    Kafka,
+    Kfake,
+    Peer,
+    Settings,
+)
 from .results import Figures, Results, describe_machine
 from .stats import Spread, has_stopped_improving, number
 
@@ -60,6 +74,8 @@ class Session(contextlib.ExitStack):
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="broker-", dir=options.folder)))
         self._programs = {CORDWOOD: options.cordwood}
         self._programs |= {f"baseline-{n}": program for n, program in enumerate(options.baseline, 1)}
+        if options.pgo:
+            self._programs[PGO] = options.pgo
         self.has_measured = False
         self._shared: dict[str, Peer] = {}
         self._warm_memory = self.enter_context(contextlib.ExitStack())

@@ -16,7 +16,7 @@ from broker.cpu import CpuTime  # noqa: E402
 from broker.page import Page  # noqa: E402
 from broker.results import Results  # noqa: E402
 
-from broker import BenchmarkError, charts, clients, raw_report, session, stats  # noqa: E402
+from broker import BenchmarkError, charts, clients, pgo_report, raw_report, session, stats  # noqa: E402
 
 SVG = "{http://www.w3.org/2000/svg}"
 
@@ -27,7 +27,15 @@ def new_session(tmp_path, monkeypatch):
     monkeypatch.setattr(session.resource, "setrlimit", lambda *_: None)
 
     def make(**changes):
-        options = {"smoke": False, "seconds": None, "rounds": None, "warm_up": 60, "rows": ["*"], "baseline": []}
+        options = {
+            "smoke": False,
+            "seconds": None,
+            "rounds": None,
+            "warm_up": 60,
+            "rows": ["*"],
+            "baseline": [],
+            "pgo": None,
+        }
         options |= {"peers": ["cordwood", "kafka"], "cordwood": Path("cordwood")}
         options |= {"folder": tmp_path, "results": tmp_path / "results.json"}
         return session.Session(argparse.Namespace(**options | changes))
@@ -142,6 +150,25 @@ def test_a_client_row_has_one_limit(tmp_path, row, bare_cost, verdict, limit):
     clients.report(results, page)
     (line,) = [line for line in page.terminal_text().splitlines() if "cost relative to" in line]
     assert line.startswith(verdict) and line.endswith(limit)
+
+
+def test_the_profile_guided_build_has_a_table_of_its_own(tmp_path):
+    results = produce_results(tmp_path / "results.json")
+    results.record("raw/produce-16k", "pgo", [{"cpu_s_per_gb": 2.4}])
+    for peer, cost in {"cordwood": 10, "pgo": 9, "kafka": 18, "bare": 2}.items():
+        results.record("clients/zstd", peer, [{"cpu_us_per_record": cost, "codec_or_cipher_us_per_record": 4}])
+    results.record("clients/gzip", "cordwood", [{"cpu_us_per_record": 1}])
+    manual = tmp_path / "performance.md"
+    manual.write_text(markers("raw", "limit", "pgo"))
+    page = Page(results)
+    pgo_report.report(results, page)
+    raw_report.report(results, page)
+    page.write(tmp_path)
+    text = manual.read_text()
+    assert "| produce 16 KB batches | 2.40 | 0.800 | 5.00 | 1.20 |\n" in text
+    assert "| Java producer, zstd | 9.00 | 0.900 | 2.00 | 1.50 |\n" in text
+    assert "5 in flight | 3.00 (2.00 to 9.00) | 12.0 | 2.00 | 4.00 |\n" in text
+    assert "gzip" not in text
 
 
 def test_a_missing_marker_changes_nothing(tmp_path):

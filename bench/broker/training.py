@@ -1,0 +1,48 @@
+"""The step `train`: runs the workloads from which `./dev build pgo` gets its profile, and measures nothing.
+
+The compiler optimizes a path according to how often it runs here. An instrumented broker writes its profile only at a
+clean stop.
+"""
+
+import os
+
+from . import BenchmarkError
+from .clients import CLUSTER_HEAP_GIB
+from .clients.rounds import Rounds
+from .clients.workloads import REPLICATED, SINGLE_NODE
+from .clusters import ClusterPeer
+from .peers import CORDWOOD, kafka_jvm
+from .raw import RawRows
+from .session import Session
+
+# Paced clients send few requests per second, so they run this many times as long.
+PACED_SCALE = 10
+
+
+def run(session: Session) -> None:
+    rounds = Rounds(session)
+    train_single_node(session, rounds)
+    train_cluster(session, rounds)
+
+
+def train_single_node(session: Session, rounds: Rounds) -> None:
+    peer = session.peer(CORDWOOD)
+    raw = RawRows(session)
+    for in_flight in (1, 5):
+        raw.produce_records(in_flight, peer)
+    for load in (raw.produce_batches, raw.fetch, raw.flush, raw.latency, raw.busy_latency):
+        load(peer)
+    for workload in SINGLE_NODE:
+        rounds.measure(workload, peer, scale=PACED_SCALE if workload.is_paced else 1)
+    peer.delete_kept_topics()
+    if code := peer.server.stop():
+        raise BenchmarkError(f"the broker exited with {code}:\n{peer.server.output()[-2000:]}")
+
+
+def train_cluster(session: Session, rounds: Rounds) -> None:
+    os.environ["CORDWOOD_BINARY"] = str(session.options.cordwood)
+    peer = ClusterPeer(CORDWOOD, session.folder / "cluster", kafka_jvm(CLUSTER_HEAP_GIB))
+    with peer:
+        rounds.measure(REPLICATED, peer)
+        for broker in peer.cluster.brokers.values():
+            broker.stop()
