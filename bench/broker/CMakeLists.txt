@@ -10,7 +10,8 @@ broker_bench_program(broker_load DEPS cordwood_protocol cordwood_client
                      SOURCES generator/clients.cc generator/main.cc generator/options.cc generator/pipeline.cc
                              generator/topic.cc generator/worker.cc)
 broker_bench_program(bare_server DEPS cordwood_protocol cordwood_io cordwood_net
-                     SOURCES bare/admin.cc bare/logs.cc bare/loop.cc bare/main.cc bare/output.cc bare/tls.cc)
+                     SOURCES bare/admin.cc bare/flusher.cc bare/logs.cc bare/loop.cc bare/main.cc bare/output.cc
+                             bare/tls.cc)
 
 find_package(OpenSSL 3.0 REQUIRED COMPONENTS Crypto)
 broker_bench_program(client_limits DEPS cordwood_io cordwood_storage OpenSSL::Crypto SOURCES clients/client_limits.cc)

@@ -15,8 +15,6 @@ from .session import Row, Session
 ALL = (CORDWOOD, KAFKA, BARE, KFAKE)
 # Only small batches leave room to gather those of several connections.
 SMALL_WRITERS = (*ALL, GATHERING)
-# The bare server has no fsync.
-BROKERS = (CORDWOOD, KAFKA, KFAKE)
 
 PARTITIONS = 10
 BATCHES_16K = Load("produce", connections=10, in_flight=5, records_per_batch=148)  # just below batch.size
@@ -139,7 +137,7 @@ def run(session: Session) -> None:
         Row("raw/produce-pipelined", functools.partial(rows.produce_records, 5), "cpu_us_per_request", SMALL_WRITERS),
         Row("raw/produce-single", functools.partial(rows.produce_records, 1), "cpu_us_per_request", SMALL_WRITERS),
         Row("raw/fetch", rows.fetch, "cpu_s_per_gb", ALL),
-        Row("raw/flush", rows.flush, "cpu_us_per_request", BROKERS),
+        Row("raw/flush", rows.flush, "cpu_us_per_request", SMALL_WRITERS),
     ]
     latency = [
         Row("raw/latency", rows.latency, "p50_us", ALL),

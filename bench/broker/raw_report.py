@@ -112,14 +112,14 @@ def report_limit(results: Results, page: Page) -> None:
     page.chart("limit", "broker-against-limit", title, bar_chart(title, costs))
     page.table(
         "gathering",
-        ["CPU us per request", TITLES[GATHERING], "Cordwood's multiple of that"],
+        ["", TITLES[GATHERING], "Cordwood's multiple of that"],
         [
             [
-                line.label,
+                line.label if line.is_rate else f"CPU us to {line.label}",
                 results.spread(line.row, GATHERING, line.figure),
                 results.ratio(line.row, line.figure, CORDWOOD, GATHERING),
             ]
-            for line in (PIPELINED, SINGLE)
+            for line in (PIPELINED, SINGLE, FLUSH)
         ],
     )
     peers = (CORDWOOD, KAFKA, KFAKE, BARE)

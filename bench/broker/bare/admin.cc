@@ -38,7 +38,10 @@ Result<protocol::InitProducerIdResponse> handle(Topics& /*topics*/,
 Result<protocol::CreateTopicsResponse> handle(Topics& topics, const protocol::CreateTopicsRequest& request) {
   protocol::CreateTopicsResponse response;
   for (const auto& topic : request.topics) {
-    const Result<void> created = topics.create(topic.name, topic.num_partitions);
+    const bool is_flushed = std::ranges::any_of(
+        topic.configs, [](const auto& config) { return config.name == "flush.messages" && config.value == "1"; });
+    const Result<void> created =
+        topics.create(topic.name, topic.num_partitions, is_flushed ? Durability::disk : Durability::page_cache);
     if (!created && created.error().code != Errc::exists) return created.error();
     response.topics.push_back(
         {.name = topic.name, .error_code = created ? ErrorCode::NONE : ErrorCode::TOPIC_ALREADY_EXISTS});

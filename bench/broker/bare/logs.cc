@@ -52,7 +52,7 @@ std::int64_t Log::end_offset() const {
   return end_offset_;
 }
 
-Result<void> Topics::create(const std::string& name, std::int32_t partitions) {
+Result<void> Topics::create(const std::string& name, std::int32_t partitions, Durability durability) {
   if (partitions < 1 || name.contains('/')) return Error{Errc::invalid, "invalid topic name or partition count"};
   const std::scoped_lock lock(mutex_);
   if (topics_.contains(name)) return Error{Errc::exists, "the topic exists"};
@@ -64,6 +64,7 @@ Result<void> Topics::create(const std::string& name, std::int32_t partitions) {
     net::UniqueFd file(::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0644));
     if (!file.valid()) return Error{Errc::io, "cannot create " + path.string(), errno};
     ::posix_fadvise(file.get(), 0, 0, POSIX_FADV_SEQUENTIAL);  // as Cordwood does for cold reads
+    if (durability == Durability::disk) topic->flushers.emplace_back(file.get());
     topic->logs.emplace_back(std::move(file));
   }
   topics_[name] = std::move(topic);

@@ -16,6 +16,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "flusher.h"
 #include "net/unique_fd.h"
 
 namespace cordwood::bench {
@@ -64,7 +65,11 @@ struct BareTopic {
   std::string name;
   Uuid id;
   std::deque<Log> logs;
+  std::deque<Flusher> flushers;  // one for each log, or none
 };
+
+// Where a batch is when it is acknowledged.
+enum class Durability : std::uint8_t { page_cache, disk };
 
 // Thread safety: safe for all threads.
 class Topics {
@@ -72,7 +77,7 @@ class Topics {
   explicit Topics(std::filesystem::path folder) : folder_(std::move(folder)) {}
 
   // Errors: exists, invalid, io.
-  Result<void> create(const std::string& name, std::int32_t partitions);
+  Result<void> create(const std::string& name, std::int32_t partitions, Durability durability);
   void remove(const std::string& name);
   // Both return null for an unknown topic.
   std::shared_ptr<BareTopic> find(const std::string& name) const;

@@ -112,8 +112,12 @@ Result<void> Loop::produce(Connection& connection, std::int16_t version, std::in
     const record::BatchView view(batch);
     if (!view.crc_is_valid() || view.record_count() < 1) return Error{Errc::corrupt, "a batch is corrupt"};
     TRY(find_log(connection, topic, partition));
+    const bool is_first = appends_.empty() || appends_.back().connection != &connection;
+    if (!connection.topic->flushers.empty() && (partitions > 1 || !is_first || connection.tls)) {
+      return Error{Errc::unsupported, "flush.messages=1 is served only for one batch at a time, without TLS"};
+    }
     appends_.push_back({connection.topic.get(), partition, static_cast<std::uint32_t>(appends_.size()), batch,
-                        &connection.output, connection.output.add_produced(partition)});
+                        &connection, connection.output.add_produced(partition)});
     append_bytes_ += size;
   }
   connection.output.end_produce_response();
@@ -168,7 +172,10 @@ Result<void> Loop::write_partition(std::span<const Append> appends) {
   const std::int32_t partition = appends[0].partition;
   const std::vector<Waiter> waiters = TRY(topic.logs[static_cast<std::size_t>(partition)].append(batches_));
   for (const Append& append : appends) {
-    append.output->set_base_offset(append.base_offset_position, record::BatchView(append.batch).base_offset().value);
+    Connection& connection = *append.connection;
+    connection.output.set_base_offset(append.base_offset_position, record::BatchView(append.batch).base_offset().value);
+    if (topic.flushers.empty() || connection.has_failed) continue;
+    topic.flushers[static_cast<std::size_t>(partition)].send_after_flush(connection.socket, connection.output.take());
   }
   for (const Waiter& waiter : waiters) {
     if (respond_to_waiter(waiter, topic, partition)) continue;

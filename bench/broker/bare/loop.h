@@ -46,7 +46,7 @@ class Loop {
     std::int32_t partition;
     std::uint32_t arrival;
     MutableBytesView batch;  // in the connection's input
-    Output* output;
+    Connection* connection;
     std::size_t base_offset_position;
   };
 

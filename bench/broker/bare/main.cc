@@ -5,7 +5,8 @@
 // For a produce it reads the frame, verifies the checksum, sets the offset, writes the batch to the partition's file
 // and sends a canned response. For a fetch it calls sendfile. The frames of one read share a pwritev for each
 // partition, and their responses share a send. With --gather, so do the frames of all connections that are ready
-// together. It does not look at records, and has no indexes, producer state, authorization, metrics or fsync.
+// together. It does not look at records, and has no indexes, producer state, authorization or metrics. It calls
+// fdatasync only for a topic with flush.messages=1.
 #include <fmt/format.h>
 #include <sys/epoll.h>
 

@@ -99,6 +99,12 @@ void Output::end_produce_response() {
   end_frame(0);
 }
 
+ByteVector Output::take() {
+  ByteVector taken(bytes_.view().begin(), bytes_.view().end());
+  bytes_.clear();
+  return taken;
+}
+
 Result<bool> Output::send(int socket) {
   while (bytes_sent_ < bytes_.size()) {
     FilePart* const file = files_sent_ < files_.size() ? &files_[files_sent_] : nullptr;

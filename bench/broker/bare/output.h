@@ -32,6 +32,8 @@ class Output {
   void end_produce_response();
   void set_base_offset(std::size_t position, std::int64_t offset) { bytes_.patch(position, offset); }
 
+  // Removes the responses, for another thread to send. None may be a fetch response, or be partly sent.
+  ByteVector take();
   // Returns whether everything has been sent.
   Result<bool> send(int socket);
   // The same through TLS, for anything but fetch responses.
