@@ -314,6 +314,8 @@ Connection::Step Connection::hand_over_or_hold(std::unique_ptr<protocol::Frame> 
 }
 
 void Connection::hand_over(std::unique_ptr<protocol::Frame> frame) {
+  // A fetch that an earlier request has completed must not wait for this one.
+  set_.loop().cancel_stand_in();
   awaited_.emplace_back();
   turn_left_ -= ConnectionSet::kRequestCost;
   protocol::Request request;

@@ -166,6 +166,10 @@ void EventLoop::run() {
   refuse_and_drop();
 }
 
+void EventLoop::cancel_stand_in() {
+  if (EventLoop* other = std::exchange(stands_in_for_, nullptr)) other->wake();
+}
+
 bool EventLoop::run_as_stand_in() {
   const std::unique_lock working(work_mu_, std::try_to_lock);
   if (!working || spares_ == nullptr) return true;

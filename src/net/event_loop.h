@@ -62,6 +62,8 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   void join_group(const void* group) { group_ = group; }
   // A loop is mostly idle if it has slept this long, and a single event has woken it.
   static constexpr DurationNs kIdleSleep{200'000};
+  // Wakes the loop that this one was going to stand in for, if any. Call it on this loop before work that may take long.
+  void cancel_stand_in();
 
   // Calls `handler` when `fd` has one of `epoll_events`. The handler must be unwatched before it or the descriptor goes;
   // once unwatched it is not called again, not even for events of the turn that is under way.

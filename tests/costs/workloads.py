@@ -239,6 +239,23 @@ def woken_fetch(broker, *, consumers=1, idle_loops=False, **options):
     return run_round
 
 
+def woken_fetch_with_further_request(broker):
+    """One round: a produce request wakes a fetch, and another request follows it on the producer's connection."""
+    producer = Producer(broker)
+    waiting, further = Consumer(producer), Consumer(producer)
+    further.connection = producer.admin
+
+    def run_round():
+        with broker.counting():
+            broker.deliver({waiting.connection: waiting.request()})
+            broker.deliver({producer.admin: producer.request() + further.request()})
+        producer.receive(producer.admin)
+        further.receive(1)
+        waiting.receive(1)
+
+    return run_round
+
+
 def expired_fetch(broker, **options):
     """One round: a fetch finds nothing, waits, and times out."""
     producer = Producer(broker)

@@ -143,6 +143,17 @@ TEST_F(StandIn, LeavesSeveralFunctionsToTheirLoop) {
   EXPECT_EQ(witness.thread(), sleeper.id);
 }
 
+TEST_F(StandIn, LetsTheOtherLoopProceedOnceCancelled) {
+  std::promise<pid_t> ran_on;
+  on_poster([&] {
+    sleeper.loop->post_bound(BoundFunction(witness.function()));
+    poster.loop->cancel_stand_in();
+    ran_on.set_value(witness.thread());  // The poster's iteration has not ended yet.
+  });
+  EXPECT_EQ(ran_on.get_future().get(), sleeper.id);
+  poster.wait_until_asleep();
+}
+
 TEST_F(StandIn, MustHaveBeenIdle) {
   on_poster([&] { sleeper.loop->post_bound(BoundFunction(witness.function())); }, DurationMs{0});
   EXPECT_EQ(witness.thread(), sleeper.id);
