@@ -46,12 +46,26 @@ def process_cpu(pid: int) -> CpuTime:
     clock = ctypes.c_int()
     if error := ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)):
         raise OSError(error, os.strerror(error))
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
     return CpuTime(time.clock_gettime(clock.value), int(fields[11]), int(fields[12]))
 
 
 def total_cpu(pids: Iterable[int]) -> CpuTime:
     return sum(map(process_cpu, pids), CpuTime())
+
+
+def cpu_by_process() -> dict[int, float]:
+    """Returns the exact CPU seconds of every visible process, including kernel threads."""
+    seconds = {}
+    for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+        with contextlib.suppress(OSError):  # The process has ended.
+            seconds[pid] = process_cpu(pid).total
+    return seconds
+
+
+def cpu_used_since(before: dict[int, float]) -> float:
+    """Returns the CPU seconds that the processes which are still running have used since cpu_by_process()."""
+    return sum(max(0, seconds - before.get(pid, 0)) for pid, seconds in cpu_by_process().items())
 
 
 def machine_ticks() -> list[int]:
@@ -61,7 +75,10 @@ def machine_ticks() -> list[int]:
 
 
 def idle_seconds() -> float:
-    """Returns how long the machine's cores have been idle or waiting for a disk, summed over the cores."""
+    """Returns how long the machine's cores have been idle or waiting for a disk, summed over the cores.
+
+    Some kernels sample this at each timer tick. A load at a fixed rate can then make it wrong by half a core or more.
+    """
     return sum(machine_ticks()[3:5]) * TICK_SECONDS
 
 

@@ -3,7 +3,6 @@
 import contextlib
 import dataclasses
 import json
-import os
 import signal
 import subprocess
 from collections.abc import Iterator
@@ -11,7 +10,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from . import PROGRAMS, BenchmarkError
-from .cpu import idle_seconds, stolen_seconds
+from .cpu import cpu_by_process, cpu_used_since, idle_seconds, stolen_seconds
 from .peers import Peer
 from .results import Figures
 
@@ -89,7 +88,6 @@ class Generator:
             "generator_busy": counts["generator_cpu_s"] / seconds / self._threads,
             "idle_cores": idle / seconds,
             "stolen_cores": stolen / seconds,
-            "other_cores": max(0, (os.cpu_count() or 1) - (idle + cpu.total + counts["generator_cpu_s"]) / seconds),
         }
 
     def _read_line(self) -> str:
@@ -116,5 +114,9 @@ def connected(peer: Peer, topic: str, load: Load) -> Iterator[Generator]:
 def run_load(peer: Peer, topic: str, load: Load) -> Figures:
     """Opening and closing the connections is not measured."""
     with connected(peer, topic, load) as generator:
+        before = cpu_by_process()
         generator.start()
-        return generator.finish()
+        figures = generator.finish()
+    # The generator has ended, so its time is not included.
+    others = cpu_used_since(before) / figures["seconds"] - figures["server_cores"]
+    return figures | {"other_cores": max(0, others) + figures["stolen_cores"]}

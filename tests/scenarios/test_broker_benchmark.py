@@ -12,7 +12,7 @@ import pytest
 
 BENCH = Path(__file__).resolve().parents[2] / "bench"
 sys.path.append(str(BENCH))
-from broker.cpu import CpuTime  # noqa: E402
+from broker.cpu import CpuTime, cpu_by_process, cpu_used_since  # noqa: E402
 from broker.page import Page  # noqa: E402
 from broker.results import Results  # noqa: E402
 
@@ -63,6 +63,16 @@ def test_figures_have_three_significant_digits():
 def test_the_exact_cpu_time_is_divided_like_the_samples():
     used = CpuTime(3, 11, 23) - CpuTime(1, 10, 20)
     assert (used.total, used.user, used.kernel) == (2, 0.5, 1.5)
+
+
+def test_the_cpu_time_of_a_process_that_starts_during_a_round_counts():
+    before = cpu_by_process()
+    program = "import time\nwhile time.process_time() < 0.2: pass\nprint(flush=True)\ninput()"
+    with subprocess.Popen([sys.executable, "-c", program], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:
+        other.stdout.readline()
+        used = cpu_used_since(before)
+        other.communicate(b"\n")
+    assert used >= 0.2
 
 
 @pytest.mark.parametrize(
