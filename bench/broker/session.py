@@ -72,10 +72,10 @@ class Session(contextlib.ExitStack):
         self.heap_gib = 1 if self.smoke else max(1, min(6, self.results.machine["memory_gib"] // 4))
         options.folder.mkdir(parents=True, exist_ok=True)
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="broker-", dir=options.folder)))
-        self._programs = {CORDWOOD: options.cordwood}
-        self._programs |= {f"baseline-{n}": program for n, program in enumerate(options.baseline, 1)}
+        self.programs = {CORDWOOD: options.cordwood}  # the builds of Cordwood, by peer name
+        self.programs |= {f"baseline-{n}": program for n, program in enumerate(options.baseline, 1)}
         if options.pgo:
-            self._programs[PGO] = options.pgo
+            self.programs[PGO] = options.pgo
         self.has_measured = False
         self._shared: dict[str, Peer] = {}
         self._warm_memory = self.enter_context(contextlib.ExitStack())
@@ -101,14 +101,14 @@ class Session(contextlib.ExitStack):
             if kind in self.options.peers and (kind != KFAKE or self._has_kfake):
                 names.append(kind)
             if kind == CORDWOOD:
-                names += list(self._programs)[1:]
+                names += list(self.programs)[1:]
         return names
 
     def new_peer(self, name: str, settings: Settings | None = None) -> Peer:
         """Returns a peer with an empty directory, for a row that cannot share one. Start it with `with`."""
         folder = Path(tempfile.mkdtemp(prefix=f"{name}-", dir=self.folder))
-        if name in self._programs:
-            return Cordwood(name, folder, self._programs[name].resolve(), settings or {})
+        if name in self.programs:
+            return Cordwood(name, folder, self.programs[name].resolve(), settings or {})
         if name == KAFKA:
             return Kafka(name, folder, self.heap_gib, settings or {})
         if name == BARE:

@@ -44,14 +44,14 @@ def run(session: Session) -> None:
 
 def compare_clusters(session: Session, rounds: Rounds) -> None:
     session.stop_peers()
-    os.environ["CORDWOOD_BINARY"] = str(session.options.cordwood)
     with contextlib.ExitStack() as stack:
         turns: dict[str, Callable[[], Figures]] = {}
-        for kind, settings in CLUSTER_SETTINGS.items():
-            if kind in session.options.peers:
-                peer = ClusterPeer(kind, session.folder / f"{kind}-cluster", kafka_jvm(CLUSTER_HEAP_GIB), settings)
-                stack.enter_context(peer)
-                turns[kind] = functools.partial(rounds.measure, REPLICATED, peer)
+        for name in session.names(CLUSTER_SETTINGS):
+            kind = KAFKA if name == KAFKA else CORDWOOD
+            os.environ["CORDWOOD_BINARY"] = str(session.programs.get(name, session.options.cordwood))
+            folder = session.folder / f"{name}-cluster"
+            peer = stack.enter_context(ClusterPeer(kind, folder, kafka_jvm(CLUSTER_HEAP_GIB), CLUSTER_SETTINGS[kind]))
+            turns[name] = functools.partial(rounds.measure, REPLICATED, peer)
         if KAFKA in turns:
             # Three JVMs share the cores, so they need longer than one.
             session.warm_up_turns("the cluster", {REPLICATED.key: lambda: turns[KAFKA]()[COST]}, share=2)
