@@ -232,8 +232,10 @@ std::uint64_t Broker::requests_of(std::int16_t api_key) const { return pipeline_
 
 bool Broker::joins(const protocol::Peer& peer, BytesView frame) {
   if (frame.size() < 2 || load_be<std::int16_t>(frame, 0) != protocol::ProduceRequest::kApiKey) return false;
-  return scratch_->produce_turns.is_last_staged(peer);
+  return may_be_joined(peer);
 }
+
+bool Broker::may_be_joined(const protocol::Peer& peer) { return scratch_->produce_turns.is_last_staged(peer); }
 
 void Broker::disconnected(const protocol::Peer& peer) {
   delayed_operations_->disconnect(peer.connection_id);

@@ -118,6 +118,8 @@ class Broker {
   // On the connection's loop, while requests of it wait for their answers: whether the one in `frame` may be handled now, to be
   // written together with them. They are answered in their order if the connection sees to it.
   bool joins(const protocol::Peer& peer, BytesView frame);
+  // On the connection's loop: whether joins() would be true for a Produce request.
+  bool may_be_joined(const protocol::Peer& peer);
   // On the connection's loop: what its requests waited for is let go.
   void disconnected(const protocol::Peer& peer);
 

@@ -189,15 +189,9 @@ Connection::Step Connection::read_some() {
   if (last_request_) return end_after_last_request();
   if (set_.quiet() || unmute_timer_ != 0) return Step::wait;
   if (!awaited_.empty() && (held_ || !pipelined_api())) {
-    if (held_ || login_ || turn_left_ <= 0 || !next_joins()) return Step::wait;
-    std::unique_ptr<protocol::Frame> frame = borrow_frame();
-    if (!frame) {
-      const FrameReader::State state = reader_.take(input_);
-      if (state != FrameReader::State::frame_ready) return next_frame(state);
-      frame = reader_.frame();
-    }
-    hand_over(std::move(frame));
-    return Step::again;
+    if (held_ || login_) return Step::wait;
+    if (turn_left_ > 0 && next_joins()) return take_input();
+    if (!should_read_to_join()) return Step::wait;
   }
   if (turn_left_ <= 0) {
     set_.drive_later(id_);
@@ -227,7 +221,7 @@ Connection::Step Connection::read_some() {
   if (into_frame) return next_frame(reader_.filled(moved.count));
   set_.read_buffer().commit(moved.count);
   input_ = room.first(moved.count);
-  return take_input();
+  return awaited_.empty() ? take_input() : Step::again;
 }
 
 Connection::Step Connection::take_input() {
@@ -305,7 +299,8 @@ std::optional<std::int16_t> Connection::pipelined_api() const {
 
 Connection::Step Connection::hand_over_or_hold(std::unique_ptr<protocol::Frame> frame) {
   const BytesView bytes = frame->bytes();
-  if (awaited_.empty() || (bytes.size() >= sizeof(std::int16_t) && pipelined_api() == load_be<std::int16_t>(bytes, 0))) {
+  const bool is_pipelined = bytes.size() >= sizeof(std::int16_t) && pipelined_api() == load_be<std::int16_t>(bytes, 0);
+  if (awaited_.empty() || is_pipelined || set_.sink().joins(*peer_, bytes)) {
     hand_over(std::move(frame));
   } else {
     held_ = std::move(frame);
@@ -400,6 +395,15 @@ Connection::Step Connection::begin_answer() {
 bool Connection::next_joins() const {
   const BytesView body = whole_frame();
   return !body.empty() && set_.sink().joins(*peer_, body);
+}
+
+bool Connection::should_read_to_join() const {
+  // A frame that has been started is always finished, because other connections may be waiting for its memory.
+  if (reader_.inside_frame()) return true;
+  const bool has_candidate =
+      input_.empty() ? readable_
+                     : input_.size() >= kFrameSizeBytes && load_be<std::int32_t>(input_, 0) <= kMaxJoiningBytes;
+  return has_candidate && turn_left_ > 0 && set_.sink().may_be_joined(*peer_);
 }
 
 Connection::Step Connection::end(std::string_view why) {

@@ -2,9 +2,10 @@
 //
 // The next request is handed over when the answer to the one before has gone to the socket completely; while the sink says
 // that requests join those that wait (appends that are written together), whole frames that one read has already brought
-// (at most ConnectionSet::kScratch bytes) are handed over without that wait. What a pipelining client sends meanwhile
-// stays in the kernel: a connection holds the frames it has handed over, their answers and the rest of one read, and a
-// client that does not read its answers is not read from. Idle, it holds no buffer at all.
+// are handed over without that wait. So are further frames of up to kMaxJoiningBytes, while the sink's may_be_joined() is
+// true. Anything else that a client pipelines stays in the kernel. A connection holds the frames it has handed over, their
+// responses, at most one further frame and the rest of one read. A client that does not read its responses is not read
+// from. An idle connection holds no buffer at all.
 //
 // Requests that only wait for their responses can allow pipelining (ResponseChannel::allow_pipelining()). The connection
 // then keeps reading, and hands over requests of the same API until kMaxPipelinedRequests wait.
@@ -74,6 +75,8 @@ class ConnectionChannel final : public protocol::ResponseChannel,
 class Connection final : public EventLoop::Handler {
  public:
   static constexpr std::size_t kMaxPipelinedRequests = 32;
+  // A larger request is not read in order to join earlier ones. It would delay their responses and save little.
+  static constexpr std::int32_t kMaxJoiningBytes = 256 * KiB;
 
   Connection(ConnectionSet& set, std::uint64_t id, std::unique_ptr<Transport> transport,
              std::shared_ptr<const protocol::Peer> peer);
@@ -149,6 +152,8 @@ class Connection final : public EventLoop::Handler {
   void answered(std::uint64_t sequence, Answer answer);
   // The next request has come along with one that waits, and joins it.
   bool next_joins() const;
+  // Whether to go on reading although a request waits, because the next one may join it.
+  bool should_read_to_join() const;
   // The connection is over; drive() destroys it. Reported when there is something to say.
   Step end(std::string_view why = {});
   Step end_after_last_request();

@@ -417,6 +417,87 @@ TEST(Connection, WhatHasNotArrivedYetJoinsNothing) {
   EXPECT_EQ(s.received(client), text_of(in_one_go({"1", "2"})));
 }
 
+class ReadingToJoin : public ::testing::Test {
+ protected:
+  ReadingToJoin() {
+    s.sink.joining = "+";
+    s.sink.invites_reading = true;
+  }
+  void send(std::string_view bytes) {
+    s.send(client, as_bytes(bytes));
+    s.run();
+  }
+  // Responds to the oldest request, and returns its body.
+  std::string respond(std::string_view response) {
+    protocol::Request request = held.take();
+    request.responder.send(payload_of(response));
+    s.run();
+    return std::string(as_text(request.frame->bytes()));
+  }
+
+  HeldRequests held;
+  Stepped s{[this](protocol::Request request) { held.hold(std::move(request)); }};
+  UniqueFd client = s.connect();
+  // Two of these do not fit into one read.
+  const std::string first = "+" + std::string(70'000, 'a');
+  const std::string second = "+" + std::string(70'000, 'b');
+};
+
+TEST_F(ReadingToJoin, JoinsRequestsThatNeedSeveralReads) {
+  send(framed_texts({first, second, "+c"}));
+  ASSERT_EQ(held.count(), 3U);
+  EXPECT_EQ(respond("A"), first);
+  EXPECT_EQ(respond("B"), second);
+  EXPECT_EQ(respond("C"), "+c");
+  EXPECT_EQ(s.received(client), framed_texts({"A", "B", "C"}));
+  EXPECT_EQ(s.budget->used(), ByteCount{0});
+}
+
+TEST_F(ReadingToJoin, HoldsARequestThatDoesNotJoinAndLetsNoneOvertakeIt) {
+  const std::string other = second.substr(1);
+  send(framed_texts({first, other, "+c"}));
+  ASSERT_EQ(held.count(), 1U);
+  EXPECT_EQ(respond("A"), first);
+  EXPECT_EQ(respond("B"), other);
+  EXPECT_EQ(respond("C"), "+c");
+}
+
+TEST_F(ReadingToJoin, LeavesALargeRequestInTheSocket) {
+  send(framed_texts({"+a"}));
+  send(framed_texts({std::string(Connection::kMaxJoiningBytes + 1, '+')}).substr(0, 150'000));
+  EXPECT_EQ(s.budget->used(), ByteCount{2});
+  respond("A");
+  EXPECT_GT(s.budget->used(), ByteCount{149'000});
+}
+
+TEST_F(ReadingToJoin, FinishesAStartedFrameButDoesNotHandItOverTooLate) {
+  const std::string both = framed_texts({"+a", second});
+  send(both.substr(0, 100));
+  s.sink.joining.reset();
+  s.sink.invites_reading = false;
+  send(both.substr(100));
+  EXPECT_EQ(s.budget->used(), ByteCount{2 + std::ssize(second)});
+  ASSERT_EQ(held.count(), 1U);
+  respond("A");
+  EXPECT_EQ(respond("B"), second);
+}
+
+TEST_F(ReadingToJoin, RespondsBeforeItClosesForAnInvalidSize) {
+  send(framed_texts({"+a"}) + "\xff\xff\xff\xff");
+  respond("A");
+  EXPECT_EQ(s.received(client), framed_texts({"A"}));
+  EXPECT_TRUE(s.closed(client));
+}
+
+TEST_F(ReadingToJoin, RespondsIfTheStreamEndsInsideTheNextRequest) {
+  send(framed_texts({"+a", second}).substr(0, 100));
+  ::shutdown(client.get(), SHUT_WR);
+  s.run();
+  respond("A");
+  EXPECT_EQ(s.received(client), framed_texts({"A"}));
+  EXPECT_TRUE(s.closed(client));
+}
+
 TEST(Connection, GoesWithSeveralRequestsUnanswered) {
   HeldRequests held;
   Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });

@@ -120,6 +120,7 @@ class TestSink final : public RequestSink {
   bool joins(const protocol::Peer&, BytesView frame) override {
     return joining && as_text(frame).starts_with(*joining);
   }
+  bool may_be_joined(const protocol::Peer&) override { return invites_reading; }
   void disconnected(const protocol::Peer& peer) override {
     MutexLock lock(mu_);
     disconnected_.push_back(peer.connection_id);
@@ -127,6 +128,7 @@ class TestSink final : public RequestSink {
   }
 
   std::optional<std::string> joining;  // a request that begins like this joins those that wait
+  bool invites_reading = false;        // the result of may_be_joined()
 
   std::size_t handled() const {
     MutexLock lock(mu_);

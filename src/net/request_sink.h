@@ -14,6 +14,8 @@ class RequestSink {
   // On the loop, while requests of the connection wait for their answers: whether the next one, in `frame`, may be handed over
   // nevertheless. Their answers may come in any order, and leave in that of the requests.
   virtual bool joins(const protocol::Peer&, BytesView) { return false; }
+  // On the loop: whether a further request could join those that wait, so that it is worth reading from the socket.
+  virtual bool may_be_joined(const protocol::Peer&) { return false; }
   // The connection is gone. Called on its loop, after its last handle().
   virtual void disconnected(const protocol::Peer& peer) = 0;
 };

@@ -21,11 +21,13 @@ TOPICS = {
     "rolling": {"segment.bytes": "1048576"},
 }
 PARTITIONS = 2
+SMALL_VALUES = (0, 1, 60, 200, 7000)
+LARGE_VALUES = (0, 7000, 30_000, 130_000)  # Their requests span several of the broker's reads.
 INVALID_REQUIRED_ACKS, INVALID_RECORD = 21, 87
 
 
-def random_batch(rng, no_records):
-    records = [(b"key", rng.randbytes(rng.choice([0, 1, 60, 200, 7000]))) for _ in range(rng.randint(1, 3))]
+def random_batch(rng, no_records, sizes):
+    records = [(b"key", rng.randbytes(rng.choice(sizes))) for _ in range(rng.randint(1, 3))]
     if rng.random() < 0.8:
         return wire.batch(records)
     one_record = wire.record(0, b"key", b"value")
@@ -47,7 +49,7 @@ def random_batch(rng, no_records):
     )()
 
 
-def random_requests(seed, no_records=None):
+def random_requests(seed, no_records=None, sizes=SMALL_VALUES):
     """Returns (version, frame) pairs, in runs that differ only in their correlation ids and batches."""
     rng = random.Random(seed)
     requests = []
@@ -55,7 +57,7 @@ def random_requests(seed, no_records=None):
         version, acks = rng.randint(3, 12), rng.choice([1, 1, -1, -1, 2])
         topic, partition = rng.choice([*TOPICS, "rolling", "missing"]), rng.choice([0, 0, 0, 1, 1, PARTITIONS])
         for _ in range(rng.choice([1, 2, 5, 20])):
-            records = random_batch(rng, no_records)
+            records = random_batch(rng, no_records, sizes)
             data = [{"name": topic, "partition_data": [{"index": partition, "records": records}]}]
             encoded = frame("Produce", version, {"acks": acks, "timeout_ms": 30_000, "topic_data": data})
             requests.append((version, encoded[:8] + struct.pack(">i", len(requests)) + encoded[12:]))
@@ -102,9 +104,9 @@ def produce_counters(broker):
         return re.findall(r'^\w+(?:_total|_count)\{request="Produce".*', response.read().decode(), re.MULTILINE)
 
 
-@pytest.mark.parametrize("seed", [1, 2])
-def test_pipelining_changes_no_result(start_broker, tmp_path, seed):
-    requests = random_requests(seed)
+@pytest.mark.parametrize(("seed", "sizes"), [(1, SMALL_VALUES), (2, SMALL_VALUES), (3, LARGE_VALUES)])
+def test_pipelining_changes_no_result(start_broker, tmp_path, seed, sizes):
+    requests = random_requests(seed, sizes=sizes)
     settings = {"cordwood.inspector.listener": "127.0.0.1:0"}
     single, pipelined = (start_broker(tmp_path / name, settings=settings) for name in ("single", "pipelined"))
     expected = play(single.port, requests, 1)
