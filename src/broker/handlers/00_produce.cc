@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "base/prefetch.h"
 #include "base/threads/spares.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
@@ -219,6 +220,11 @@ class ProduceCall final : public StagedProduce {
       return located.error;
     }
     Partition& partition = *located.partition;
+    // With many partitions, their state has usually left the cache. It comes back while the batch is validated.
+    if (scratch_.entries.size() > 1) {
+      prefetch(partition);
+      partition.log()->prefetch_for_append();
+    }
     const std::string_view name = partition.name().topic;
     if (!asked.records) return ErrorCode::INVALID_RECORD;
     storage::TransactionRules transaction_rules;

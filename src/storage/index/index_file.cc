@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/prefetch.h"
 #include "io/mapping_guard.h"
 #include "storage/full_disk.h"
 
@@ -139,6 +140,11 @@ void IndexFile::note_ready_entries() {
   ready_entries_.store(static_cast<std::int32_t>(ready), std::memory_order_relaxed);
 }
 
+void IndexFile::prefetch_last_entry() const {
+  prefetch(*this);
+  __builtin_prefetch(last_appended_.load(std::memory_order_relaxed));
+}
+
 Result<void> IndexFile::append(BytesView added) {
   CHECK(added.size() % entry_size_ == 0, "entries of {} bytes in {}", entry_size_, added.size());
   if (added.empty()) return {};
@@ -155,6 +161,7 @@ Result<void> IndexFile::append(BytesView added) {
         TRY(reserve({new_count * entry_size()}));
         if (is_detached()) return {};  // the rebuild will add these entries
         std::memcpy(start_ + count * entry_size(), added.data(), added.size());
+        last_appended_.store(start_ + (new_count - 1) * entry_size(), std::memory_order_relaxed);
         // Marked after the bytes are there: a sync that clears the mark has them, one that came before leaves it standing.
         changed_.store(true, std::memory_order_release);
         count_.store(new_count, std::memory_order_release);

@@ -82,6 +82,8 @@ class IndexFile {
   void recheck_cache() const;
   // Whether appending one entry has to open, map or extend the file. Safe for all threads.
   bool append_may_wait() const { return entries() >= ready_entries_.load(std::memory_order_relaxed) || is_detached(); }
+  // Starts loading the last appended entry into the processor's cache. Safe for all threads, even if it is unmapped.
+  void prefetch_last_entry() const;
   // Maps the file when it is not yet. Errors: io.
   Result<void> map() const;
 
@@ -144,6 +146,7 @@ class IndexFile {
   const ByteCount capacity_;  // whole entries
   std::atomic<std::int64_t> count_{0};
   std::atomic<std::int64_t> max_entries_{0};
+  std::atomic<const std::byte*> last_appended_{nullptr};  // only for prefetching; may dangle
   std::atomic<bool> changed_{false};  // since the last sync
   // The file or the mapping does not hold the entries. Also set by the SIGBUS handler, so it must outlive map_.
   mutable std::atomic<bool> detached_{false};

@@ -92,6 +92,7 @@ class OffsetIndex {
   Result<void> map() const { return file_->map(); }  // what the first lookup does, with its error
   Result<void> replaced() { return file_->replaced(); }           // by another file under its name
   void recheck_cache() const { file_->recheck_cache(); }
+  void prefetch_last_entry() const { file_->prefetch_last_entry(); }
   bool append_may_wait() const { return file_->append_may_wait(); }
   ByteCount size_on_disk() const { return file_->size_on_disk(); }
   io::Path path() const { return file_->path(); }

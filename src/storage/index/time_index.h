@@ -71,6 +71,7 @@ class TimeIndex {
   Result<void> remove() { return file_->remove(); }
   Result<void> map() const { return file_->map(); }
   Result<void> replaced() { return file_->replaced(); }
+  void prefetch_last_entry() const { file_->prefetch_last_entry(); }
   bool append_may_wait() const { return file_->append_may_wait(); }
   ByteCount size_on_disk() const { return file_->size_on_disk(); }
   io::Path path() const { return file_->path(); }

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <utility>
 
+#include "base/prefetch.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/directory_files.h"
 #include "storage/log/log_parts.h"
@@ -114,6 +115,9 @@ AppendResult PartitionLog::append_as_follower(BytesView batches) {
 }
 AppendResult PartitionLog::append_replicated(const ReplicatedBatches& batches) {
   return impl_->appender.append_replicated(batches.batches);
+}
+void PartitionLog::prefetch_for_append() const {
+  prefetch(*impl_);
 }
 bool PartitionLog::append_may_wait(ByteCount size) const {
   return impl_->appender.append_may_wait(size);

@@ -220,6 +220,8 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // the append lock across disk I/O. This is a hint that can be out of date when it is returned. It assumes data with
   // current timestamps. A transaction marker may always wait, and so may the flush of DueFlush::by_append.
   bool append_may_wait(ByteCount size) const;
+  // Starts loading the log's state into the processor's cache. Safe for all threads, and does not wait.
+  void prefetch_for_append() const;
   // Whether this control batch may wait for the disk although append_may_wait() is false: it is an ABORT marker, which
   // writes to the transaction index, or that index has yet to be verified.
   bool marker_may_wait(BytesView marker) const;

@@ -198,6 +198,9 @@ Result<void> SegmentIndexes::add_entries(const BatchInfo& batch) {
 }
 
 bool SegmentIndexes::add_entries_may_wait() const {
+  // add_entries() usually follows, and reads both entries.
+  offsets().prefetch_last_entry();
+  times().prefetch_last_entry();
   // Records without timestamps never get a time entry, so that index never becomes ready.
   return offsets().append_may_wait() ||
          (times().append_may_wait() && max_timestamp_.load().timestamp >= TimestampMs{0});

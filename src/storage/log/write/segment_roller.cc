@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/prefetch.h"
 #include "storage/directory_files.h"
 #include "storage/segment/open_files.h"
 #include "storage/segment/segment_file_name.h"
@@ -73,6 +74,7 @@ Result<bool> SegmentRoller::prepare_for(std::span<const BatchToAppend> batches, 
 
 bool SegmentRoller::may_need_io(ByteCount size) const {
   Segment& active = segments_.active();
+  prefetch(active);
   if (segments_.must_roll() || active.append_may_wait()) return true;
   const Result<RollCandidate> candidate = active.roll_candidate();
   if (!candidate) return true;

@@ -1,0 +1,19 @@
+// Hints that load memory into the processor's cache before it is used.
+#pragma once
+
+#include <cstddef>
+
+namespace cordwood {
+
+// Starts loading all of `object`, so that its cache misses overlap. It does not access the object, so it needs no lock.
+template <class T>
+void prefetch(const T& object) {
+  constexpr std::size_t kCacheLineBytes = 64;
+  const char* const start = static_cast<const char*>(static_cast<const void*>(&object));
+  for (std::size_t at = 0; at < sizeof(T); at += kCacheLineBytes) __builtin_prefetch(start + at);
+  __builtin_prefetch(start + sizeof(T) - 1);
+  // g++ takes a function that only prefetches for one without effect, and would remove the calls.
+  asm volatile("");
+}
+
+}  // namespace cordwood
