@@ -21,6 +21,9 @@ endif()
 list(APPEND options -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 if(CORDWOOD_DISTRIBUTION)
   list(APPEND options -ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
+  # The linker orders these sections and drops the unused ones (function_order.cmake). The program binds all symbols at
+  # startup, so its calls into glibc need no PLT.
+  list(APPEND options -ffunction-sections -fdata-sections -fno-plt)
 endif()
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
   # Behave as on x86-64, where char is signed and a multiplication and an addition are rounded separately.

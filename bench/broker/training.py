@@ -1,4 +1,4 @@
-"""The step `train`: runs the workloads from which `./dev build pgo` gets its profile, and measures nothing.
+"""The step `train`: runs the workloads that `./dev build pgo` and `./dev hot-functions` profile, and measures nothing.
 
 The compiler optimizes a path according to how often it runs here. An instrumented broker writes its profile only at a
 clean stop.

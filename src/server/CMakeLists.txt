@@ -18,6 +18,11 @@ set_target_properties(cordwood PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BIN
 if(CORDWOOD_DISTRIBUTION)
   # The build id ties the stripped program to its debug symbols.
   target_link_options(cordwood PRIVATE LINKER:--build-id LINKER:-z,relro,-z,now)
+  # A profile-guided build gets its order from the profile.
+  if(NOT CORDWOOD_PGO)
+    include(${PROJECT_SOURCE_DIR}/cmake/function_order.cmake)
+    cordwood_order_functions(cordwood)
+  endif()
 endif()
 if(NOT CORDWOOD_SANITIZE)
   include(${PROJECT_SOURCE_DIR}/cmake/static_linking.cmake)
