@@ -188,8 +188,8 @@ Connection::Step Connection::read_some() {
   if (!awaited_.empty() && reset_) return end();
   if (last_request_) return end_after_last_request();
   if (set_.quiet() || unmute_timer_ != 0) return Step::wait;
-  if (!awaited_.empty() && (held_ || !pipelined_api())) {
-    if (held_ || login_) return Step::wait;
+  if (!awaited_.empty() && (held_ ? !is_pipelined(held_->bytes()) : !pipelined_api())) {
+    if (held_ || login_ || is_closing_) return Step::wait;
     if (turn_left_ > 0 && next_joins()) return take_input();
     if (!should_read_to_join()) return Step::wait;
   }
@@ -297,10 +297,13 @@ std::optional<std::int16_t> Connection::pipelined_api() const {
   return api && std::ranges::all_of(awaited_, allows_it) ? api : std::nullopt;
 }
 
+bool Connection::is_pipelined(BytesView frame) const {
+  return frame.size() >= sizeof(std::int16_t) && pipelined_api() == load_be<std::int16_t>(frame, 0);
+}
+
 Connection::Step Connection::hand_over_or_hold(std::unique_ptr<protocol::Frame> frame) {
   const BytesView bytes = frame->bytes();
-  const bool is_pipelined = bytes.size() >= sizeof(std::int16_t) && pipelined_api() == load_be<std::int16_t>(bytes, 0);
-  if (awaited_.empty() || is_pipelined || set_.sink().joins(*peer_, bytes)) {
+  if (awaited_.empty() || is_pipelined(bytes) || set_.sink().joins(*peer_, bytes)) {
     hand_over(std::move(frame));
   } else {
     held_ = std::move(frame);
@@ -365,6 +368,7 @@ void Connection::allow_pipelining(std::uint64_t sequence, std::int16_t api_key) 
 void Connection::answered(std::uint64_t sequence, Answer answer) {
   Awaited* const request = find_awaited(sequence);
   if (request == nullptr) return;
+  if (std::holds_alternative<Refusal>(answer)) is_closing_ = true;
   request->answer = std::move(answer);
   if (driving_) return;
   if (!set_.loop().on_loop_thread()) return drive();
@@ -403,7 +407,7 @@ bool Connection::should_read_to_join() const {
   const bool has_candidate =
       input_.empty() ? readable_
                      : input_.size() >= kFrameSizeBytes && load_be<std::int32_t>(input_, 0) <= kMaxJoiningBytes;
-  return has_candidate && turn_left_ > 0 && set_.sink().may_be_joined(*peer_);
+  return has_candidate && turn_left_ > 0 && awaited_.size() < kMaxPipelinedRequests && set_.sink().may_be_joined(*peer_);
 }
 
 Connection::Step Connection::end(std::string_view why) {

@@ -144,6 +144,7 @@ class Connection final : public EventLoop::Handler {
   void hand_over(std::unique_ptr<protocol::Frame> frame);
   // The API whose requests may be handed over, if all waiting requests allow that.
   std::optional<std::int16_t> pipelined_api() const;
+  bool is_pipelined(BytesView frame) const;
   Step hand_over_or_hold(std::unique_ptr<protocol::Frame> frame);
   Awaited* find_awaited(std::uint64_t sequence);
   // An answer is there for the request that waits longest: it leaves. None may be on its way.
@@ -192,6 +193,7 @@ class Connection final : public EventLoop::Handler {
   bool reset_ = false;            // no answer can arrive any more
   bool needs_memory_ = false;     // the reader stands still until the budget has some
   bool has_bad_size_ = false;     // the next frame is invalid, and ends the connection
+  bool is_closing_ = false;       // a request has failed, so no later one may take effect
   bool memory_wake_set_ = false;
   bool is_reading_cold_range_ = false;
   bool driving_ = false;

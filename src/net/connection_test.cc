@@ -482,6 +482,38 @@ TEST_F(ReadingToJoin, FinishesAStartedFrameButDoesNotHandItOverTooLate) {
   EXPECT_EQ(respond("B"), second);
 }
 
+TEST_F(ReadingToJoin, HandsOverAHeldRequestOncePipeliningIsAllowed) {
+  s.sink.joining.reset();
+  send(framed_texts({"+a1", "+a2", "+b"}));
+  ASSERT_EQ(held.count(), 1U);
+  const auto api_key = load_be<std::int16_t>(as_bytes(std::string_view("+a")), 0);
+  protocol::Request waiting = held.take();
+  waiting.responder.allow_pipelining(api_key);
+  s.run();
+  ASSERT_EQ(held.count(), 1U);
+  protocol::Request next = held.take();
+  next.responder.allow_pipelining(api_key);
+  s.run();
+  EXPECT_EQ(held.count(), 0U) << "the third request has another API key";
+}
+
+TEST_F(ReadingToJoin, StopsAtTheLimitOfPipelinedRequests) {
+  for (std::size_t i = 0; i < Connection::kMaxPipelinedRequests + 5; ++i) send(framed_texts({"+a"}));
+  EXPECT_EQ(held.count(), Connection::kMaxPipelinedRequests);
+}
+
+TEST_F(ReadingToJoin, HandsOverNothingAfterARequestThatClosesTheConnection) {
+  send(framed_texts({"+a", "+b"}));
+  ASSERT_EQ(held.count(), 2U);
+  protocol::Request waiting = held.take();
+  held.take().responder.close("it is invalid");
+  send(framed_texts({"+c"}));
+  waiting.responder.send(payload_of("A"));
+  s.run();
+  EXPECT_EQ(held.count(), 0U);
+  EXPECT_EQ(s.received(client), framed_texts({"A"}));
+}
+
 TEST_F(ReadingToJoin, RespondsBeforeItClosesForAnInvalidSize) {
   send(framed_texts({"+a"}) + "\xff\xff\xff\xff");
   respond("A");

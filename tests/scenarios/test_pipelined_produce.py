@@ -121,6 +121,25 @@ def test_pipelining_changes_no_result(start_broker, tmp_path, seed, sizes):
     assert total in produce_counters(single)
 
 
+@pytest.mark.parametrize("size", [100, 60_000])
+def test_nothing_is_written_after_a_failed_request_without_acks(start_broker, size):
+    def request(acks, **fields):
+        data = [{"name": "t", "partition_data": [{"records": wire.batch([(None, bytes(size))], **fields)}]}]
+        return frame("Produce", 9, {"acks": acks, "timeout_ms": 30_000, "topic_data": data})
+
+    port = start_broker().port
+    with wire.Connection(port) as other:
+        wire.create_topic(other, "t", 1)
+        for attempt in range(5):
+            with wire.Connection(port) as producer:
+                # The broker may reset the connection before everything has been sent.
+                with contextlib.suppress(ConnectionError):
+                    producer.send_raw(request(1) + request(0, crc=1) + request(0))
+                    while producer.socket.recv(4096):
+                        pass
+                assert wire.produce(other, "t", 0, wire.batch([(None, b"")])) == (0, 2 * attempt + 1)
+
+
 @pytest.mark.kafka
 @pytest.mark.long
 def test_pipelined_requests_get_the_same_offsets_as_from_kafka(start_broker, tmp_path):
