@@ -435,8 +435,8 @@ class ReadingToJoin : public ::testing::Test {
     return std::string(as_text(request.frame->bytes()));
   }
 
-  HeldRequests held;
   Stepped s{[this](protocol::Request request) { held.hold(std::move(request)); }};
+  HeldRequests held;  // must be destroyed before the loop
   UniqueFd client = s.connect();
   // Two of these do not fit into one read.
   const std::string first = "+" + std::string(70'000, 'a');
