@@ -507,6 +507,7 @@ TEST_F(ReadingToJoin, HandsOverNothingAfterARequestThatClosesTheConnection) {
   ASSERT_EQ(held.count(), 2U);
   protocol::Request waiting = held.take();
   held.take().responder.close("it is invalid");
+  s.run();
   send(framed_texts({"+c"}));
   waiting.responder.send(payload_of("A"));
   s.run();
