@@ -98,6 +98,8 @@ storage::LogManager::LoadCallbacks Role::load_callbacks(const std::shared_ptr<co
   callbacks.config_of = [cache = std::make_shared<LogConfigCache>(config, image)](const std::string& topic) {
     return cache->config_of(topic);
   };
+  callbacks.default_delete_delay =
+      configs::make_log_config(config, *image, metadata::ConfigValues()).file_delete_delay_ms;
   callbacks.claim = [&config, image](const TopicPartition& partition, std::optional<Uuid> topic_id, Uuid) {
     return claim_of(*image, config.node_id, partition, topic_id);
   };

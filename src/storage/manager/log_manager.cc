@@ -155,6 +155,7 @@ void LogManager::on_directory_failure(std::function<void(std::size_t directory)>
 // --- loading ---
 
 Result<void> LogManager::load(LoadCallbacks callbacks) {
+  impl_->deleter.set_default_delay(callbacks.default_delete_delay);
   return impl_->loader.load(std::move(callbacks));
 }
 

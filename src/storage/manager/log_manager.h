@@ -97,6 +97,8 @@ class LogManager {
     std::function<bool()> stop_requested;
     // Returns true for a log that other work waits for. Its recovery starts before longer ones. Called on the loading threads.
     std::function<bool(const TopicPartition&)> is_urgent = nullptr;
+    // The broker's log.segment.delete.delay.ms. It applies to deleted partitions whose topic settings are unknown.
+    DurationMs default_delete_delay = LogConfig().file_delete_delay_ms;
   };
   // Opens the logs of all directories; deletes .kafka_cleanshutdown first. Returns when all are open or, with `grace`
   // over, when those are that need no recovery: the others follow, each as soon as it is ready.

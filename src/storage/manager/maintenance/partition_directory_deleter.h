@@ -3,6 +3,8 @@
 // Thread safety: safe for all threads. The mutex is never held during I/O.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <set>
 #include <string>
 #include <utility>
@@ -35,7 +37,8 @@ class PartitionDirectoryDeleter {
   // directory offline.
   void delete_later(const io::Path& path, DurationMs delay);
   // For a log whose topic settings are unknown: uses the default of file.delete.delay.ms.
-  void delete_after_default_delay(const io::Path& path) { delete_later(path, LogConfig().file_delete_delay_ms); }
+  void delete_after_default_delay(const io::Path& path) { delete_later(path, DurationMs{default_delay_ms_}); }
+  void set_default_delay(DurationMs delay) { default_delay_ms_ = delay.value; }
 
   // Deletes a *.deleted file in the background, but not before start(). If that fails, the log's next load deletes it.
   void delete_file_soon(const io::Path& path);
@@ -60,6 +63,7 @@ class PartitionDirectoryDeleter {
   const LogRegistry& registry_;
   const PendingLogs& pending_;
   BackgroundTasks& tasks_;
+  std::atomic<std::int64_t> default_delay_ms_{LogConfig().file_delete_delay_ms.value};
 
   Mutex mu_;
   bool is_started_ GUARDED_BY(mu_) = false;

@@ -1,0 +1,40 @@
+"""The directory of a deleted partition that is still there after a restart follows log.segment.delete.delay.ms."""
+
+import struct
+from pathlib import Path
+
+import harness
+import pytest
+import wire
+
+DELAY = "log.segment.delete.delay.ms"
+DELETE_TOPICS = 20
+
+
+def check_configured_delay_applies(broker):
+    def leftovers():
+        return list(Path(broker.dirs[0]).glob("t-0.*-delete"))
+
+    with wire.Connection(broker.port) as connection:
+        wire.create_topic(connection, "t", 1)
+        harness.wait_until(lambda: wire.is_served(connection, "t", 0), "a leader")
+        connection.call(DELETE_TOPICS, 1, struct.pack(">i", 1) + wire.string("t") + struct.pack(">i", 60_000))
+    harness.wait_until(leftovers, "the renamed directory")
+    broker.stop()
+    assert leftovers()
+
+    broker.overrides |= {DELAY: "100", "log.initial.task.delay.ms": "100"}
+    broker.start()
+    # The default delay is a minute.
+    harness.wait_until(lambda: not leftovers(), "the deletion", 45)
+
+
+def test_cordwood_uses_the_configured_delay(start_broker):
+    check_configured_delay_applies(start_broker(settings={DELAY: "3600000"}))
+
+
+@pytest.mark.kafka
+@pytest.mark.long
+def test_kafka_uses_the_configured_delay(tmp_path):
+    with harness.Kafka(str(tmp_path), overrides={DELAY: "3600000"}).format(release="4.4").start() as kafka:
+        check_configured_delay_applies(kafka)
