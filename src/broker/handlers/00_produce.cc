@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "base/prefetch.h"
+#include "base/threads/prefetch.h"
 #include "base/threads/spares.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "base/prefetch.h"
+#include "base/threads/prefetch.h"
 #include "io/mapping_guard.h"
 #include "storage/full_disk.h"
 

@@ -7,7 +7,7 @@
 #include <atomic>
 #include <utility>
 
-#include "base/prefetch.h"
+#include "base/threads/prefetch.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/directory_files.h"
 #include "storage/log/log_parts.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/prefetch.h"
+#include "base/threads/prefetch.h"
 #include "storage/directory_files.h"
 #include "storage/segment/open_files.h"
 #include "storage/segment/segment_file_name.h"

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <span>
 
 namespace cordwood {
 
@@ -9,7 +10,7 @@ namespace cordwood {
 template <class T>
 void prefetch(const T& object) {
   constexpr std::size_t kCacheLineBytes = 64;
-  const char* const start = static_cast<const char*>(static_cast<const void*>(&object));
+  const std::byte* const start = std::as_bytes(std::span(&object, 1)).data();
   for (std::size_t at = 0; at < sizeof(T); at += kCacheLineBytes) __builtin_prefetch(start + at);
   __builtin_prefetch(start + sizeof(T) - 1);
   // g++ takes a function that only prefetches for one without effect, and would remove the calls.
