@@ -21,7 +21,7 @@ def consumer(broker, group, topic, *properties):
     properties = [f"session.timeout.ms={SESSION_SECONDS * 1000}", "heartbeat.interval.ms=100", *properties]
     words = ["--group", group, "--topic", topic, "--from-beginning", "--max-messages", str(len(LINES)), "--timeout-ms", "60000",
              *(f"--command-property={one}" for one in properties)]
-    with subprocess.Popen(command(broker, "console-consumer", *words), stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as process:
+    with subprocess.Popen(command(broker, "console-consumer", *words), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
         try:
             check_equal(process.stdout.readline(), LINES[0], f"the first line of {topic} in the group {group}")
             yield process
@@ -35,13 +35,17 @@ def describe(broker, group, view):
 
 
 def stalled_readers(broker):
-    with consumer(broker, "patient", "long") as patient, consumer(broker, "impatient", "long", "max.poll.interval.ms=1000"):
+    with consumer(broker, "patient", "long") as patient, consumer(broker, "impatient", "long", "max.poll.interval.ms=1000") as impatient:
         before = describe(broker, "patient", "--members")
         check(before, "nobody is a member")
         time.sleep(SESSION_SECONDS * 1.5)
         check_equal(describe(broker, "patient", "--members"), before, "members after a session's time")
         harness.wait_until(lambda: describe(broker, "impatient", "--members") == [], "the member to leave after max.poll.interval.ms")
         check_equal(patient.stdout.readlines(), LINES[1:], "the other lines")
+        warning = "consumer poll timeout has expired"
+        check_equal(patient.stderr.read().count(warning), 0, "warnings within max.poll.interval.ms")
+        impatient.kill()
+        check_equal(impatient.stderr.read().count(warning), 1, "warnings after max.poll.interval.ms")
         check_equal([row["committedOffset"] for row in describe(broker, "patient", "--offsets")], [len(LINES)], "committed")
 
 

@@ -14,6 +14,7 @@
 #include "cli/console/message_formatter.h"
 #include "cli/support/watched_output.h"
 #include "client/consumer/consumer.h"
+#include "client/consumer/log_truncation.h"
 
 namespace cordwood::cli {
 namespace {
@@ -293,12 +294,7 @@ class RecordPrinter {
       if (mistake_) return mistake_;
       if (session_.interrupted || session_.out.failed()) break;
       if (!got) {
-        const client::Failure& failure = got.error();
-        // The protocol has no code for it, as no broker says it.
-        const bool has_no_position = failure.message.starts_with("Undefined offset with no reset policy");
-        end_with(has_no_position ? fmt::format("org.apache.kafka.clients.consumer.NoOffsetForPartitionException: {}",
-                                               failure.message)
-                                 : client::to_java(failure));
+        end_with(exception_of(got.error()));
         break;
       }
       if (*got == 0 && timeout_ms && session_.clock.monotonic() >= until) {
@@ -314,6 +310,17 @@ class RecordPrinter {
 
  private:
   bool is_enough() const { return most_ && count_ >= *most_; }
+
+  // Errors that the consumer finds by itself have no code in the protocol.
+  static std::string exception_of(const client::Failure& failure) {
+    if (failure.message.starts_with("Undefined offset with no reset policy")) {
+      return "org.apache.kafka.clients.consumer.NoOffsetForPartitionException: " + failure.message;
+    }
+    if (failure.message.starts_with(client::kTruncationMessage)) {
+      return "org.apache.kafka.clients.consumer.LogTruncationException: " + failure.message;
+    }
+    return client::to_java(failure);
+  }
 
   void end_with(std::string_view exception) {
     log_line(session_, Level::error, "Error processing message, terminating consumer process: ", kLogger);

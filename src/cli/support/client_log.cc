@@ -83,6 +83,16 @@ void ConsumerLog::commit_denied(const client::Failure& failure) {
   session_.err.flush();
 }
 
+void ConsumerLog::poll_interval_exceeded() {
+  log_line(session_, Level::warn,
+           fmt::format("[{}] consumer poll timeout has expired. The output was blocked for longer than "
+                       "max.poll.interval.ms, so the consumer gives up its partitions and may print records again. "
+                       "Read the output sooner, or increase that setting.",
+                       who()),
+           "org.apache.kafka.clients.consumer.internals.ConsumerCoordinator");
+  session_.err.flush();
+}
+
 void ConsumerLog::member_failed(const client::MemberIdentity& member, const client::Failure& failure) {
   std::string who = this->who();
   if (member.instance_id) who.insert(who.find(' '), fmt::format(" instanceId={},", *member.instance_id));

@@ -52,6 +52,7 @@ class ConsumerLog : public LoggingConnections<client::ConsumerListener> {
   void member_failed(const client::MemberIdentity& member, const client::Failure& failure) override;
   void read_denied(const TopicPartition& partition) override;
   void commit_denied(const client::Failure& failure) override;
+  void poll_interval_exceeded() override;
   void position_reset(const TopicPartition&, Offset) override {}
   void partitions_assigned(const std::vector<TopicPartition>&) override {}
   void partitions_revoked(const std::vector<TopicPartition>&) override {}

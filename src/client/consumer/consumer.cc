@@ -8,6 +8,7 @@
 
 #include "base/text/java_order.h"
 #include "client/consumer/consumer_group_member.h"
+#include "client/consumer/log_truncation.h"
 #include "protocol/messages/list_offsets.h"
 #include "record/batch.h"
 #include "record/control_record.h"
@@ -76,6 +77,7 @@ void Consumer::place(State& state, Offset at, std::int32_t leader_epoch) {
   state.position = at;
   state.leader_epoch = leader_epoch;
   state.fetch_position = at;
+  state.validated_epoch = -1;
   state.reset.reset();
   state.committed_unknown = false;
   state.fetched.clear();
@@ -317,6 +319,60 @@ Outcome<Nothing> Consumer::update_positions(MonotonicNs deadline) {
   return Nothing{};
 }
 
+Outcome<Nothing> Consumer::validate_positions() {
+  const MonotonicNs now = clock_.monotonic();
+  std::map<std::int32_t, Positions> by_leader;
+  for (const auto& [partition, state] : states_) {
+    const std::int32_t current_epoch = known_.leader_epoch_of(partition);
+    if (!state.position || state.validated_epoch == current_epoch || state.not_before > now) continue;
+    const Node* leader = known_.leader_of(partition);
+    if (leader == nullptr) continue;
+    const Position position{*state.position, state.leader_epoch};
+    if (position.leader_epoch < 0 || position.leader_epoch >= current_epoch) {
+      place_validated(partition, position);
+    } else if (!requests_.contains(leader->id)) {
+      by_leader[leader->id][partition] = position;
+    }
+  }
+  for (const auto& [node, positions] : by_leader) TRY(validate_with_leader(node, positions));
+  return Nothing{};
+}
+
+Outcome<Nothing> Consumer::validate_with_leader(std::int32_t node, const Positions& positions) {
+  const auto checks = [&]() -> Outcome<std::map<TopicPartition, PositionCheck>> {
+    Link* link = TRY(links_.to(known_.nodes.at(node)));
+    return check_for_truncation(*link, known_, positions);
+  }();
+  if (!checks) {
+    const ErrorCode code = checks.error().code;
+    if (is_authentication_failure(code) || code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) return checks.error();
+    links_.drop(node);
+  }
+  for (const auto& [partition, position] : positions) {
+    if (!checks || !checks->contains(partition)) {
+      states_.at(partition).not_before = clock_.monotonic() + to_ns(options_.retry_backoff);
+      metadata_wanted_ = true;
+    } else if (const PositionCheck& check = checks->at(partition); !check.is_truncated) {
+      place_validated(partition, position);
+    } else if (options_.reset == OffsetReset::none) {
+      return truncation_failure(partition, check);
+    } else if (check.divergence) {
+      place_validated(partition, *check.divergence);
+      listener_.position_reset(partition, check.divergence->offset);
+    } else {
+      seek_by_reset(partition, options_.reset);
+    }
+  }
+  return Nothing{};
+}
+
+// This also discards the batches that were fetched ahead, because the new leader may not have them.
+void Consumer::place_validated(const TopicPartition& partition, const Position& position) {
+  State& state = states_.at(partition);
+  place(state, position.offset, position.leader_epoch);
+  state.validated_epoch = known_.leader_epoch_of(partition);
+}
+
 // As ListOffsets takes it.
 std::int64_t Consumer::timestamp_of(OffsetReset reset) const {
   if (reset != OffsetReset::by_duration) return reset == OffsetReset::earliest ? kEarliest : kLatest;
@@ -406,7 +462,7 @@ Outcome<Nothing> Consumer::send_fetches() {
       if (known_.topics.contains(partition.topic)) metadata_wanted_ = true;
       continue;
     }
-    if (requests_.contains(source->id)) continue;
+    if (requests_.contains(source->id) || state.validated_epoch != known_.leader_epoch_of(partition)) continue;
     if (const MonotonicNs throttled_until = links_.throttled_until(source->id); throttled_until > now) {
       state.not_before = throttled_until;
       continue;
@@ -601,7 +657,10 @@ Outcome<bool> Consumer::hand_out_batches(const TopicPartition& partition, State&
       if (!walked) return damaged(partition, *state.position, walked.error().message());
     }
     if (stopped) return false;
-    state.position = std::max(*state.position, header.next_offset());
+    if (header.next_offset() > *state.position) {
+      state.position = header.next_offset();
+      state.leader_epoch = header.partition_leader_epoch;
+    }
     fetched.batches = fetched.batches.subspan(batch.bytes().size());
   }
   return true;
@@ -639,6 +698,7 @@ DurationMs Consumer::until_due(MonotonicNs deadline) const {
 
 Outcome<std::int64_t> Consumer::poll(DurationMs patience, const Visitor& visit) {
   const MonotonicNs deadline = clock_.monotonic() + to_ns(patience);
+  has_reported_slow_poll_ = false;
   for (;;) {
     TRY(update_metadata(deadline));
     if (subscribed_) TRY(update_group(deadline));
@@ -647,6 +707,7 @@ Outcome<std::int64_t> Consumer::poll(DurationMs patience, const Visitor& visit) 
       commit(left_ms(deadline - clock_.monotonic()));
     }
     TRY(update_positions(deadline));
+    TRY(validate_positions());
     TRY(send_fetches());
     std::int64_t count = TRY(hand_out(visit));
     metrics_.records_consumed += count;
@@ -687,6 +748,7 @@ void Consumer::stay_in_group(DurationMs held_up) {
     member_->keep_alive(deadline);
   } else if (member_->descriptor().fd < 0) {
     member_->leave(deadline);
+    if (!std::exchange(has_reported_slow_poll_, true)) listener_.poll_interval_exceeded();
   }
 }
 

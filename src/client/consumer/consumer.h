@@ -65,6 +65,8 @@ class ConsumerListener : public MembershipListener {
   virtual void read_denied(const TopicPartition& /*partition*/) {}
   // The client is not authorized to commit its positions, so the next member will read the same records again.
   virtual void commit_denied(const Failure& /*failure*/) {}
+  // Consumer::stay_in_group() has stopped the heartbeats. Called on its thread, at most once per poll.
+  virtual void poll_interval_exceeded() {}
 };
 
 // Views live until the visitor returns.
@@ -130,6 +132,7 @@ class Consumer {
     std::optional<Offset> position;  // of the next record to hand out
     std::int32_t leader_epoch = -1;  // of the record before it
     Offset fetch_position{0};        // of the next record to ask for
+    std::int32_t validated_epoch = -1;  // of the leader whose log is known to contain the position (KIP-320)
     std::optional<OffsetReset> reset;
     bool committed_unknown = false;  // the group's committed offset must be asked for first
     bool under_way = false;
@@ -150,6 +153,10 @@ class Consumer {
   void drop_partitions(const std::vector<TopicPartition>& partitions);
   Outcome<Nothing> take_assignment(const std::vector<TopicPartition>& partitions);
   Outcome<Nothing> update_positions(MonotonicNs deadline);
+  // A partition is fetched from a new leader only after this has checked its position for a truncation.
+  Outcome<Nothing> validate_positions();
+  Outcome<Nothing> validate_with_leader(std::int32_t node, const Positions& positions);
+  void place_validated(const TopicPartition& partition, const Position& position);
   std::vector<std::string> without_position() const;
   Outcome<Nothing> reset_positions(std::int32_t node, const std::vector<TopicPartition>& partitions);
   std::int64_t timestamp_of(OffsetReset reset) const;
@@ -181,6 +188,7 @@ class Consumer {
   std::vector<std::string> topics_;
   std::function<bool(std::string_view)> wanted_;
   bool subscribed_ = false;
+  bool has_reported_slow_poll_ = false;
   ConsumerMetrics metrics_;
   Lookup known_;
   MonotonicNs learnt_{0};
