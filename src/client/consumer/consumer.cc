@@ -322,55 +322,85 @@ Outcome<Nothing> Consumer::update_positions(MonotonicNs deadline) {
 Outcome<Nothing> Consumer::validate_positions() {
   const MonotonicNs now = clock_.monotonic();
   std::map<std::int32_t, Positions> by_leader;
-  for (const auto& [partition, state] : states_) {
-    const std::int32_t current_epoch = known_.leader_epoch_of(partition);
-    if (!state.position || state.validated_epoch == current_epoch || state.not_before > now) continue;
+  for (auto& [partition, state] : states_) {
+    if (!state.position || state.under_way || state.not_before > now) continue;
     const Node* leader = known_.leader_of(partition);
-    if (leader == nullptr) continue;
-    const Position position{*state.position, state.leader_epoch};
-    if (position.leader_epoch < 0 || position.leader_epoch >= current_epoch) {
-      place_validated(partition, position);
+    const std::int32_t current_epoch = known_.leader_epoch_of(partition);
+    if (leader == nullptr || state.validated_epoch == current_epoch) continue;
+    // This discards the batches that were fetched ahead, because the new leader may not have them.
+    place(state, *state.position, state.leader_epoch);
+    if (state.leader_epoch < 0 || state.leader_epoch >= current_epoch) {
+      state.validated_epoch = current_epoch;
+    } else if (const MonotonicNs throttled_until = links_.throttled_until(leader->id); throttled_until > now) {
+      state.not_before = throttled_until;
     } else if (!requests_.contains(leader->id)) {
-      by_leader[leader->id][partition] = position;
+      by_leader[leader->id][partition] = {*state.position, state.leader_epoch};
     }
   }
-  for (const auto& [node, positions] : by_leader) TRY(validate_with_leader(node, positions));
+  for (const auto& [node, positions] : by_leader) TRY(send_validation(node, positions));
   return Nothing{};
 }
 
-Outcome<Nothing> Consumer::validate_with_leader(std::int32_t node, const Positions& positions) {
-  const auto checks = [&]() -> Outcome<std::map<TopicPartition, PositionCheck>> {
-    Link* link = TRY(links_.to(known_.nodes.at(node)));
-    return check_for_truncation(*link, known_, positions);
-  }();
-  if (!checks) {
-    const ErrorCode code = checks.error().code;
-    if (is_authentication_failure(code) || code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) return checks.error();
-    links_.drop(node);
+Outcome<Nothing> Consumer::send_validation(std::int32_t node, const Positions& positions) {
+  auto link = links_.to(known_.nodes.at(node));
+  if (!link && is_authentication_failure(link.error().code)) return link.error();
+  const auto version = link ? (*link)->version_for<protocol::OffsetForLeaderEpochRequest>() : std::nullopt;
+  if (link && version.value_or(0) < kMinEpochRequestVersion) {
+    for (const auto& [partition, position] : positions) {
+      states_.at(partition).validated_epoch = known_.leader_epoch_of(partition);
+    }
+    return Nothing{};
   }
+  Request& request = requests_[node];
+  request.version = version.value_or(0);
+  request.sent = clock_.monotonic();
   for (const auto& [partition, position] : positions) {
-    if (!checks || !checks->contains(partition)) {
-      states_.at(partition).not_before = clock_.monotonic() + to_ns(options_.retry_backoff);
-      metadata_wanted_ = true;
-    } else if (const PositionCheck& check = checks->at(partition); !check.is_truncated) {
-      place_validated(partition, position);
-    } else if (options_.reset == OffsetReset::none) {
-      return truncation_failure(partition, check);
-    } else if (check.divergence) {
-      place_validated(partition, *check.divergence);
-      listener_.position_reset(partition, check.divergence->offset);
-    } else {
-      seek_by_reset(partition, options_.reset);
-    }
+    states_.at(partition).under_way = true;
+    request.partitions[partition] = states_.at(partition).seek_count;
+    request.validated_epochs[partition] = known_.leader_epoch_of(partition);
   }
+  if (!link || !(*link)->connection().send(epoch_request_for(known_, positions), request.version)) link_lost(node);
   return Nothing{};
 }
 
-// This also discards the batches that were fetched ahead, because the new leader may not have them.
-void Consumer::place_validated(const TopicPartition& partition, const Position& position) {
-  State& state = states_.at(partition);
-  place(state, position.offset, position.leader_epoch);
-  state.validated_epoch = known_.leader_epoch_of(partition);
+Outcome<Nothing> Consumer::receive_validation(std::int32_t node, Link& link) {
+  auto response = link.receive<protocol::OffsetForLeaderEpochResponse>(requests_.at(node).version);
+  if (!response) {
+    link_lost(node);
+    return Nothing{};
+  }
+  const Request request = std::move(requests_.at(node));
+  requests_.erase(node);
+  std::set<TopicPartition> unmoved;
+  for (const auto& [partition, seek_count] : request.partitions) {
+    const auto state = states_.find(partition);
+    if (state == states_.end()) continue;
+    state->second.under_way = false;
+    if (state->second.seek_count == seek_count) unmoved.insert(partition);
+  }
+  for (const auto& topic : (*response)->topics) {
+    for (const auto& end : topic.partitions) {
+      const TopicPartition partition{topic.topic, {end.partition}};
+      if (end.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) return topic_denied(topic.topic);
+      if (end.error_code != ErrorCode::NONE || unmoved.erase(partition) == 0) continue;
+      State& state = states_.at(partition);
+      const PositionCheck check = compare_with_epoch_end(*state.position, end);
+      if (check.is_truncated && options_.reset == OffsetReset::none) return truncation_failure(partition, check);
+      if (check.divergence) {
+        place(state, check.divergence->offset, check.divergence->leader_epoch);
+        listener_.position_reset(partition, check.divergence->offset);
+      } else if (check.is_truncated) {
+        seek_by_reset(partition, options_.reset);
+      }
+      state.validated_epoch = request.validated_epochs.at(partition);
+    }
+  }
+  // The leader has failed or omitted the remaining partitions.
+  for (const TopicPartition& partition : unmoved) {
+    states_.at(partition).not_before = clock_.monotonic() + to_ns(options_.retry_backoff);
+    metadata_wanted_ = true;
+  }
+  return Nothing{};
 }
 
 // As ListOffsets takes it.
@@ -527,6 +557,7 @@ Outcome<Nothing> Consumer::receive(std::int32_t node) {
   Link* link = links_.find(node);
   auto found = requests_.find(node);
   if (link == nullptr || found == requests_.end()) return Nothing{};
+  if (!found->second.validated_epochs.empty()) return receive_validation(node, *link);
   auto answer = link->receive<protocol::FetchResponse>(found->second.version);
   if (!answer) {
     link_lost(node);
@@ -683,13 +714,13 @@ Outcome<std::int64_t> Consumer::hand_out(const Visitor& visit) {
   return count;
 }
 
-DurationMs Consumer::until_due(MonotonicNs deadline) const {
+DurationMs Consumer::until_due(MonotonicNs deadline, MonotonicNs last_attempt) const {
   MonotonicNs due = deadline;
   if (metadata_wanted_) due = std::min(due, next_metadata_);
   if (subscribed_) due = std::min(due, member_->due());
   if (options_.auto_commit && subscribed_) due = std::min(due, next_commit_);
   for (const auto& [partition, state] : states_) {
-    if (!state.under_way && state.not_before.value > 0)
+    if (!state.under_way && state.not_before > last_attempt)
       due = std::min(due, std::max(state.not_before, clock_.monotonic() + to_ns({1})));
   }
   constexpr DurationMs kLongest{1'000};  // time-outs of requests are looked at in between
@@ -706,6 +737,7 @@ Outcome<std::int64_t> Consumer::poll(DurationMs patience, const Visitor& visit) 
       next_commit_ = clock_.monotonic() + to_ns(options_.auto_commit_interval);
       commit(left_ms(deadline - clock_.monotonic()));
     }
+    const MonotonicNs last_attempt = clock_.monotonic();
     TRY(update_positions(deadline));
     TRY(validate_positions());
     TRY(send_fetches());
@@ -721,7 +753,7 @@ Outcome<std::int64_t> Consumer::poll(DurationMs patience, const Visitor& visit) 
       descriptors.push_back(link == nullptr ? Awaited{} : link->connection().awaited());
     }
     if (subscribed_) descriptors.push_back(member_->descriptor());
-    std::vector<bool> readable = wait_readable(descriptors, until_due(deadline));
+    std::vector<bool> readable = wait_readable(descriptors, until_due(deadline, last_attempt));
     for (std::size_t i = 0; i < nodes.size(); ++i) {
       if (readable[i]) TRY(receive(nodes[i]));
     }

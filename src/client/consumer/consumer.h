@@ -145,6 +145,8 @@ class Consumer {
     std::int16_t version = 0;
     MonotonicNs sent{0};
     std::map<TopicPartition, std::uint64_t> partitions;  // with their seek_count
+    // Empty for a fetch. For OffsetForLeaderEpoch, the current leader epochs that it was sent with.
+    std::map<TopicPartition, std::int32_t> validated_epochs;
   };
 
   Outcome<Nothing> update_metadata(MonotonicNs deadline);
@@ -155,8 +157,8 @@ class Consumer {
   Outcome<Nothing> update_positions(MonotonicNs deadline);
   // A partition is fetched from a new leader only after this has checked its position for a truncation.
   Outcome<Nothing> validate_positions();
-  Outcome<Nothing> validate_with_leader(std::int32_t node, const Positions& positions);
-  void place_validated(const TopicPartition& partition, const Position& position);
+  Outcome<Nothing> send_validation(std::int32_t node, const Positions& positions);
+  Outcome<Nothing> receive_validation(std::int32_t node, Link& link);
   std::vector<std::string> without_position() const;
   Outcome<Nothing> reset_positions(std::int32_t node, const std::vector<TopicPartition>& partitions);
   std::int64_t timestamp_of(OffsetReset reset) const;
@@ -175,7 +177,8 @@ class Consumer {
   TopicLayout layout_of(const std::vector<std::string>& topics) const;
   TopicLayout layout_to_share(const std::vector<std::string>& topics);
   std::vector<std::string> topics_to_watch() const;
-  DurationMs until_due(MonotonicNs deadline) const;
+  // A backoff that ended by `last_attempt` has had its retry, and is not due again.
+  DurationMs until_due(MonotonicNs deadline, MonotonicNs last_attempt) const;
   void look_at_topics();
   std::map<TopicPartition, Position> positions() const;
 

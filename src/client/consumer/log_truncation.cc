@@ -2,20 +2,13 @@
 
 #include <fmt/format.h>
 
-#include <cstdint>
 #include <string>
 
-#include "protocol/messages/offset_for_leader_epoch.h"
-
 namespace cordwood::client {
-namespace {
 
 using protocol::ErrorCode;
 using protocol::OffsetForLeaderEpochRequest;
 using protocol::OffsetForLeaderEpochResponse;
-
-// Brokers without this version authorize the request only for other brokers.
-constexpr std::int16_t kMinEpochRequestVersion = 3;
 
 OffsetForLeaderEpochRequest epoch_request_for(const Lookup& metadata, const Positions& positions) {
   OffsetForLeaderEpochRequest request;
@@ -36,27 +29,6 @@ PositionCheck compare_with_epoch_end(Offset position, const OffsetForLeaderEpoch
   if (end.end_offset < 0 || end.leader_epoch < 0) return {.is_truncated = true, .divergence = std::nullopt};
   if (position.value <= end.end_offset) return {};
   return {.is_truncated = true, .divergence = Position{Offset{end.end_offset}, end.leader_epoch}};
-}
-
-}  // namespace
-
-Outcome<std::map<TopicPartition, PositionCheck>> check_for_truncation(Link& leader, const Lookup& metadata,
-                                                                      const Positions& positions) {
-  std::map<TopicPartition, PositionCheck> checks;
-  if (leader.version_for<OffsetForLeaderEpochRequest>().value_or(0) < kMinEpochRequestVersion) {
-    for (const auto& [partition, position] : positions) checks[partition] = {};
-    return checks;
-  }
-  const auto response = TRY(leader.ask<OffsetForLeaderEpochResponse>(epoch_request_for(metadata, positions)));
-  for (const auto& topic : response->topics) {
-    for (const auto& end : topic.partitions) {
-      if (end.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) return topic_denied(topic.topic);
-      const auto found = positions.find({topic.topic, {end.partition}});
-      if (found == positions.end() || end.error_code != ErrorCode::NONE) continue;
-      checks[found->first] = compare_with_epoch_end(found->second.offset, end);
-    }
-  }
-  return checks;
 }
 
 Failure truncation_failure(const TopicPartition& partition, const PositionCheck& check) {
