@@ -141,7 +141,7 @@ Result<void> PosixFile::write_at(FilePosition position, BytesView bytes) {
     bytes = bytes.subspan(static_cast<std::size_t>(written));
     position += ByteCount{written};
   }
-  cache_.note_write(start, position);
+  note_write(start, position);
   return {};
 }
 
@@ -177,8 +177,17 @@ Result<void> PosixFile::write_at(FilePosition position, std::span<const BytesVie
       }
     }
   }
-  cache_.note_write(position, FilePosition{at});
+  note_write(position, FilePosition{at});
   return {};
+}
+
+void PosixFile::note_write(FilePosition from, FilePosition to) {
+  cache_.note_write(from, to);
+  if (was_written_.load(std::memory_order_relaxed)) return;
+  was_written_.store(true, std::memory_order_relaxed);
+  // With the default mount option relatime, the first read after each write updates the access time. On ext4 that doubles
+  // the cost of a tailing consumer's read. Only the file's owner may set the flag, and failure only loses that gain.
+  if (const int flags = ::fcntl(fd_.get(), F_GETFL); flags >= 0) ::fcntl(fd_.get(), F_SETFL, flags | O_NOATIME);
 }
 
 Result<ByteCount> PosixFile::size() const {

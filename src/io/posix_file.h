@@ -1,6 +1,7 @@
 // io/posix_file.h — an open file, a mapping and a lock of the real file system. Private to io/.
 #pragma once
 
+#include <atomic>
 #include <string_view>
 #include <utility>
 
@@ -59,7 +60,10 @@ class PosixFile final : public File {
   void start_writeback() override;
 
  private:
+  void note_write(FilePosition from, FilePosition to);
+
   UniqueFd fd_;
+  std::atomic<bool> was_written_ = false;
   Path path_;
   mutable PageCacheProbe cache_;
 };

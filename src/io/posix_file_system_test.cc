@@ -63,6 +63,23 @@ TEST(PosixFileSystem, ReportsTheModificationTime) {
   EXPECT_EQ(fs.status(dir / "a")->modified.value, 1'700'000'000'123);
 }
 
+TEST(PosixFileSystem, StopsUpdatingTheAccessTimeOnceItHasWritten) {
+  PosixFileSystem fs;
+  const TemporaryDirectory dir;
+  const auto updates_access_time = [](const File& file) { return (::fcntl(file.native_fd(), F_GETFL) & O_NOATIME) == 0; };
+  const auto plain = fs.open(dir / "a", OpenMode::create).value();
+  const auto gathering = fs.open(dir / "a", OpenMode::read_write).value();
+  const auto reading = fs.open(dir / "a", OpenMode::read_write).value();
+  plain->write_at({0}, as_bytes("a")).value();
+  gathering->write_at({1}, std::vector{as_bytes("b"), as_bytes("c")}).value();
+  ByteVector read(3);
+  reading->read_at({0}, read).value();
+  EXPECT_EQ(as_text(read), "abc");
+  EXPECT_FALSE(updates_access_time(*plain));
+  EXPECT_FALSE(updates_access_time(*gathering));
+  EXPECT_TRUE(updates_access_time(*reading));
+}
+
 TEST(PosixFileSystem, SetsTheModificationTime) {
   PosixFileSystem fs;
   TemporaryDirectory dir;

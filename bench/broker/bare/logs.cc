@@ -61,7 +61,7 @@ Result<void> Topics::create(const std::string& name, std::int32_t partitions, Du
   topic->id = {1, ++created_};
   while (std::ssize(topic->logs) < partitions) {
     const std::filesystem::path path = file_of(name, topic->logs.size());
-    net::UniqueFd file(::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0644));
+    net::UniqueFd file(::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOATIME, 0644));
     if (!file.valid()) return Error{Errc::io, "cannot create " + path.string(), errno};
     ::posix_fadvise(file.get(), 0, 0, POSIX_FADV_SEQUENTIAL);  // as Cordwood does for cold reads
     if (durability == Durability::disk) topic->flushers.emplace_back(file.get());
