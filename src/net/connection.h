@@ -182,7 +182,7 @@ class Connection final : public EventLoop::Handler {
   MonotonicNs last_activity_;
   std::uint64_t sequence_ = 0;    // of the request handed over last
   std::vector<Awaited> awaited_;  // of the last requests up to that one: their answers, as far as they came
-  std::unique_ptr<protocol::Frame> held_;  // read ahead, but not of the API that is pipelined
+  std::unique_ptr<protocol::Frame> held_;  // read ahead, but neither pipelined nor able to join the last request
   std::unique_ptr<SaslLimits> login_;      // null once the client has authenticated
   std::unique_ptr<LastRequest> last_request_;  // set by close_after()
   std::int64_t turn_left_ = 0;    // bytes that this drive() may still move

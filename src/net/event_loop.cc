@@ -60,6 +60,7 @@ void EventLoop::enqueue(BoundFunction function, StandIn stand_in) {
     MutexLock lock(mu_);
     if (closed_) return;
     posted_.push_back(std::move(function));
+    may_run_last_post_early_ = has_stand_in;
     must_wake = !wake_written_ && !on_loop_thread();
     // A second function wakes this loop after all, so that larger amounts of work stay on their own core.
     if (must_wake && has_stand_in && posted_.size() == 1) {
@@ -155,8 +156,6 @@ void EventLoop::run() {
   thread_.store(std::this_thread::get_id(), std::memory_order_relaxed);
   while (!stopping_.load(std::memory_order_acquire)) {
     turn(INT64_MAX);
-    idle_loop = nullptr;
-    if (EventLoop* other = std::exchange(stands_in_for_, nullptr); other && other->run_as_stand_in()) other->wake();
     iteration_end_ = clock_.monotonic();
     if (const std::optional<Wakeups> wakeups = load_.update(iteration_end_)) set_wakeups(*wakeups);
   }
@@ -258,8 +257,25 @@ std::size_t EventLoop::turn(std::int64_t wait_at_most_ms) {
   }
   ran += run_all();
 
+  // This comes before the loop's own responses, so that a record reaches its consumer as early as possible.
+  if (idle_loop == this) ran += run_follow_up();
+  if (EventLoop* other = std::exchange(stands_in_for_, nullptr); other && other->run_as_stand_in()) other->wake();
+
   std::swap(running_, deferred_);
   return ran + run_all();
+}
+
+std::size_t EventLoop::run_follow_up() {
+  idle_loop = nullptr;
+  {
+    MutexLock lock(mu_);
+    if (posted_.size() != 1 || !may_run_last_post_early_) return 0;
+    std::swap(running_, posted_);
+  }
+  const std::ptrdiff_t deferred_earlier = std::ssize(deferred_);
+  const std::size_t ran = run_all();
+  std::ranges::rotate(deferred_, deferred_.begin() + deferred_earlier);
+  return ran;
 }
 
 std::size_t EventLoop::run_all() {

@@ -57,8 +57,9 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   void defer(std::function<void()> function);
 
   // Lets loops with the same `group` stand in for each other. If a mostly idle loop calls post_bound() of a sleeping one,
-  // it runs that function itself after its own iteration, which is faster than waking a thread. Meanwhile it counts as
-  // the other loop's thread. Call this before run(), and destroy no loop of the group while another is running.
+  // it runs that function before its own deferred ones, which is faster than waking a thread. Meanwhile it counts as
+  // the other loop's thread. A single function that it passes to its own post_bound() runs at the same point.
+  // Call this before run(), and destroy no loop of the group while another is running.
   void join_group(const void* group) { group_ = group; }
   // A loop is mostly idle if it has slept this long, and a single event has woken it.
   static constexpr DurationNs kIdleSleep{200'000};
@@ -99,6 +100,8 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   void enqueue(BoundFunction function, StandIn stand_in);
   // Runs the posted function on the calling thread, if this loop sleeps. Returns whether this loop must be woken.
   bool run_as_stand_in();
+  // Runs a single function that this idle loop has posted to itself, and moves what it defers to the front of deferred_.
+  std::size_t run_follow_up();
   std::size_t run_due_timers();
   // Runs and empties running_.
   std::size_t run_all();
@@ -116,7 +119,7 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   std::mutex work_mu_;  // not a Mutex, because the analysis cannot follow a conditional release
   SpareStore* spares_ = nullptr;  // of the thread in run(), and null outside of it
   MonotonicNs iteration_end_;
-  EventLoop* stands_in_for_ = nullptr;  // after this iteration
+  EventLoop* stands_in_for_ = nullptr;  // in this iteration
 
   std::vector<Watch> watches_;
   std::vector<std::uint32_t> free_watches_;
@@ -127,6 +130,7 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   std::vector<BoundFunction> posted_ GUARDED_BY(mu_);
   TimerHeap timers_ GUARDED_BY(mu_);
   bool wake_written_ GUARDED_BY(mu_) = false;
+  bool may_run_last_post_early_ GUARDED_BY(mu_) = false;  // it came from post_bound() on an idle loop
   bool closed_ GUARDED_BY(mu_) = false;
 
   LoopLoad load_;

@@ -84,6 +84,26 @@ class StandIn : public ::testing::Test {
     EXPECT_EQ(done.thread(), poster.id);
   }
 
+  enum class Post { plain, bound };
+
+  // Imitates a produce on the poster's loop that completes a fetch on `target`. Both defer their responses.
+  std::string order_of_responses(RunningLoop& target, Post post, DurationMs idle) {
+    std::string order;
+    Witness fetched;
+    const auto fetch = [&] {
+      target.loop->defer([&] { order += "fetch "; });
+      target.loop->defer(fetched.function());
+    };
+    const auto produce = [&] {
+      poster.loop->defer([&] { order += "produce "; });
+      post == Post::bound ? target.loop->post_bound(BoundFunction(fetch)) : target.loop->post(fetch);
+    };
+    on_poster(produce, idle);
+    EXPECT_EQ(fetched.thread(), poster.id);
+    poster.wait_until_asleep();
+    return order;
+  }
+
   ManualClock clock;
   Witness witness;
   RunningLoop poster{clock, this};
@@ -99,6 +119,16 @@ TEST_F(StandIn, CountsAsTheLoopThreadAndRunsDeferredFunctions) {
   EXPECT_EQ(witness.thread(), poster.id);
   on_poster([&] { EXPECT_FALSE(sleeper.loop->on_loop_thread()); });
   poster.wait_until_asleep();
+}
+
+TEST_F(StandIn, ComesBeforeTheDeferredFunctionsOfItsOwnLoop) {
+  EXPECT_EQ(order_of_responses(sleeper, Post::bound, DurationMs{1}), "fetch produce ");
+}
+
+TEST_F(StandIn, AnIdleLoopTreatsItsOwnBoundPostTheSameWay) {
+  EXPECT_EQ(order_of_responses(poster, Post::bound, DurationMs{1}), "fetch produce ");
+  EXPECT_EQ(order_of_responses(poster, Post::bound, DurationMs{0}), "produce fetch ");
+  EXPECT_EQ(order_of_responses(poster, Post::plain, DurationMs{1}), "produce fetch ");
 }
 
 TEST_F(StandIn, UsesTheSparesOfTheSleepingLoop) {
