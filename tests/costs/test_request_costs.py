@@ -107,11 +107,11 @@ CASES = {
     "fetch_woken_from_other_loop": (woken_fetch, {"settings": TWO_LOOPS}, WOKEN | {"write": 1}),
     # An idle loop completes the fetch itself, and the other loop sleeps on.
     "fetch_woken_by_stand_in": (woken_fetch, {"settings": TWO_LOOPS, "idle_loops": True}, WOKEN | {"epoll_wait": 2}),
-    # It wakes the other loop after all if it has more to do.
+    # It does so before it starts the next request of the producer. The workload checks the order of the responses.
     "fetch_woken_with_further_request": (
         woken_fetch_with_further_request,
         {"settings": TWO_LOOPS},
-        WOKEN | {"write": 1, "pread64": 2, "sendto": 3},
+        WOKEN | {"epoll_wait": 2, "pread64": 2, "sendto": 3},
     ),
     "fetch_timeout": (expired_fetch, {}, EXPIRED),
     "fetch_timeout_session": (expired_fetch, {"session": True}, EXPIRED),

@@ -80,6 +80,9 @@ class Connection:
         assert not (check and error_codes(response)), response
         return response
 
+    def fileno(self):
+        return self._socket.fileno()
+
     def has_response(self):
         return bool(self._received) or unread_bytes(*reversed(self._ports)) > 0
 

@@ -4,6 +4,7 @@ import functools
 import gzip
 import itertools
 import random
+import select
 import struct
 
 import crc32c
@@ -242,13 +243,19 @@ def woken_fetch(broker, *, consumers=1, idle_loops=False, **options):
 def woken_fetch_with_further_request(broker):
     """One round: a produce request wakes a fetch, and another request follows it on the producer's connection."""
     producer = Producer(broker)
+    producer.append()  # The first append creates files on another thread.
     waiting, further = Consumer(producer), Consumer(producer)
     further.connection = producer.admin
 
     def run_round():
-        with broker.counting():
+        to_consumer, to_producer = waiting.connection.fileno(), producer.admin.fileno()
+        with select.epoll() as arrivals, broker.counting():
+            arrivals.register(to_producer, select.EPOLLIN)
+            arrivals.register(to_consumer, select.EPOLLIN)
             broker.deliver({waiting.connection: waiting.request()})
             broker.deliver({producer.admin: producer.request() + further.request()})
+            # epoll lists sockets in the order in which they became readable.
+            assert [fd for fd, _ in arrivals.poll(0)] == [to_consumer, to_producer]
         producer.receive(producer.admin)
         further.receive(1)
         waiting.receive(1)
