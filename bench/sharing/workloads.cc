@@ -180,14 +180,18 @@ class RecordWorkload final : public Workload {
       consumers_.emplace_back(connector_.connect(fmt::format("client-{}", i)), topic_id,
                               (i + options.consumer_shift) % options.partitions);
     }
+    if (options.consumer_shift == 0 || records_per_round_ != 1) return;
+    // These consumers would move to their producers' loops. A connection stays while it has a request in progress.
+    for (Consumer& consumer : consumers_) consumer.send(next_fetch_offset_);
+    ++next_fetch_offset_;
   }
 
   int run_round() override {
-    for (Consumer& consumer : consumers_) consumer.send(end_offset_);
+    for (Consumer& consumer : consumers_) consumer.send(next_fetch_offset_);
     for (Producer& producer : producers_) producer.send(value_);
     for (Producer& producer : producers_) producer.receive();
     for (Consumer& consumer : consumers_) consumer.receive();
-    end_offset_ += records_per_round_;
+    next_fetch_offset_ += records_per_round_;
     return static_cast<int>(producers_.size() + consumers_.size());
   }
 
@@ -195,7 +199,7 @@ class RecordWorkload final : public Workload {
   Connector connector_;
   std::string value_;
   std::int64_t records_per_round_;  // in each partition
-  std::int64_t end_offset_ = 0;
+  std::int64_t next_fetch_offset_ = 0;
   std::vector<Producer> producers_;
   std::vector<Consumer> consumers_;
 };

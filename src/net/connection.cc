@@ -30,6 +30,10 @@ constexpr DurationMs kTimeToReadLastResponse{100};
 
 constexpr std::size_t kFrameSizeBytes = 4;
 
+bool has_file_range(const protocol::Payload& payload) {
+  return std::ranges::any_of(payload.pieces, [](const auto& piece) { return std::holds_alternative<FileRange>(piece); });
+}
+
 }  // namespace
 
 template <class Function>
@@ -90,7 +94,8 @@ Connection::Connection(ConnectionSet& set, std::uint64_t id, std::unique_ptr<Tra
       peer_(std::move(peer)),
       channel_(std::make_shared<ConnectionChannel>(set.loop(), *this)),
       reader_(set.pool(), set.budget(), set.settings().request_max_bytes),
-      writer_(set.shared_reads()) {}
+      writer_(set.shared_reads()),
+      affinity_(set.loop()) {}
 
 Connection::~Connection() {
   channel_->detach();
@@ -157,7 +162,15 @@ void Connection::drive() {
   driving_ = false;
   if (!over_) keep_leftover();
   set_.end_driving();
-  if (over_) set_.remove(id_);  // destroys this
+  if (over_) return set_.remove(id_);  // destroys this
+  if (affinity_.target() != nullptr && is_at_rest()) set_.move_to_target(*this);  // may destroy this
+}
+
+bool Connection::is_at_rest() const {
+  const bool has_input = reader_.inside_frame() || !leftover_.empty() || held_;
+  const bool has_output = !awaited_.empty() || writer_.busy();
+  const bool is_restricted = login_ || last_request_ || unmute_timer_ != 0;
+  return !has_input && !has_output && !is_restricted && !peer_shut_down_ && !reset_;
 }
 
 void Connection::drive_if_deferred() {
@@ -346,6 +359,8 @@ std::unique_ptr<protocol::Frame> Connection::merge(std::uint64_t sequence, std::
 
 void Connection::answer(std::uint64_t sequence, protocol::Payload payload) {
   set_.shared_reads().note_response(payload);
+  // Only readers follow their waker. A producer and the follower that completes its request would swap their loops.
+  affinity_.vote(has_file_range(payload) ? set_.loop().idle_poster() : nullptr);
   answered(sequence, std::move(payload));
 }
 

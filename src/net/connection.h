@@ -31,6 +31,7 @@
 #include "net/event_loop.h"
 #include "net/frame_reader.h"
 #include "net/payload_writer.h"
+#include "net/scheduling/loop_affinity.h"
 #include "net/transport.h"
 #include "protocol/exchange.h"
 
@@ -87,7 +88,8 @@ class Connection final : public EventLoop::Handler {
   // Begins to read. False when the loop has no room for it; the connection is then to be destroyed.
   bool open();
 
-  // Does all that can be done now. Destroys the connection when it is over: nobody touches it after this call.
+  // Does all that can be done now. Destroys the connection when it is over or moves to another loop, so the caller must
+  // not use it afterwards.
   void drive();
   // See ConnectionSet::drive_deferred(). Does nothing if the connection has been driven since.
   void drive_if_deferred();
@@ -113,6 +115,10 @@ class Connection final : public EventLoop::Handler {
   MonotonicNs last_activity() const { return last_activity_; }
 
   const std::shared_ptr<const protocol::Peer>& peer() const { return peer_; }
+
+  // For ConnectionSet::move_to_target(). After take_transport(), destroy the connection before the transport.
+  LoopAffinity& affinity() { return affinity_; }
+  std::unique_ptr<Transport> take_transport() { return std::move(transport_); }
 
  private:
   enum class Step { again, wait };
@@ -160,6 +166,8 @@ class Connection final : public EventLoop::Handler {
   Step end_after_last_request();
   Step end_for_bad_size();
   void keep_leftover();
+  // Whether the transport and the peer are its whole state, so that a new Connection could take over from here.
+  bool is_at_rest() const;
   void check_idle();
   void check_overdraft();
 
@@ -170,6 +178,7 @@ class Connection final : public EventLoop::Handler {
   std::shared_ptr<ConnectionChannel> channel_;
   FrameReader reader_;
   PayloadWriter writer_;
+  LoopAffinity affinity_;
   ByteVector leftover_;  // read, but belonging to frames that must wait
   std::size_t leftover_used_ = 0;  // so many of its first bytes have been consumed
   BytesView input_;      // what of the scratch or of leftover_ is not consumed; inside of drive() only

@@ -1,5 +1,6 @@
 #include "net/connection_set.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -26,12 +27,17 @@ ConnectionSet::~ConnectionSet() { close_all(); }
 
 void ConnectionSet::add(std::unique_ptr<Transport> transport, std::shared_ptr<const protocol::Peer> peer,
                         std::optional<SaslLimits> login) {
+  Connection& connection = insert(std::move(transport), std::move(peer));
+  if (login) connection.require_login(std::move(*login));
+  if (!connection.open()) remove(connection.peer()->connection_id);
+}
+
+Connection& ConnectionSet::insert(std::unique_ptr<Transport> transport, std::shared_ptr<const protocol::Peer> peer) {
   std::uint64_t id = peer->connection_id;
   auto [entry, added] =
       connections_.emplace(id, std::make_unique<Connection>(*this, id, std::move(transport), std::move(peer)));
   CHECK(added, "connection id {} used twice", id);
-  if (login) entry->second->require_login(std::move(*login));
-  if (!entry->second->open()) remove(id);
+  return *entry->second;
 }
 
 bool ConnectionSet::close_least_recently_used(std::string_view exempt_listener) {
@@ -51,14 +57,46 @@ void ConnectionSet::close_all() {
 }
 
 void ConnectionSet::remove(std::uint64_t id) {
+  const std::shared_ptr<const protocol::Peer> peer = erase(id);
+  limits_.leave(peer->remote_host, peer->listener_name);
+  sink_.disconnected(*peer);
+}
+
+std::shared_ptr<const protocol::Peer> ConnectionSet::erase(std::uint64_t id) {
   auto entry = connections_.find(id);
   CHECK(entry != connections_.end(), "connection {} removed twice", id);
   std::unique_ptr<Connection> connection = std::move(entry->second);
   connections_.erase(entry);
-  auto peer = connection->peer();
-  connection.reset();
-  limits_.leave(peer->remote_host, peer->listener_name);
-  sink_.disconnected(*peer);
+  if (!connection->affinity().is_home(loop_)) --guests_;
+  return connection->peer();
+}
+
+bool ConnectionSet::admit_guest() {
+  for (std::int32_t guests = guests_; guests < kMaxGuests;) {
+    if (guests_.compare_exchange_weak(guests, guests + 1)) return true;
+  }
+  return false;
+}
+
+void ConnectionSet::move_to_target(Connection& connection) {
+  LoopAffinity affinity = connection.affinity();
+  connection.affinity().forget_votes();
+  const auto found = std::ranges::find_if(siblings_, [&](ConnectionSet* set) { return &set->loop_ == affinity.target(); });
+  if (quiet_ || found == siblings_.end() || !sink_.may_move(*connection.peer())) return;
+  ConnectionSet& target = **found;
+  if (!affinity.is_home(target.loop_) && !target.admit_guest()) return;
+
+  affinity.note_move(target.loop_);
+  // A posted function must be copyable.
+  auto transport = std::make_shared<std::unique_ptr<Transport>>(connection.take_transport());
+  auto peer = std::make_shared<protocol::Peer>(*erase(connection.peer()->connection_id));
+  peer->loop = &target.loop_;
+  target.loop_.post([&target, transport, peer, affinity] {
+    Connection& moved = target.insert(std::move(*transport), peer);
+    moved.affinity() = affinity;
+    // epoll reports the current state of a new descriptor, so it misses nothing that has arrived meanwhile.
+    if (!moved.open()) target.remove(peer->connection_id);
+  });
 }
 
 bool ConnectionSet::begin_driving() {

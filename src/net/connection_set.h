@@ -1,6 +1,7 @@
 // net/connection_set.h — the connections of one loop and what they share.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -45,6 +46,11 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   }
   // Makes TLS connections read files that are not cached on `pool` instead of the loop. The loop must outlive its tasks.
   void set_disk_pool(IoPool& pool) { disk_pool_ = &pool; }
+  // Lets connections move to `other` (net/scheduling/loop_affinity.h). Call it for each pair of sets before their loops
+  // run, and destroy no set while one of the loops is running.
+  void add_sibling(ConnectionSet& other) { siblings_.push_back(&other); }
+  // A set serves at most this many connections of other loops, so that a large fan-out stays spread over the cores.
+  static constexpr std::int32_t kMaxGuests = 16;
   // Closes the connection that has been idle longest, on any listener but this one. Returns false if there is none.
   bool close_least_recently_used(std::string_view exempt_listener);
   // From now on no request is handed over; answers still go out.
@@ -84,8 +90,17 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   void report(const protocol::Peer& peer, std::string_view why);
   // Destroys the connection.
   void remove(std::uint64_t id);
+  // Destroys a connection that is at rest, and continues it on the loop that its affinity names. It stays if the sink
+  // objects or that loop has kMaxGuests.
+  void move_to_target(Connection& connection);
 
  private:
+  Connection& insert(std::unique_ptr<Transport> transport, std::shared_ptr<const protocol::Peer> peer);
+  // Destroys the connection without telling the sink or the limits. Returns its peer.
+  std::shared_ptr<const protocol::Peer> erase(std::uint64_t id);
+  // Returns false if the set has kMaxGuests. Safe for all threads.
+  bool admit_guest();
+
   EventLoop& loop_;
   RequestSink& sink_;
   const Clock& clock_;
@@ -98,6 +113,8 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   ReadBuffer read_buffer_;
   SharedReads shared_reads_;
   std::unordered_map<std::uint64_t, std::unique_ptr<Connection>> connections_;
+  std::vector<ConnectionSet*> siblings_;
+  std::atomic<std::int32_t> guests_ = 0;  // including those that are on their way here
   bool driving_ = false;
   bool quiet_ = false;
 };

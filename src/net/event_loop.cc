@@ -60,11 +60,11 @@ void EventLoop::enqueue(BoundFunction function, StandIn stand_in) {
     MutexLock lock(mu_);
     if (closed_) return;
     posted_.push_back(std::move(function));
-    may_run_last_post_early_ = has_stand_in;
+    last_idle_poster_ = has_stand_in ? idle_loop : nullptr;
     must_wake = !wake_written_ && !on_loop_thread();
     // A second function wakes this loop after all, so that larger amounts of work stay on their own core.
-    if (must_wake && has_stand_in && posted_.size() == 1) {
-      std::exchange(idle_loop, nullptr)->stands_in_for_ = this;
+    if (must_wake && has_stand_in && posted_.size() == 1 && idle_loop->stands_in_for_ == nullptr) {
+      idle_loop->stands_in_for_ = this;
       return;
     }
     wake_written_ = wake_written_ || must_wake;
@@ -177,7 +177,7 @@ bool EventLoop::run_as_stand_in() {
     MutexLock lock(mu_);
     if (wake_written_) return false;
     earliest_before = timers_.earliest();
-    std::swap(running_, posted_);
+    take_posted();
   }
   // The function frees objects that this loop's thread will need for its next request.
   const SpareStore::Borrowed spares(*spares_);
@@ -253,12 +253,12 @@ std::size_t EventLoop::turn(std::int64_t wait_at_most_ms) {
   {
     MutexLock lock(mu_);
     wake_written_ = false;
-    std::swap(running_, posted_);
+    take_posted();
   }
   ran += run_all();
 
   // This comes before the loop's own responses, so that a record reaches its consumer as early as possible.
-  if (idle_loop == this) ran += run_follow_up();
+  if (std::exchange(idle_loop, nullptr) == this && stands_in_for_ == nullptr) ran += run_follow_up();
   if (EventLoop* other = std::exchange(stands_in_for_, nullptr); other && other->run_as_stand_in()) other->wake();
 
   std::swap(running_, deferred_);
@@ -266,16 +266,20 @@ std::size_t EventLoop::turn(std::int64_t wait_at_most_ms) {
 }
 
 std::size_t EventLoop::run_follow_up() {
-  idle_loop = nullptr;
   {
     MutexLock lock(mu_);
-    if (posted_.size() != 1 || !may_run_last_post_early_) return 0;
-    std::swap(running_, posted_);
+    if (posted_.size() != 1 || last_idle_poster_ == nullptr) return 0;
+    take_posted();
   }
   const std::ptrdiff_t deferred_earlier = std::ssize(deferred_);
   const std::size_t ran = run_all();
   std::ranges::rotate(deferred_, deferred_.begin() + deferred_earlier);
   return ran;
+}
+
+void EventLoop::take_posted() {
+  std::swap(running_, posted_);
+  idle_poster_ = std::exchange(last_idle_poster_, nullptr);
 }
 
 std::size_t EventLoop::run_all() {
@@ -285,6 +289,7 @@ std::size_t EventLoop::run_all() {
     function = {};
   }
   running_.clear();
+  idle_poster_ = nullptr;
   return ran;
 }
 

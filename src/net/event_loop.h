@@ -65,6 +65,9 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   static constexpr DurationNs kIdleSleep{200'000};
   // Wakes the loop that this one was going to stand in for, if any. Call it on this loop before work that may take long.
   void cancel_stand_in();
+  // Inside a posted function: the mostly idle loop of the group that called post_bound(), which may be this one. Otherwise
+  // null. It is only a hint, because functions that run in the same iteration all get the value of the last one.
+  const EventLoop* idle_poster() const { return idle_poster_; }
 
   // Calls `handler` when `fd` has one of `epoll_events`. The handler must be unwatched before it or the descriptor goes;
   // once unwatched it is not called again, not even for events of the turn that is under way.
@@ -103,6 +106,8 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   // Runs a single function that this idle loop has posted to itself, and moves what it defers to the front of deferred_.
   std::size_t run_follow_up();
   std::size_t run_due_timers();
+  // Moves posted_ to running_.
+  void take_posted() REQUIRES(mu_);
   // Runs and empties running_.
   std::size_t run_all();
   void refuse_and_drop();
@@ -120,6 +125,7 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   SpareStore* spares_ = nullptr;  // of the thread in run(), and null outside of it
   MonotonicNs iteration_end_;
   EventLoop* stands_in_for_ = nullptr;  // in this iteration
+  const EventLoop* idle_poster_ = nullptr;  // of running_
 
   std::vector<Watch> watches_;
   std::vector<std::uint32_t> free_watches_;
@@ -128,9 +134,9 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
 
   Mutex mu_;
   std::vector<BoundFunction> posted_ GUARDED_BY(mu_);
+  const EventLoop* last_idle_poster_ GUARDED_BY(mu_) = nullptr;  // of posted_.back()
   TimerHeap timers_ GUARDED_BY(mu_);
   bool wake_written_ GUARDED_BY(mu_) = false;
-  bool may_run_last_post_early_ GUARDED_BY(mu_) = false;  // it came from post_bound() on an idle loop
   bool closed_ GUARDED_BY(mu_) = false;
 
   LoopLoad load_;

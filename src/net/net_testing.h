@@ -6,6 +6,8 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <atomic>
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
@@ -121,6 +123,7 @@ class TestSink final : public RequestSink {
     return joining && as_text(frame).starts_with(*joining);
   }
   bool may_be_joined(const protocol::Peer&) override { return invites_reading; }
+  bool may_move(const protocol::Peer&) override { return allows_moves; }
   void disconnected(const protocol::Peer& peer) override {
     MutexLock lock(mu_);
     disconnected_.push_back(peer.connection_id);
@@ -129,10 +132,15 @@ class TestSink final : public RequestSink {
 
   std::optional<std::string> joining;  // a request that begins like this joins those that wait
   bool invites_reading = false;        // the result of may_be_joined()
+  std::atomic<bool> allows_moves = false;
 
   std::size_t handled() const {
     MutexLock lock(mu_);
     return handled_;
+  }
+  std::ptrdiff_t disconnects_of(std::uint64_t connection_id) const {
+    MutexLock lock(mu_);
+    return std::ranges::count(disconnected_, connection_id);
   }
   bool wait_for_disconnects(std::size_t count) {
     MutexLock lock(mu_);

@@ -16,6 +16,10 @@ class RequestSink {
   virtual bool joins(const protocol::Peer&, BytesView) { return false; }
   // On the loop: whether a further request could join those that wait, so that it is worth reading from the socket.
   virtual bool may_be_joined(const protocol::Peer&) { return false; }
+  // On the loop, while no request of the connection waits: whether it may move to another loop. Its later requests then
+  // have a new Peer with the same connection_id. Call Server::quiesce() before stop() if this can return true, or a
+  // connection that is moving is closed without a call of disconnected().
+  virtual bool may_move(const protocol::Peer&) { return false; }
   // The connection is gone. Called on its loop, after its last handle().
   virtual void disconnected(const protocol::Peer& peer) = 0;
 };

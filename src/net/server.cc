@@ -68,6 +68,10 @@ Result<void> Server::start_loops_and_listeners() {
     loop->events->join_group(this);
     loop->connections = std::make_unique<ConnectionSet>(*loop->events, sink_, clock_, logger_, options_.connections,
                                                         budget_, limits_);
+    for (const auto& earlier : loops_) {
+      earlier->connections->add_sibling(*loop->connections);
+      loop->connections->add_sibling(*earlier->connections);
+    }
     loops_.push_back(std::move(loop));
   }
   if (!secured_listeners().empty()) open_login_gates();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "broker/replication/delayed_operation.h"
 #include "broker/security/security.h"
 #include "broker/security/tls/listener_tls.h"
 #include "net/client/socket_network.h"
@@ -171,6 +172,11 @@ void Node::hand_over() {
   const std::future<void> done = handed_over->get_future();
   broker_->hand_over([handed_over] { handed_over->set_value(); });
   done.wait();
+}
+
+// An operation is bound to its loop, and can briefly outlive a response that the request worker has sent.
+bool Node::BrokerSink::may_move(const protocol::Peer& peer) {
+  return !broker_->delayed_operations().has_waiting(peer.connection_id);
 }
 
 void Node::stop_monitoring() {

@@ -70,6 +70,7 @@ class Node {
     void handle(protocol::Request request) override { broker_->handle(std::move(request)); }
     bool joins(const protocol::Peer& peer, BytesView frame) override { return broker_->joins(peer, frame); }
     bool may_be_joined(const protocol::Peer& peer) override { return broker_->may_be_joined(peer); }
+    bool may_move(const protocol::Peer& peer) override;
     void disconnected(const protocol::Peer& peer) override { broker_->disconnected(peer); }
 
    private:

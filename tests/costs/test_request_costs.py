@@ -113,6 +113,12 @@ CASES = {
         {"settings": TWO_LOOPS},
         WOKEN | {"epoll_wait": 2, "pread64": 2, "sendto": 3},
     ),
+    # Consumers move to their producer's loop. They then cost as much as on a broker with one loop.
+    "fetch_woken_after_moves": (
+        woken_fetch,
+        {"settings": {"num.network.threads": 4}, "consumers": 3, "idle_loops": True, "may_move": True},
+        WOKEN | {"recvfrom": 4, "sendto": 4},
+    ),
     "fetch_timeout": (expired_fetch, {}, EXPIRED),
     "fetch_timeout_session": (expired_fetch, {"session": True}, EXPIRED),
 }

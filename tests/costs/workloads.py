@@ -20,6 +20,7 @@ TOPIC = "a-topic-with-a-name-that-fits-into-no-small-string"
 TRANSACTIONAL_ID = "a-transactional-id-of-some-length"
 TRANSACTIONAL = 0x10  # in the attributes of a batch
 ONE_RECORD, RECORDS_IN_16_KB = 1, 150
+ROUNDS_FOR_A_MOVE = 10
 
 
 def snappy_java(data):
@@ -168,6 +169,10 @@ class Consumer:
             assert [(offset, batch[61:]) for offset, batch in wire.batches(partition["records"])] == expected
         self.offset, self._has_moved = end_offset, batches > 0
 
+    def stay_on_its_loop(self):
+        """A connection moves to its producer's loop only if that loop causes most of its responses."""
+        self.connection.call("ApiVersions", 0, {})
+
 
 def fetch(broker, *, records=ONE_RECORD, partitions=1, batches=1, **options):
     """One round: a fetch that finds `batches` new batches at the end of each partition."""
@@ -222,7 +227,7 @@ def transactional_fetch(broker, *, committed):
     return run_round
 
 
-def woken_fetch(broker, *, consumers=1, idle_loops=False, **options):
+def woken_fetch(broker, *, consumers=1, idle_loops=False, may_move=False, **options):
     """One round: each consumer's fetch finds nothing and waits, and then a produce request wakes them all."""
     producer = Producer(broker)
     waiting = [Consumer(producer, **options) for _ in range(consumers)]
@@ -233,10 +238,17 @@ def woken_fetch(broker, *, consumers=1, idle_loops=False, **options):
         with broker.counting():
             broker.deliver({consumer.connection: consumer.request() for consumer in waiting})
             assert not any(consumer.connection.has_response() for consumer in waiting)
+            if may_move:
+                broker.advance_clock(1)  # The producer's loop has read some of the fetches, and must be idle again.
             producer.append()
         for consumer in waiting:
             consumer.receive(1)
+            if idle_loops and not may_move:
+                consumer.stay_on_its_loop()
 
+    # The moves allocate, so they must be over before the warm-up ends.
+    for _ in range(ROUNDS_FOR_A_MOVE if may_move else 0):
+        run_round()
     return run_round
 
 
@@ -259,6 +271,7 @@ def woken_fetch_with_further_request(broker):
         producer.receive(producer.admin)
         further.receive(1)
         waiting.receive(1)
+        waiting.stay_on_its_loop()
 
     return run_round
 

@@ -121,4 +121,13 @@ std::size_t DelayedOperations::size() const {
   return size;
 }
 
+bool DelayedOperations::has_waiting(std::uint64_t connection_id) const {
+  bool found = false;
+  shards_.for_each([&](DelayedOperationShard& shard) {
+    MutexLock lock(shard.mu);
+    found = found || shard.by_connection.contains(connection_id);
+  });
+  return found;
+}
+
 }  // namespace cordwood::broker

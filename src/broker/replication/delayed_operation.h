@@ -118,6 +118,7 @@ class DelayedOperations {
   void shut_down();
   // The number of operations that are waiting.
   std::size_t size() const;
+  bool has_waiting(std::uint64_t connection_id) const;
 
  private:
   friend class DelayedOperation;

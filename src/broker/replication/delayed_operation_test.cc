@@ -137,6 +137,8 @@ TEST_F(DelayedOperationTest, ADisconnectCompletesOnlyTheOperationsOfItsConnectio
   EXPECT_EQ(second->completions, Completions{Completion::disconnected});
   EXPECT_EQ(other->completions, Completions{});
   EXPECT_EQ(registry_->size(), 1U);
+  EXPECT_FALSE(registry_->has_waiting(1));
+  EXPECT_TRUE(registry_->has_waiting(2));
 }
 
 TEST_F(DelayedOperationTest, FindsOperationsThatAnotherThreadRegistered) {

@@ -1,10 +1,8 @@
 // Event loops that stand in for each other: EventLoop::join_group().
 #include <gtest/gtest.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <atomic>
-#include <fstream>
 #include <future>
 #include <string>
 #include <thread>
@@ -12,6 +10,7 @@
 
 #include "base/threads/spares.h"
 #include "net/event_loop.h"
+#include "net/scheduling/scheduling_testing.h"
 
 namespace cordwood::net::stand_in_test {
 namespace {
@@ -36,23 +35,7 @@ struct RunningLoop {
     thread = std::thread([this] { loop->run(); });
   }
 
-  void wait_until_asleep() {
-    Witness witness;
-    loop->post(witness.function());
-    id = witness.thread();
-    while (true) {
-      // The file starts with the number of the system call in which the thread waits, or with "running".
-      int call = -1;
-      std::ifstream file("/proc/self/task/" + std::to_string(id) + "/syscall");
-      ASSERT_TRUE(file.is_open());
-      file >> call;
-#ifdef SYS_epoll_wait
-      if (call == SYS_epoll_wait) return;
-#endif
-      if (call == SYS_epoll_pwait) return;
-      std::this_thread::yield();
-    }
-  }
+  void wait_until_asleep() { id = net::wait_until_asleep(*loop); }
 
   std::unique_ptr<EventLoop> loop;
   std::thread thread;
