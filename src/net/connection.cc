@@ -30,10 +30,6 @@ constexpr DurationMs kTimeToReadLastResponse{100};
 
 constexpr std::size_t kFrameSizeBytes = 4;
 
-bool has_file_range(const protocol::Payload& payload) {
-  return std::ranges::any_of(payload.pieces, [](const auto& piece) { return std::holds_alternative<FileRange>(piece); });
-}
-
 }  // namespace
 
 template <class Function>
@@ -359,8 +355,8 @@ std::unique_ptr<protocol::Frame> Connection::merge(std::uint64_t sequence, std::
 
 void Connection::answer(std::uint64_t sequence, protocol::Payload payload) {
   set_.shared_reads().note_response(payload);
-  // Only readers follow their waker. A producer and the follower that completes its request would swap their loops.
-  affinity_.vote(has_file_range(payload) ? set_.loop().idle_poster() : nullptr);
+  const EventLoop* const waker = set_.loop().idle_poster();
+  affinity_.vote(waker != nullptr && LoopAffinity::may_follow_waker(payload) ? waker : nullptr);
   answered(sequence, std::move(payload));
 }
 

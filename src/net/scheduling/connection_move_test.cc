@@ -16,6 +16,7 @@ class ConnectionMove : public ::testing::Test {
 
   ConnectionMove() {
     sink.allows_moves = true;
+    set_records(to_vector(as_bytes("records")));
     server.bind().value();
     server.start().value();
     TestClient producer(server.bound().front().port);
@@ -61,9 +62,14 @@ class ConnectionMove : public ::testing::Test {
     for (int round = 0; round < rounds; ++round) {
       client.send_frame("fetch");
       peer = wake();
-      EXPECT_EQ(client.receive_frame(), "records");
+      EXPECT_TRUE(client.receive_frame() == as_text(records));
     }
     return peer;
+  }
+
+  void set_records(ByteVector bytes) {
+    records = std::move(bytes);
+    response = {{FileRange{std::make_shared<TestFile>(records), {0}, {std::ssize(records)}}}};
   }
 
   ManualClock clock;
@@ -73,7 +79,8 @@ class ConnectionMove : public ::testing::Test {
   Server server{RunningServer::with_listener({}), sink, clock, logger};
   Executor* host = nullptr;
   std::size_t connections = 1;
-  protocol::Payload response{{FileRange{std::make_shared<TestFile>(as_bytes("records")), {0}, {7}}}};
+  ByteVector records;
+  protocol::Payload response;
   DurationMs idle{1};  // how long `host` sleeps before each append
   DurationMs pause;    // for which a response mutes its connection
 };
@@ -143,14 +150,20 @@ TEST_F(ConnectionMove, LosesNoPartOfTheNextRequest) {
   }
 }
 
-TEST_F(ConnectionMove, LosesNoPartOfAResponseThatFillsTheSocket) {
+TEST_F(ConnectionMove, LosesNoPartOfAResponseThatNeedsSeveralWrites) {
   TestClient client = connect();
-  tail(client, LoopAffinity::kMinLead - 1);
-  const ByteVector records = pattern(16 * MiB);
-  response = {{FileRange{std::make_shared<TestFile>(records), {0}, {std::ssize(records)}}}};
-  client.send_frame("fetch");
-  wake();
-  EXPECT_TRUE(client.receive_frame() == as_text(records));
+  ASSERT_EQ(tail(client).loop, host);
+  set_records(pattern(8 * MiB));
+  tail(client, LoopAffinity::kMinLead);
+  set_records(pattern(1));
+  idle = {0};
+  EXPECT_NE(tail(client).loop, host);
+}
+
+TEST_F(ConnectionMove, LargeResponsesStayAtHome) {
+  TestClient client = connect();
+  set_records(pattern(LoopAffinity::kMaxResponseBytes + 1));
+  EXPECT_NE(tail(client).loop, host);
 }
 
 TEST_F(ConnectionMove, DoesNotEndAPause) {

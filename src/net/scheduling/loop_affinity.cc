@@ -1,8 +1,14 @@
 #include "net/scheduling/loop_affinity.h"
 
 #include <algorithm>
+#include <variant>
 
 namespace cordwood::net {
+
+bool LoopAffinity::may_follow_waker(const protocol::Payload& response) {
+  const auto is_range = [](const protocol::Payload::Piece& piece) { return std::holds_alternative<FileRange>(piece); };
+  return std::ranges::any_of(response.pieces, is_range) && response.size() <= kMaxResponseBytes;
+}
 
 void LoopAffinity::vote(const Executor* waker) {
   const Executor* const chosen = waker != nullptr ? waker : home_;

@@ -10,6 +10,7 @@
 #include <cstdint>
 
 #include "base/executor.h"
+#include "protocol/payload.h"
 
 namespace cordwood::net {
 
@@ -19,6 +20,12 @@ class LoopAffinity {
   // that makes its host busy would otherwise move back and forth. The way home always takes kMinLead.
   static constexpr std::int32_t kMinLead = 8;
   static constexpr std::int32_t kMaxLead = 4096;
+  // Larger responses gain little from sharing a loop, and would delay the producer, above all with TLS.
+  static constexpr std::int64_t kMaxResponseBytes = 64 * KiB;
+
+  // Whether the response is small and has records. Other responses vote for the home loop: a producer that followed
+  // its waker would swap loops with the follower replica that completes its requests.
+  static bool may_follow_waker(const protocol::Payload& response);
 
   explicit LoopAffinity(const Executor& home) : home_(&home), current_(&home) {}
 
