@@ -82,9 +82,12 @@ void ConnectionSet::move_to_target(Connection& connection) {
   LoopAffinity affinity = connection.affinity();
   connection.affinity().forget_votes();
   const auto found = std::ranges::find_if(siblings_, [&](ConnectionSet* set) { return &set->loop_ == affinity.target(); });
-  if (quiet_ || found == siblings_.end() || !sink_.may_move(*connection.peer())) return;
+  if (quiet_ || found == siblings_.end()) return;
   ConnectionSet& target = **found;
-  if (!affinity.is_home(target.loop_) && !target.admit_guest()) return;
+  const bool is_guest = !affinity.is_home(target.loop_);
+  // The sink may take locks that all loops share, so it is not asked while the target is full.
+  if (is_guest && target.guests_ >= kMaxGuests) return;
+  if (!sink_.may_move(*connection.peer()) || (is_guest && !target.admit_guest())) return;
 
   affinity.note_move(target.loop_);
   // A posted function must be copyable.

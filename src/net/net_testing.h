@@ -123,7 +123,10 @@ class TestSink final : public RequestSink {
     return joining && as_text(frame).starts_with(*joining);
   }
   bool may_be_joined(const protocol::Peer&) override { return invites_reading; }
-  bool may_move(const protocol::Peer&) override { return allows_moves; }
+  bool may_move(const protocol::Peer&) override {
+    ++move_requests;
+    return allows_moves;
+  }
   void disconnected(const protocol::Peer& peer) override {
     MutexLock lock(mu_);
     disconnected_.push_back(peer.connection_id);
@@ -133,6 +136,7 @@ class TestSink final : public RequestSink {
   std::optional<std::string> joining;  // a request that begins like this joins those that wait
   bool invites_reading = false;        // the result of may_be_joined()
   std::atomic<bool> allows_moves = false;
+  std::atomic<int> move_requests{0};
 
   std::size_t handled() const {
     MutexLock lock(mu_);

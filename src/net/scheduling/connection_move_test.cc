@@ -122,7 +122,9 @@ TEST_F(ConnectionMove, ALoopTakesALimitedNumberOfGuests) {
   std::vector<TestClient> guests;
   while (std::ssize(guests) < ConnectionSet::kMaxGuests) ASSERT_EQ(tail(guests.emplace_back(connect())).loop, host);
   TestClient late = connect();
+  const int move_requests = sink.move_requests;
   EXPECT_NE(tail(late).loop, host);
+  EXPECT_EQ(sink.move_requests, move_requests) << "a full loop must not cost the sink's locks";
 
   guests.pop_back();
   EXPECT_EQ(tail(late).loop, host);
