@@ -171,16 +171,18 @@ Result<void> IndexFile::append(BytesView added) {
     ReadersGate::Closure alone(gate_);
     Descriptor until_the_end{*this};
     TRY(grow_locked());
+    if (!is_detached()) TRY(reserve({(entries() + added_count) * entry_size()}));  // while the file is open
   }
 }
 
-// Inside of the gate.
+// The caller is inside the gate or has closed it.
 Result<void> IndexFile::reserve(ByteCount end) {
   if (end <= reserved_) return {};
   const auto page = static_cast<std::int64_t>(io::page_size());
   const std::int64_t step = std::clamp(reserved_.value / page * page, page, std::max(page, kLargestStep));
   const ByteCount wanted = std::min<ByteCount>({(end.value + step - 1) / step * step}, length_);
-  const std::shared_ptr<io::File> file = TRY(open_unchanged());
+  std::shared_ptr<io::File> file = file_;
+  if (!file) file = TRY(open_unchanged());
   if (!file) return {};
   TRY(file->reserve(wanted));
   reserved_ = wanted;
