@@ -1,38 +1,23 @@
 #include "storage/segment/segment_writer.h"
 
-#include <algorithm>
-#include <bit>
 #include <optional>
 #include <utility>
 
 #include "storage/full_disk.h"
 #include "storage/recovery/damaged_files.h"
+#include "storage/segment/block_allocation.h"
 #include "storage/segment/segment_file_name.h"
 #include "storage/segment/segment_search.h"
 
 namespace cordwood::storage::segment_parts {
 namespace {
 
-// From this size on, the file system gets hints about the writes to come.
-constexpr ByteCount kGrowingFile{2 * MiB};
-
-// Call this before `added` bytes are appended to a file of `size` bytes. The steps grow with the file, so that at most
-// an eighth of the allocated space is unused.
-void announce_growth(io::File& log, ByteCount size, ByteCount added) {
-  constexpr std::uint64_t kMaxStep = 8 * MiB;
-  if (size + added < kGrowingFile) return;
-  const auto end = static_cast<std::uint64_t>((size + added).value);
-  const std::uint64_t step = std::min(std::bit_floor(end / 8), kMaxStep);
-  const auto border = static_cast<std::int64_t>(end & ~(step - 1));
-  if (size.value < border) log.expect_writes({size.value}, {border + static_cast<std::int64_t>(step)});
-}
-
 // Releases the disk space that was reserved beyond the last batch.
 Result<void> release_reserved_space(SegmentFiles& files, bool is_preallocated) {
   if (is_preallocated) {
     const std::shared_ptr<io::File> log = TRY(files.log_file());
     TRY(log->truncate(files.size()));
-  } else if (files.size() >= kGrowingFile) {
+  } else if (files.size() >= kMinSizeToAllocateAhead) {
     if (const Result<std::shared_ptr<io::File>> log = files.log_file()) (*log)->expect_no_writes();
   }
   return {};
@@ -90,7 +75,7 @@ Result<RollCandidate> SegmentWriter::roll_candidate() {
 
 Result<void> SegmentWriter::write_to_log(std::span<const BytesView> pieces, ByteCount added) {
   const std::shared_ptr<io::File> log = TRY(files_.log_file());
-  announce_growth(*log, files_.size(), added);
+  if (const auto ahead = next_allocation_end(files_.size(), added)) log->expect_writes(files_.end(), *ahead);
   files_.mark_log_unsynced();
   const FilePosition end = files_.end();
   Result<void> written = pieces.size() == 1 ? log->write_at(end, pieces[0]) : log->write_at(end, pieces);
