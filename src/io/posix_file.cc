@@ -217,12 +217,12 @@ void PosixFile::expect_writes(FilePosition from, FilePosition to) {
 }
 
 void PosixFile::expect_no_writes() {
-  // The last block and the tree of extents make a file take a little more than its length.
-  constexpr std::int64_t kUsualSurplus = 64 * KiB;
   struct stat status;
   if (!room_on_ext4(fd_.get()) || ::fstat(fd_.get(), &status) != 0) return;
+  // The last block and the tree of extents make a file take a little more than its length.
+  const auto usual_surplus = std::clamp<std::int64_t>(status.st_size / 64, 8 * KiB, 64 * KiB);
   // Under another name somebody else may be appending.
-  if (status.st_nlink > 1 || status.st_blocks * S_BLKSIZE <= status.st_size + kUsualSurplus) return;
+  if (status.st_nlink > 1 || status.st_blocks * S_BLKSIZE <= status.st_size + usual_surplus) return;
   if (!truncate({status.st_size})) return;
   const timespec times[2] = {status.st_atim, status.st_mtim};
   ::futimens(fd_.get(), times);

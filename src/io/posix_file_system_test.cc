@@ -230,5 +230,15 @@ TEST(PosixFileSystem, HintsLeaveNothingBehind) {
   EXPECT_EQ(as_text(read_file(fs, dir / "file").value()), "some more");
 }
 
+TEST(PosixFileSystem, ASmallFileReleasesEvenAFewUnusedBlocks) {
+  PosixFileSystem fs;
+  TemporaryDirectory dir;
+  const auto file = fs.open(dir / "file", OpenMode::create).value();
+  file->expect_writes({0}, {512 * KiB});
+  file->write_at({0}, as_bytes(std::string(448 * KiB, 'x'))).value();
+  file->expect_no_writes();
+  EXPECT_LT(fs.status(dir / "file").value().allocated, ByteCount{512 * KiB});
+}
+
 }  // namespace
 }  // namespace cordwood::io::posix_file_system_test
