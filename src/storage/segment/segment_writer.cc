@@ -225,6 +225,9 @@ Result<void> SegmentWriter::end_rebuild(FilePosition valid_end) {
     files_.set_size({valid_end.value});
   }
   set_unindexed_bytes({0});
+  // A small file keeps its blocks until become_inactive(), because releasing them takes longer than recovering it.
+  constexpr ByteCount kSmallFile{2 * MiB};
+  if (!preallocate_ && files_.size() < kSmallFile) return {};
   return release_reserved_space(files_, preallocate_);
 }
 
