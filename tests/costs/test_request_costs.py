@@ -5,10 +5,12 @@
 
 import ctypes
 import os
+import shutil
+import subprocess
 
 import harness
 import pytest
-from costs import measure
+from costs import ROUNDS, measure
 from security_keys import authority
 from workloads import (
     RECORDS_IN_16_KB,
@@ -33,6 +35,8 @@ LARGE = {"records": RECORDS_IN_16_KB}
 # The exact costs of a round. A name that is missing must not occur at all, above all "allocation".
 REQUEST = {"epoll_wait": 1, "recvfrom": 1, "sendto": 1}
 PRODUCE = REQUEST | {"pwrite64": 1}
+# The log passes 512 KiB in one of the rounds, and allocates its next disk blocks.
+GROWING = PRODUCE | {"fstatfs": 1 / ROUNDS, "fallocate": 1 / ROUNDS}
 # Batches that arrive together are written together.
 GATHERED = REQUEST | {"pwritev": 1}
 # Less than 16 KiB is copied into the response. More goes out with sendfile, between a header and a trailer.
@@ -60,14 +64,14 @@ def in_openssl(records_read, records_written):
 # name -> (workload, its options, costs per round)
 CASES = {
     "produce_one_record": (produce, {}, PRODUCE),
-    "produce_16_kb": (produce, LARGE, PRODUCE),
+    "produce_16_kb": (produce, LARGE, GROWING),
     "produce_acks_0": (produce, {"acks": 0}, {"epoll_wait": 1, "recvfrom": 1, "pwrite64": 1}),
     "produce_acks_all": (produce, {"acks": -1}, PRODUCE),
     "produce_idempotent": (produce, IDEMPOTENT, PRODUCE),
     "produce_transactional": (produce, {"acks": -1, "transactional": True}, PRODUCE),
     "produce_gzip": (produce, LARGE | {"codec": "gzip"}, PRODUCE),
-    "produce_snappy": (produce, LARGE | {"codec": "snappy"}, PRODUCE),
-    "produce_lz4": (produce, LARGE | {"codec": "lz4"}, PRODUCE),
+    "produce_snappy": (produce, LARGE | {"codec": "snappy"}, GROWING),
+    "produce_lz4": (produce, LARGE | {"codec": "lz4"}, GROWING),
     "produce_zstd": (produce, LARGE | {"codec": "zstd"}, PRODUCE),
     "produce_100_partitions": (produce, {"partitions": 100}, PRODUCE | {"pwrite64": 100}),
     "produce_5_pipelined": (produce, {"pipelined": 5}, GATHERED),
@@ -83,7 +87,7 @@ CASES = {
     "produce_v12": (produce, {"version": 12}, PRODUCE),
     "produce_authorizer": (produce, {"settings": AUTHORIZER}, PRODUCE),
     "produce_tls": (produce, {"tls": True}, PRODUCE | in_openssl(1, 1)),
-    "produce_tls_16_kb": (produce, LARGE | {"tls": True}, PRODUCE | in_openssl(2, 1)),
+    "produce_tls_16_kb": (produce, LARGE | {"tls": True}, GROWING | in_openssl(2, 1)),
     "fetch_small": (fetch, {}, SMALL_FETCH),
     "fetch_large": (fetch, LARGE | {"batches": 4}, LARGE_FETCH),
     # Away from the end of the log, the broker reads batch headers to find where the response starts and ends.
@@ -143,6 +147,12 @@ def can_probe_page_cache(folder):
         return ctypes.CDLL(None).syscall(cachestat, file.fileno(), whole_file, counts, 0) == 0 and counts[0] == 1
 
 
+def allocates_blocks_ahead(folder):
+    """The broker does that only on ext4 with 4 GiB free."""
+    magic = subprocess.check_output(["stat", "--file-system", "--format=%t", folder], text=True).strip()
+    return magic == "ef53" and shutil.disk_usage(folder).free >= 4 * 2**30
+
+
 def without_file_reads(costs):
     return {name: count for name, count in costs.items() if name not in FILE_READS}
 
@@ -178,4 +188,6 @@ def test_costs(name, start_traced, stack_depth, request, tmp_path):
     counted = costs.per_round()
     if "preadv2" in expected and not can_probe_page_cache(tmp_path):
         counted, expected = without_file_reads(counted), without_file_reads(expected)
+    if not allocates_blocks_ahead(tmp_path):
+        expected = {call: count for call, count in expected.items() if call != "fallocate"}
     assert counted == expected, f"to see the stacks, run: ./dev scenario tests/costs -s -k {name} --stacks"
