@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 
 #include "base/threads/prefetch.h"
@@ -92,11 +93,14 @@ void IndexFile::recheck_cache() const {
   if (inside && map_) map_->recheck_cache();
 }
 
-Result<void> IndexFile::map_locked() const {
+Result<void> IndexFile::map_locked(std::int64_t min_entries) const {
   unmap_locked();
   if (!file_) file_ = TRY(open_unchanged());
   if (is_detached()) return {};
-  ByteCount whole{length_.value - length_.value % entry_size()};
+  // Small mappings share page tables. Mapping the whole capacity would cost each index a page table of its own, and
+  // each append more cache misses.
+  const std::size_t wanted = std::max(io::page_size(), std::bit_ceil(static_cast<std::size_t>(min_entries) * entry_size_));
+  const ByteCount whole{std::min(static_cast<std::int64_t>(wanted), length_.value) / entry_size() * entry_size()};
   Result<std::unique_ptr<io::MappedFile>> mapping = file_->map(whole);
   if (!mapping && mapping.error().code == Errc::invalid && TRY(file_->size()) != length_) {
     detached_ = true;  // truncated since it was opened
@@ -113,7 +117,7 @@ Result<void> IndexFile::map() const {
   ReadersGate::Closure alone(gate_);
   Descriptor until_the_end{*this};
   if (mapped_entries_ >= entries() || is_detached()) return {};
-  return map_locked();
+  return map_locked(entries());
 }
 
 Result<void> IndexFile::set_length_locked(ByteCount length) {
@@ -124,19 +128,20 @@ Result<void> IndexFile::set_length_locked(ByteCount length) {
   return {};
 }
 
-Result<void> IndexFile::grow_locked() {
+Result<void> IndexFile::grow_locked(std::int64_t added_entries) {
   TRY(open_for_change_locked());
   ByteCount length = std::max(capacity_, {entries() * entry_size()});
   TRY(set_length_locked(length));
   max_entries_ = length.value / entry_size();
-  TRY(map_locked());
+  ready_for_appends_ = false;
+  TRY(map_locked(entries() + added_entries));
   ready_for_appends_ = true;
   note_ready_entries();
   return {};
 }
 
 void IndexFile::note_ready_entries() {
-  const std::int64_t ready = std::min<std::int64_t>(reserved_.value / entry_size(), INT32_MAX);
+  const std::int64_t ready = std::min<std::int64_t>({reserved_.value / entry_size(), mapped_entries_, INT32_MAX});
   ready_entries_.store(static_cast<std::int32_t>(ready), std::memory_order_relaxed);
 }
 
@@ -149,15 +154,15 @@ Result<void> IndexFile::append(BytesView added) {
   CHECK(added.size() % entry_size_ == 0, "entries of {} bytes in {}", entry_size_, added.size());
   if (added.empty()) return {};
   const auto added_count = static_cast<std::int64_t>(added.size() / entry_size_);
-  if (entries() + added_count > max_entries()) {
-    return Error{Errc::limit, fmt::format("{} is full: {} entries", path(), entries())};
-  }
   for (bool has_grown = false;; has_grown = true) {
+    if (entries() + added_count > max_entries()) {
+      return Error{Errc::limit, fmt::format("{} is full: {} entries", path(), entries())};
+    }
     {
       ReadersGate::Pass inside(gate_);
-      if (ready_for_appends_ && (has_grown || !is_detached())) {
-        const std::int64_t count = entries();
-        const std::int64_t new_count = count + added_count;
+      const std::int64_t count = entries();
+      const std::int64_t new_count = count + added_count;
+      if (ready_for_appends_ && (is_detached() ? has_grown : new_count <= mapped_entries_)) {
         TRY(reserve({new_count * entry_size()}));
         if (is_detached()) return {};  // the rebuild will add these entries
         std::memcpy(start_ + count * entry_size(), added.data(), added.size());
@@ -170,7 +175,7 @@ Result<void> IndexFile::append(BytesView added) {
     }
     ReadersGate::Closure alone(gate_);
     Descriptor until_the_end{*this};
-    TRY(grow_locked());
+    TRY(grow_locked(added_count));
     if (!is_detached()) TRY(reserve({(entries() + added_count) * entry_size()}));  // while the file is open
   }
 }

@@ -5,9 +5,9 @@
 //
 // Opening is cheap: nothing is mapped, and for an inactive segment not even opened, before the first read or append. No
 // descriptor is kept: where it is needed the file is opened, for a moment. What is mapped can be let go at any time.
-// Threads: one writer, and readers beside it. Append and readers never wait for each other; only what shortens, maps or
-// unmaps the file waits for them, because touching a page behind the end of a file is SIGBUS. sync() and close_files() may
-// run on a third thread.
+// The mapping starts at one page, and doubles when the entries outgrow it.
+// Threads: one writer, and readers beside it. Only a call that shortens, maps or unmaps the file waits for the readers,
+// because touching a page beyond the end of a file is SIGBUS. sync() and close_files() may run on a third thread.
 //
 // Another process may truncate, replace or remove the file, and a disk may fail to back a mapped page. The index then
 // loses its entries: it reads as empty, the next change starts an empty file, and has_lost_entries() tells the owner to
@@ -136,9 +136,9 @@ class IndexFile {
   Result<std::shared_ptr<io::File>> open_unchanged() const;
   // These expect the gate to be closed.
   Result<void> open_for_change_locked();  // a detached index restarts with an empty file
-  Result<void> map_locked() const;
+  Result<void> map_locked(std::int64_t min_entries) const;
   Result<void> set_length_locked(ByteCount length);
-  Result<void> grow_locked();
+  Result<void> grow_locked(std::int64_t added_entries);
   void unmap_locked() const;
 
   io::FileSystem* fs_;
@@ -161,7 +161,7 @@ class IndexFile {
   mutable std::unique_ptr<io::MappedFile> map_;
   mutable std::byte* start_ = nullptr;
   mutable std::int64_t mapped_entries_ = 0;
-  bool ready_for_appends_ = false;  // mapped at full length
+  bool ready_for_appends_ = false;  // the file has its full length and is mapped
   bool is_absent_ = false;          // opened as read_only, and the file has not been created since
 
   // The writer's own.

@@ -353,6 +353,52 @@ TEST_F(IndexFileTest, AsksForBlocksBeforeItWritesToThem) {
   EXPECT_EQ(index->entries(), 0);
 }
 
+TEST_F(IndexFileTest, TheMappingDoublesAndTheAppendThatGrowsItIsAnnounced) {
+  const auto page = static_cast<std::int64_t>(io::page_size());
+  // Entries of 12 bytes straddle the pages.
+  for (const std::int64_t size : {8, 12}) {
+    const auto bytes = static_cast<std::size_t>(size);
+    auto index = IndexFile::open(fs, "/i" + std::to_string(size), bytes, {7 * page}, IndexGrowth::full).value();
+    // In the second pass the blocks are reserved already, and only the mapping grows.
+    for (int pass = 0; pass < 2; ++pass) {
+      ByteVector expected;
+      std::vector<std::int64_t> mapped_at;
+      for (std::int64_t n = 0; n < index->max_entries(); ++n) {
+        const ByteVector added(bytes, static_cast<std::byte>(n + pass));
+        const bool may_wait = index->append_may_wait();
+        fs.arm({.counted = io::FileCall::map});
+        index->append(added).value();
+        ASSERT_EQ(may_wait, fs.calls() > 0) << "entry " << n;
+        if (may_wait) mapped_at.push_back(n);
+        expected.insert(expected.end(), added.begin(), added.end());
+      }
+      EXPECT_THAT(mapped_at, testing::ElementsAre(0, page / size, 2 * page / size, 4 * page / size));
+      EXPECT_TRUE(index->read([&](BytesView all) { return std::ranges::equal(all, expected); }));
+      index->keep_first(0);
+      index->close_files();
+    }
+  }
+}
+
+TEST_F(IndexFileTest, AFailureToGrowTheMappingLosesNoEntry) {
+  const auto page = static_cast<std::int64_t>(io::page_size());
+  auto index = IndexFile::open(fs, "/i", kSize, {8 * page}, IndexGrowth::full).value();
+  fill(*index, page / 8);
+  fs.arm({.counted = io::FileCall::map, .fail_at = 1});
+  EXPECT_FALSE(index->append(entry(page / 8 + 1)));
+  EXPECT_EQ(contents(*index), up_to(page / 8));
+  fill(*index, page);
+  EXPECT_EQ(contents(*index), up_to(page));
+  EXPECT_FALSE(index->has_lost_entries());
+}
+
+TEST_F(IndexFileTest, OneAppendMayNeedManyPages) {
+  const auto page = static_cast<std::int64_t>(io::page_size());
+  auto index = IndexFile::open(fs, "/i", kSize, {32 * page}, IndexGrowth::full).value();
+  index->append(entries_up_to(page + 1)).value();
+  EXPECT_EQ(contents(*index), up_to(page + 1));
+}
+
 TEST_F(IndexFileTest, CanBeClosedAtAnyTime) {
   auto index = open(IndexGrowth::full);
   for (std::int64_t i = 1; i <= 60; ++i) {
