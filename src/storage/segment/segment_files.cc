@@ -150,6 +150,11 @@ Result<TimestampMs> SegmentFiles::log_modified_time() const {
 
 // --- Handles ---
 
+bool SegmentFiles::is_log_open() const {
+  MutexLock lock(handles_mu_);
+  return log_ != nullptr;
+}
+
 std::shared_ptr<io::File> SegmentFiles::open_log() const {
   MutexLock lock(handles_mu_);
   return log_;

@@ -83,7 +83,7 @@ class SegmentFiles {
 
   // Errors: io; not_found if the segment is missing or its file was deleted.
   Result<std::shared_ptr<io::File>> log_file(ReadMode mode = ReadMode::may_wait) const;
-  bool is_log_open() const { return open_log() != nullptr; }
+  bool is_log_open() const;
   bool has_txn_index() const { return has_txn_index_.load(std::memory_order_acquire); }
   void set_has_txn_index(bool exists) { has_txn_index_.store(exists, std::memory_order_release); }
   // Opens the existing transaction index. It is never created: a reader that outlives its segment must get not_found

@@ -15,7 +15,8 @@ LogSegments::LogSegments(SegmentList list, const LogEnd& end, Offset log_start, 
     : end_(end),
       log_start_(log_start),
       high_watermark_(std::clamp(high_watermark, log_start, std::max(log_start, end.offset))),
-      list_(std::make_shared<const SegmentList>(std::move(list))) {
+      list_(std::make_shared<const SegmentList>(std::move(list))),
+      active_(list_->back().get()) {
   published_.store(list_);
 }
 
@@ -39,6 +40,7 @@ std::vector<SegmentInfo> LogSegments::describe() const {
 void LogSegments::publish(SegmentList list) {
   CHECK(!list.empty(), "a log needs an active segment");
   list_ = std::make_shared<const SegmentList>(std::move(list));
+  active_ = list_->back().get();
   published_.store(list_);
 }
 

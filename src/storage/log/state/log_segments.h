@@ -61,7 +61,7 @@ class LogSegments {
 
   // Never empty. The reference is valid until the next publish().
   const SegmentList& list() const REQUIRES(kAppendLock) { return *list_; }
-  Segment& active() const REQUIRES(kAppendLock) { return *list_->back(); }
+  Segment& active() const REQUIRES(kAppendLock) { return *active_; }
   // Whether the active segment has bytes after its last whole batch. Loading after a clean stop leaves them in place.
   bool has_torn_tail() const REQUIRES(kAppendLock) { return end().position < FilePosition{active().size().value}; }
   // Whether a follower's truncation has shortened the active segment. Responses may still point at the removed bytes,
@@ -98,6 +98,7 @@ class LogSegments {
 
   mutable LogLocks locks_;
   std::shared_ptr<const SegmentList> list_ GUARDED_BY(kAppendLock);
+  Segment* active_ GUARDED_BY(kAppendLock);  // the last of list_, which an append reaches with two cache misses fewer
   std::uint64_t truncations_ GUARDED_BY(kAppendLock) = 0;
   bool is_active_sealed_ GUARDED_BY(kAppendLock) = false;
 };
