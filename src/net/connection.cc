@@ -30,6 +30,16 @@ constexpr DurationMs kTimeToReadLastResponse{100};
 
 constexpr std::size_t kFrameSizeBytes = 4;
 
+// The socket is not reported as readable until it holds `bytes`, is full, or has ended.
+void set_receive_watermark(const Transport& transport, int bytes) {
+  ::setsockopt(transport.fd(), SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof(bytes));
+}
+
+bool has_unread_bytes(const Transport& transport) {
+  std::byte first{};
+  return ::recv(transport.fd(), &first, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+}
+
 }  // namespace
 
 template <class Function>
@@ -210,14 +220,15 @@ Connection::Step Connection::read_some() {
   if (!input_.empty() || needs_memory_ || has_bad_size_) return take_input();
   // Half-closed by the peer. The connection ends once everything it has asked is answered.
   if (read_ended_) return awaited_.empty() ? end() : Step::wait;
-  if (!readable_) return Step::wait;
+  if (!readable_) return wait_for_input();
+  if (std::exchange(has_low_watermark_, false)) set_receive_watermark(*transport_, 1);
 
   MutableBytesView room = reader_.room();
   bool into_frame = !room.empty();
   if (!into_frame) room = login_ ? set_.scratch().first(kLoginReadBytes) : set_.scratch();
   Moved moved = transport_->read(room);
   switch (moved.status) {
-    case Moved::Status::would_block: readable_ = false; return Step::wait;
+    case Moved::Status::would_block: readable_ = false; return wait_for_input();
     case Moved::Status::end: read_ended_ = true; return Step::again;
     case Moved::Status::failed: return end(transport_->failure().empty() ? "" : "TLS failed: " + transport_->failure());
     case Moved::Status::some: break;
@@ -231,6 +242,19 @@ Connection::Step Connection::read_some() {
   set_.read_buffer().commit(moved.count);
   input_ = room.first(moved.count);
   return awaited_.empty() ? take_input() : Step::again;
+}
+
+Connection::Step Connection::wait_for_input() {
+  // With fewer bytes, setting and resetting the watermark costs about what it saves.
+  constexpr std::int64_t kMinWatermark = 256 * KiB;
+  constexpr std::int64_t kMaxWatermark = 1 * MiB;
+  const std::int64_t missing = reader_.missing_bytes();
+  if (missing < kMinWatermark || has_low_watermark_) return Step::wait;
+  // TLS may hold some of the missing bytes already, and check_overdraft() must see every sign of progress.
+  if (transport_->is_tls() || reader_.overdrawn() || login_) return Step::wait;
+  has_low_watermark_ = true;
+  set_receive_watermark(*transport_, static_cast<int>(std::min(missing, kMaxWatermark)));
+  return Step::wait;
 }
 
 Connection::Step Connection::take_input() {
@@ -466,6 +490,12 @@ void Connection::keep_leftover() {
 void Connection::check_idle() {
   MonotonicNs now = set_.clock().monotonic();
   DurationNs idle = to_ns(set_.settings().max_idle_ms);
+  if (has_low_watermark_ && has_unread_bytes(*transport_)) {
+    // A slow client is not idle, although its bytes have caused no event.
+    last_activity_ = now;
+    readable_ = true;
+    set_.drive_later(id_);
+  }
   MonotonicNs deadline = awaited_.empty() ? last_activity_ + idle : now + idle;
   if (deadline > now) {
     idle_timer_ = set_.loop().schedule(deadline, [this] { check_idle(); });

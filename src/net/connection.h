@@ -141,6 +141,8 @@ class Connection final : public EventLoop::Handler {
 
   Step write_some();
   Step read_some();
+  // The socket is empty. Within a large frame, asks the kernel for one wake-up instead of one for each piece.
+  Step wait_for_input();
   Step take_input();
   // The body of the next frame, if input_ holds all of it and its size is valid. Otherwise empty.
   BytesView whole_frame() const;
@@ -197,6 +199,7 @@ class Connection final : public EventLoop::Handler {
   std::int64_t turn_left_ = 0;    // bytes that this drive() may still move
   bool readable_ = false;
   bool writable_ = false;
+  bool has_low_watermark_ = false;  // from wait_for_input() until the next read; bytes may arrive without an event
   bool peer_shut_down_ = false;   // an event said so: a read will find the end of the stream
   bool read_ended_ = false;       // a read has found it
   bool reset_ = false;            // no answer can arrive any more

@@ -2,6 +2,8 @@
 #include "net/connection.h"
 
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 
 #include <array>
 
@@ -22,14 +24,17 @@ struct Stepped {
   UniqueFd connect() {
     int fds[2];
     CHECK(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) == 0, "socketpair");
+    serve(UniqueFd(fds[0]));
+    return UniqueFd(fds[1]);
+  }
+  void serve(UniqueFd socket) {
     auto peer = std::make_shared<protocol::Peer>();
     peer->connection_id = ++last_id;
     peer->listener_name = "PLAINTEXT";
     peer->remote_host = "test";
     peer->loop = loop.get();
     CHECK(limits.admit("test"), "admit");
-    set.add(make_plain_transport(UniqueFd(fds[0])), peer);
-    return UniqueFd(fds[1]);
+    set.add(make_plain_transport(std::move(socket)), peer);
   }
   void run() {
     while (loop->step({0}) > 0) {
@@ -591,6 +596,101 @@ TEST(Connection, AHalfSentFrameIsIdle) {
   s.run();
   EXPECT_TRUE(s.closed(client));
   EXPECT_EQ(s.sink.handled(), 0u);
+}
+
+// A connection that has received the start of a large frame. It uses TCP, because epoll ignores the low watermark of a
+// Unix socket.
+struct LargeFrame {
+  static constexpr std::size_t kPiece = 16 * KiB;
+
+  explicit LargeFrame(std::size_t size) : body(as_text(pattern(size))), frame(framed(body)), unsent(frame) {
+    const UniqueFd listener(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    sockaddr_in address{.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    auto* const raw = reinterpret_cast<sockaddr*>(&address);
+    socklen_t length = sizeof address;
+    CHECK(::bind(listener.get(), raw, length) == 0 && ::listen(listener.get(), 1) == 0, "listen");
+    CHECK(::getsockname(listener.get(), raw, &length) == 0, "getsockname");
+    client.emplace(ntohs(address.sin_port));
+    const int on = 1;
+    ::setsockopt(client->fd(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    server_fd = ::accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    s.serve(UniqueFd(server_fd));
+    send(kPiece);
+    EXPECT_TRUE(run_until([&] { return watermark() > 1; }));
+  }
+
+  void send(std::size_t count) {
+    count = std::min(count, unsent.size());
+    EXPECT_TRUE(client->send(unsent.first(count)));
+    unsent = unsent.subspan(count);
+    s.run();
+  }
+  bool run_until(const std::function<bool()>& is_done) {
+    for (int i = 0; i < 10'000 && !is_done(); ++i) {
+      ::usleep(1000);
+      s.run();
+    }
+    return is_done();
+  }
+  int watermark() const {
+    int bytes = 0;
+    socklen_t length = sizeof bytes;
+    ::getsockopt(server_fd, SOL_SOCKET, SO_RCVLOWAT, &bytes, &length);
+    return bytes;
+  }
+  bool has_unread_bytes() const {
+    char byte;
+    return ::recv(server_fd, &byte, 1, MSG_PEEK) > 0;
+  }
+
+  std::vector<std::string> requests;
+  Stepped s{[this](protocol::Request request) {
+              requests.emplace_back(as_text(request.frame->bytes()));
+              request.responder.send(payload_of("done"));
+            },
+            {.request_max_bytes = {10 * MiB}, .max_idle_ms = {10'000}}};
+  const std::string body;
+  const ByteVector frame;
+  BytesView unsent;
+  std::optional<TestClient> client;
+  int server_fd = -1;
+};
+
+TEST(Connection, ALargeFrameIsReadWithItsLastByteAndASmallOneMayFollow) {
+  for (const std::size_t size : {300 * KiB, 1 * MiB + 16 * KiB - 3, 3 * MiB}) {
+    LargeFrame large(size);
+    while (large.unsent.size() > 1) large.send(std::min(LargeFrame::kPiece, large.unsent.size() - 1));
+    EXPECT_TRUE(large.requests.empty());
+    large.send(1);
+    ASSERT_TRUE(large.run_until([&] { return large.requests.size() == 1; })) << size;
+    EXPECT_TRUE(large.requests[0] == large.body);
+    large.client->send_frame("small");
+    ASSERT_TRUE(large.run_until([&] { return large.requests.size() == 2; })) << size;
+    EXPECT_EQ(large.requests[1], "small");
+  }
+}
+
+TEST(Connection, ALargeFrameIsIdleOnlyOnceItsBytesStopComing) {
+  LargeFrame large(1 * MiB);
+  for (int i = 0; i < 5; ++i) {
+    large.send(100);
+    ASSERT_TRUE(large.run_until([&] { return large.has_unread_bytes(); })) << "a small piece must not wake the loop";
+    large.s.clock.advance({10'000});
+    large.s.run();
+    ASSERT_EQ(large.s.set.size(), 1U);
+    EXPECT_FALSE(large.has_unread_bytes());
+  }
+  large.s.clock.advance({10'000});
+  large.s.run();
+  EXPECT_EQ(large.s.set.size(), 0U);
+}
+
+TEST(Connection, NoticesADisconnectWithinALargeFrame) {
+  LargeFrame large(1 * MiB);
+  large.send(100);
+  large.client->close();
+  EXPECT_TRUE(large.run_until([&] { return large.s.set.size() == 0; }));
+  EXPECT_EQ(large.s.budget->used(), ByteCount{0});
 }
 
 TEST(Connection, NeverClosesForIdlenessWhenTheLimitIsNegativeOrEndless) {

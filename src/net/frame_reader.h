@@ -50,6 +50,10 @@ class FrameReader {
 
   bool inside_frame() const { return size_bytes_ > 0; }
   std::int32_t announced_size() const { return size_; }
+  // The bytes of the current frame that have not arrived. Zero while its size is unknown.
+  std::int64_t missing_bytes() const {
+    return size_bytes_ == sizeof(size_field_) ? size_ - static_cast<std::int64_t>(filled_) : 0;
+  }
   // True while this frame takes more memory than the budget has; everybody else waits for it.
   bool overdrawn() const { return overdrawn_; }
   ByteCount memory_wanted() const { return {static_cast<std::int64_t>(wanted_)}; }
