@@ -100,7 +100,7 @@ Result<void> IndexFile::map_locked(std::int64_t min_entries) const {
   // Small mappings share page tables. Mapping the whole capacity would cost each index a page table of its own, and
   // each append more cache misses.
   const std::size_t wanted = std::max(io::page_size(), std::bit_ceil(static_cast<std::size_t>(min_entries) * entry_size_));
-  const ByteCount whole{std::min(static_cast<std::int64_t>(wanted), length_.value) / entry_size() * entry_size()};
+  const ByteCount whole{std::min(static_cast<std::int64_t>(wanted), length_.value - length_.value % entry_size())};
   Result<std::unique_ptr<io::MappedFile>> mapping = file_->map(whole);
   if (!mapping && mapping.error().code == Errc::invalid && TRY(file_->size()) != length_) {
     detached_ = true;  // truncated since it was opened

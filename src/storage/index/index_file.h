@@ -5,7 +5,7 @@
 //
 // Opening is cheap: nothing is mapped, and for an inactive segment not even opened, before the first read or append. No
 // descriptor is kept: where it is needed the file is opened, for a moment. What is mapped can be let go at any time.
-// The mapping starts at one page, and doubles when the entries outgrow it.
+// The mapping is sized to fit the entries, and doubles when they outgrow it.
 // Threads: one writer, and readers beside it. Only a call that shortens, maps or unmaps the file waits for the readers,
 // because touching a page beyond the end of a file is SIGBUS. sync() and close_files() may run on a third thread.
 //

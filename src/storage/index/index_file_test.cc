@@ -8,9 +8,11 @@
 #include <cerrno>
 #include <thread>
 
+#include "base/clock.h"
 #include "io/faulty_file_system.h"
 #include "io/mapping_guard.h"
 #include "io/memory_file_system.h"
+#include "io/overlay_file_system.h"
 #include "io/temporary_directory_testing.h"
 
 namespace cordwood::storage::index_file_test {
@@ -390,6 +392,14 @@ TEST_F(IndexFileTest, AFailureToGrowTheMappingLosesNoEntry) {
   fill(*index, page);
   EXPECT_EQ(contents(*index), up_to(page));
   EXPECT_FALSE(index->has_lost_entries());
+}
+
+TEST_F(IndexFileTest, AnOverlayShowsEntriesThatDoNotFillWholePages) {
+  const ManualClock clock;
+  io::OverlayFileSystem overlay(memory, clock);
+  auto index = IndexFile::open(overlay, "/i", 12, {1 * MiB}, IndexGrowth::full).value();
+  index->append(ByteVector(12, std::byte{7})).value();
+  EXPECT_EQ(io::read_file(overlay, "/i").value().at(0), std::byte{7});
 }
 
 TEST_F(IndexFileTest, OneAppendMayNeedManyPages) {
