@@ -1,6 +1,8 @@
 #include "net/connection.h"
 
 #include <fmt/format.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
@@ -35,9 +37,14 @@ void set_receive_watermark(const Transport& transport, int bytes) {
   ::setsockopt(transport.fd(), SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof(bytes));
 }
 
-bool has_unread_bytes(const Transport& transport) {
+// How long ago the newest bytes arrived, if the socket has any that were not read.
+std::optional<DurationMs> age_of_unread_bytes(const Transport& transport) {
   std::byte first{};
-  return ::recv(transport.fd(), &first, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+  if (::recv(transport.fd(), &first, 1, MSG_PEEK | MSG_DONTWAIT) <= 0) return std::nullopt;
+  tcp_info info{};
+  socklen_t size = sizeof(info);
+  if (::getsockopt(transport.fd(), IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return std::nullopt;
+  return DurationMs{info.tcpi_last_data_recv};
 }
 
 }  // namespace
@@ -490,11 +497,9 @@ void Connection::keep_leftover() {
 void Connection::check_idle() {
   MonotonicNs now = set_.clock().monotonic();
   DurationNs idle = to_ns(set_.settings().max_idle_ms);
-  if (has_low_watermark_ && has_unread_bytes(*transport_)) {
+  if (has_low_watermark_) {
     // A slow client is not idle, although its bytes have caused no event.
-    last_activity_ = now;
-    readable_ = true;
-    set_.drive_later(id_);
+    if (const auto age = age_of_unread_bytes(*transport_)) last_activity_ = std::max(last_activity_, now - to_ns(*age));
   }
   MonotonicNs deadline = awaited_.empty() ? last_activity_ + idle : now + idle;
   if (deadline > now) {

@@ -602,6 +602,7 @@ TEST(Connection, AHalfSentFrameIsIdle) {
 // Unix socket.
 struct LargeFrame {
   static constexpr std::size_t kPiece = 16 * KiB;
+  static constexpr DurationMs kMaxIdle{3000};
 
   explicit LargeFrame(std::size_t size) : body(as_text(pattern(size))), frame(framed(body)), unsent(frame) {
     const UniqueFd listener(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
@@ -648,7 +649,7 @@ struct LargeFrame {
               requests.emplace_back(as_text(request.frame->bytes()));
               request.responder.send(payload_of("done"));
             },
-            {.request_max_bytes = {10 * MiB}, .max_idle_ms = {10'000}}};
+            {.request_max_bytes = {10 * MiB}, .max_idle_ms = kMaxIdle}};
   const std::string body;
   const ByteVector frame;
   BytesView unsent;
@@ -675,14 +676,15 @@ TEST(Connection, ALargeFrameIsIdleOnlyOnceItsBytesStopComing) {
   for (int i = 0; i < 5; ++i) {
     large.send(100);
     ASSERT_TRUE(large.run_until([&] { return large.has_unread_bytes(); })) << "a small piece must not wake the loop";
-    large.s.clock.advance({10'000});
+    large.s.clock.advance(LargeFrame::kMaxIdle);
     large.s.run();
     ASSERT_EQ(large.s.set.size(), 1U);
-    EXPECT_FALSE(large.has_unread_bytes());
   }
-  large.s.clock.advance({10'000});
-  large.s.run();
-  EXPECT_EQ(large.s.set.size(), 0U);
+  // The kernel measures the age of the last piece, in real time.
+  EXPECT_TRUE(large.run_until([&] {
+    large.s.clock.advance(LargeFrame::kMaxIdle);
+    return large.s.set.size() == 0;
+  }));
 }
 
 TEST(Connection, NoticesADisconnectWithinALargeFrame) {
