@@ -35,6 +35,9 @@ constexpr std::size_t kFrameSizeBytes = 4;
 // The socket is not reported as readable until it holds `bytes`, is full, or has ended.
 void set_receive_watermark(const Transport& transport, int bytes) {
   ::setsockopt(transport.fd(), SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof(bytes));
+  // No read triggers an ACK meanwhile. If ACKs were delayed, a client with a full send buffer would stall.
+  const int on = 1;
+  if (bytes > 1) ::setsockopt(transport.fd(), IPPROTO_TCP, TCP_QUICKACK, &on, sizeof(on));
 }
 
 // How long ago the newest bytes arrived, if the socket has any that were not read.

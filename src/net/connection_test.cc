@@ -615,9 +615,12 @@ struct LargeFrame {
     const int on = 1;
     ::setsockopt(client->fd(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     server_fd = ::accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    // The kernel delays ACKs like this once a connection has exchanged a few requests and responses.
+    const int off = 0;
+    ::setsockopt(server_fd, IPPROTO_TCP, TCP_QUICKACK, &off, sizeof off);
     s.serve(UniqueFd(server_fd));
     send(kPiece);
-    EXPECT_TRUE(run_until([&] { return watermark() > 1; }));
+    EXPECT_TRUE(run_until([&] { return option(SOL_SOCKET, SO_RCVLOWAT) > 1; }));
   }
 
   void send(std::size_t count) {
@@ -633,11 +636,11 @@ struct LargeFrame {
     }
     return is_done();
   }
-  int watermark() const {
-    int bytes = 0;
-    socklen_t length = sizeof bytes;
-    ::getsockopt(server_fd, SOL_SOCKET, SO_RCVLOWAT, &bytes, &length);
-    return bytes;
+  int option(int level, int name) const {
+    int value = 0;
+    socklen_t length = sizeof value;
+    ::getsockopt(server_fd, level, name, &value, &length);
+    return value;
   }
   bool has_unread_bytes() const {
     char byte;
@@ -685,6 +688,11 @@ TEST(Connection, ALargeFrameIsIdleOnlyOnceItsBytesStopComing) {
     large.s.clock.advance(LargeFrame::kMaxIdle);
     return large.s.set.size() == 0;
   }));
+}
+
+TEST(Connection, DoesNotDelayAcksWithinALargeFrame) {
+  LargeFrame large(1 * MiB);
+  EXPECT_EQ(large.option(IPPROTO_TCP, TCP_QUICKACK), 1);
 }
 
 TEST(Connection, NoticesADisconnectWithinALargeFrame) {
