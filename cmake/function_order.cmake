@@ -1,6 +1,6 @@
 # cordwood_order_functions(<program>): places the functions of hot_functions.txt next to each other, in that order. Names
 # that the program does not have are ignored. The code must be compiled with -ffunction-sections.
-# Reasons: docs/decisions/0018-function-order.md
+# Reasons: docs/contributing/decisions/0018-function-order.md
 function(cordwood_order_functions program)
   set(list_file ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/hot_functions.txt)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${list_file})

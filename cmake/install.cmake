@@ -1,5 +1,5 @@
 # Installation has two components. `runtime` is the program. `development` is the libraries with their headers and the files for
-# find_package(cordwood); see docs/embedding.md. Nothing that is installed names an absolute path, so it can be moved.
+# find_package(cordwood); see docs/reference/embedding.md. Nothing that is installed names an absolute path, so it can be moved.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 

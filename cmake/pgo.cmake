@@ -1,5 +1,5 @@
 # The compiler options for the two stages of a profile-guided build. `./dev build pgo` runs both stages.
-# Reasons: docs/decisions/0017-profile-guided-build.md
+# Reasons: docs/contributing/decisions/0017-profile-guided-build.md
 
 # The libraries of this build hold no machine code, so other compilers could not link them.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR CORDWOOD_INSTALL OR CORDWOOD_TESTS)

@@ -1,7 +1,7 @@
 # cordwood_schema(<folder> PREFIX <include path> NAMESPACE <C++ namespace> NAME <what one is called> UNITS <n>
 #                 SCHEMAS <files...>)
 #
-# Compiles .schema files (docs/formats/schema_language.md) into library cordwood_<folder>: one header a file under
+# Compiles .schema files (docs/contributing/formats/schema_language.md) into library cordwood_<folder>: one header a file under
 # <build>/generated/<PREFIX>/, all functions in UNITS translation units. random_<NAME>s_testing.cc, which fills them with
 # random contents, becomes library cordwood_<folder>_<NAME>_testing; link it to the tests that want it.
 

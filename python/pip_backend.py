@@ -1,4 +1,4 @@
-"""The build backend (PEP 517) that pip calls. docs/testing.md describes its settings, `binary` and `page`.
+"""The build backend (PEP 517) that pip calls. docs/guide/testing.md describes its settings, `binary` and `page`.
 
 A general CMake backend would write the wheel itself. This one leaves that to build_wheel.py, so that pip and
 `./dev package` give the same files and the same manylinux tag.

@@ -82,7 +82,9 @@ def _tools_python() -> str:
 
 def configure(with_page: bool) -> None:
     if sys.platform != "linux":
-        raise BuildError("Cordwood runs only on Linux; on other systems, use its container image (docs/installing.md)")
+        raise BuildError(
+            "Cordwood runs only on Linux; on other systems, use its container image (docs/guide/installing.md)"
+        )
     if missing := missing_packages(with_page):
         message = f"build tools or libraries are missing. On Debian 12, run: sudo apt-get install {' '.join(missing)}"
         if set(missing) & set(PAGE_PROGRAMS.values()):

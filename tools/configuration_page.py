@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes docs/configuration.md from the key tables and descriptions.toml in src/broker/configs/.
+"""Writes docs/reference/configuration.md from the key tables and descriptions.toml in src/broker/configs/.
 
 tests/scenarios/test_configuration_page.py fails if the page is stale, and compares it with a running broker.
 """
@@ -16,7 +16,7 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parent.parent
 CONFIGS = ROOT / "src/broker/configs"
-PAGE = ROOT / "docs/configuration.md"
+PAGE = ROOT / "docs/reference/configuration.md"
 
 # Kafka changes these while it runs. Cordwood reads them only at startup (see is_applied_dynamically()).
 RESTART_ONLY = {

@@ -18,7 +18,7 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 
-# Who may include whom (docs/ARCHITECTURE.md, "Layers"). A change of this table is argued in its commit.
+# Who may include whom (docs/contributing/ARCHITECTURE.md, "Layers"). A change of this table is argued in its commit.
 LAYERS = {
     "base": set(),
     "io": {"base"},

@@ -1,4 +1,4 @@
-"""The schema language: how a .schema file becomes a list of messages. Its page: docs/formats/schema_language.md.
+"""The schema language: how a .schema file becomes a list of messages. Its page: docs/contributing/formats/schema_language.md.
 
     # A comment line; those right above a message are its documentation.
     request Heartbeat   key 12   versions 0..4   flexible 4..

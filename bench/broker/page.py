@@ -48,7 +48,7 @@ class Page:
         """Appends pictures/NAME.svg to the block. `svg` comes from charts.py, which returns None without data."""
         if svg:
             self._pictures[f"{name}.svg"] = svg
-            self.text(block, f"![{description}](pictures/{name}.svg)")
+            self.text(block, f"![{description}](../pictures/{name}.svg)")
 
     def target(
         self, title: str, ratio: float | None, *, at_most: float | None = None, at_least: float | None = None
@@ -85,7 +85,7 @@ class Page:
 
     def write(self, docs: Path) -> None:
         """Changes nothing if a block has no markers. Blocks without results keep their text."""
-        path = docs / "performance.md"
+        path = docs / "reference/performance.md"
         if not path.is_file():
             raise BenchmarkError(f"{path} does not exist; --docs names the folder that has it")
         text = path.read_text(encoding="utf-8")

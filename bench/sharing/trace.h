@@ -1,4 +1,5 @@
-// Records the locks and cache lines that event loops share. docs/internals/scaling.md describes the method.
+// Records the locks and cache lines that event loops share. docs/contributing/internals/scaling.md describes the
+// method.
 //
 // hooks.cc reports every lock call here, and in a build with -fsanitize=thread also every memory access. Only event
 // loops whose thread name starts with "net-" are recorded, and at most 64 of them.

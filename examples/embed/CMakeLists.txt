@@ -1,4 +1,4 @@
-# Programs that embed Cordwood; see docs/embedding.md. To build them against an installation:
+# Programs that embed Cordwood; see docs/reference/embedding.md. To build them against an installation:
 #
 #   ./dev build && cmake --install build/release --prefix ~/cordwood
 #   cmake -S examples/embed -B /tmp/embed -DCMAKE_PREFIX_PATH=~/cordwood && cmake --build /tmp/embed

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plays the flights into a broker as if they took off now: for docs/tour.md, its pictures and the page's tests.
+"""Plays the flights into a broker as if they took off now: for docs/guide/inspector.md, its pictures and the page's tests.
 
     tour.py 127.0.0.1:9092 [FLIGHTS_A_SECOND]
 

@@ -1,4 +1,4 @@
-# Example alert rules for Cordwood. They expect a scrape job named "cordwood". See docs/monitoring.md.
+# Example alert rules for Cordwood. They expect a scrape job named "cordwood". See docs/reference/monitoring.md.
 groups:
   - name: cordwood
     rules:

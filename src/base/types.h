@@ -67,7 +67,7 @@ inline constexpr std::int64_t GiB = 1024 * MiB;
 
 constexpr Offset next(Offset offset) { return {offset.value + 1}; }
 
-// The wire's and the disk's "none" for a timestamp; records without one carry it (docs/formats/record_batch.md).
+// The wire's and the disk's "none" for a timestamp; records without one carry it (docs/contributing/formats/record_batch.md).
 inline constexpr TimestampMs kNoTimestamp{-1};
 
 struct TopicPartition {

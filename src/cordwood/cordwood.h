@@ -1,5 +1,5 @@
 // Cordwood as a library: Kafka logs, or a whole broker, inside your program. Link cordwood::cordwood; see
-// docs/embedding.md.
+// docs/reference/embedding.md.
 //
 //   cordwood::Store store = TRY(cordwood::Store::open("data"));
 //   cordwood::Log log = TRY(store.open_log("orders", {{"retention.ms", "86400000"}}));

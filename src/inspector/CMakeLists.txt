@@ -72,7 +72,7 @@ target_sources(cordwood_inspector PRIVATE $<TARGET_OBJECTS:cordwood_page>)
 if(CORDWOOD_TESTS AND TARGET inspector_test)
   target_sources(inspector_test PRIVATE ${PROJECT_SOURCE_DIR}/src/broker/broker_testing.cc
                                         ${PROJECT_SOURCE_DIR}/src/broker/transactions/coordinator_testing.cc)
-  set(described ${PROJECT_SOURCE_DIR}/docs/inspector-api.md)
+  set(described ${PROJECT_SOURCE_DIR}/docs/reference/inspector-api.md)
   if(EXISTS ${PROJECT_SOURCE_DIR}/web/src/lib/api.ts)
     list(APPEND described ${PROJECT_SOURCE_DIR}/web/src/lib/api.ts)
   endif()

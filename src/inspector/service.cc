@@ -68,7 +68,7 @@ constexpr std::string_view kNoPage =
     "  /api/v1/about    /api/v1/topics    /api/v1/groups    /api/v1/events    /api/v1/demos\n"
     "  /api/v1/transactions               /api/v1/open-transactions           /api/v1/cluster\n"
     "  /metrics         /ready            /live\n\n"
-    "docs/inspector-api.md describes them.\n";
+    "docs/reference/inspector-api.md describes them.\n";
 
 }  // namespace
 

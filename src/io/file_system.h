@@ -73,7 +73,7 @@ class File : public ByteSource {
   virtual Result<void> close() = 0;
   virtual const Path& path() const = 0;
 
-  // Hints of the writer, for speed (docs/decisions/0014-write-hints.md). They change neither content nor length,
+  // Hints of the writer, for speed (docs/contributing/decisions/0014-write-hints.md). They change neither content nor length,
   // promise nothing and cannot fail.
 
   // The bytes in [from, to), behind the end of the file, will be written soon: their blocks may be allocated now.

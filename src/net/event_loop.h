@@ -1,6 +1,6 @@
 // net/event_loop.h — one thread's event loop: descriptors that became ready, functions posted, timers due.
 //
-// Raw epoll, edge-triggered for those who ask for it; why not a library: docs/decisions/0001-own-epoll-loop.md.
+// Raw epoll, edge-triggered for those who ask for it; why not a library: docs/contributing/decisions/0001-own-epoll-loop.md.
 // A loop is run by a thread (run()) or, in tests, stepped by hand (step()). Time comes from the Clock alone, so that a
 // stepped loop with a ManualClock is deterministic.
 #pragma once

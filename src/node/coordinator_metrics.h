@@ -1,5 +1,5 @@
 // The metrics of the group and transaction coordinators that are computed for each scrape. The counters of rebalances
-// and offset commits are in the broker's registry. docs/monitoring.md lists them all.
+// and offset commits are in the broker's registry. docs/reference/monitoring.md lists them all.
 //
 // No label depends on a group id or a transactional id, so clients cannot create series.
 #pragma once

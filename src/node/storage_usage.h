@@ -1,7 +1,7 @@
 // How full the log directories are, as the inspector's storage page and /metrics report it.
 //
 // Everything here is a value or a pure function, so it serves a running broker (see StorageMonitor) and a read-only
-// directory alike. The rules are described for users in docs/monitoring.md.
+// directory alike. The rules are described for users in docs/reference/monitoring.md.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // record/batch.h — record batch v2 read in place.
 //
 // A batch travels as the bytes it arrived in. BatchView reads its header fields where they lie; what an append must
-// rewrite (base offset, leader epoch) lies outside the CRC. Layout and rules: docs/formats/record_batch.md.
+// rewrite (base offset, leader epoch) lies outside the CRC. Layout and rules: docs/contributing/formats/record_batch.md.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // record/compression.h — the four codecs of Kafka's batches, each with its framing, every decompressed size capped.
 //
-// Framing and what Kafka's readers accept beyond their writers' output: docs/formats/record_batch.md, "compression".
+// Framing and what Kafka's readers accept beyond their writers' output: docs/contributing/formats/record_batch.md, "compression".
 #pragma once
 
 #include <optional>

@@ -3,7 +3,7 @@
 // A control batch (attribute bit 5) holds them; a transaction marker is a batch of exactly one, 78 bytes:
 //   key    i16 version (0), i16 type
 //   value  i16 version (0), i32 coordinator epoch          (types 0 and 1)
-// Types 2 to 6 occur in __cluster_metadata and its snapshots only. Format: docs/formats/record_batch.md
+// Types 2 to 6 occur in __cluster_metadata and its snapshots only. Format: docs/contributing/formats/record_batch.md
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // record/legacy.h — messages of the formats before batches (magic 0 and 1), for reading old segments. Never written.
 //
 // An entry is one message, or a wrapper: a message without key whose value holds compressed messages.
-// Format, offsets and timestamps of inner messages: docs/formats/record_batch.md, "legacy"
+// Format, offsets and timestamps of inner messages: docs/contributing/formats/record_batch.md, "legacy"
 #pragma once
 
 #include <functional>

@@ -2,7 +2,7 @@
 //
 // Two depths. walk_shapes() reads what checks need (deltas, lengths, null or not) and leaves keys, values and headers
 // where they are. walk_records() hands out a full RecordView. Both check every record's structure as
-// docs/formats/record_batch.md, "record", says. record.h has the same walk behind std::function.
+// docs/contributing/formats/record_batch.md, "record", says. record.h has the same walk behind std::function.
 // Threads: safe for all; the only state is on the caller's stack.
 #pragma once
 

@@ -1,6 +1,6 @@
 // record/validation.h — what a broker checks and rewrites before it appends a produced batch.
 //
-// Follows Kafka's order of checks, its codes and its texts (docs/formats/record_batch.md, "append on the leader"; each
+// Follows Kafka's order of checks, its codes and its texts (docs/contributing/formats/record_batch.md, "append on the leader"; each
 // seen on Kafka 4.4.0). Runs outside any lock. Pure but for the bytes it may rewrite.
 #pragma once
 

@@ -23,7 +23,7 @@ struct EntryPrefix {
 Result<EntryPrefix> read_prefix(BytesView bytes);
 
 // A whole entry of any magic, as recovery, lookup and search need it. For magic 0 and 1: offsets and timestamps per
-// docs/formats/record_batch.md, "legacy"; their records are read with legacy.h.
+// docs/contributing/formats/record_batch.md, "legacy"; their records are read with legacy.h.
 struct EntryInfo {
   std::int8_t magic = 2;
   Offset base_offset;       // of a compressed legacy entry: last_offset, as nothing is decompressed here; see legacy.h

@@ -1,6 +1,6 @@
 // storage/checkpoint_file.h — the text files with one number per partition, and leader-epoch-checkpoint.
 //
-//   0\n<count>\n<topic> <partition> <offset>\n ...      docs/formats/checkpoints.md
+//   0\n<count>\n<topic> <partition> <offset>\n ...      docs/contributing/formats/checkpoints.md
 //
 // Written as .tmp, fsync, rename, fsync of the directory. An empty or absent file has no entries. A new file with no
 // entries is "0\n0\n"; a fresh directory starts with empty files.

@@ -1,5 +1,5 @@
 // storage/directory_files.h — the small files that give a log directory and a partition directory their identity:
-// meta.properties, .kafka_cleanshutdown, partition.metadata. Formats: docs/formats/directory_files.md.
+// meta.properties, .kafka_cleanshutdown, partition.metadata. Formats: docs/contributing/formats/directory_files.md.
 #pragma once
 
 #include <optional>

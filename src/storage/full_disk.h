@@ -1,4 +1,4 @@
-// storage/full_disk.h — going on where a disk has no room: docs/decisions/0009-full-disk.md.
+// storage/full_disk.h — going on where a disk has no room: docs/contributing/decisions/0009-full-disk.md.
 #pragma once
 
 #include <atomic>

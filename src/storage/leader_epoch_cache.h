@@ -1,6 +1,6 @@
 // storage/leader_epoch_cache.h — which leader epoch wrote from which offset on; kept in leader-epoch-checkpoint.
 //
-// Rules: docs/formats/checkpoints.md, "leader epochs" (seen on Kafka 4.4.0). Externally locked (by its PartitionLog).
+// Rules: docs/contributing/formats/checkpoints.md, "leader epochs" (seen on Kafka 4.4.0). Externally locked (by its PartitionLog).
 #pragma once
 
 #include <cstdint>

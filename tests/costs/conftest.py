@@ -1,4 +1,4 @@
-"""Fixtures for the tests that count allocations and system calls. See "Costs per request" in docs/developing.md."""
+"""Fixtures for the tests that count allocations and system calls. See docs/contributing/developing.md."""
 
 import contextlib
 import os

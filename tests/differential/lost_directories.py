@@ -180,7 +180,7 @@ def main():
         expected = run(harness.Kafka, "broken")
         check_equal(expected["in the end"]["kept of two"], 3, "records of Kafka that were away")
         # Apache Kafka makes empty logs for the partitions of a directory that log.dirs does not name any more, leads them, and
-        # refuses to start once it is named again. Cordwood takes such a directory for a broken one: docs/compat.md.
+        # refuses to start once it is named again. Cordwood takes such a directory for a broken one: docs/reference/compat.md.
         for how in ("broken", "not named"):
             seen = run(harness.Cordwood, how)
             for part in expected:

@@ -252,7 +252,7 @@ def many_directory(folder):
 
 @contextlib.contextmanager
 def broker_under_load(folder):
-    """As docs/tour.md sets it up: the flights, the group `billing` far behind, and `departures`, whose member stays and keeps up."""
+    """As docs/guide/inspector.md sets it up: the flights, the group `billing` far behind, and `departures`, whose member stays and keeps up."""
     settings = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.actions": "true", "group.initial.rebalance.delay.ms": "0"}
     with harness.Cordwood(folder, ["cordwood-data"], settings) as broker, Flights(folder) as flights:
         broker.start()

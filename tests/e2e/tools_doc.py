@@ -1,4 +1,4 @@
-"""Runs the commands of docs/tools.md and compares what they print with the page.
+"""Runs the commands of docs/reference/tools.md and compares what they print with the page.
 
 Each ```console part is run in a directory of its own, in which `data` is a copy of tests/golden/kafka-4.4.0/NAME/data, NAME being
 named in the comment above. stdout and stderr count together. `--write` puts the present output into the page.
@@ -13,7 +13,7 @@ import sys
 import tempfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-PAGE = os.path.join(ROOT, "docs", "tools.md")
+PAGE = os.path.join(ROOT, "docs", "reference", "tools.md")
 PART = re.compile(r"<!-- data: (\S+) -->\n```console\n(.*?)```\n", re.DOTALL)
 
 
@@ -60,8 +60,8 @@ def main():
             page.write(fresh)
         return
     if wrong:
-        sys.exit(f"{wrong} of {len(parts)} parts of docs/tools.md are not what the commands print")
-    print(f"{len(parts)} parts of docs/tools.md are as the commands print them")
+        sys.exit(f"{wrong} of {len(parts)} parts of docs/reference/tools.md are not what the commands print")
+    print(f"{len(parts)} parts of docs/reference/tools.md are as the commands print them")
 
 
 if __name__ == "__main__":

@@ -54,8 +54,8 @@ def members_of(archive):
 
 
 def documented_commands(heading):
-    """Returns the code blocks of one section of docs/installing.md."""
-    section = (ROOT / "docs/installing.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    """Returns the code blocks of one section of docs/guide/installing.md."""
+    section = (ROOT / "docs/guide/installing.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return re.findall(r"```\w*\n(.*?)```", section, re.DOTALL)
 
 

@@ -125,9 +125,14 @@ def test_options_select_rows_and_peers(new_session):
         assert one.names(["cordwood", "kafka", "bare"]) == ["baseline-1", "kafka"]
 
 
+def manual_in(docs):
+    (docs / "reference").mkdir(exist_ok=True)
+    return docs / "reference/performance.md"
+
+
 def test_the_report_replaces_its_blocks_and_prints_the_targets(tmp_path):
     results = produce_results(tmp_path / "results.json")
-    manual = tmp_path / "performance.md"
+    manual = manual_in(tmp_path)
     manual.write_text(f"before\n{markers('raw', 'limit', 'unmeasured')}after\n")
     page = Page(results)
     raw_report.report(results, page)
@@ -168,7 +173,7 @@ def test_the_profile_guided_build_has_a_table_of_its_own(tmp_path):
     for peer, cost in {"cordwood": 10, "pgo": 9, "kafka": 18, "bare": 2}.items():
         results.record("clients/zstd", peer, [{"cpu_us_per_record": cost, "codec_or_cipher_us_per_record": 4}])
     results.record("clients/gzip", "cordwood", [{"cpu_us_per_record": 1}])
-    manual = tmp_path / "performance.md"
+    manual = manual_in(tmp_path)
     manual.write_text(markers("raw", "limit", "pgo"))
     page = Page(results)
     pgo_report.report(results, page)
@@ -183,12 +188,12 @@ def test_the_profile_guided_build_has_a_table_of_its_own(tmp_path):
 
 def test_a_missing_marker_changes_nothing(tmp_path):
     results = produce_results(tmp_path / "results.json")
-    (tmp_path / "performance.md").write_text(markers("raw"))
+    manual_in(tmp_path).write_text(markers("raw"))
     page = Page(results)
     raw_report.report(results, page)
     with pytest.raises(BenchmarkError, match="<!-- bench:limit -->"):
         page.write(tmp_path)
-    assert (tmp_path / "performance.md").read_text() == markers("raw")
+    assert manual_in(tmp_path).read_text() == markers("raw")
     assert not (tmp_path / "pictures").exists()
 
 

@@ -219,7 +219,7 @@ def group(bench, client_name, name):
 def test_rolling_upgrade_to_the_consumer_protocol_and_back(group, name):
     group.node.create_topic(name, 6)
     # The first member commits in every partition before the second joins. librdkafka repeats an offset reset that a
-    # rebalance has interrupted, even after it has fetched a committed offset (see Clients in docs/compat.md).
+    # rebalance has interrupted, even after it has fetched a committed offset (see Clients in docs/reference/compat.md).
     for member in ("classic1", "classic2"):
         group.join(member, "classic", name)
         group.check("classic", [name])

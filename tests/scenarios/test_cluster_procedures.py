@@ -1,4 +1,4 @@
-"""Runs the procedures of docs/cluster.md under load, with the page's commands and the files in examples/cluster."""
+"""Runs the procedures of docs/guide/cluster.md under load, with its commands and the files in examples/cluster."""
 
 import os
 import re
@@ -16,7 +16,7 @@ from cluster_node import SMALL_JVM, random_id, read_properties
 pytestmark = [pytest.mark.kafka, pytest.mark.long, pytest.mark.timeout(1800)]
 ROOT = Path(harness.ROOT)
 CORDWOOD, KAFKA = products("CK")
-BLOCKS = re.findall(r"<!-- test: (.*?) -->\n *```sh\n((?s:.*?)) *```", (ROOT / "docs/cluster.md").read_text())
+BLOCKS = re.findall(r"<!-- test: (.*?) -->\n *```sh\n((?s:.*?)) *```", (ROOT / "docs/guide/cluster.md").read_text())
 KAFKA_TOOLS = {
     "kafka-storage.sh": "kafka.tools.StorageTool",
     "kafka-metadata-quorum.sh": "org.apache.kafka.tools.MetadataQuorumCommand",

@@ -1,4 +1,4 @@
-"""docs/configuration.md is up to date, and a running broker behaves as the page says."""
+"""docs/reference/configuration.md is up to date, and a running broker behaves as the page says."""
 
 import re
 import struct

@@ -112,7 +112,7 @@ def test_live_broker_and_its_metrics(staged_broker):
     assert metrics["cordwood_consumer_group_rebalances_total"] >= 1
     assert metrics['cordwood_coordinator_load_max_seconds{coordinator="transaction"}'] > 0
 
-    manual = (Path(harness.ROOT) / "docs/monitoring.md").read_text()
+    manual = (Path(harness.ROOT) / "docs/reference/monitoring.md").read_text()
     families = {
         name.split("{")[0] for name in metrics if re.match(r"cordwood_\w*(group|transaction|coordinator)", name)
     }

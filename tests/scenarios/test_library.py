@@ -1,4 +1,4 @@
-"""The library as another project uses it: installed or fetched, with the programs and commands of docs/embedding.md."""
+"""The library as another project uses it, installed or fetched, with the examples of docs/reference/embedding.md."""
 
 import os
 import re
@@ -15,7 +15,9 @@ import wire
 
 ROOT = Path(harness.ROOT)
 BINARY = Path(os.environ.get("CORDWOOD_RELEASE_BINARY", ROOT / "build/release/cordwood")).resolve()
-BLOCKS = re.findall(r"^```(\w*)\n(.*?)^```", (ROOT / "docs/embedding.md").read_text(), re.DOTALL | re.MULTILINE)
+BLOCKS = re.findall(
+    r"^```(\w*)\n(.*?)^```", (ROOT / "docs/reference/embedding.md").read_text(), re.DOTALL | re.MULTILINE
+)
 PROGRAM, *FRAGMENTS = [text for language, text in BLOCKS if language == "cpp"]
 FIND_PACKAGE, FETCH_CONTENT = [text for language, text in BLOCKS if language == "cmake"]
 (OUTPUT,) = [text for language, text in BLOCKS if not language]

@@ -87,10 +87,16 @@ def script_of(page):
     ("page", "expected"),
     [
         ("README.md", ["hello\n", "greetings-0", "no corruption found"]),
-        ("docs/getting-started.md", ["1 pear\n", "CURRENT-OFFSET", "6 plums\n", "key=ada", "retention.ms"]),
-        ("docs/operations.md", ["Completed updating config for topic orders", "all match the manifest", "Restored"]),
-        ("docs/security.md", ["hello\n", "Authorization failed", "config for broker 1", "iterations=8192", "=DENY"]),
-        ("docs/troubleshooting.md", ["no corruption found", "9092", "orders-0"]),
+        ("docs/guide/getting-started.md", ["1 pear\n", "CURRENT-OFFSET", "6 plums\n", "key=ada", "retention.ms"]),
+        (
+            "docs/guide/operations.md",
+            ["Completed updating config for topic orders", "all match the manifest", "Restored"],
+        ),
+        (
+            "docs/guide/security.md",
+            ["hello\n", "Authorization failed", "config for broker 1", "iterations=8192", "=DENY"],
+        ),
+        ("docs/guide/troubleshooting.md", ["no corruption found", "9092", "orders-0"]),
     ],
 )
 def test_the_commands_of_a_page_work(page, expected, tmp_path):

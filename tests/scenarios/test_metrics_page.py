@@ -1,4 +1,4 @@
-"""docs/monitoring.md and the example alert rules agree with /metrics, and the storage metrics with the file system."""
+"""docs/reference/monitoring.md and the alert rules agree with /metrics, and the storage metrics with the disk."""
 
 import contextlib
 import os
@@ -13,7 +13,7 @@ import wire
 from sasl_client import SCRAM_MODULE, SaslConnection
 from security_keys import authority, password
 
-PAGE = (Path(harness.ROOT) / "docs/monitoring.md").read_text()
+PAGE = (Path(harness.ROOT) / "docs/reference/monitoring.md").read_text()
 RULES = (Path(harness.ROOT) / "examples/prometheus/alerts.yml").read_text()
 INSPECTOR = {"cordwood.inspector.listener": "127.0.0.1:0"}
 TOPIC_AUTHORIZATION_FAILED = 29

@@ -205,7 +205,7 @@ def test_dist_has_no_path_of_this_machine():
 
 @pytest.mark.long
 def test_documented_glibc_version_is_sufficient(tmp_path):
-    documented = int(re.search(r"glibc 2\.(\d+) or later", (ROOT / "docs/installing.md").read_text())[1])
+    documented = int(re.search(r"glibc 2\.(\d+) or later", (ROOT / "docs/guide/installing.md").read_text())[1])
     archives = list(DIST.glob("cordwood-*-linux-*64.tar.gz"))
     assert archives
     for archive in archives:

@@ -1,4 +1,4 @@
-"""The preflight check stops the broker and the writing tools before they change a byte (docs/preflight.md)."""
+"""The preflight check (docs/reference/preflight.md) stops the broker and the tools before they change a byte."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""The Python package: cordwood.Broker, the pytest plugin, and the examples in docs/testing.md.
+"""The Python package: cordwood.Broker, the pytest plugin, and the examples in docs/guide/testing.md.
 
 Tests in this process use the sources with the binary under test. Tests in a child process use an installed wheel.
 """
@@ -26,7 +26,7 @@ sys.path.insert(0, str(ROOT / "python"))
 from cordwood import Broker, BrokerError  # noqa: E402
 
 RELEASE_BINARY = os.environ.get("CORDWOOD_RELEASE_BINARY", str(ROOT / "build/release/cordwood"))
-PAGE = (ROOT / "docs/testing.md").read_text()
+PAGE = (ROOT / "docs/guide/testing.md").read_text()
 # Each example starts with a comment that names its file.
 EXAMPLES = {name: code for code, name in re.findall(r"```\w+\n((?:#|//) (\S+)\n.*?)```", PAGE, re.DOTALL)}
 

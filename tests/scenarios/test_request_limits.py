@@ -1,4 +1,4 @@
-"""One request cannot cost more than docs/limits.md says. Every broker here has 1 GiB of address space and one loop."""
+"""A request costs at most what docs/reference/limits.md says. Each broker has one loop and 1 GiB of address space."""
 
 import contextlib
 import itertools
@@ -26,7 +26,7 @@ MAX_ENTRIES = {
     api: int(entries.replace(",", ""))
     for api, entries in re.findall(
         r"^\| (\w+) \| ([\d,]+) \|.*\| `INVALID_REQUEST` \|$",
-        Path(harness.ROOT, "docs/limits.md").read_text(),
+        Path(harness.ROOT, "docs/reference/limits.md").read_text(),
         re.MULTILINE,
     )
 }

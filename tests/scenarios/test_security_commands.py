@@ -580,7 +580,7 @@ TOKEN_LINES = [
 
 
 def comparable(code, stdout, stderr):
-    """Leaves out what docs/compat-commands.md lists, and the values that differ from run to run."""
+    """Leaves out what docs/reference/compat-commands.md lists, and the values that differ from run to run."""
     import cli  # noqa: PLC0415
 
     def lines(text):

@@ -16,7 +16,7 @@ cordwood_test(threads_test SOURCES ${threaded} ${helpers} DEPS cordwood_broker c
               cordwood_node cordwood_offline cordwood_cordwood
               cordwood_broker_records_metadata_record_testing cordwood_broker_records_group_record_testing LABELS threads TIMEOUT 600)
 
-# Event loops that serve different partitions must share no lock and no variable: docs/internals/scaling.md.
+# Event loops that serve different partitions must share no lock and no variable: docs/contributing/internals/scaling.md.
 add_subdirectory(${CMAKE_SOURCE_DIR}/bench/sharing sharing)
 add_dependencies(threads_test sharing_trace)
 add_test(NAME sharing.disjoint_partitions

@@ -1,4 +1,4 @@
-// The role of a broker under a KRaft controller quorum. Design: docs/internals/member.md.
+// The role of a broker under a KRaft controller quorum. Design: docs/contributing/internals/member.md.
 //
 // Each step of a start is triggered by the one before:
 //   1. open() reads the identity of the directories, and start() begins to register. Nothing is written.

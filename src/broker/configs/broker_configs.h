@@ -40,7 +40,7 @@ const BrokerKey* find_broker_key(std::string_view name);   // null when there is
 const BrokerKey* find_broker_key_of_any_listener(std::string_view name);
 // "ssl.key.password" of "listener.name.internal.ssl.key.password"; nothing for other names.
 std::optional<std::string_view> without_listener_prefix(std::string_view name);
-// What an absent key means here: Kafka's default, or ours where the two differ (docs/compat.md). Null: nothing.
+// What an absent key means here: Kafka's default, or ours where the two differ (docs/reference/compat.md). Null: nothing.
 const char* default_of(const BrokerKey& key);
 // The same for this broker: a cluster member replicates the internal topics as Kafka does.
 const char* default_of(const Config& config, const BrokerKey& key);

@@ -1,7 +1,8 @@
 // Resolves placeholders as Kafka's EnvVarConfigProvider, FileConfigProvider and DirectoryConfigProvider do.
 //
-// There are two differences (docs/compat.md). The providers `env` and `file` need no declaration. And a placeholder
-// that cannot be resolved is an error, where Kafka would use its text as the value, for example as a directory name.
+// There are two differences (docs/reference/compat.md). The providers `env` and `file` need no declaration. And a
+// placeholder that cannot be resolved is an error, where Kafka would use its text as the value, for example as a
+// directory name.
 #pragma once
 
 #include <functional>

@@ -1,7 +1,7 @@
 // Rebuilds the groups of one __consumer_offsets partition without a broker, for the inspector and for tools.
 //
 // It replays the records into a GroupStore, as the coordinator does when it loads the partition.
-// Thread safety: none. Record formats: docs/formats/consumer_offsets.md.
+// Thread safety: none. Record formats: docs/contributing/formats/consumer_offsets.md.
 #pragma once
 
 #include <map>

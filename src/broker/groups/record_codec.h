@@ -1,7 +1,7 @@
 // broker/groups/record_codec.h — the records of __consumer_offsets that the classic protocol writes and reads.
 //
 // Key: i16 type, then fields; value: i16 version, then fields; a null value deletes. All other types are a ForeignRecord
-// here; consumer/records.h decodes those of consumer groups. Format: docs/formats/consumer_offsets.md
+// here; consumer/records.h decodes those of consumer groups. Format: docs/contributing/formats/consumer_offsets.md
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// Applies the limits of an API to a request before its handler decodes it (docs/limits.md):
+// Applies the limits of an API to a request before its handler decodes it (docs/reference/limits.md):
 //
 //   1. A request beyond the limits is rejected.
 //   2. A large request is handled by the request worker.

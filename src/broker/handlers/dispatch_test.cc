@@ -1,4 +1,4 @@
-// Which thread handles a request, and that docs/limits.md states the limits of the code.
+// Which thread handles a request, and that docs/reference/limits.md states the limits of the code.
 // tests/scenarios/test_request_limits.py tests every API at and beyond its limits.
 #include "broker/handlers/dispatch.h"
 
@@ -29,7 +29,7 @@ std::string with_commas(std::int64_t number) {
 
 std::string limits_page() {
   std::stringstream page;
-  page << std::ifstream(source_path("docs/limits.md")).rdbuf();
+  page << std::ifstream(source_path("docs/reference/limits.md")).rdbuf();
   return page.str();
 }
 
@@ -40,7 +40,7 @@ TEST(LimitsPage, HasTheLimitsOfEveryServedApi) {
     if (api.limits.max_loop_entries == RequestLimits::kNeverOnLoop) on_loop = "none";
     if (api.limits.max_loop_entries == RequestLimits::kAlwaysOnLoop) on_loop = "all";
     const std::string row = fmt::format("\n| {} | {} | {} |", api.name, with_commas(api.limits.max_entries), on_loop);
-    EXPECT_TRUE(page.contains(row)) << "docs/limits.md lacks" << row;
+    EXPECT_TRUE(page.contains(row)) << "docs/reference/limits.md lacks" << row;
   }
 }
 
@@ -65,7 +65,7 @@ TEST(LimitsPage, HasTheOtherLimits) {
   const std::string page = limits_page();
   for (const auto& [subject, limit] : limits) {
     const std::string row = fmt::format("\n| {} | {} |", subject, limit);
-    EXPECT_TRUE(page.contains(row)) << "docs/limits.md lacks" << row;
+    EXPECT_TRUE(page.contains(row)) << "docs/reference/limits.md lacks" << row;
   }
 }
 

@@ -3,7 +3,7 @@
 // Such requests differ only in their correlation ids and their batches. Merged, they share the decoding, the lookups
 // and the objects of one request, which cost more than appending a small batch does. Each batch is still validated on
 // its own, and each request gets its own response. A request with an invalid batch is not merged.
-// Why, and which requests qualify: docs/decisions/0011-gathered-appends.md
+// Why, and which requests qualify: docs/contributing/decisions/0011-gathered-appends.md
 #pragma once
 
 #include <memory>

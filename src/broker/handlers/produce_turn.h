@@ -2,7 +2,7 @@
 //
 // What several connections, or one that sends ahead, have produced to a partition is often read in one turn of the loop. The
 // batches go to the log together when the turn ends, in the order in which they came, and the answers leave after that: one
-// write instead of many. A turn with a single produce waits for nothing. Why: docs/decisions/0011-gathered-appends.md
+// write instead of many. A turn with a single produce waits for nothing. Why: docs/contributing/decisions/0011-gathered-appends.md
 //
 // Batches whose append may wait for the disk are queued in their partition and written by the I/O pool. Only the produces
 // that they belong to wait for that.

@@ -1,4 +1,4 @@
-// The response to a request that is beyond a limit (docs/limits.md).
+// The response to a request that is beyond a limit (docs/reference/limits.md).
 //
 // The response stays small whatever the request holds. It carries INVALID_REQUEST in its top-level error code. If an
 // API lacks one in some version, the response also has a single entry, which stands for the request's first.

@@ -2,7 +2,7 @@
 // itself. It happens at most once for each feature, and never after UpdateFeatures has set that feature.
 //
 // bootstrap.checkpoint holds both facts, so backups and a takeover by Kafka preserve them
-// (docs/formats/metadata_log.md):
+// (docs/contributing/formats/metadata_log.md):
 //  - Cordwood writes the time of formatting into its header. The formatters of Kafka 4.0 to 4.3 write 0 there, and
 //    that of 4.4, like `cordwood storage format`, writes no such file.
 //  - A feature whose level has been set once is listed in it at level 0. The metadata itself cannot tell a level that

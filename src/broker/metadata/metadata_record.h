@@ -7,7 +7,7 @@
 //   ...      the record, flexible form (metadata_records.schema)
 //
 // A record that is not known, or a version above ours, is refused and never skipped: a later snapshot would lose it.
-// Unknown tagged fields inside a known record are read over.   Format: docs/formats/metadata_log.md
+// Unknown tagged fields inside a known record are read over.   Format: docs/contributing/formats/metadata_log.md
 #pragma once
 
 #include <cstdint>

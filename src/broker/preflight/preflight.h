@@ -1,4 +1,5 @@
-// The read-only check that runs before the broker or a writing tool changes a byte. User guide: docs/preflight.md.
+// The read-only check that runs before the broker or a writing tool changes a byte. User guide:
+// docs/reference/preflight.md.
 //
 // It reads the configuration, the listing and small files of each log directory, and the metadata log. It opens no
 // partition log and takes no lock, so a rejected directory stays unchanged.

@@ -53,7 +53,7 @@ void report_unserved_state(const Config& config, const metadata::Image& image, c
            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
   }
   report("group_settings", count_groups_with_ignored_settings(image), "group configuration",
-         "not fully applied: docs/configuration.md lists the group settings that have no effect");
+         "not fully applied: docs/reference/configuration.md lists the group settings that have no effect");
 
   std::string_view previous_topic;
   for (const RecordType& type : record_types()) {

@@ -1,4 +1,5 @@
-// Owns a broker's TLS contexts, authenticator, authorizer, quotas and delegation tokens (docs/internals/security.md).
+// Owns a broker's TLS contexts, authenticator, authorizer, quotas and delegation tokens
+// (docs/contributing/internals/security.md).
 //
 // Life cycle:
 //   1. open() reads the key stores and JAAS configurations, before the broker writes to its directories.

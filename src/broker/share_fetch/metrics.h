@@ -1,4 +1,4 @@
-// The metrics of share sessions, share fetches and acknowledgements. docs/monitoring.md describes them.
+// The metrics of share sessions, share fetches and acknowledgements. docs/reference/monitoring.md describes them.
 //
 // Thread safety: safe for all threads.
 #pragma once

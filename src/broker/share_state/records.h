@@ -1,4 +1,4 @@
-// The records of __share_group_state. File format: docs/formats/share_group_state.md.
+// The records of __share_group_state. File format: docs/contributing/formats/share_group_state.md.
 #pragma once
 
 #include <cstdint>

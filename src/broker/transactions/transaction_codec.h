@@ -1,6 +1,6 @@
 // Converts between TransactionRecord and the keys and values of __transaction_state, in Kafka's format.
 //
-// Format: docs/formats/transaction_state.md. Thread safety: these are plain functions.
+// Format: docs/contributing/formats/transaction_state.md. Thread safety: these are plain functions.
 #pragma once
 
 #include <optional>

@@ -40,7 +40,7 @@ Result<TransactionRecord> decode_again(const EncodedTransaction& encoded) {
   return decode_transaction(encoded.key, encoded.value ? std::optional<BytesView>(*encoded.value) : std::nullopt);
 }
 
-// docs/formats/transaction_state.md shows these bytes.
+// docs/contributing/formats/transaction_state.md shows these bytes.
 TEST(TransactionCodec, Version0HasNoTaggedFields) {
   const EncodedTransaction encoded = encode_transaction(sample(), TransactionVersion::v0);
   EXPECT_EQ(hex(encoded.key), "000000027478");

@@ -1,5 +1,5 @@
 // The state machine of a transactional id, as pure functions. The rules and the order of their checks are those of
-// Kafka 4.4.0. docs/formats/transaction_state.md lists the transitions.
+// Kafka 4.4.0. docs/contributing/formats/transaction_state.md lists the transitions.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// offline/change/inspector_client.h — the endpoints of a running Cordwood's inspector (docs/inspector-api.md), as a command asks them.
+// offline/change/inspector_client.h — the endpoints of a running Cordwood's inspector (docs/reference/inspector-api.md), as a command asks them.
 #pragma once
 
 #include <memory>

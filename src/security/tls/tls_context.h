@@ -2,7 +2,7 @@
 //
 // A context is immutable. To reload certificates, build a new one; open connections keep the old one alive.
 // Sessions are never resumed or renegotiated, so every connection has its certificate checked against the current
-// trust store. Design: docs/internals/tls.md.
+// trust store. Design: docs/contributing/internals/tls.md.
 // Thread safety: safe for all threads.
 #pragma once
 

@@ -1,7 +1,7 @@
 // storage/check/partition_check.h — whether the files of a partition directory say what they should: an invariant checker for
 // tools and tests. Reads only, goes on behind damage, and tells what the next start would do about each thing found.
 //
-// What is found and what is done are told in the words of storage/recovery/recovery_verdict.h, the broker's own; docs/formats/damage.md has
+// What is found and what is done are told in the words of storage/recovery/recovery_verdict.h, the broker's own; docs/contributing/formats/damage.md has
 // the table of both.
 // Threads: one per directory; directories are independent.
 #pragma once

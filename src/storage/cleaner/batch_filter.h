@@ -3,7 +3,7 @@
 // A batch of which every record stays is copied as it lies. Else it is written anew: same codec, offsets, producer fields
 // and flags, the records that stay with their offsets; or, when it must survive without any, as 61 bytes of header.
 // Messages of the formats before batches become batches.
-// Rules: docs/formats/cleaner.md, "what survives" (seen on Kafka 4.4.0). One thread.
+// Rules: docs/contributing/formats/cleaner.md, "what survives" (seen on Kafka 4.4.0). One thread.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // storage/cleaner/cleanable.h — how dirty a log is, what of it may be cleaned, whether it is due, and which log is next.
 //
-// Rules: docs/formats/cleaner.md, "which log, and how much of it" (seen on Kafka 4.4.0). Pure: facts in, a verdict out, and
+// Rules: docs/contributing/formats/cleaner.md, "which log, and how much of it" (seen on Kafka 4.4.0). Pure: facts in, a verdict out, and
 // the same verdict is the log line, the status and what the tests look at.
 #pragma once
 

@@ -3,7 +3,7 @@
 //
 // Writes <base>.*.cleaned files, then has the log swap them in (PartitionLog::replace_segments); a crash at any instant
 // leaves the old or the new data of a group of segments. Takes none of the log's locks while it reads and writes.
-// Rules: docs/formats/cleaner.md (seen on Kafka 4.4.0). One thread; appends and readers go on beside it.
+// Rules: docs/contributing/formats/cleaner.md (seen on Kafka 4.4.0). One thread; appends and readers go on beside it.
 #pragma once
 
 #include <cstdint>

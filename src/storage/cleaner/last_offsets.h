@@ -3,7 +3,7 @@
 //
 // The second half of a pass then asks for the fate of a record, a batch or a segment by its offsets, in memory that it
 // walks through in order, instead of hashing each key again and looking for it all over the map. Only a record that was
-// put is known; for any other the map itself must be asked. Why: docs/decisions/0010-fate-by-offset.md. One thread.
+// put is known; for any other the map itself must be asked. Why: docs/contributing/decisions/0010-fate-by-offset.md. One thread.
 #pragma once
 
 #include <bit>

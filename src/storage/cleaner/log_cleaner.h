@@ -2,7 +2,7 @@
 // the checkpoint of how far it came, and what there is to say about each.
 //
 // Works on executors of its own, whose threads have low priority; a fault in one log stops the cleaning of that log, is
-// kept to be shown, and is tried again later. Rules: docs/formats/cleaner.md (seen on Kafka 4.4.0). Safe for all threads.
+// kept to be shown, and is tried again later. Rules: docs/contributing/formats/cleaner.md (seen on Kafka 4.4.0). Safe for all threads.
 #pragma once
 
 #include <atomic>

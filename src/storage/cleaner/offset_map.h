@@ -3,7 +3,7 @@
 // Open addressing over slots of 24 bytes (hash of the key, offset), as many as Kafka has in the same memory, so that one
 // pass of both covers the same records. The table of a pass grows with the keys that it meets, where it lies; its memory
 // stays for the next pass, until release_memory().
-// Rules: docs/formats/cleaner.md, "offset map". One thread.
+// Rules: docs/contributing/formats/cleaner.md, "offset map". One thread.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 //
 // Every key of a record that is no control record and of no aborted transaction. When the map is full it ends at once, in
 // the middle of a batch as well: what lies behind OffsetMap::latest() is left for the next pass.
-// Rules: docs/formats/cleaner.md, "offset map". One thread.
+// Rules: docs/contributing/formats/cleaner.md, "offset map". One thread.
 #pragma once
 
 #include <functional>

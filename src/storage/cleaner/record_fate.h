@@ -1,4 +1,5 @@
-// The rule by which compaction keeps or removes one data record (docs/formats/cleaner.md, "what survives").
+// The rule by which compaction keeps or removes one data record (docs/contributing/formats/cleaner.md, "what
+// survives").
 //
 // The cleaner applies it in BatchFilter, and the inspector uses it to preview a compaction. Each gathers the facts in
 // its own way. The batches of aborted transactions are removed whole, before this rule is applied.

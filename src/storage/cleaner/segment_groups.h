@@ -1,6 +1,6 @@
 // storage/cleaner/segment_groups.h — which segments of a log a pass writes into one.
 //
-// Rules: docs/formats/cleaner.md, "groups" (seen on Kafka 4.4.0). Pure.
+// Rules: docs/contributing/formats/cleaner.md, "groups" (seen on Kafka 4.4.0). Pure.
 #pragma once
 
 #include <cstddef>

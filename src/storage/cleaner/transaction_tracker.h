@@ -2,7 +2,7 @@
 // outlived their transaction's data; asked batch by batch, in offset order.
 //
 // A marker may go once a pass has met no data batch of its transaction: so it lives at least one pass longer than the data.
-// Rules: docs/formats/cleaner.md, "transactions" (seen on Kafka 4.4.0). One thread.
+// Rules: docs/contributing/formats/cleaner.md, "transactions" (seen on Kafka 4.4.0). One thread.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // storage/index/index_builder.h — the entries that the indexes of a segment hold, computed from its batches.
 //
-// By the rule of docs/formats/partition_log.md, "index entries", as if the segment had been written in one run: what a recovery
+// By the rule of docs/contributing/formats/partition_log.md, "index entries", as if the segment had been written in one run: what a recovery
 // makes. Pure; batches are given in their order.
 #pragma once
 

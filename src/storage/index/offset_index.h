@@ -6,7 +6,7 @@
 //
 // A hint, never the truth: after an unclean stop it is rebuilt from the .log, so appends do not fsync it.
 // Opening maps nothing; the first lookup or append does (storage/index/index_file.h).
-// Threads: one writer; lookups may run beside it, and sync().   Format: docs/formats/offset_index.md
+// Threads: one writer; lookups may run beside it, and sync().   Format: docs/contributing/formats/offset_index.md
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 // Meaning of (T, O): every batch of the segment when the entry was made has a max timestamp <= T, and the one ending at O
 // reaches T. A record later than T can only come after O.
 //
-// Threads: one writer; lookups may run beside it, and sync().   Format: docs/formats/time_index.md
+// Threads: one writer; lookups may run beside it, and sync().   Format: docs/contributing/formats/time_index.md
 #pragma once
 
 #include <cstdint>

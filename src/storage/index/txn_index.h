@@ -7,7 +7,7 @@
 //   10..17  i64 BE  first offset of the transaction
 //   18..25  i64 BE  last offset: that of the marker
 //   26..33  i64 BE  last stable offset when the marker was appended, own transaction not counted
-// A trailing partial entry is ignored. Format: docs/formats/partition_log.md, "transaction index".
+// A trailing partial entry is ignored. Format: docs/contributing/formats/partition_log.md, "transaction index".
 //
 // Threads: one writer; entries() and visit_from() may run beside it.
 #pragma once

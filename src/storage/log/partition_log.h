@@ -8,7 +8,7 @@
 // These methods never wait for the disk or for a thread that does: read_if_cached(), append_may_wait(), the offset and
 // epoch getters, config(), topic_id(), directory(), size(), segment_list() and is_short_of_space().
 // This class is a facade. storage/log/log_parts.h lists the classes that do the work.
-// Rules: docs/formats/partition_log.md; each was seen on Apache Kafka 4.4.0.
+// Rules: docs/contributing/formats/partition_log.md; each was seen on Apache Kafka 4.4.0.
 #pragma once
 
 #include <functional>

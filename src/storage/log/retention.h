@@ -5,7 +5,7 @@
 // cleanup.policy), more than retention.bytes in all, older than retention.ms (cleanup.policy with `delete`). Each rule
 // takes segments until the first that it does not take; nothing goes that is not wholly below the high watermark. The
 // active segment goes like the others, but for an empty one: a new one is made behind it first. Comparators are
-// Kafka's (docs/formats/partition_log.md, "retention"; seen on Kafka 4.4.0).
+// Kafka's (docs/contributing/formats/partition_log.md, "retention"; seen on Kafka 4.4.0).
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Writes the log start, recovery point and high watermark checkpoint files of each log directory.
 //
 // A file gets one entry per open log. A log that is not open yet keeps the entry that was found at startup. A file is
-// rewritten only if its content would change or it is missing. File format: docs/formats/checkpoints.md.
+// rewritten only if its content would change or it is missing. File format: docs/contributing/formats/checkpoints.md.
 //
 // Thread safety: safe for all threads. Each directory has a mutex that is held while its files are written.
 #pragma once

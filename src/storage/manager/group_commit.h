@@ -5,7 +5,7 @@
 // Several logs are flushed at a time, by a few threads: most of an fdatasync is waiting, and a journal commits what
 // they ask for together. The threads are started when they are first needed.
 //
-// Threads: safe for all.   Why: docs/decisions/0008-group-commit.md
+// Threads: safe for all.   Why: docs/contributing/decisions/0008-group-commit.md
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // storage/producer/producer_snapshots.h — the .snapshot files of one log, and how producer state comes back from them.
 //
 // A snapshot at offset N holds the state after everything below N. Taken at a roll, at a clean close, at the end of a
-// recovery and of a reload; never twice for the same offset. Format and rules: docs/formats/producer_snapshot.md.
+// recovery and of a reload; never twice for the same offset. Format and rules: docs/contributing/formats/producer_snapshot.md.
 // Externally locked.
 #pragma once
 

@@ -1,6 +1,6 @@
 // storage/producer/producer_state.h — what a partition knows of its producers: duplicates, sequences, epochs, open transactions.
 //
-// Rules: docs/formats/producer_snapshot.md (seen on Kafka 4.4.0). Externally locked (by its PartitionLog).
+// Rules: docs/contributing/formats/producer_snapshot.md (seen on Kafka 4.4.0). Externally locked (by its PartitionLog).
 #pragma once
 
 #include <algorithm>
@@ -180,7 +180,7 @@ class ProducerState {
   Offset end_offset_{0};
 };
 
-// --- snapshots: <next offset, 20 digits>.snapshot, version 1, CRC-32C; docs/formats/producer_snapshot.md ---
+// --- snapshots: <next offset, 20 digits>.snapshot, version 1, CRC-32C; docs/contributing/formats/producer_snapshot.md ---
 
 // Entries ascend by producer id. Only the newest batch of each producer is kept, so duplicates of older ones are not
 // known after a restart (as in Kafka).

@@ -1,7 +1,7 @@
 // storage/recovery/log_loader.h — opening a partition directory: left-overs cleaned up, segments opened, the unflushed part
 // checked, everything else brought in line with what is left.
 //
-// The steps and their order are Kafka's (docs/formats/partition_log.md, "loading"; seen on Kafka 4.4.0).
+// The steps and their order are Kafka's (docs/contributing/formats/partition_log.md, "loading"; seen on Kafka 4.4.0).
 // One thread per directory.
 #pragma once
 

@@ -1,7 +1,7 @@
 // storage/recovery/unfinished_files.h — what a stopped deletion, cleaning or swap left in a partition directory, and what the next load makes
 // of it: the rule behind clean_up_unfinished() (storage/recovery/log_loader.h) and behind those who only look.
 //
-// Threads: any. Format: docs/formats/partition_log.md, "Loading".
+// Threads: any. Format: docs/contributing/formats/partition_log.md, "Loading".
 #pragma once
 
 #include <string>

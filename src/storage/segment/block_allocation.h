@@ -1,4 +1,5 @@
-// Decides when a .log file allocates disk blocks ahead of its writes. See docs/decisions/0014-write-hints.md.
+// Decides when a .log file allocates disk blocks ahead of its writes. See
+// docs/contributing/decisions/0014-write-hints.md.
 #pragma once
 
 #include <algorithm>

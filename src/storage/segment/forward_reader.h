@@ -3,7 +3,7 @@
 // For whatever checks, filters or surveys a whole .log. A window stays in the processor's cache between the kernel's copy and
 // its reader, and pages of the file land on pages of memory: AMD's Zen 3 copies at a quarter of its speed when the target lies 1
 // to 31 bytes further into its page than the source, and a large buffer of malloc's begins at 16. Why nothing is mapped:
-// docs/decisions/0012-small-windows.md. One thread.
+// docs/contributing/decisions/0012-small-windows.md. One thread.
 #pragma once
 
 #include <cstddef>

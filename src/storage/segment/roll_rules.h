@@ -1,6 +1,6 @@
 // storage/segment/roll_rules.h — when the active segment ends and a new one begins.
 //
-// Pure, evaluated before each append. Comparators and the meaning of time are Kafka's (docs/formats/partition_log.md,
+// Pure, evaluated before each append. Comparators and the meaning of time are Kafka's (docs/contributing/formats/partition_log.md,
 // "rolling"; each seen on Kafka 4.4.0).
 #pragma once
 

@@ -5,7 +5,7 @@
 // (open_files.h), so only the segments in use cost descriptors and mappings. No const method creates or changes a file.
 //
 // Thread safety: one writer, which holds the log's lock. The const methods and sync() may run concurrently with it.
-// File formats and rules: docs/formats/partition_log.md.
+// File formats and rules: docs/contributing/formats/partition_log.md.
 #pragma once
 
 #include <algorithm>

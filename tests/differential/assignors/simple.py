@@ -5,7 +5,8 @@ The argument is the program server_side_driver, and the jars are in $CORDWOOD_KA
 lines that both sides read. Each group goes through several rounds, in which members and partitions come and go. A round
 starts from our result of the round before.
 
-Our result must always be valid. It must equal Kafka's, except in the cases that docs/internals/share-groups.md lists.
+Our result must always be valid. It must equal Kafka's, except in the cases that
+docs/contributing/internals/share-groups.md lists.
 """
 
 import collections

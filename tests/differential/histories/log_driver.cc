@@ -272,7 +272,7 @@ class Driver {
         }
       }
     }
-    // Whether a segment without batches has its index files yet differs (docs/compat.md), so they are not counted.
+    // Whether a segment without batches has its index files yet differs (docs/reference/compat.md), so they are not counted.
     std::erase_if(found, [&](const auto& file) {
       const io::Path& path = file.second;
       if (!path.ends_with("index")) return false;

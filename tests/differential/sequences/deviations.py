@@ -1,4 +1,4 @@
-"""The cases in which Cordwood differs from Kafka on purpose. docs/compat.md gives the reasons.
+"""The cases in which Cordwood differs from Kafka on purpose. docs/reference/compat.md gives the reasons.
 
 A rule turns Kafka's observation of a step into the one that Cordwood must produce, so the case is still checked.
 A rule that returns True ends the comparison, because the two brokers are in different states from then on.

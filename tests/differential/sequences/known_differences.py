@@ -1,4 +1,4 @@
-"""The shortest sequences that show a row of docs/compat.md. The two brokers differ only in the last step of each."""
+"""The shortest sequences that show a row of docs/reference/compat.md. The brokers differ only in each last step."""
 
 import functools
 

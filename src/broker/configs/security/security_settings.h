@@ -1,4 +1,5 @@
-// Checks the security settings of a broker without opening a file. docs/internals/security.md has the rules.
+// Checks the security settings of a broker without opening a file. docs/contributing/internals/security.md has the
+// rules.
 #pragma once
 
 #include <map>

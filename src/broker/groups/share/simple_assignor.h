@@ -5,7 +5,7 @@
 // partitions as that balance permits. If subscriptions differ, each topic is balanced by itself.
 //
 // Members and partitions are visited in the order of Java's hash tables, so the result is Kafka 4.4.0's, with the
-// exceptions in docs/internals/share-groups.md.
+// exceptions in docs/contributing/internals/share-groups.md.
 // Thread safety: pure function.
 #pragma once
 

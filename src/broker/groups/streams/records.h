@@ -1,4 +1,5 @@
-// The records of streams groups in __consumer_offsets, and their encoding. Format: docs/formats/consumer_offsets.md.
+// The records of streams groups in __consumer_offsets, and their encoding. Format:
+// docs/contributing/formats/consumer_offsets.md.
 #pragma once
 
 #include <cstdint>

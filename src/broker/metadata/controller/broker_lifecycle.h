@@ -1,6 +1,6 @@
 // broker/metadata/controller/broker_lifecycle.h — which records a start and a stop of this broker write. Decisions only, no I/O.
 //
-// As Apache Kafka 4.4.0 writes them for a single combined node (seen; docs/formats/metadata_log.md, "start and stop"):
+// As Apache Kafka 4.4.0 writes them for a single combined node (seen; docs/contributing/formats/metadata_log.md, "start and stop"):
 // every start and every stop raises the leader epoch of each partition led here, and a stop leaves the broker fenced.
 // With eligible leader replicas (ELR, KIP-966) on, a stop empties the ISR and remembers us as eligible.
 #pragma once

@@ -8,7 +8,7 @@
 //   3. Once there is space, it writes the records and publishes the real image.
 //
 // The log stays a valid log of a stopped or killed broker throughout, so Kafka can take it over at any time.
-// The reasons are in docs/decisions/0009-full-disk.md.
+// The reasons are in docs/contributing/decisions/0009-full-disk.md.
 #pragma once
 
 #include <set>

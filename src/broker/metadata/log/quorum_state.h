@@ -4,7 +4,7 @@
 //   {"leaderId":1,"leaderEpoch":3,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}
 //
 // Cheap insurance, never the truth: the log's own epoch counts when the file is absent or lower; a higher epoch in it is
-// honoured (seen on Kafka 4.4.0). Replaced atomically.   Format: docs/formats/metadata_log.md
+// honoured (seen on Kafka 4.4.0). Replaced atomically.   Format: docs/contributing/formats/metadata_log.md
 #pragma once
 
 #include <cstdint>

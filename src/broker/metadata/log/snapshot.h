@@ -10,7 +10,7 @@
 //   bootstrap.checkpoint   the bootstrap records, in the log directory itself (formatters of Kafka 4.0 to 4.3, and ours)
 //
 // Written as .part, fsync, rename, fsync of the directory, and never ahead of the log: Kafka drops a log that ends
-// before its newest snapshot.   Format: docs/formats/metadata_log.md
+// before its newest snapshot.   Format: docs/contributing/formats/metadata_log.md
 #pragma once
 
 #include <optional>

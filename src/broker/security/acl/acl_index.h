@@ -1,4 +1,4 @@
-// An immutable index of ACLs. See docs/internals/acls.md.
+// An immutable index of ACLs. See docs/contributing/internals/acls.md.
 //
 // Lookups take no lock and allocate no memory. The cost of decide() depends on the length of the name, not on the
 // number of ACLs. Thread safety: safe for all threads.

@@ -1,4 +1,4 @@
-// The SASL state of one connection. docs/internals/sasl.md has the table of its transitions.
+// The SASL state of one connection. docs/contributing/internals/sasl.md has the table of its transitions.
 //
 // Thread safety: only the connection's event loop may use it.
 #pragma once

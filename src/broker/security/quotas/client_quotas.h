@@ -2,7 +2,7 @@
 //
 // The pipeline charges the time of each request through record(). The handlers charge the other quotas, because the
 // verdict changes what they do. A request without a RequestMeter arrived while there were no quotas, and is free.
-// docs/internals/quotas.md explains the arithmetic.
+// docs/contributing/internals/quotas.md explains the arithmetic.
 //
 // Thread safety: safe for all threads, but on_image() must not run concurrently with itself. No call waits for I/O.
 #pragma once

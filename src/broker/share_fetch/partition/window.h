@@ -2,7 +2,7 @@
 //
 // It does no I/O and reads no clock. Changes that must be stored wait in it until take_write() hands them out, and
 // finish_write() then confirms them or rolls them back. Only one write may be outstanding.
-// Thread safety: none. Rules: docs/internals/share-partition.md.
+// Thread safety: none. Rules: docs/contributing/internals/share-partition.md.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Reads Java's JKS key stores and trust stores. The format is described in docs/internals/tls.md.
+// Reads Java's JKS key stores and trust stores. The format is described in docs/contributing/internals/tls.md.
 #pragma once
 
 #include "base/bytes.h"

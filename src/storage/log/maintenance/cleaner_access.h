@@ -1,7 +1,7 @@
 // The operations that the cleaner may perform on a log. They implement those of PartitionLog with the same names.
 //
 // The cleaner takes a view, writes new segments without holding a lock, and has them swapped in if the view is still
-// valid. docs/formats/cleaner.md describes what a crash at each step leaves. Thread safety: any thread.
+// valid. docs/contributing/formats/cleaner.md describes what a crash at each step leaves. Thread safety: any thread.
 #pragma once
 
 #include <optional>

@@ -9,7 +9,8 @@
 // be lost if it were taken for the beginning of the log. Apache Kafka 4.4.0 does take it for that, unless the file is
 // missing: then it renames the directory to -stray.
 //
-// Thread safety: one thread at a time. docs/formats/directory_files.md describes what a crash at each step leaves.
+// Thread safety: one thread at a time. docs/contributing/formats/directory_files.md describes what a crash at each step
+// leaves.
 #pragma once
 
 #include <cstdint>

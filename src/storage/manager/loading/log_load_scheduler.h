@@ -1,7 +1,8 @@
 // Opens the logs at startup, on the threads of a LoadCrew, and moves each one from PendingLogs to the LogRegistry.
 //
-// The broker may start serving while long recoveries continue (docs/decisions/0007-serving-while-logs-load.md). An
-// attempt that lacks file descriptors or disk space is postponed and repeated by retry_postponed().
+// The broker may start serving while long recoveries continue
+// (docs/contributing/decisions/0007-serving-while-logs-load.md). An attempt that lacks file descriptors or disk space
+// is postponed and repeated by retry_postponed().
 //
 // Thread safety: call load() once. The other methods are safe for all threads once it has returned.
 #pragma once

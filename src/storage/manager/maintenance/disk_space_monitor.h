@@ -1,7 +1,7 @@
 // Stops producers before a disk is full, so that reads, deletions and offset commits keep working.
 //
 // The floor of a directory is cordwood.min.free.bytes, or a twentieth of the disk if that is less. Between two checks,
-// appends count down the directory's Headroom. See docs/decisions/0009-full-disk.md.
+// appends count down the directory's Headroom. See docs/contributing/decisions/0009-full-disk.md.
 //
 // Thread safety: safe for all threads; it takes no lock of its own. Only check() waits for the disk.
 #pragma once

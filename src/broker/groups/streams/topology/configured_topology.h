@@ -18,7 +18,7 @@
 
 namespace cordwood::broker::groups::streams {
 
-// Limits of one topology (docs/limits.md). A partition counts once for each subtopology that reads it.
+// Limits of one topology (docs/reference/limits.md). A partition counts once for each subtopology that reads it.
 inline constexpr std::int64_t kMaxTasks = 100'000;
 inline constexpr std::int64_t kMaxInputPartitions = 1'000'000;
 
