@@ -102,8 +102,9 @@ std::string log_time(TimestampMs time) {
                      local.tm_min, local.tm_sec, time.value % 1000);
 }
 
-void log_line(Session& session, Level level, std::string_view text, std::string_view logger) {
-  session.err.print("[{}] {} {} ({})\n", log_time(session.clock.now()), level == Level::warn ? "WARN" : "ERROR", text, logger);
+void log_line(Session& session, Level level, std::string_view text) {
+  while (text.ends_with(' ') || text.ends_with('\n')) text.remove_suffix(1);
+  session.err.print("[{}] {} {}\n", log_time(session.clock.now()), level == Level::warn ? "WARN" : "ERROR", text);
 }
 
 }  // namespace cordwood::cli

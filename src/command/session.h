@@ -142,9 +142,10 @@ struct Session {
 
 // "2026-11-29 22:17:20,123", local time, as Kafka's tools write times.
 std::string log_time(TimestampMs time);
-// A line as their logging writes it to stderr: "[2026-11-29 22:17:20,123] WARN text (logger)".
 enum class Level { warn, error };
-void log_line(Session& session, Level level, std::string_view text, std::string_view logger);
+// Writes "[2026-11-29 22:17:20,123] WARN text" to stderr, without any white space at the end of `text`.
+// Kafka's tools use the same format, but append the Java class that logged the line.
+void log_line(Session& session, Level level, std::string_view text);
 
 // Kafka's version whose tools the commands stand for: what --version prints there.
 inline constexpr std::string_view kKafkaVersion = "4.4.0";

@@ -257,7 +257,7 @@ Result<api::Done> Actions::reset_offsets(Source& source, const api::ResetOffsets
   if (partitions.empty()) return Error{Errc::invalid, fmt::format("partition: {} has no such partition", body.topic)};
   QuietListener listener;
   client::Cluster cluster(TRY(cluster_options()), clock_, listener);
-  client::Groups groups(cluster, [](const std::string&, std::string_view) {});
+  client::Groups groups(cluster, [](const std::string&) {});
   const ReadableRanges ranges = TRY(view_.config().is_cluster_member ? ranges_at_leaders(groups, partitions, cluster.deadline())
                                                                      : local_ranges(view_, partitions));
   std::map<client::GroupPartition, std::int64_t> offsets;

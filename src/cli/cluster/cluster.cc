@@ -122,8 +122,7 @@ Tried<std::monostate> unregister(client::Cluster& cluster, std::string_view role
   auto failure = client::failure_of((*answer)->error_code, (*answer)->error_message);
   log_line(session, Level::error,
            fmt::format("[AdminClient clientId={}] Unregister {} request for {} ID {} failed: {}",
-                       cluster.options().client_id, role, role, id, failure.message),
-           "org.apache.kafka.clients.admin.KafkaAdminClient");
+                       cluster.options().client_id, role, role, id, failure.message));
   return report(failure);
 }
 

@@ -19,7 +19,6 @@ namespace cordwood::cli {
 namespace {
 
 constexpr std::string_view kAboutReplicas = "Validate that all replicas for a set of topics have the same data.";
-constexpr std::string_view kReplicaLogger = "org.apache.kafka.tools.ReplicaVerificationTool";
 
 constexpr OptionSpec kReplicaOptions[] = {
     {.name = "broker-list", .argument = "HOST:PORT,…", .help = "brokers to connect to", .required = true},
@@ -252,7 +251,7 @@ Tried<std::monostate> find_starts(const ReplicaWords& words, client::Cluster& cl
   std::map<client::GroupPartition, std::int64_t> wanted;
   for (const ReplicatedPartition& partition : partitions) wanted[partition.key] = words.time;
   auto offsets = TRY(tried(
-      client::Groups(cluster, [](const std::string&, std::string_view) {}).offsets_at(wanted, cluster.deadline())));
+      client::Groups(cluster, [](const std::string&) {}).offsets_at(wanted, cluster.deadline())));
   for (ReplicatedPartition& partition : partitions) {
     client::FoundOffset offset = offsets[partition.key];
     if (!offset) {
@@ -280,8 +279,7 @@ Tried<int> verify_replicas(const Command& self, const Options& options, Session&
   auto partitions = TRY(partitions_to_verify(words, admin->cluster));
   if (partitions.empty()) {
     log_line(session, Level::error,
-             "No topics found. [topics-include] if specified, is either filtering out all topics or there is no topic.",
-             kReplicaLogger);
+             "No topics found. [topics-include] if specified, is either filtering out all topics or there is no topic.");
     return 1;
   }
   words.time = TRY(tried(options.long_value("time"))).value_or(words.time);
@@ -293,8 +291,7 @@ Tried<int> verify_replicas(const Command& self, const Options& options, Session&
 }
 
 int run_replica_verification(const Command& self, const Words& words, Session& session) {
-  log_line(session, Level::warn, "This tool is deprecated and may be removed in a future major release.",
-           kReplicaLogger);
+  log_line(session, Level::warn, "This tool is deprecated and may be removed in a future major release.");
   auto options = parse_options(*self.grammar, words);
   if (!options) return print_parse_error(self, session, options.error());
   if (auto code = help_or_version(self, *options, session, kAboutReplicas)) return *code;

@@ -19,7 +19,6 @@
 namespace cordwood::cli {
 namespace {
 
-constexpr std::string_view kLogger = "org.apache.kafka.tools.consumer.ConsoleConsumer";
 constexpr int kInterruptedCode = 130;
 // How often it is looked whether a heartbeat is due while the output stands still.
 constexpr DurationMs kStallCheckInterval{250};
@@ -70,7 +69,7 @@ int refuse_consumer_words(Session& session, std::string_view text) {
 }
 
 int fail_consumer(Session& session, std::string_view java_lines) {
-  log_line(session, Level::error, "Unknown error when running consumer: ", kLogger);
+  log_line(session, Level::error, "Unknown error when running consumer: ");
   session.err.print("{}\n", java_lines);
   return 1;
 }
@@ -323,7 +322,7 @@ class RecordPrinter {
   }
 
   void end_with(std::string_view exception) {
-    log_line(session_, Level::error, "Error processing message, terminating consumer process: ", kLogger);
+    log_line(session_, Level::error, "Error processing message, terminating consumer process: ");
     session_.err.print("{}\n", exception);
   }
 
@@ -335,7 +334,7 @@ class RecordPrinter {
         mistake_ = std::move(lines);
         return record::Walk::stop;
       }
-      log_line(session_, Level::error, "Error processing message, skipping this message: ", kLogger);
+      log_line(session_, Level::error, "Error processing message, skipping this message: ");
       session_.err.print("{}\n", lines);
     }
     return is_enough() || session_.interrupted || session_.out.failed() ? record::Walk::stop : record::Walk::go_on;
@@ -378,7 +377,6 @@ int run_console_consumer(const Command&, const Words& words, Session& session) {
   auto timeout = words_of.long_value("timeout-ms");
   if (!timeout)
     return fail_consumer(session, mistake_in_java(timeout.error(), words_of.values("timeout-ms").front()));
-  const bool is_classic = options->group.protocol == client::GroupProtocol::classic;
   ConsumerLog log(session, cluster->client_id, options->group.group_id);
   client::Consumer consumer(*std::move(cluster), *std::move(options), session.clock, session.random, log);
   if (settings.partition) {
@@ -393,18 +391,10 @@ int run_console_consumer(const Command&, const Words& words, Session& session) {
       std::from_chars(settings.offset.data(), settings.offset.data() + settings.offset.size(), offset);
       consumer.seek(partition, {offset});
     }
+  } else if (pattern) {
+    consumer.subscribe([&pattern](std::string_view name) { return pattern->matches(name); });
   } else {
-    if (is_classic) {
-      session.err.write(
-          "The consumer rebalance protocol (KIP-848) is production-ready! Set group.protocol=consumer to try it out. See "
-          "https://kafka.apache.org/documentation/#consumer_rebalance_protocol\n");
-      session.err.flush();
-    }
-    if (pattern) {
-      consumer.subscribe([&pattern](std::string_view name) { return pattern->matches(name); });
-    } else {
-      consumer.subscribe({*settings.topic});
-    }
+    consumer.subscribe({*settings.topic});
   }
   RecordPrinter printer(consumer, *settings.formatter, words_of.has("skip-message-on-error"), session);
   auto most = words_of.int_value("max-messages");

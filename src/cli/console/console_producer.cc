@@ -289,8 +289,7 @@ class LineSender {
     auto described = [](std::int32_t size) { return size < 0 ? std::string("null") : fmt::format("{} bytes", size); };
     log_line(session_, Level::error,
              fmt::format("Error when sending message to topic {} with key: {}, value: {} with error:", settings_.topic,
-                         described(key_size), described(value_size)),
-             "org.apache.kafka.clients.producer.internals.ErrorLoggingCallback");
+                         described(key_size), described(value_size)));
     session_.err.write(java_lines(delivery));
     session_.err.flush();
   }

@@ -68,7 +68,7 @@ constexpr DurationMs kShareCloseTimeout{30'000};
 constexpr DurationMs kLongestSharePoll{3'600'000};
 
 void log_share_consumer_error(Session& session, std::string_view text, const JavaError& error) {
-  log_line(session, Level::error, text, "org.apache.kafka.tools.consumer.ConsoleShareConsumer");
+  log_line(session, Level::error, text);
   session.err.write(error.stack_trace());
 }
 

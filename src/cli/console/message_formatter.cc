@@ -429,7 +429,7 @@ Result<std::unique_ptr<MessageFormatter>> make_chosen_formatter(const Options& o
   for (const std::string_view key : {"key.deserializer", "value.deserializer", "headers.deserializer"}) {
     const std::string name = property(properties, key);
     if (name.empty() || Deserializer::of(name)) continue;
-    log_line(session, Level::error, fmt::format("Unable to instantiate a deserializer from {}", name), kDefaultFormatter);
+    log_line(session, Level::error, fmt::format("Unable to instantiate a deserializer from {}", name));
     session.err.print("java.lang.ClassNotFoundException: {}\n", name);
     properties.emplace_back(key, "");
   }

@@ -51,38 +51,34 @@ Tried<void> check_subscribed_topic(std::string_view topic) {
 ShareConsumerLog::ShareConsumerLog(Session& session, const ShareClientSettings& settings)
     : LoggingConnections(session, fmt::format("ShareConsumer clientId={}, groupId={}", settings.cluster.client_id,
                                               session.err.one_line(settings.consumer.common.group.group_id))),
-      session_(session) {}
+      session_(session),
+      metadata_(session, who()) {}
 
-void ShareConsumerLog::log(Level level, std::string_view text, std::string_view java_class) {
-  log_line(session_, level, fmt::format("[{}] {}", who(), session_.err.one_line(text)),
-           fmt::format("org.apache.kafka.clients.consumer.internals.{}", java_class));
+void ShareConsumerLog::log(Level level, std::string_view text) {
+  log_line(session_, level, fmt::format("[{}] {}", who(), session_.err.one_line(text)));
   session_.err.flush();
 }
 
 void ShareConsumerLog::metadata_errors(std::int32_t correlation_id, const std::vector<client::TopicMistake>& errors) {
-  log_mistakes(session_, who(), correlation_id, errors);
+  metadata_.on_response(correlation_id, errors);
 }
 
 void ShareConsumerLog::member_failed(const client::MemberIdentity& member, const client::Failure& failure) {
   const std::string reason = failure.code == protocol::ErrorCode::UNSUPPORTED_VERSION
                                  ? "unsupported version"
                                  : heartbeat_failure_reason(member, failure.code);
-  log(Level::error, fmt::format("ShareGroupHeartbeatRequest failed due to {}: {}", reason, failure.message),
-      "ShareHeartbeatRequestManager");
-  log(Level::error, fmt::format("Member {} with epoch {} transitioned to fatal state", member.member_id, member.epoch),
-      "ShareMembershipManager");
+  log(Level::error, fmt::format("ShareGroupHeartbeatRequest failed due to {}: {}", reason, failure.message));
+  log(Level::error, fmt::format("Member {} with epoch {} transitioned to fatal state", member.member_id, member.epoch));
 }
 
 void ShareConsumerLog::read_denied(const TopicPartition& partition) {
-  log(Level::warn, fmt::format("Not authorized to read from partition {}.", partition.to_string()),
-      "ShareFetchCollector");
+  log(Level::warn, fmt::format("Not authorized to read from partition {}.", partition.to_string()));
 }
 
 void ShareConsumerLog::acknowledgements_failed(std::int32_t node, const client::Failure& failure) {
   log(Level::warn,
       fmt::format("Broker {} did not confirm some acknowledgements, so their records may be delivered again: {}", node,
-                  failure.message),
-      "ShareConsumeRequestManager");
+                  failure.message));
 }
 
 ShareClient::ShareClient(ShareClientSettings settings, const std::string& topic, Session& session)

@@ -37,9 +37,10 @@ class ShareConsumerLog final : public LoggingConnections<client::ShareConsumerLi
   void acknowledgements_failed(std::int32_t node, const client::Failure& failure) override;
 
  private:
-  void log(Level level, std::string_view text, std::string_view java_class);
+  void log(Level level, std::string_view text);
 
   Session& session_;
+  MetadataLog metadata_;
 };
 
 struct ShareClient {

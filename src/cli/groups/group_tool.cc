@@ -50,9 +50,9 @@ Tried<void> with_group_client(const Options& options, Session& session,
                               const std::function<Tried<void>(GroupsCommand&)>& action) {
   client::ClusterOptions cluster = TRY(group_client_options(options, session));
   AdminClient admin(session, std::move(cluster));
-  client::Groups::Log log = [&](const std::string& text, std::string_view logger) {
+  client::Groups::Log log = [&](const std::string& text) {
     const std::size_t end = std::min(text.find('\n'), text.size());
-    log_line(session, Level::error, fmt::format("[{}] {}", admin.log.who(), text.substr(0, end)), logger);
+    log_line(session, Level::error, fmt::format("[{}] {}", admin.log.who(), text.substr(0, end)));
     if (end < text.size()) session.err.print("{}\n", text.substr(end + 1));
   };
   GroupsCommand command{options, session, admin.cluster, client::Groups(admin.cluster, std::move(log))};

@@ -88,7 +88,7 @@ void print_groups(const std::vector<client::GroupListing>& groups, bool json, Se
 
 // What goes wrong between us and the brokers is told otherwise than what is wrong with the words.
 Tried<std::monostate> list_all_groups(const Options& options, const GroupFilter& filter, client::Cluster& cluster, Session& session) {
-  client::Groups asked(cluster, [](const std::string&, std::string_view) {});
+  client::Groups asked(cluster, [](const std::string&) {});
   auto deadline = cluster.deadline();
   auto groups = asked.list({}, {}, deadline);
   if (!groups) {
@@ -124,7 +124,7 @@ Tried<int> list_groups_of_cluster(const Options& options, const GroupFilter& fil
   if (done) return 0;
   session.out.print("Error while executing groups command : {}\n", done.error().message);
   session.out.flush();
-  log_line(session, Level::error, done.error().stack_trace(), "org.apache.kafka.tools.GroupsCommand");
+  log_line(session, Level::error, done.error().stack_trace());
   return 1;
 }
 

@@ -180,8 +180,7 @@ Tried<GroupOffsets> OffsetResetter::clamp_to_logs(GroupOffsets offsets) {
     if (clamped == offset) continue;
     log_line(command_.session, Level::warn,
              fmt::format("New offset ({}) is {} offset for topic partition {}. Value will be set to {}.", offset,
-                         offset > end ? "higher than latest" : "lower than earliest", key.to_string(), clamped),
-             "org.apache.kafka.tools.GroupOffsetsResetter");
+                         offset > end ? "higher than latest" : "lower than earliest", key.to_string(), clamped));
     offset = clamped;
   }
   return offsets;

@@ -55,8 +55,7 @@ Tried<std::map<client::GroupPartition, client::SharePartitionOffset>> fetch_shar
     log_line(command.session, Level::warn,
              fmt::format("[AdminClient clientId={}] Skipping return offset for {} due to error {}: {}.",
                          command.cluster.options().client_id, key.to_string(), static_cast<int>(failure.code),
-                         failure.message),
-             "org.apache.kafka.clients.admin.internals.ListShareGroupOffsetsHandler");
+                         failure.message));
   }
   return std::move(offsets.partitions);
 }

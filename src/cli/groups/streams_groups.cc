@@ -186,8 +186,7 @@ Tried<client::StreamsGroupDescription> fetch_streams_group(GroupsCommand& comman
   log_line(command.session, Level::error,
            fmt::format("[AdminClient clientId={}] `DescribeStreamsGroups` response for group id {} is missing the "
                        "topology information",
-                       command.cluster.options().client_id, command.session.err.one_line(group)),
-           "org.apache.kafka.clients.admin.internals.DescribeStreamsGroupsHandler");
+                       command.cluster.options().client_id, command.session.err.one_line(group)));
   return JavaError{"java.lang.IllegalStateException", "Topology information is missing"}.wrapped(
       "java.util.concurrent.ExecutionException");
 }

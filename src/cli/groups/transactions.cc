@@ -273,9 +273,8 @@ class Transactions {
     return complain(fmt::format("{}: {}. Enable debug logging for additional detail.", what, failure.message));
   }
 
-  void log_error(const std::string& text, std::string_view logger) {
-    log_line(session_, Level::error, fmt::format("[AdminClient clientId={}] {}", cluster_.options().client_id, text),
-             logger);
+  void log_error(const std::string& text) {
+    log_line(session_, Level::error, fmt::format("[AdminClient clientId={}] {}", cluster_.options().client_id, text));
   }
 
   Outcome<protocol::ListTransactionsResponse> list_at(std::int32_t broker,
@@ -290,8 +289,7 @@ class Transactions {
       if (!protocol::is_retriable(code)) {
         log_error(
             fmt::format("The `ListTransactions` request sent to broker {} failed because of an unexpected error {}",
-                        broker, protocol::name_of(code)),
-            "org.apache.kafka.clients.admin.internals.ListTransactionsHandler");
+                        broker, protocol::name_of(code)));
         return client::Failure{
             code,
             fmt::format("ListTransactions request sent to broker {} failed with an unexpected exception", broker)};
@@ -366,8 +364,7 @@ class Transactions {
   }
 
   client::Failure producers_denied(const client::GroupPartition& key) {
-    log_error(fmt::format("Authorization failed in `DescribeProducers` response for partition {}", key.to_string()),
-              "org.apache.kafka.clients.admin.internals.DescribeProducersHandler");
+    log_error(fmt::format("Authorization failed in `DescribeProducers` response for partition {}", key.to_string()));
     session_.err.print("{}\n", client::to_java(client::failure_of(ErrorCode::TOPIC_AUTHORIZATION_FAILED)));
     return {ErrorCode::TOPIC_AUTHORIZATION_FAILED,
             fmt::format("Failed to describe active producers for partition {} due to authorization failure on topic `{}`",

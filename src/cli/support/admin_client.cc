@@ -15,7 +15,6 @@
 namespace cordwood::cli {
 namespace {
 
-constexpr std::string_view kNetworkClient = "org.apache.kafka.clients.NetworkClient";
 constexpr ByteCount kLargestPropertiesFile{4 * MiB};
 
 client::ClusterOptions with_pause(client::ClusterOptions options, Session& session) {
@@ -134,8 +133,7 @@ Result<std::vector<client::HostPort>> bootstrap_servers(Session& session, std::s
   if (once.size() < given.size()) {
     log_line(session, Level::warn,
              fmt::format("Configuration key \"bootstrap.servers\" contains duplicate values. Duplicates will be removed. The original value is: "
-                         "[{}], the updated value is: [{}]", fmt::join(given, ", "), fmt::join(once, ", ")),
-             "org.apache.kafka.common.config.ConfigDef");
+                         "[{}], the updated value is: [{}]", fmt::join(given, ", "), fmt::join(once, ", ")));
   }
   return client::parse_bootstrap_servers(text);
 }
@@ -143,8 +141,7 @@ Result<std::vector<client::HostPort>> bootstrap_servers(Session& session, std::s
 void ConnectionLog::cannot_connect(const client::Node& node, const std::string& address) {
   log_line(session_, Level::warn,
            fmt::format("[{}] Connection to node {} ({}) could not be established. Node may not be available.", who_, node.id,
-                       address),
-           kNetworkClient);
+                       address));
   log_disconnected_bootstrap(node);
 }
 
@@ -152,8 +149,7 @@ void ConnectionLog::authentication_failed(const client::Node& node, const std::s
                                           const client::Failure& failure, const std::string& tls_cause) {
   log_line(session_, Level::error,
            fmt::format("[{}] Connection to node {} ({}) failed authentication due to: {}", who_, node.id, address,
-                       failure.message),
-           kNetworkClient);
+                       failure.message));
   if (bootstrap_ == Bootstrap::quiet) wrong_endpoint(failure);
   if (!tls_cause.empty()) session_.err.print("Caused by: javax.net.ssl.SSLHandshakeException: {}\n", tls_cause);
   log_disconnected_bootstrap(node);
@@ -164,15 +160,13 @@ void ConnectionLog::tls_handshake_ended(const client::Node& node, const std::str
            fmt::format("[{}] Connection to node {} ({}) terminated during authentication. This may happen due to any of "
                        "the following reasons: (1) Firewall blocking Kafka TLS traffic (eg it may only allow HTTPS "
                        "traffic), (2) Transient network issue.",
-                       who_, node.id, address),
-           kNetworkClient);
+                       who_, node.id, address));
   log_disconnected_bootstrap(node);
 }
 
 void ConnectionLog::leader_lookup_denied(const std::string& topic) {
   log_line(session_, Level::error,
-           fmt::format("[{}] Received authorization failure for topic {} in `Metadata` response", who_, topic),
-           "org.apache.kafka.clients.admin.internals.PartitionLeaderStrategy");
+           fmt::format("[{}] Received authorization failure for topic {} in `Metadata` response", who_, topic));
   session_.err.print("{}\n", client::to_java(client::failure_of(protocol::ErrorCode::TOPIC_AUTHORIZATION_FAILED)));
 }
 
@@ -186,8 +180,7 @@ void ConnectionLog::log_disconnected_bootstrap(const client::Node& node) {
   if (bootstrap_ == Bootstrap::told && node.id < 0) {
     log_line(session_, Level::warn,
              fmt::format("[{}] Bootstrap broker {}:{} (id: {} rack: null isFenced: false) disconnected", who_, node.host,
-                         node.port, node.id),
-             kNetworkClient);
+                         node.port, node.id));
   }
   session_.err.flush();
 }
@@ -195,13 +188,11 @@ void ConnectionLog::log_disconnected_bootstrap(const client::Node& node) {
 void ConnectionLog::unresolvable(const client::HostPort& server) {
   log_line(session_, Level::warn,
            fmt::format("Couldn't resolve server {} from bootstrap.servers as DNS resolution failed for {}", server.to_string(),
-                       server.host),
-           "org.apache.kafka.clients.ClientUtils");
+                       server.host));
 }
 
 void ConnectionLog::wrong_endpoint(const client::Failure& failure) {
-  log_line(session_, Level::warn, fmt::format("[{}] Fatal error during metadata update", who_),
-           "org.apache.kafka.clients.admin.internals.AdminMetadataManager");
+  log_line(session_, Level::warn, fmt::format("[{}] Fatal error during metadata update", who_));
   session_.err.print("{}: {}\n", client::java_class_of(failure.code), failure.message);
 }
 

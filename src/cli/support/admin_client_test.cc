@@ -35,10 +35,9 @@ TEST(ConnectionLog, SpeaksAsKafkasClients) {
   log.cannot_connect({3, "localhost", 9, {}}, "localhost/127.0.0.1:9");
   std::string text = test.err.text();
   EXPECT_NE(text.find("] WARN [Producer clientId=p] Connection to node -1 (localhost/127.0.0.1:9) could not be established. Node "
-                      "may not be available. (org.apache.kafka.clients.NetworkClient)\n"),
+                      "may not be available.\n"),
             std::string::npos) << text;
-  EXPECT_NE(text.find("] WARN [Producer clientId=p] Bootstrap broker localhost:9 (id: -1 rack: null isFenced: false) disconnected "
-                      "(org.apache.kafka.clients.NetworkClient)\n"),
+  EXPECT_NE(text.find("] WARN [Producer clientId=p] Bootstrap broker localhost:9 (id: -1 rack: null isFenced: false) disconnected\n"),
             std::string::npos) << text;
   EXPECT_EQ(std::ranges::count(text, '\n'), 3);
 }

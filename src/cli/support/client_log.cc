@@ -5,29 +5,6 @@
 
 namespace cordwood::cli {
 
-void log_mistakes(Session& session, const std::string& who, std::int32_t correlation_id,
-                  const std::vector<client::TopicMistake>& mistakes) {
-  log_line(session, Level::warn,
-           fmt::format("[{}] The metadata response from the cluster reported a recoverable issue with correlation id {} : {}", who,
-                       correlation_id, client::to_text(mistakes)),
-           "org.apache.kafka.clients.NetworkClient");
-  std::vector<std::string> invalid;
-  std::vector<std::string> denied;
-  for (const client::TopicMistake& mistake : mistakes) {
-    if (mistake.code == protocol::ErrorCode::INVALID_TOPIC_EXCEPTION) invalid.push_back(mistake.topic);
-    if (mistake.code == protocol::ErrorCode::TOPIC_AUTHORIZATION_FAILED) denied.push_back(mistake.topic);
-  }
-  if (!denied.empty()) {
-    log_line(session, Level::error, fmt::format("[{}] Topic authorization failed for topics [{}]", who, fmt::join(denied, ", ")),
-             "org.apache.kafka.clients.Metadata");
-  }
-  if (!invalid.empty()) {
-    log_line(session, Level::error, fmt::format("[{}] Metadata response reported invalid topics [{}]", who, fmt::join(invalid, ", ")),
-             "org.apache.kafka.clients.Metadata");
-  }
-  session.err.flush();
-}
-
 std::string heartbeat_failure_reason(const client::MemberIdentity& member, protocol::ErrorCode code) {
   using protocol::ErrorCode;
   switch (code) {
@@ -49,37 +26,38 @@ std::string heartbeat_failure_reason(const client::MemberIdentity& member, proto
 }
 
 ProducerLog::ProducerLog(Session& session, const std::string& client_id)
-    : LoggingConnections(session, fmt::format("Producer clientId={}", client_id)), session_(session) {}
+    : LoggingConnections(session, fmt::format("Producer clientId={}", client_id)),
+      session_(session),
+      metadata_(session, who()) {}
 
 void ProducerLog::aborting_batches(const client::Failure& failure) {
-  log_line(session_, Level::error, fmt::format("[{}] Aborting producer batches due to fatal error", who()),
-           "org.apache.kafka.clients.producer.internals.Sender");
+  log_line(session_, Level::error, fmt::format("[{}] Aborting producer batches due to fatal error", who()));
   session_.err.print("{}\n", client::to_java(failure));
 }
 
 void ProducerLog::metadata_mistakes(std::int32_t correlation_id, const std::vector<client::TopicMistake>& mistakes) {
-  log_mistakes(session_, who(), correlation_id, mistakes);
+  metadata_.on_response(correlation_id, mistakes);
 }
 
 void ProducerLog::will_retry(const TopicPartition& partition, const client::Failure& failure, std::int32_t attempts_left) {
+  if (metadata_.is_expected_of_new_topic(failure.code)) return;
   log_line(session_, Level::warn,
            fmt::format("[{}] Got error produce response on topic-partition {}, retrying ({} attempts left). Error: {}", who(),
-                       partition.to_string(), attempts_left, protocol::name_of(failure.code)),
-           "org.apache.kafka.clients.producer.internals.Sender");
+                       partition.to_string(), attempts_left, protocol::name_of(failure.code)));
   session_.err.flush();
 }
 
 ConsumerLog::ConsumerLog(Session& session, const std::string& client_id, const std::string& group_id)
-    : LoggingConnections(session, fmt::format("Consumer clientId={}, groupId={}", client_id, group_id)), session_(session) {}
+    : LoggingConnections(session, fmt::format("Consumer clientId={}, groupId={}", client_id, group_id)),
+      session_(session),
+      metadata_(session, who()) {}
 
 void ConsumerLog::read_denied(const TopicPartition& partition) {
-  log_line(session_, Level::warn, fmt::format("[{}] Not authorized to read from partition {}.", who(), partition.to_string()),
-           "org.apache.kafka.clients.consumer.internals.FetchCollector");
+  log_line(session_, Level::warn, fmt::format("[{}] Not authorized to read from partition {}.", who(), partition.to_string()));
 }
 
 void ConsumerLog::commit_denied(const client::Failure& failure) {
-  log_line(session_, Level::error, fmt::format("[{}] Offset commit failed: {}", who(), failure.message),
-           "org.apache.kafka.clients.consumer.internals.ConsumerCoordinator");
+  log_line(session_, Level::error, fmt::format("[{}] Offset commit failed: {}", who(), failure.message));
   session_.err.flush();
 }
 
@@ -88,8 +66,7 @@ void ConsumerLog::poll_interval_exceeded() {
            fmt::format("[{}] consumer poll timeout has expired. The output was blocked for longer than "
                        "max.poll.interval.ms, so the consumer gives up its partitions and may print records again. "
                        "Read the output sooner, or increase that setting.",
-                       who()),
-           "org.apache.kafka.clients.consumer.internals.ConsumerCoordinator");
+                       who()));
   session_.err.flush();
 }
 
@@ -98,15 +75,13 @@ void ConsumerLog::member_failed(const client::MemberIdentity& member, const clie
   if (member.instance_id) who.insert(who.find(' '), fmt::format(" instanceId={},", *member.instance_id));
   log_line(session_, Level::error,
            fmt::format("[{}] ConsumerGroupHeartbeatRequest failed due to {}: {}", who,
-                       heartbeat_failure_reason(member, failure.code), failure.message),
-           "org.apache.kafka.clients.consumer.internals.ConsumerHeartbeatRequestManager");
+                       heartbeat_failure_reason(member, failure.code), failure.message));
   log_line(session_, Level::error,
-           fmt::format("[{}] Member {} with epoch {} transitioned to fatal state", who, member.member_id, member.epoch),
-           "org.apache.kafka.clients.consumer.internals.ConsumerMembershipManager");
+           fmt::format("[{}] Member {} with epoch {} transitioned to fatal state", who, member.member_id, member.epoch));
 }
 
 void ConsumerLog::metadata_mistakes(std::int32_t correlation_id, const std::vector<client::TopicMistake>& mistakes) {
-  log_mistakes(session_, who(), correlation_id, mistakes);
+  metadata_.on_response(correlation_id, mistakes);
 }
 
 std::string java_lines(const client::Delivery& delivery) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cli/support/admin_client.h"
+#include "cli/support/metadata_log.h"
 #include "command/session.h"
 #include "client/consumer/consumer.h"
 #include "client/producer/producer.h"
@@ -43,6 +44,7 @@ class ProducerLog final : public LoggingConnections<client::ProducerListener> {
 
  private:
   Session& session_;
+  MetadataLog metadata_;
 };
 
 class ConsumerLog : public LoggingConnections<client::ConsumerListener> {
@@ -59,11 +61,9 @@ class ConsumerLog : public LoggingConnections<client::ConsumerListener> {
 
  private:
   Session& session_;
+  MetadataLog metadata_;
 };
 
-// Logs the errors in a metadata response. `who` is such as "Producer clientId=console-producer".
-void log_mistakes(Session& session, const std::string& who, std::int32_t correlation_id,
-                  const std::vector<client::TopicMistake>& mistakes);
 // How Java's consumer words the reason for a fatal heartbeat error.
 std::string heartbeat_failure_reason(const client::MemberIdentity& member, protocol::ErrorCode code);
 

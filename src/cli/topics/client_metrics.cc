@@ -161,7 +161,7 @@ Tried<int> manage_subscriptions(const Options& options, Session& session) {
   Output& out = options.has("json") ? session.err : session.out;
   out.print("Error while executing client metrics command : {}\n", out.one_line(done.error().message));
   out.flush();
-  log_line(session, Level::error, done.error().stack_trace(), "org.apache.kafka.tools.ClientMetricsCommand");
+  log_line(session, Level::error, done.error().stack_trace());
   return 1;
 }
 

@@ -73,8 +73,7 @@ client::AskLeader ask_deletion(const OffsetMap& offsets, const client::Cluster& 
                  fmt::format("[AdminClient clientId={}] DeleteRecords request for topic partition {}-{} failed due to an {}error {}",
                              cluster.options().client_id, key.first, key.second,
                              partition.error_code == protocol::ErrorCode::TOPIC_AUTHORIZATION_FAILED ? "" : "unexpected ",
-                             protocol::name_of(partition.error_code)),
-                 "org.apache.kafka.clients.admin.internals.DeleteRecordsHandler");
+                             protocol::name_of(partition.error_code)));
       }
     }
     return outcome;

@@ -93,8 +93,7 @@ client::AskLeader ask_offsets(std::int64_t time, const client::Cluster& cluster,
               fmt::format(
                   "[AdminClient clientId={}] ListOffsets request for topic partition {}-{} failed due to an unexpected "
                   "error {}",
-                  cluster.options().client_id, key.first, key.second, protocol::name_of(partition.error_code)),
-              "org.apache.kafka.clients.admin.internals.ListOffsetsHandler");
+                  cluster.options().client_id, key.first, key.second, protocol::name_of(partition.error_code)));
         }
       }
     }

@@ -234,7 +234,7 @@ int run_topics(const Command& self, const Words& words, Session& session) {
   JavaError error = done.error().java_class == "java.util.concurrent.ExecutionException" ? done.error().root() : done.error();
   session.out.print("Error while executing topic command : {}\n", error.message);
   session.out.flush();
-  log_line(session, Level::error, error.stack_trace(), "org.apache.kafka.tools.TopicCommand");
+  log_line(session, Level::error, error.stack_trace());
   return 1;
 }
 

@@ -76,15 +76,12 @@ void Groups::log_describe_error(std::string_view call, const std::string& group,
       code == ErrorCode::GROUP_AUTHORIZATION_FAILED || code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
     return;
   }
-  log_(fmt::format("`{}` request for group id {} failed due to unexpected error {}", call, group, protocol::name_of(code)),
-       fmt::format("org.apache.kafka.clients.admin.internals.{}Handler", call));
+  log_(fmt::format("`{}` request for group id {} failed due to unexpected error {}", call, group, protocol::name_of(code)));
 }
 
-void Groups::log_unexpected(std::string_view request, const std::string& group, ErrorCode code,
-                            std::string_view logger) {
+void Groups::log_unexpected(std::string_view request, const std::string& group, ErrorCode code) {
   log_(fmt::format("`{}` request for group id {} failed due to unexpected error {}.", request, group,
-                   protocol::name_of(code)),
-       fmt::format("org.apache.kafka.clients.admin.internals.{}", logger));
+                   protocol::name_of(code)));
 }
 
 Outcome<std::vector<GroupListing>> Groups::list(const std::vector<std::string>& states,
@@ -162,7 +159,6 @@ GroupDescription description_of(const protocol::DescribeGroupsResponse::Group& g
 }  // namespace
 
 Outcome<GroupDescription> Groups::describe(const std::string& group, MonotonicNs deadline) {
-  constexpr std::string_view kLogger = "DescribeConsumerGroupsHandler";
   return ask_coordinator<GroupDescription>(
       cluster_, group, "describeConsumerGroups", deadline, [&](Link& link) -> Outcome<GroupDescription> {
         // For a share or streams group, the first response explains more than the second.
@@ -178,7 +174,7 @@ Outcome<GroupDescription> Groups::describe(const std::string& group, MonotonicNs
           bool is_classic =
               found.error_code == ErrorCode::GROUP_ID_NOT_FOUND || found.error_code == ErrorCode::UNSUPPORTED_VERSION;
           if (!is_classic) {
-            if (!is_transient_group_error(found.error_code)) log_unexpected("ConsumerGroupDescribe", group, found.error_code, kLogger);
+            if (!is_transient_group_error(found.error_code)) log_unexpected("ConsumerGroupDescribe", group, found.error_code);
             return failure_of(found.error_code, found.error_message);
           }
         }
@@ -189,7 +185,7 @@ Outcome<GroupDescription> Groups::describe(const std::string& group, MonotonicNs
         const auto& found = answer->groups.front();
         if (found.error_code == ErrorCode::NONE) return description_of(found, link.node());
         if (!is_transient_group_error(found.error_code) && found.error_code != ErrorCode::GROUP_ID_NOT_FOUND) {
-          log_unexpected("DescribeGroups", group, found.error_code, kLogger);
+          log_unexpected("DescribeGroups", group, found.error_code);
         }
         if (found.error_code == ErrorCode::GROUP_ID_NOT_FOUND && not_found_message) return Failure{found.error_code, *not_found_message};
         return failure_of(found.error_code, found.error_message);
@@ -304,8 +300,7 @@ Outcome<std::vector<std::int32_t>> Groups::partitions_of(const std::string& topi
 
 // Of a name that no topic can have, which waiting does not mend.
 Failure Groups::invalid_topic(const std::string& topic, const std::map<GroupPartition, std::int64_t>& wanted) {
-  log_(fmt::format("Received invalid topic error for topic {} in `Metadata` response\n{}", topic, to_java(failure_of(ErrorCode::INVALID_TOPIC_EXCEPTION))),
-       "org.apache.kafka.clients.admin.internals.PartitionLeaderStrategy");
+  log_(fmt::format("Received invalid topic error for topic {} in `Metadata` response\n{}", topic, to_java(failure_of(ErrorCode::INVALID_TOPIC_EXCEPTION))));
   const auto first = wanted.lower_bound({topic, 0});
   return {ErrorCode::INVALID_TOPIC_EXCEPTION,
           fmt::format("Failed to fetch metadata for partition {} due to invalid topic `{}`", first->first.to_string(), topic)};
@@ -364,8 +359,7 @@ Outcome<std::map<GroupPartition, FoundOffset>> Groups::offsets_at(const std::map
       }
       order_as_java(refused, [](const auto& one) { return java_hash_code(one.first.topic, one.first.partition); });
       for (const auto& [key, code] : refused) {
-        log_(fmt::format("ListOffsets request for topic partition {} failed due to an unexpected error {}", key.to_string(), protocol::name_of(code)),
-             "org.apache.kafka.clients.admin.internals.ListOffsetsHandler");
+        log_(fmt::format("ListOffsets request for topic partition {} failed due to an unexpected error {}", key.to_string(), protocol::name_of(code)));
       }
       if (!refused.empty()) return failure_of(refused.front().second);
     }

@@ -70,8 +70,8 @@ enum class BrokerMessage : std::uint8_t { omit, include };
 
 class Groups {
  public:
-  // Tells what Java's client logs as ERROR: a text, behind a newline the exception where it has one, and the name of the logger.
-  using Log = std::function<void(const std::string& text, std::string_view logger)>;
+  // Receives the messages that Java's client logs as ERROR. If there is an exception, it follows on the next line.
+  using Log = std::function<void(const std::string& text)>;
 
   Groups(Cluster& cluster, Log log) : cluster_(cluster), log_(std::move(log)) {}
 
@@ -103,8 +103,7 @@ class Groups {
 
  private:
   Failure invalid_topic(const std::string& topic, const std::map<GroupPartition, std::int64_t>& wanted);
-  void log_unexpected(std::string_view request, const std::string& group, protocol::ErrorCode code,
-                      std::string_view logger);
+  void log_unexpected(std::string_view request, const std::string& group, protocol::ErrorCode code);
 
   Cluster& cluster_;
   Log log_;

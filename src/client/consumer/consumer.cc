@@ -199,7 +199,7 @@ Outcome<Nothing> Consumer::update_metadata(MonotonicNs deadline) {
   learnt_ = clock_.monotonic();
   metadata_wanted_ = !known_.mistakes.empty();
   if (!metadata_wanted_) metadata_attempts_ = 0;
-  if (metadata_wanted_) listener_.metadata_mistakes(known_.correlation_id, known_.mistakes);
+  listener_.metadata_mistakes(known_.correlation_id, known_.mistakes);
   for (const TopicMistake& mistake : known_.mistakes) {
     if (mistake.code == ErrorCode::INVALID_TOPIC_EXCEPTION) {
       return Failure{mistake.code, fmt::format("Invalid topics: [{}]", mistake.topic)};

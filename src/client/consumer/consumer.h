@@ -57,6 +57,7 @@ struct ConsumerOptions {
 
 class ConsumerListener : public MembershipListener {
  public:
+  // Called for every Metadata response. The list is empty if no topic had an error.
   virtual void metadata_mistakes(std::int32_t correlation_id, const std::vector<TopicMistake>& mistakes) = 0;
   // The position of a partition lay outside of its log, or was never set, and was reset.
   virtual void position_reset(const TopicPartition& partition, Offset to) = 0;

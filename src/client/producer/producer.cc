@@ -80,8 +80,8 @@ Producer::TopicState* Producer::topic_state(const std::string& topic, std::optio
     }
     if (found) {
       nodes_ = found->nodes;
+      listener_.metadata_mistakes(found->correlation_id, found->mistakes);
       if (!found->mistakes.empty()) {
-        listener_.metadata_mistakes(found->correlation_id, found->mistakes);
         last = failure_of(found->mistakes.front().code);
         if (last->code == ErrorCode::INVALID_TOPIC_EXCEPTION) {
           refused.failure = Failure{last->code, fmt::format("Invalid topics: [{}]", topic)};
@@ -235,7 +235,7 @@ void Producer::refresh_metadata() {
   if (!found) return;
   metadata_wanted_ = false;
   nodes_ = found->nodes;
-  if (!found->mistakes.empty()) listener_.metadata_mistakes(found->correlation_id, found->mistakes);
+  listener_.metadata_mistakes(found->correlation_id, found->mistakes);
   for (auto& [name, known] : found->topics) {
     TopicState& state = *topics_[name];
     state.known = std::move(known);

@@ -54,6 +54,7 @@ struct ProducerOptions {
 
 class ProducerListener : public ClusterListener {
  public:
+  // Called for every Metadata response. The list is empty if no topic had an error.
   virtual void metadata_mistakes(std::int32_t correlation_id, const std::vector<TopicMistake>& mistakes) = 0;
   // A batch that will be sent again.
   virtual void will_retry(const TopicPartition& partition, const Failure& failure, std::int32_t attempts_left) = 0;

@@ -50,11 +50,11 @@ Outcome<Nothing> ShareConsumer::update_metadata(MonotonicNs deadline) {
   if (!found && is_authentication_failure(found.error().code)) return found.error();
   if (!found) return Nothing{};
   metadata_ = *std::move(found);
+  listener_.metadata_errors(metadata_.correlation_id, metadata_.mistakes);
   if (metadata_.mistakes.empty()) {
     metadata_expiry_ = clock_.monotonic() + to_ns(common.metadata_max_age);
     return Nothing{};
   }
-  listener_.metadata_errors(metadata_.correlation_id, metadata_.mistakes);
   for (const TopicMistake& error : metadata_.mistakes) {
     if (error.code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) return topic_denied(error.topic);
     if (error.code == ErrorCode::INVALID_TOPIC_EXCEPTION) {

@@ -44,6 +44,7 @@ struct ShareConsumerOptions {
 
 class ShareConsumerListener : public MembershipListener {
  public:
+  // Called for every Metadata response. The list is empty if no topic had an error.
   virtual void metadata_errors(std::int32_t correlation_id, const std::vector<TopicMistake>& errors) = 0;
   virtual void read_denied(const TopicPartition& partition) = 0;
   // The leader has not confirmed some acknowledgements, so their records may be delivered again.
