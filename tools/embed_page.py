@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Makes an assembler file out of the files of the inspector's page, gzipped: `cordwood_page_assets` (inspector/page_assets.h).
 
-    embed_page.py --out FILE.S [DIST]      without DIST: no files
+    embed_page.py --out FILE.S --openapi FILE [DIST]      without DIST: only the OpenAPI description
 
 Writes the packed files beside FILE.S. The same files give the same bytes.
 """
@@ -14,6 +14,7 @@ import shutil
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--out", required=True)
+    parser.add_argument("--openapi", required=True)
     parser.add_argument("dist", nargs="?")
     options = parser.parse_args()
     folder = os.path.join(os.path.dirname(os.path.abspath(options.out)), "page_files")
@@ -23,10 +24,11 @@ def main():
     if options.dist:
         for at, _, files in os.walk(options.dist):
             names += [os.path.relpath(os.path.join(at, name), options.dist) for name in files if not name.endswith(".map")]
-    names.sort()
+    sources = {name: os.path.join(options.dist, name) for name in sorted(names)}
+    sources["api/v1/openapi.json"] = options.openapi
     table, bytes_, texts = [], [], []
-    for number, name in enumerate(names):
-        with open(os.path.join(options.dist, name), "rb") as f:
+    for number, (name, source) in enumerate(sources.items()):
+        with open(source, "rb") as f:
             packed = gzip.compress(f.read(), 9, mtime=0)
         path = os.path.join(folder, f"{number}.gz")
         with open(path, "wb") as f:

@@ -16,6 +16,15 @@ target_sources(cordwood_inspector PRIVATE ${generated}/api.h ${generated}/api.cc
 set_source_files_properties(${generated}/api.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_include_directories(cordwood_inspector PUBLIC ${PROJECT_BINARY_DIR}/generated)
 
+# The OpenAPI description is embedded with the page's files, also in a build without the page.
+set(openapi ${generated}/openapi.json)
+add_custom_command(
+  OUTPUT ${openapi}
+  COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tools/inspector_openapi.py ${CMAKE_CURRENT_SOURCE_DIR}/api.schema ${openapi}
+  DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/api.schema ${PROJECT_SOURCE_DIR}/tools/inspector_api.py ${PROJECT_SOURCE_DIR}/tools/inspector_openapi.py
+  COMMENT "Generating the OpenAPI description"
+  VERBATIM)
+
 # The page: built by Vite from web/, packed, and put into the program as it is. npm is asked for the network only where
 # web/node_modules is missing or older than its lock file.
 find_program(CORDWOOD_NPM npm)
@@ -58,13 +67,17 @@ if(CORDWOOD_PAGE)
   add_custom_command(
     OUTPUT ${page_assembler}
     COMMAND ${CORDWOOD_NPM} run --silent build -- --outDir ${dist} --emptyOutDir --logLevel warn
-    COMMAND ${Python3_EXECUTABLE} ${embed} --out ${page_assembler} ${dist}
-    DEPENDS ${node_modules} ${page_sources} ${page_settings} ${embed}
+    COMMAND ${Python3_EXECUTABLE} ${embed} --out ${page_assembler} --openapi ${openapi} ${dist}
+    DEPENDS ${node_modules} ${page_sources} ${page_settings} ${embed} ${openapi}
     WORKING_DIRECTORY ${web}
     COMMENT "Building the inspector's page"
     VERBATIM)
 else()
-  add_custom_command(OUTPUT ${page_assembler} COMMAND ${Python3_EXECUTABLE} ${embed} --out ${page_assembler} DEPENDS ${embed} VERBATIM)
+  add_custom_command(
+    OUTPUT ${page_assembler}
+    COMMAND ${Python3_EXECUTABLE} ${embed} --out ${page_assembler} --openapi ${openapi}
+    DEPENDS ${embed} ${openapi}
+    VERBATIM)
 endif()
 # The packed files are read by the assembler, and made together with its file.
 add_library(cordwood_page OBJECT ${page_assembler})
@@ -72,10 +85,7 @@ target_sources(cordwood_inspector PRIVATE $<TARGET_OBJECTS:cordwood_page>)
 if(CORDWOOD_TESTS AND TARGET inspector_test)
   target_sources(inspector_test PRIVATE ${PROJECT_SOURCE_DIR}/src/broker/broker_testing.cc
                                         ${PROJECT_SOURCE_DIR}/src/broker/transactions/coordinator_testing.cc)
-  set(described ${PROJECT_SOURCE_DIR}/docs/reference/inspector-api.md)
-  if(EXISTS ${PROJECT_SOURCE_DIR}/web/src/lib/api.ts)
-    list(APPEND described ${PROJECT_SOURCE_DIR}/web/src/lib/api.ts)
-  endif()
+  set(described ${PROJECT_SOURCE_DIR}/web/src/lib/api.ts)
   add_test(NAME inspector.api_is_generated
            COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/inspector_api.py ${CMAKE_CURRENT_SOURCE_DIR}/api.schema --check ${described})
   set_tests_properties(inspector.api_is_generated PROPERTIES LABELS quick TIMEOUT 60)

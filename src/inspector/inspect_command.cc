@@ -128,7 +128,7 @@ constexpr cli::Command kInspect{
     .details = "Shows topics, records, segments, indexes, consumer groups and disk usage, and explains retention and compaction. It never changes a "
                "file, so it also works on corrupt directories and on those of a running broker. It follows symbolic links, so anyone who can "
                "reach the page can see their targets. The data of a broker with ACLs, TLS or SASL requires a token even on loopback. "
-               "docs/reference/inspector-api.md describes the API.",
+               "/api/v1/openapi.json describes the API.",
     .grammar = &kInspectGrammar,
     .run = run_inspect,
 };

@@ -1,4 +1,4 @@
-// inspector/page_assets.h — the files of the page, as they lie gzipped in the program.
+// inspector/page_assets.h — the files of the page and the OpenAPI description, which are embedded in the program gzipped.
 #pragma once
 
 #include <cstdint>

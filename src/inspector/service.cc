@@ -68,7 +68,27 @@ constexpr std::string_view kNoPage =
     "  /api/v1/about    /api/v1/topics    /api/v1/groups    /api/v1/events    /api/v1/demos\n"
     "  /api/v1/transactions               /api/v1/open-transactions           /api/v1/cluster\n"
     "  /metrics         /ready            /live\n\n"
-    "docs/reference/inspector-api.md describes them.\n";
+    "/api/v1/openapi.json describes them.\n";
+
+// The build embeds the description among the page's files, under this path.
+constexpr std::string_view kOpenApiPath = "/api/v1/openapi.json";
+
+HttpAnswer asset_answer(const PageAsset& asset) {
+  HttpAnswer answer;
+  answer.content_type = content_type_of(asset.path);
+  answer.body = std::string(asset.gzipped());
+  answer.gzipped = true;
+  answer.etag = fmt::format("\"{:08x}-{}\"", crc32c(as_bytes(asset.gzipped())), asset.size);
+  answer.cache_control = "no-cache";
+  return answer;
+}
+
+HttpAnswer openapi_answer(std::string_view method) {
+  if (method != "POST") return asset_answer(*find_page_asset(kOpenApiPath));
+  HttpAnswer answer = problem_answer(405, "this endpoint does not accept POST");
+  answer.headers.emplace_back("Allow", "GET, HEAD");
+  return answer;
+}
 
 }  // namespace
 
@@ -115,6 +135,7 @@ HttpAnswer Service::answer_without_token(const HttpRequest& request, std::string
 }
 
 HttpAnswer Service::answer_other_route(const GuardedRequest& request) {
+  if (request.path == kOpenApiPath) return openapi_answer(request.http.method);
   const bool is_api = request.path.starts_with("/api/") || request.path == "/api";
   if (is_api) return answer_api(request.http, request.target);
   if (request.http.method == "POST") {
@@ -168,12 +189,8 @@ HttpAnswer Service::answer_page(const HttpRequest&, std::string_view path) {
   if (asset == nullptr && is_named_by_content) return text_answer(404, "there is no such file\n");
   // The page's own places: /topics/orders.
   if (asset == nullptr) asset = find_page_asset("/index.html");
-  HttpAnswer answer;
-  answer.content_type = content_type_of(asset->path);
-  answer.body = std::string(asset->gzipped());
-  answer.gzipped = true;
-  answer.etag = fmt::format("\"{:08x}-{}\"", crc32c(as_bytes(asset->gzipped())), asset->size);
-  answer.cache_control = is_named_by_content ? "public, max-age=31536000, immutable" : "no-cache";
+  HttpAnswer answer = asset_answer(*asset);
+  if (is_named_by_content) answer.cache_control = "public, max-age=31536000, immutable";
   return answer;
 }
 

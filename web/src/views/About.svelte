@@ -143,7 +143,8 @@
         >/api/v1/about</a
       >
       and
-      <a href="/api/v1/topics" target="_blank">/api/v1/topics</a>. docs/reference/inspector-api.md describes the API. Prometheus
+      <a href="/api/v1/topics" target="_blank">/api/v1/topics</a>.
+      <a href="/api/v1/openapi.json" target="_blank">/api/v1/openapi.json</a> describes the API. Prometheus
       can scrape
       <a href="/metrics" target="_blank">/metrics</a>.
     </p>
