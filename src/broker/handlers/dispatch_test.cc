@@ -39,8 +39,13 @@ TEST(LimitsPage, HasTheLimitsOfEveryServedApi) {
     std::string on_loop = with_commas(api.limits.max_loop_entries);
     if (api.limits.max_loop_entries == RequestLimits::kNeverOnLoop) on_loop = "none";
     if (api.limits.max_loop_entries == RequestLimits::kAlwaysOnLoop) on_loop = "all";
-    const std::string row = fmt::format("\n| {} | {} | {} |", api.name, with_commas(api.limits.max_entries), on_loop);
-    EXPECT_TRUE(page.contains(row)) << "docs/reference/limits.md lacks" << row;
+    // Each row has one pair of limits, followed by the APIs that have them.
+    const std::string limits = fmt::format("\n| {} | {} |", with_commas(api.limits.max_entries), on_loop);
+    const std::size_t start = page.find(limits);
+    ASSERT_NE(start, std::string::npos) << "docs/reference/limits.md lacks" << limits;
+    const std::string row = page.substr(start, page.find('\n', start + 1) - start);
+    EXPECT_TRUE(row.contains(fmt::format(" {},", api.name)) || row.ends_with(fmt::format(" {} |", api.name)))
+        << "docs/reference/limits.md lacks " << api.name << " in" << row;
   }
 }
 
