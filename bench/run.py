@@ -27,7 +27,7 @@ from warm_memory import warm_memory
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "tests/e2e"))
-from harness import Kafka, Process, free_port, kafka_libs  # noqa: E402
+from harness import Cordwood, Kafka, free_port, kafka_libs  # noqa: E402
 
 BUILD = os.environ.get("CORDWOOD_BENCH_BUILD", os.path.join(ROOT, "build/bench"))
 PROGRAMS = os.path.join(BUILD, "bench")
@@ -231,23 +231,16 @@ def bench_find(folder, rounds, results, mib=1024):
         print(f"  {what:<44} {median(rows, 'wall_s'):>12,.2f} s   {median(rows, 'cpu_s'):>8,.2f} s of CPU")
 
 
-class OurProcess(Process):
-    def __init__(self, folder, port, overrides):
-        super().__init__(os.path.join(folder, "cordwood.log"))
-        self.port = port
-        self.command = [os.path.join(BUILD, "cordwood"), "broker"]
-        settings = {"log.dirs": os.path.join(folder, "data"), "listeners": f"PLAINTEXT://127.0.0.1:{port}", **overrides}
-        for key, value in settings.items():
-            self.command += ["--override", f"{key}={value}"]
+def our_broker(folder, overrides):
+    broker = Cordwood(folder, overrides=overrides, port=free_port())
+    broker.program, broker.port = os.path.join(BUILD, "cordwood"), broker.wanted_port
+    return broker
 
 
-class TheirProcess(Kafka):
-    def __init__(self, folder, port, overrides):
-        super().__init__(folder, overrides=overrides)
-        self.port = port
-        self.format()
-        self.command = [*JVM, "-Dorg.slf4j.simpleLogger.defaultLogLevel=info", "-cp", f"{kafka_libs()}/*", "kafka.Kafka",
-                        self.write_properties()]
+def their_broker(folder, overrides):
+    broker = Kafka(folder, overrides=overrides).format()
+    broker.jvm = JVM
+    return broker
 
 
 def resident_kib(pid):
@@ -260,23 +253,22 @@ def start_once(make, folder, rest_s):
     connection and to the end of a consumer group's first round trip; resident memory at rest before and after it."""
     overrides = {"group.initial.rebalance.delay.ms": "0"}
     row = {}
-    broker = make(folder, free_port(), overrides)
-    with open(broker.log, "ab") as out:
+    with make(folder, overrides) as broker:
+        command = broker.command()
         began = time.monotonic()
-        broker.process = subprocess.Popen(broker.command, stdout=out, stderr=subprocess.STDOUT, cwd=folder)
-        with broker:
-            client = subprocess.Popen([os.path.join(PROGRAMS, "first_round_trip"), str(broker.port), "120"],
-                                      stdout=subprocess.PIPE, text=True)
-            launched_ms = (time.monotonic() - began) * 1e3
-            steps, _ = client.communicate()
-            if client.returncode != 0:
-                sys.exit(f"the round trip failed; the broker said:\n{broker.output()[-3000:]}")
-            row.update({key: value + launched_ms for key, value in json.loads(steps).items()})
-            time.sleep(rest_s)
-            row["rss_kib"] = resident_kib(broker.process.pid)
-            began = time.monotonic()
-            broker.stop()
-            row["stop_ms"] = (time.monotonic() - began) * 1e3
+        broker.launch(command)
+        client = subprocess.Popen([os.path.join(PROGRAMS, "first_round_trip"), str(broker.port), "120"],
+                                  stdout=subprocess.PIPE, text=True)
+        launched_ms = (time.monotonic() - began) * 1e3
+        steps, _ = client.communicate()
+        if client.returncode != 0:
+            sys.exit(f"the round trip failed; the broker said:\n{broker.output()[-3000:]}")
+        row.update({key: value + launched_ms for key, value in json.loads(steps).items()})
+        time.sleep(rest_s)
+        row["rss_kib"] = resident_kib(broker.process.pid)
+        began = time.monotonic()
+        broker.stop()
+        row["stop_ms"] = (time.monotonic() - began) * 1e3
     return row
 
 
@@ -284,7 +276,7 @@ def bench_start(folder, rounds, results):
     heading("from exec to serving, on an empty directory")
     ours, theirs = [], []
     for i in range(rounds):
-        for side, make in ((ours, OurProcess), (theirs, TheirProcess)):
+        for side, make in ((ours, our_broker), (theirs, their_broker)):
             own = os.path.join(folder, f"start-{make.__name__}-{i}")
             os.makedirs(own)
             side.append(start_once(make, own, 2))
@@ -304,13 +296,11 @@ def bench_flush(folder, rounds, results, warm_up=5, seconds=5):
     heading("acknowledgements with flush.messages=1 (connections on partitions)")
     both = {shape: ([], []) for shape in FLUSHES}
     for i in range(rounds):
-        for side, make in enumerate((OurProcess, TheirProcess)):
+        for side, make in enumerate((our_broker, their_broker)):
             own = os.path.join(folder, f"flush-{make.__name__}-{i}")
             os.makedirs(own)
-            broker = make(own, free_port(), {})
-            with open(broker.log, "ab") as out:
-                broker.process = subprocess.Popen(broker.command, stdout=out, stderr=subprocess.STDOUT, cwd=own)
-            with broker:
+            with make(own, {}) as broker:
+                broker.launch()
                 run([os.path.join(PROGRAMS, "first_round_trip"), str(broker.port), "120"])  # it serves
                 for shape in FLUSHES:
                     client = [os.path.join(PROGRAMS, "flush_bench"), broker.port, *shape, warm_up, seconds]

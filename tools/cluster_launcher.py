@@ -161,7 +161,7 @@ class DevelopmentCluster:
         first_inspector_port = options.inspector_port or options.port + 100
         self.inspector_ports = {broker_id: first_inspector_port + index for index, broker_id in enumerate(BROKER_IDS)}
         self.controller_port: int = options.controller_port or options.port + len(BROKER_IDS)
-        self.cordwood = os.path.abspath(os.environ.get("CORDWOOD_BINARY", ROOT / "build/release/cordwood"))
+        self.cordwood = os.path.abspath(os.environ.get("CORDWOOD_BINARY", ROOT / "build/dev/cordwood"))
         libs = os.path.abspath(os.environ.get("CORDWOOD_KAFKA_LIBS", ROOT / "build/tools/kafka-libs"))
         self.java = ["java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", f"{libs}/*"]
         self.java += ["-Dorg.slf4j.simpleLogger.showDateTime=true", "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss"]

@@ -66,7 +66,7 @@ class Peer:
         self.data = folder / "data"
         self.port: int = harness.free_port()
         self.tls_port: int = harness.free_port()  # Only a peer with a key store listens on it.
-        self.server = harness.Process(str(folder / "server.log"))
+        self.server: harness.Process = harness.Process(str(folder / "server.log"))
         self._topic_numbers = itertools.count()
         self._kept_topics: dict[str, str] = {}
 
@@ -75,19 +75,15 @@ class Peer:
         raise NotImplementedError
 
     def __enter__(self) -> "Peer":
-        try:
-            self.start()
-        except BaseException:
-            self.server.__exit__()
-            raise
+        self.start()
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.server.__exit__()
+        self.server.kill()  # A clean stop would flush gigabytes that nobody reads.
 
     @property
     def pid(self) -> int:
-        return int(self.server.process.pid)
+        return int(self.server.pid)
 
     @property
     def address(self) -> str:
@@ -161,19 +157,18 @@ class Cordwood(Peer):
 
     def __init__(self, name: str, folder: Path, program: Path, settings: Settings) -> None:
         super().__init__(name, folder)
-        self.program = program
-        self.settings = {
-            "log.dirs": str(self.data),
+        overrides = {
             "listeners": self._listeners(settings),
             "cordwood.inspector.listener": "",
             "group.initial.rebalance.delay.ms": "0",  # as harness.Kafka sets it
             **BROKER_SETTINGS,
             **settings,
         }
+        self.server = harness.Cordwood(str(folder), overrides=overrides)
+        self.server.program = str(program)
 
     def start(self) -> None:
-        overrides = [word for key, value in self.settings.items() for word in ("--override", f"{key}={value}")]
-        self.server.launch([str(self.program), "broker", *overrides], r"ready in .*\n", TIMEOUT_SECONDS)
+        self.server.start(TIMEOUT_SECONDS)
 
 
 class Kafka(Peer):
@@ -183,7 +178,6 @@ class Kafka(Peer):
 
     def __init__(self, name: str, folder: Path, heap_gib: int, settings: Settings) -> None:
         super().__init__(name, folder)
-        self.heap_gib = heap_gib
         controller = f"127.0.0.1:{harness.free_port()}"
         listeners = {
             "listeners": f"{self._listeners(settings)},CONTROLLER://{controller}",
@@ -194,14 +188,13 @@ class Kafka(Peer):
         self.kafka = harness.Kafka(
             str(folder), overrides={**listeners, **BROKER_SETTINGS, **KAFKA_SETTINGS, **settings}
         )
+        self.kafka.jvm = kafka_jvm(heap_gib)
         self.server = self.kafka
 
     def start(self) -> None:
         if not self.data.exists():
             self.kafka.format(release="4.4")
-        java = [*kafka_jvm(self.heap_gib), "-Dorg.slf4j.simpleLogger.defaultLogLevel=info"]
-        command = [*java, "-cp", f"{harness.kafka_libs()}/*", "kafka.Kafka", self.kafka.write_properties()]
-        self.server.launch(command, "Kafka Server started", TIMEOUT_SECONDS)
+        self.kafka.start(TIMEOUT_SECONDS)
 
 
 class Bare(Peer):
@@ -221,7 +214,7 @@ class Bare(Peer):
     def start(self) -> None:
         threads = len(os.sched_getaffinity(0))
         command = [PROGRAMS / "bare_server", self.port, self.data, threads, *self.options]
-        self.server.launch([str(word) for word in command], "ready\n", TIMEOUT_SECONDS)
+        self.server.launch(command, "ready\n", TIMEOUT_SECONDS)
 
 
 class GatheringBare(Bare):

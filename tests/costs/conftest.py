@@ -1,13 +1,13 @@
 """Fixtures for the tests that count allocations and system calls. See docs/contributing/developing.md."""
 
 import contextlib
-import os
 import platform
 import shutil
 import tempfile
 from pathlib import Path
 
 import harness
+import probes
 import pytest
 from traced_broker import TracedBroker, build_preloads
 
@@ -33,6 +33,7 @@ def stack_depth(request):
 def preloads():
     if platform.machine() != "x86_64":
         pytest.skip("the tracer knows only the registers of x86-64")
+    harness.skip_if(probes.why_no_ptrace())
     folder = Path(tempfile.mkdtemp(prefix="cordwood-preloads-"))
     build_preloads(folder)
     yield folder
@@ -42,8 +43,7 @@ def preloads():
 @pytest.fixture
 def start_traced(tmp_path_factory, monkeypatch, preloads, stack_depth):
     """start_traced(settings=None, planted=None, with_stacks=False): a TracedBroker on the binary without sanitizers."""
-    default = Path(harness.ROOT) / "build/release/cordwood"
-    monkeypatch.setenv("CORDWOOD_BINARY", os.environ.get("CORDWOOD_RELEASE_BINARY", str(default)))
+    monkeypatch.setenv("CORDWOOD_BINARY", harness.release_binary())
     with contextlib.ExitStack() as brokers:
 
         def start(settings=None, planted=None, with_stacks=False):

@@ -8,23 +8,14 @@ Needs java and the jars in $CORDWOOD_KAFKA_LIBS; without them it says so and fai
 import os
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
 import readiness  # noqa: E402
-
-LIBS = os.environ.get("CORDWOOD_KAFKA_LIBS", "")
-JAVA = [*harness.JAVA, "-cp", f"{LIBS}/*"]
-
-
-def check(condition, what):
-    if not condition:
-        raise AssertionError(what)
+from harness import check  # noqa: E402
 
 
 class Place:
@@ -35,11 +26,14 @@ class Place:
         self.root = tempfile.mkdtemp(prefix="metadata-takeover-")
         self.data = os.path.join(self.root, "data")
         self.port, self.controller_port = harness.free_port(), harness.free_port()
-        self.kafka = None
+        controller = f"localhost:{self.controller_port}"
+        self.kafka = harness.Kafka(self.root, overrides={
+            "listeners": f"PLAINTEXT://localhost:{self.port},CONTROLLER://{controller}",
+            "advertised.listeners": f"PLAINTEXT://localhost:{self.port}", "controller.quorum.bootstrap.servers": controller})
 
     def ours(self, *commands):
         words = [str(w) for w in (self.driver, self.data, self.port, self.controller_port, *commands)]
-        run = subprocess.run(words, capture_output=True, text=True, timeout=120)
+        run = subprocess.run(words, capture_output=True, text=True, timeout=harness.TIMEOUT_SECONDS)
         check(run.returncode == 0, f"the driver failed: {run.stderr}")
         return {(f[0], int(f[2])): {"id": f[1], "leader": int(f[3]), "epoch": int(f[4]), "end": int(f[5])}
                 for f in (line.split() for line in run.stdout.splitlines())}
@@ -53,45 +47,17 @@ class Place:
         text = ""
         for file in files:
             # The tool goes by the suffix and the name of the directory.
-            run = subprocess.run(JAVA + ["org.apache.kafka.tools.DumpLogSegments", "--cluster-metadata-decoder",
-                                         "--print-data-log", "--files", file], capture_output=True, text=True, timeout=120)
+            run = harness.java("org.apache.kafka.tools.DumpLogSegments", "--cluster-metadata-decoder", "--print-data-log", "--files", file)
             check(run.returncode == 0, run.stdout + run.stderr)
             check("skipping" not in run.stdout and "isvalid: false" not in run.stdout, run.stdout)
             text += run.stdout
         return text
 
     def start_kafka(self):
-        config = os.path.join(self.root, "server.properties")
-        with open(config, "w", encoding="utf-8") as file:
-            file.write(f"process.roles=broker,controller\nnode.id=1\nlog.dirs={self.data}\n"
-                       f"listeners=PLAINTEXT://localhost:{self.port},CONTROLLER://localhost:{self.controller_port}\n"
-                       "controller.listener.names=CONTROLLER\ninter.broker.listener.name=PLAINTEXT\n"
-                       f"controller.quorum.bootstrap.servers=localhost:{self.controller_port}\n"
-                       "offsets.topic.replication.factor=1\ntransaction.state.log.replication.factor=1\n"
-                       "transaction.state.log.min.isr=1\n")
-        self.log = os.path.join(self.root, f"kafka-{time.time()}.log")
-        options = ["-Dorg.slf4j.simpleLogger.defaultLogLevel=info"]
-        with open(self.log, "w", encoding="utf-8") as out:
-            self.kafka = subprocess.Popen(JAVA[:1] + options + JAVA[1:] + ["kafka.Kafka", config], stdout=out, stderr=out)
-        for _ in range(600):
-            text = open(self.log, encoding="utf-8").read()
-            if "Kafka Server started" in text:
-                return text
-            check(self.kafka.poll() is None, f"Kafka did not start:\n{text[-4000:]}")
-            time.sleep(0.2)
-        raise AssertionError(f"Kafka did not come up:\n{text[-4000:]}")
-
-    def stop_kafka(self, how=signal.SIGTERM):
-        self.kafka.send_signal(how)
-        self.kafka.wait(60)
-        text = open(self.log, encoding="utf-8").read()
-        self.kafka = None
-        return text
+        return self.kafka.start().latest_output()
 
     def topics(self, *arguments):
-        run = subprocess.run(JAVA[:1] + ["-Dorg.slf4j.simpleLogger.defaultLogLevel=error"] + JAVA[1:] +
-                             ["org.apache.kafka.tools.TopicCommand", "--bootstrap-server", f"localhost:{self.port}",
-                              *arguments], capture_output=True, text=True, timeout=120)
+        run = harness.java("org.apache.kafka.tools.TopicCommand", "--bootstrap-server", f"localhost:{self.port}", *arguments)
         check(run.returncode == 0, run.stdout + run.stderr)
         return run.stdout
 
@@ -102,9 +68,7 @@ class Place:
         return ids, leaders, text
 
     def close(self):
-        if self.kafka:
-            self.kafka.kill()
-            self.kafka.wait()
+        self.kafka.close()
         shutil.rmtree(self.root)
 
 
@@ -136,7 +100,7 @@ def cordwood_to_kafka_and_back(driver, stop):
         expect_same(place, before)
         check("retention.ms=7200000" in place.topics("--describe", "--topic", "set"), "the config is gone")
         place.topics("--create", "--topic", "theirs", "--partitions", "2", "--replication-factor", "1")
-        place.stop_kafka()
+        place.kafka.stop()
         after = place.ours("append", "plain", 0, 1, "list", *stop)
         check(after["plain", 0]["id"] == before["plain", 0]["id"], after)
         check(after["plain", 0]["end"] == 6, after)
@@ -145,7 +109,7 @@ def cordwood_to_kafka_and_back(driver, stop):
         place.dump()
         place.start_kafka()
         expect_same(place, after)
-        place.stop_kafka(signal.SIGKILL)
+        place.kafka.kill()
         again = place.ours("list")
         check(set(again) == set(after), again)
         check(not strays(place), strays(place))
@@ -174,14 +138,14 @@ def trimmed_log(driver):
         check("Truncating" not in text and "stray" not in text.lower(), text)
         expect_same(place, before)
         place.topics("--create", "--topic", "theirs", "--partitions", "2", "--replication-factor", "1")
-        place.stop_kafka()
+        place.kafka.stop()
         after = place.ours(*settings, "keep_house", "list", "kill")
         check(set(after) == set(before) | {("theirs", 0), ("theirs", 1)}, after)
         check(after["t7", 0]["end"] == 3, after)
         place.dump()
         place.start_kafka()
         expect_same(place, after)
-        place.stop_kafka()
+        place.kafka.stop()
         check(not strays(place), strays(place))
     finally:
         place.close()
@@ -191,14 +155,8 @@ def kafka_first(driver, release, standalone):
     """A directory that Kafka formatted: with its default levels (ELR on) and with our own level."""
     place = Place(driver)
     try:
-        config = os.path.join(place.root, "format.properties")
-        quorum = f"controller.quorum.bootstrap.servers=localhost:{place.controller_port}\n"
-        with open(config, "w", encoding="utf-8") as file:
-            file.write(f"process.roles=broker,controller\nnode.id=1\nlog.dirs={place.data}\n{quorum}"
-                       f"listeners=PLAINTEXT://localhost:{place.port},CONTROLLER://localhost:{place.controller_port}\n"
-                       "controller.listener.names=CONTROLLER\n")
-        run = subprocess.run(JAVA + ["kafka.tools.StorageTool", "format", "-t", "OOdkAzh4TDi6J5yMrkyjEg", "-c", config,
-                                     *standalone, *release], capture_output=True, text=True, timeout=120)
+        run = harness.java("kafka.tools.StorageTool", "format", "-t", "OOdkAzh4TDi6J5yMrkyjEg", "-c", place.kafka.write_properties(),
+                           *standalone, *release)
         check(run.returncode == 0, run.stdout + run.stderr)
         # Once never started by Kafka, once after it ran.
         fresh = os.path.join(place.root, "fresh")
@@ -206,26 +164,25 @@ def kafka_first(driver, release, standalone):
         place.ours("create", "mine", 2, "list")
         place.start_kafka()
         check(set(place.described()[1]) == {("mine", 0), ("mine", 1)}, "topics differ")
-        place.stop_kafka()
+        place.kafka.stop()
         shutil.rmtree(place.data)
         shutil.copytree(fresh, place.data)
         place.start_kafka()
         place.topics("--create", "--topic", "theirs", "--partitions", "2", "--replication-factor", "1",
                      "--config", "min.insync.replicas=1")
-        place.stop_kafka()
+        place.kafka.stop()
         for stop in ((), ("kill",)):
             before = place.ours("create", f"mine{len(stop)}", 1, "list", *stop)
             check(all(p["leader"] == 1 for p in before.values()), before)
             place.start_kafka()
             expect_same(place, before)
-            place.stop_kafka()
+            place.kafka.stop()
         check(not strays(place), strays(place))
     finally:
         place.close()
 
 
 def main():
-    check(LIBS and os.path.isdir(LIBS), "CORDWOOD_KAFKA_LIBS names no directory with Kafka's jars")
     driver = os.path.abspath(sys.argv[1])
     for stop in ((), ("kill",)) if harness.LONG else (("kill",),):
         cordwood_to_kafka_and_back(driver, stop)
@@ -238,4 +195,4 @@ def main():
 
 
 if __name__ == "__main__":
-    main()
+    harness.run(main)

@@ -1,28 +1,37 @@
-"""What the end-to-end and differential tests share: brokers as processes, and a folder that goes away.
+"""What all tests and benchmarks in Python share: the programs under test, ports, folders and single-node brokers.
 
-Cordwood and Apache Kafka are started with the same class interface, so that a test can be run against either.
-Environment: CORDWOOD_BINARY (the broker), CORDWOOD_KAFKA_LIBS (Apache Kafka's jars), CORDWOOD_VENV, CORDWOOD_NODE.
+Cordwood and Apache Kafka have the same interface, so a test can run against either. Both are a processes.Process, which
+fails the test if a broker crashes or leaks.
+Environment: CORDWOOD_BINARY (the broker), CORDWOOD_RELEASE_BINARY (a broker without sanitizers), CORDWOOD_KAFKA_LIBS
+(Apache Kafka's jars), CORDWOOD_VENV, CORDWOOD_NODE.
 """
 import contextlib
 import os
 import random
-import re
 import shutil
-import signal
 import socket
 import subprocess
 import sys
 import tempfile
-import time
 import traceback
+
+import processes
+from checks import SKIP_EXIT_CODE, TIMEOUT_SECONDS, TestFailure, check, check_equal, skip, skip_if, skip_part, wait_until  # noqa: F401
+from processes import Process
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 # Set by `./dev test long`. Without it, a test with a large matrix runs a sample of its cases.
 LONG = bool(os.environ.get("CORDWOOD_LONG"))
+DEFAULT_BINARY = os.path.join(ROOT, "build/dev/cordwood")
 
 
 def binary():
-    return os.path.abspath(os.environ.get("CORDWOOD_BINARY", os.path.join(ROOT, "build/release/cordwood")))
+    return os.path.abspath(os.environ.get("CORDWOOD_BINARY", DEFAULT_BINARY))
+
+
+def release_binary():
+    """The binary without sanitizers, for tests that limit or measure memory."""
+    return os.path.abspath(os.environ.get("CORDWOOD_RELEASE_BINARY", DEFAULT_BINARY))
 
 
 def kafka_libs():
@@ -60,108 +69,54 @@ def free_port():
 
 @contextlib.contextmanager
 def workspace(name):
-    """A folder that is removed afterwards; kept, and named, when the test fails."""
+    """A folder that is removed afterwards; kept, and named, when the test fails. Its brokers are closed first."""
     folder = tempfile.mkdtemp(prefix=f"cordwood-{name}-")
     try:
         yield folder
-    except BaseException:
-        print(f"the files of this test are kept in {folder}", file=sys.stderr)
+        processes.close_all(p for p in processes.running() if str(p.log).startswith(folder + os.sep))
+    except BaseException as failure:
+        if isinstance(failure, SystemExit) and failure.code == SKIP_EXIT_CODE:
+            shutil.rmtree(folder, ignore_errors=True)
+        else:
+            print(f"the files of this test are kept in {folder}", file=sys.stderr)
         raise
     shutil.rmtree(folder, ignore_errors=True)
 
 
-class TestFailure(Exception):
-    pass
+class Broker(Process):
+    """A single node on 127.0.0.1. Changes to `dirs`, `overrides` and `wrapper` take effect at the next start.
 
+    `wrapper` is a command such as prlimit. It must execute the broker in its own process, so that signals reach it.
+    """
 
-def check(condition, message):
-    if not condition:
-        raise TestFailure(message)
-
-
-def check_equal(got, expected, message):
-    if got != expected:
-        raise TestFailure(f"{message}: got {str(got)[:600]}, expected {str(expected)[:600]}")
-
-
-def wait_until(condition, description, seconds=60):
-    """Polls until condition() is truthy, and returns its value."""
-    deadline = time.monotonic() + seconds
-    while not (value := condition()):
-        check(time.monotonic() < deadline, f"timed out after {seconds} s waiting for {description}")
-        time.sleep(0.02)
-    return value
-
-
-class Process:
-    """A broker in a process of its own; its output goes to `log`."""
-
-    def __init__(self, log):
-        self.log = log
-        self.process = None
-        self.port = None
-
-    def output(self):
-        with open(self.log, encoding="utf-8", errors="replace") as f:
-            return f.read()
+    def __init__(self, folder, log_dirs, overrides, name):
+        super().__init__(os.path.join(folder, f"{name}.log"))
+        self.folder = folder
+        self.name = name
+        self.dirs = log_dirs or [os.path.join(folder, "data")]
+        self.overrides = overrides or {}
+        self.wrapper = []
 
     def address(self):
         return f"127.0.0.1:{self.port}"
 
-    def launch(self, command, ready, seconds, env=None):
-        offset = os.path.getsize(self.log) if os.path.exists(self.log) else 0
-        with open(self.log, "ab") as out:
-            self.process = subprocess.Popen(command, stdout=out, stderr=subprocess.STDOUT, env=env, cwd=os.path.dirname(self.log))
-        deadline = time.monotonic() + seconds
-        while time.monotonic() < deadline:
-            with open(self.log, encoding="utf-8", errors="replace") as f:
-                f.seek(offset)
-                text = f.read()
-            match = re.search(ready, text)
-            if match:
-                return match
-            if self.process.poll() is not None:
-                raise TestFailure(f"{command[0]} ended with {self.process.returncode} before it was ready:\n{text[-3000:]}")
-            time.sleep(0.005)
-        raise TestFailure(f"{command[0]} was not ready after {seconds} s:\n{self.output()[-3000:]}")
 
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
+class Cordwood(Broker):
+    ready_pattern = r"ready in .*?PLAINTEXT://127\.0\.0\.1:(\d+).*\n"
+    program = ""  # By default binary().
 
-    def stop(self, seconds=60):
-        """SIGTERM; the exit code."""
-        if self.process.poll() is None:
-            self.process.send_signal(signal.SIGTERM)
-        try:
-            return self.process.wait(seconds)
-        except subprocess.TimeoutExpired:
-            self.kill()
-            raise TestFailure(f"did not stop within {seconds} s:\n{self.output()[-2000:]}") from None
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        if self.process is not None and self.process.poll() is None:
-            self.kill()
-
-
-class Cordwood(Process):
     def __init__(self, folder, log_dirs=None, overrides=None, port=0, name="cordwood"):
-        super().__init__(os.path.join(folder, f"{name}.log"))
-        self.dirs = log_dirs or [os.path.join(folder, "data")]
-        self.overrides = overrides or {}
+        super().__init__(folder, log_dirs, overrides, name)
         self.wanted_port = port
 
-    def start(self, seconds=60):
+    def command(self):
         settings = {"log.dirs": ",".join(self.dirs), "listeners": f"PLAINTEXT://127.0.0.1:{self.wanted_port}",
                     **self.overrides}
-        command = [binary(), "broker"]
-        for key, value in settings.items():
-            command += ["--override", f"{key}={value}"]
-        match = self.launch(command, r"ready in .*?PLAINTEXT://127\.0\.0\.1:(\d+).*\n", seconds)
-        self.port = int(match.group(1))
+        overrides = [word for key, value in settings.items() for word in ("--override", f"{key}={value}")]
+        return [*self.wrapper, self.program or binary(), "broker", *overrides]
+
+    def start(self, seconds=TIMEOUT_SECONDS):
+        self.port = int(self.launch(self.command(), self.ready_pattern, seconds)[1])
         return self
 
 
@@ -171,17 +126,24 @@ CLASS_ARCHIVE = os.path.join(ROOT, "build/tools/kafka-classes.jsa")
 if os.path.exists(CLASS_ARCHIVE):
     JAVA += [f"-XX:SharedArchiveFile={CLASS_ARCHIVE}", "-Xlog:cds*=off"]
 QUIET = ["-Dorg.slf4j.simpleLogger.defaultLogLevel=error"]
+VERBOSE = ["-Dorg.slf4j.simpleLogger.defaultLogLevel=info"]
 
 
-class Kafka(Process):
+def java_command(main, *args, jvm=JAVA, options=QUIET, libs=None, classpath=()):
+    """Returns the command line for a class of Apache Kafka, whose jars are in `libs`."""
+    return [*jvm, *options, "-cp", ":".join([f"{libs or kafka_libs()}/*", *classpath]), main, *args]
+
+
+class Kafka(Broker):
     """Apache Kafka 4.4.0, combined broker and controller, on a directory that is formatted already (or see format)."""
 
+    ready_pattern = "Kafka Server started"
+    clean_exit_codes = (0, 143)  # The JVM exits with 143 on SIGTERM.
+    stops_on_close = False
+    jvm = JAVA
+
     def __init__(self, folder, log_dirs=None, overrides=None, name="kafka"):
-        super().__init__(os.path.join(folder, f"{name}.log"))
-        self.folder = folder
-        self.name = name
-        self.dirs = log_dirs or [os.path.join(folder, "data")]
-        self.overrides = overrides or {}
+        super().__init__(folder, log_dirs, overrides, name)
 
     def write_properties(self):
         self.port = self.port or free_port()
@@ -202,24 +164,19 @@ class Kafka(Process):
         return path
 
     def format(self, cluster_id="Q29yZHdvb2RUZXN0MDAwMQ", release="4.0-IV3"):
-        path = self.write_properties()
-        done = subprocess.run([*JAVA, *QUIET, "-cp", f"{kafka_libs()}/*", "kafka.tools.StorageTool", "format", "--standalone",
-                               "-t", cluster_id, "-c", path, "--release-version", release], capture_output=True, text=True)
+        done = java("kafka.tools.StorageTool", "format", "--standalone", "-t", cluster_id, "-c", self.write_properties(),
+                    "--release-version", release)
         check_equal(done.returncode, 0, f"kafka-storage format: {done.stdout} {done.stderr}")
         return self
 
-    def start(self, seconds=120):
-        path = self.write_properties()
-        self.launch([*JAVA, "-Dorg.slf4j.simpleLogger.defaultLogLevel=info", "-cp", f"{kafka_libs()}/*", "kafka.Kafka", path],
-                    r"Kafka Server started", seconds)
-        return self
+    def command(self):
+        return [*self.wrapper, *java_command("kafka.Kafka", self.write_properties(), jvm=self.jvm, options=VERBOSE)]
 
 
-def java(main, *args, timeout=180, classpath=(), stdin=None):
-    """Runs a class of Apache Kafka (or a single .java file of ours) and gives what it printed on stdout."""
-    done = subprocess.run([*JAVA, *QUIET, "-cp", ":".join([f"{kafka_libs()}/*", *classpath]), main, *args],
-                          capture_output=True, text=True, timeout=timeout, input=stdin)
-    return done
+def java(main, *args, timeout=TIMEOUT_SECONDS, classpath=(), stdin=None):
+    """Runs a class of Apache Kafka (or a single .java file of ours) and returns the CompletedProcess."""
+    command = java_command(main, *args, classpath=classpath)
+    return subprocess.run(command, capture_output=True, text=True, timeout=timeout, input=stdin)
 
 
 def dump_log(files, *options):
@@ -229,15 +186,12 @@ def dump_log(files, *options):
 
 
 def run(main):
-    """Runs a test's main and turns its outcome into the exit code. A failure does not wait for threads that nobody ends any more."""
+    """Runs a script test's main, closes the brokers that still run, and turns the outcome into the exit code."""
     try:
         main()
+        processes.close_remaining()
     except Exception as failure:  # pylint: disable=broad-except
-        if isinstance(failure, TestFailure):
-            print(f"FAILED: {failure}")
-        else:
+        if not isinstance(failure, TestFailure):
             traceback.print_exc()
-        sys.stdout.flush()
-        sys.stderr.flush()
-        os._exit(1)
+        processes.exit_with_failure(str(failure))
     print("passed")

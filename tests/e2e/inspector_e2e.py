@@ -369,17 +369,16 @@ def lives_with_a_taken_port(folder):
 
 def is_not_ready_while_it_stops(broker, port):
     """From the signal on, /ready never says again that all is well."""
-    broker.process.send_signal(signal.SIGTERM)
+    broker.send_signal(signal.SIGTERM)
     with contextlib.suppress(OSError, http.client.HTTPException):
         while broker.process.poll() is None:
             status = ask(port, "/ready")[0]
             if status == 503:
                 break
-    check_equal(broker.process.wait(60), 0, "exit code")
+    check_equal(broker.wait_for_exit(), 0, "exit code")
 
 
 def main():
-    os.environ["CORDWOOD_BINARY"] = os.path.abspath(harness.binary())
     parts = sys.argv[1:]
     with harness.workspace("inspector") as folder:
         if not parts or "broker" in parts:

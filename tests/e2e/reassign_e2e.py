@@ -51,7 +51,6 @@ def wait_for_move(tool, server, path):
 
 
 def main():
-    os.environ["CORDWOOD_BINARY"] = os.path.abspath(harness.binary())
     with harness.workspace("reassign") as folder:
         directories = [os.path.join(folder, "a"), os.path.join(folder, "b")]
         with harness.Cordwood(folder, log_dirs=directories) as broker:

@@ -5,9 +5,9 @@ in a client or in the test. CORDWOOD_SEED=N changes the order and timing of kill
 """
 
 import os
+import signal
 import struct
 import subprocess
-import time
 from pathlib import Path
 from typing import NamedTuple
 
@@ -24,8 +24,7 @@ from confluent_kafka.admin import AdminClient
 
 HERE = Path(__file__).parent
 SEED = int(os.environ.get("CORDWOOD_SEED", "1"))
-# Only a failing test waits this long.
-TIMEOUT_SECONDS = 180
+TIMEOUT_SECONDS = harness.TIMEOUT_SECONDS
 
 # Timeouts are short so that a kill costs little time. If one expires on a busy machine, the client just retries.
 BROKER_SETTINGS = {
@@ -80,39 +79,27 @@ class Node:
     def __enter__(self):
         return self
 
-    def __exit__(self, failure, *_):
-        with self.broker:
-            if failure is None:
-                self.stop()
-        assert "Sanitizer" not in self.broker.output(), self.broker.output()
-
-    def check_running(self):
-        assert self.broker.process.poll() is None, f"the broker exited:\n{self.broker.output()[-5000:]}"
+    def __exit__(self, *failure):
+        self.broker.__exit__(*failure)
 
     def stop(self):
-        self.check_running()
-        assert self.broker.stop() in (0, 143), self.broker.output()[-5000:]  # The JVM exits with 143 on SIGTERM.
+        self.broker.stop()
 
     def restart(self):
-        self.stop()
+        self.broker.stop()
         self.broker.start()
 
     def kill_and_restart(self):
-        self.check_running()
         self.broker.kill()
         self.broker.start()
 
     def wait_for(self, condition, description, children=()):
         """Polls until condition() is truthy and returns its value. Fails at once if the broker or a child exits."""
-        deadline = time.monotonic() + TIMEOUT_SECONDS
-        while not (value := condition()):
-            for process in (self, *children):
-                process.check_running()
-            assert time.monotonic() < deadline, "\n".join(
-                [f"timed out waiting for {description}", *(child.tail() for child in children)]
-            )
-            time.sleep(0.02)
-        return value
+
+        def describe():
+            return "\n".join([description, *(child.tail() for child in children)])
+
+        return harness.wait_until(condition, describe, watch=[self.broker, *children])
 
     def connect(self):
         """Returns a connection for administration. librdkafka's admin client can crash while a coordinator loads."""
@@ -242,27 +229,28 @@ class Progress:
 class Child(harness.Process):
     """A client application that can be killed and started again. All its runs append their output to one file."""
 
+    clean_exit_codes = (0, 143, -signal.SIGTERM)
+
     def __init__(self, log, command):
         super().__init__(str(log))
         # Most clients would keep the CPU busy forever if the test's process died.
-        self.command = ["setpriv", "--pdeathsig", "KILL", *map(str, command)]
+        self.words = ["setpriv", "--pdeathsig", "KILL", *command]
 
     def start(self, **options):
         environment = {**os.environ, "NODE_PATH": harness.node_modules(), "PYTHONPATH": Path(harness.__file__).parent}
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(self.command, env=environment, **{"stdout": log, "stderr": log, **options})
+        self.launch(self.words, env=environment, **{"cwd": None, "stdin": None, **options})
         return self
 
-    def tail(self):
-        return f"--- end of {self.log}\n{self.output()[-3000:]}"
-
-    def check_running(self):
-        assert self.process.poll() is None, f"a client exited with {self.process.returncode}\n{self.tail()}"
-
     def kill_and_restart(self):
-        self.check_running()
         self.kill()
         self.start()
+
+    def close(self):
+        """A client may give up once its broker has stopped, so its end is not checked."""
+        self.discard()
+
+    def __exit__(self, *_):
+        self.close()
 
 
 def compile_java(folder, *names):

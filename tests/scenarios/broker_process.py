@@ -7,7 +7,7 @@ import subprocess
 
 import harness
 
-TIMEOUT = 120
+TIMEOUT = harness.TIMEOUT_SECONDS
 
 
 def environment(**variables):
@@ -16,29 +16,20 @@ def environment(**variables):
     return {**{key: value for key, value in os.environ.items() if not key.startswith(own)}, **variables}
 
 
-class BrokerProcess:
-    """Starts a broker in `directory` and waits for its ready line. `wrapper` is a command that executes the broker."""
+class BrokerProcess(harness.Process):
+    """Starts a broker in `directory` and waits for its ready line. `wrapper` is a command that executes the broker.
+
+    `line` is the first line of standard output, and output() is standard error.
+    """
 
     def __init__(self, directory, *arguments, env=None, wrapper=()):
+        super().__init__(directory / f"broker-{len(list(directory.glob('broker-*.log')))}.log")
         self.directory = directory
-        self.log_path = directory / f"broker-{len(list(directory.glob('broker-*.log')))}.log"
-        with self.log_path.open("wb") as log:
-            self.process = subprocess.Popen(
-                [*wrapper, harness.binary(), *map(str, arguments)],
-                cwd=directory,
-                env=environment(**(env or {})),
-                stdout=subprocess.PIPE,
-                stderr=log,
-            )
+        self.launch([*wrapper, harness.binary(), *arguments], env=environment(**(env or {})), stdout=subprocess.PIPE)
         readable, _, _ = select.select([self.process.stdout], [], [], TIMEOUT)
-        self.line = self.process.stdout.readline().decode() if readable else ""
-        if not self.line:
-            self.__exit__()
-            raise AssertionError(f"the broker did not become ready:\n{self.log}")
-
-    @property
-    def log(self):
-        return self.log_path.read_text()
+        assert readable, f"the broker did not become ready:\n{self.tail()}"
+        self.line = self.process.stdout.readline().decode()
+        assert self.line, f"the broker ended with {self.wait_for_exit()} before it was ready:\n{self.tail()}"
 
     @property
     def ready(self):
@@ -58,18 +49,6 @@ class BrokerProcess:
         assert done.returncode == 0, done.stderr
         return done.stdout
 
-    def stop(self):
-        self.process.terminate()
-        assert self.process.wait(TIMEOUT) == 0, self.log
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.terminate()
-        try:
-            self.process.wait(TIMEOUT)
-        finally:
-            self.process.kill()
-            self.process.stdout.close()
-        assert "Sanitizer" not in self.log, self.log
+    def close(self):
+        with self.process.stdout:
+            super().close()

@@ -11,13 +11,14 @@ Brokers have the ids 1, 2, ... and controllers 101, 102, .... Node N keeps its d
 folder/node-N.log. To change a node's settings before it starts, use `cluster.brokers` before the `with` statement.
 """
 
-import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Self, TypeVar
 
 import cluster_replicas
+import harness
+import processes
 import wire
 from cluster_network import Network
 from cluster_node import TIMEOUT_SECONDS, ClusterNode, Product, Settings, random_id
@@ -49,7 +50,7 @@ TEST_SETTINGS: Settings = {
 
 
 class Cluster:
-    """Starts in a `with` statement, and kills the nodes that still run at its end.
+    """Starts in a `with` statement, and closes the nodes that still run at its end.
 
     All nodes get `defaults` and then `settings`. With a `network`, each node runs in a namespace of its own.
     `format_options` go to kafka-storage for the controllers, whose jars are in `controller_libs`.
@@ -132,7 +133,7 @@ class Cluster:
 
     def start(self) -> None:
         """Starts all nodes that are down, at the same time."""
-        down = [node for node in reversed(self.nodes) if node.process is None]
+        down = [node for node in reversed(self.nodes) if not node.is_running]
         for node in down:
             node.launch()
         for node in down:
@@ -142,12 +143,16 @@ class Cluster:
     def stop(self) -> None:
         """Stops the brokers and then the controllers, and fails unless each exits cleanly."""
         for node in self.nodes:
-            if node.process:
+            if node.is_running:
                 node.stop()
 
     def close(self) -> None:
-        for node in self.nodes:
-            node.close()
+        """Cordwood's brokers stop first, while the others can still confirm a controlled shutdown."""
+        try:
+            with ThreadPoolExecutor() as pool:
+                list(pool.map(ClusterNode.close, [node for node in self.nodes if node.stops_on_close]))
+        finally:
+            processes.close_all(self.nodes)
 
     def __enter__(self) -> Self:
         try:
@@ -158,12 +163,8 @@ class Cluster:
             raise
         return self
 
-    def __exit__(self, failure: object, *_: object) -> None:
-        try:
-            if failure is None:
-                self.check_running()
-        finally:
-            self.close()
+    def __exit__(self, *_: object) -> None:
+        self.close()
 
     def check_running(self) -> None:
         for node in self.nodes:
@@ -174,19 +175,21 @@ class Cluster:
 
         A connection that fails or times out counts as a false condition.
         """
-        deadline = time.monotonic() + TIMEOUT_SECONDS
-        last_error = ""
-        while True:
+        last_error = None
+
+        def poll() -> T | None:
+            nonlocal last_error
             try:
-                if value := condition():
-                    return value
+                return condition()
             except (ConnectionError, TimeoutError, wire.Closed) as error:
-                last_error = f"; the last connection error was {error!r}"
-            self.check_running()
-            if time.monotonic() > deadline:
-                text = description if isinstance(description, str) else description()
-                raise AssertionError(f"timed out waiting for {text}{last_error}; the logs are in {self.folder}")
-            time.sleep(0.1)
+                last_error = error
+                return None
+
+        def describe() -> str:
+            text = description if isinstance(description, str) else description()
+            return f"{text}; last connection error: {last_error!r}; the logs are in {self.folder}"
+
+        return harness.wait_until(poll, describe, watch=self.nodes, interval=0.1)
 
     def reachable(self, nodes: Iterable[ClusterNode]) -> list[ClusterNode]:
         return [node for node in nodes if node.is_up and node.id not in self.isolated]

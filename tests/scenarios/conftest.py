@@ -1,17 +1,17 @@
 """Fixtures for tests of the cordwood binary. Run one case with `./dev scenario -k NAME`.
 
-CORDWOOD_BINARY names the binary under test, which `./dev test` builds with sanitizers. CORDWOOD_RELEASE_BINARY names
-one without sanitizers, for tests that limit or measure memory.
+CORDWOOD_BINARY names the binary under test. CORDWOOD_RELEASE_BINARY names one without sanitizers, for tests that limit
+or measure memory. The default of both is build/dev/cordwood.
 """
 
 import hashlib
 import os
 import shutil
 import subprocess
-import time
 from pathlib import Path
 
 import harness
+import processes
 import pytest
 
 ROOT = Path(harness.ROOT)
@@ -19,6 +19,24 @@ GOLDEN = ROOT / "tests/golden/kafka-4.4.0"
 
 # No inspector port to collide with, and no pause before a group's first rebalance.
 BROKER_DEFAULTS = {"cordwood.inspector.listener": "", "group.initial.rebalance.delay.ms": "0"}
+
+
+def closing_processes():
+    """Closes the processes that are started after this point, unless they belong to a `with` block that goes on."""
+    older = processes.running()
+    yield
+    processes.close_remaining(spared=older + [process for process in processes.running() if process.is_entered])
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _processes_of_module():
+    yield from closing_processes()
+
+
+@pytest.fixture(autouse=True)
+def _processes_of_test(tmp_path):
+    """Depends on tmp_path so that the brokers stop before pytest deletes their directories."""
+    yield from closing_processes()
 
 
 @pytest.fixture
@@ -29,10 +47,11 @@ def cordwood(tmp_path):
     """
 
     def run(*args, check=True, **options):
-        options = {"cwd": tmp_path, "capture_output": True, "text": True, "timeout": 120, **options}
+        options = {"cwd": tmp_path, "capture_output": True, "text": True, "timeout": harness.TIMEOUT_SECONDS, **options}
+        options["env"] = processes.with_sanitizer_options(os.environ if options.get("env") is None else options["env"])
         done = subprocess.run([harness.binary(), *map(str, args)], check=False, **options)
         assert done.returncode >= 0, f"cordwood {args} was killed by signal {-done.returncode}:\n{done.stderr}"
-        assert "Sanitizer" not in str(done.stderr), done.stderr
+        assert not processes.has_crashed(done.returncode, str(done.stderr)), f"cordwood {args} crashed:\n{done.stderr}"
         if check:
             assert done.returncode == 0, f"cordwood {args} exited with {done.returncode}:\n{done.stdout}\n{done.stderr}"
         return done
@@ -45,7 +64,7 @@ def start_broker(tmp_path):
     """start_broker(*log_dirs, settings=None, port=0): a running harness.Cordwood, on tmp_path/data by default.
 
     Raises harness.TestFailure with the broker's output if it exits before it is ready. Each broker has its own
-    output file. Brokers that still run at the end of the test are killed.
+    output file. Brokers that still run at the end of the test are stopped, and must exit cleanly.
     """
     brokers = []
 
@@ -61,10 +80,7 @@ def start_broker(tmp_path):
         return broker.start()
 
     yield start
-    for broker in brokers:
-        broker.__exit__()
-    for broker in brokers:
-        assert "Sanitizer" not in broker.output(), broker.output()
+    processes.close_remaining(spared=[process for process in processes.running() if process not in brokers])
 
 
 @pytest.fixture
@@ -76,7 +92,7 @@ def broker(start_broker):
 @pytest.fixture
 def release_binary(monkeypatch):
     """Makes `cordwood`, `start_broker` and harness.binary() use the binary without sanitizers. Returns its path."""
-    path = os.environ.get("CORDWOOD_RELEASE_BINARY", str(ROOT / "build/release/cordwood"))
+    path = harness.release_binary()
     monkeypatch.setenv("CORDWOOD_BINARY", path)
     return path
 
@@ -93,16 +109,7 @@ def golden(tmp_path):
 
 @pytest.fixture(scope="session")
 def wait_until():
-    """wait_until(condition, description, seconds=60): polls until condition() is truthy, and returns its value."""
-
-    def wait(condition, description, seconds=60):
-        deadline = time.monotonic() + seconds
-        while not (value := condition()):
-            assert time.monotonic() < deadline, f"timed out after {seconds} s waiting for {description}"
-            time.sleep(0.02)
-        return value
-
-    return wait
+    return harness.wait_until
 
 
 @pytest.fixture(scope="session")

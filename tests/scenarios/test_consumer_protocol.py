@@ -29,7 +29,6 @@ def server(request, tmp_path_factory):
     with process:
         process.start()
         yield process
-    assert "Sanitizer" not in process.output(), process.output()
 
 
 class Group:

@@ -162,7 +162,6 @@ def port(request, tmp_path_factory):
         brokers.wait_for_coordinators(broker.start().port)
         yield broker.port
         assert broker.stop() == 0 or request.param == "kafka", broker.output()
-        assert "Sanitizer" not in broker.output(), broker.output()
 
 
 @pytest.mark.parametrize("is_copy", [False, True])
@@ -247,4 +246,3 @@ def test_a_cluster_creates_the_topic_and_writes_to_another_leader():
             topic = connection.call("Metadata", 9, topics=[{"name": f"dlq.{queue.name}"}])["topics"][0]
             leader = Connection(ports[topic["partitions"][0]["leader_id"]])
             assert wait_for_letters(leader, f"dlq.{queue.name}", 0, 1)[0] == queue.letter(4, 1, REJECTED)
-    assert "Sanitizer" not in cluster.log, cluster.log

@@ -39,9 +39,9 @@ def test_unrelated_variables_change_nothing(tmp_path):
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with opener.open(broker.ready["inspector_url"] + "api/v1/about") as response:
             assert json.load(response)["actions"] is True
-        assert SECRET not in broker.log + describe_broker(broker)
-        assert "did you mean KAFKA_LISTENERS?" in broker.log
-        assert "ignoring variables that are not broker settings: KAFKA_, KAFKA_BROKERS, KAFKA_HOME," in broker.log
+        assert SECRET not in broker.output() + describe_broker(broker)
+        assert "did you mean KAFKA_LISTENERS?" in broker.output()
+        assert "ignoring variables that are not broker settings: KAFKA_, KAFKA_BROKERS, KAFKA_HOME," in broker.output()
 
 
 def test_variables_configure_a_broker_without_a_file(tmp_path, cordwood):
@@ -55,7 +55,7 @@ def test_variables_configure_a_broker_without_a_file(tmp_path, cordwood):
     }
     with BrokerProcess(tmp_path, *JSON_LOG, "--override", "log.retention.hours=6", env=variables) as broker:
         assert broker.ready["cluster_id"] == "not-a-uuid"
-        assert "KAFKA_LISTENERS, KAFKA_LOG_DIRS, KAFKA_LOG_RETENTION_HOURS, KAFKA_NUM_PARTITIONS" in broker.log
+        assert "KAFKA_LISTENERS, KAFKA_LOG_DIRS, KAFKA_LOG_RETENTION_HOURS, KAFKA_NUM_PARTITIONS" in broker.output()
         settings = describe_broker(broker)
         assert "  num.partitions=4 " in settings
         assert "  log.retention.hours=6 " in settings
@@ -100,7 +100,7 @@ def test_the_broker_and_the_tools_resolve_placeholders(tmp_path, cordwood):
         assert (tmp_path / "volume/logs/t-2").is_dir()
         settings = describe_broker(broker)
         broker.stop()
-        assert SECRET not in broker.line + broker.log + settings
+        assert SECRET not in broker.line + broker.output() + settings
 
     verify = ["verify", "volume/logs", "--config", "server.properties"]
     cordwood(*verify, env=environment(**variables))

@@ -14,6 +14,7 @@ import uuid
 from pathlib import Path
 
 import harness
+import probes
 import pytest
 from broker_process import TIMEOUT, BrokerProcess, environment
 
@@ -48,8 +49,9 @@ def test_an_ephemeral_broker_serves_its_topics_and_leaves_nothing(tmp_path, temp
         broker.tool("console-producer", "--topic", "orders", stdin="hello\n")
         assert broker.tool("console-consumer", "--topic", "orders", *FIRST_RECORD) == "hello\n"
         # Ctrl-C and a fixture's cleanup arrive together.
-        broker.process.send_signal(signal.SIGINT)
-        broker.stop()
+        broker.send_signal(signal.SIGINT)
+        broker.process.terminate()
+        assert broker.wait_for_exit() == 0
         assert broker.process.stdout.read() == b""
     assert not list(temporary.iterdir())
     assert not (tmp_path / "cordwood-data").exists()
@@ -80,7 +82,7 @@ def test_an_explicit_directory_is_kept_and_topics_are_created_once(tmp_path):
     with BrokerProcess(tmp_path, *flags, "--topic", "orders:5") as broker:
         assert broker.tool("topics", "--describe", "--topic", "orders").splitlines()[0] == before
         assert broker.tool("console-consumer", "--topic", "orders", *FIRST_RECORD) == "first\n"
-        assert "already exists with a partition count of 2" in broker.log
+        assert "already exists with a partition count of 2" in broker.output()
 
 
 def test_the_broker_outlives_the_thread_that_started_it(tmp_path, temporary, cordwood):
@@ -93,17 +95,17 @@ def test_the_broker_outlives_the_thread_that_started_it(tmp_path, temporary, cor
     with started[0] as broker:
         cordwood("health", "--bootstrap-server", broker.ready["bootstrap_servers"], "--timeout-ms", "60000")
         broker.stop()
-        assert "SIGTERM: stopping" in broker.log
+        assert "SIGTERM: stopping" in broker.output()
 
 
 def test_the_broker_exits_when_its_parent_is_killed(tmp_path, temporary):
     parent = [sys.executable, "-c", "import subprocess, sys; subprocess.run(sys.argv[1:])"]
     with BrokerProcess(tmp_path, "--ephemeral", env={"TMPDIR": str(temporary)}, wrapper=parent) as broker:
-        broker.process.kill()
+        broker.kill()
         # The pipe ends when the broker does.
         if not select.select([broker.process.stdout], [], [], TIMEOUT)[0]:
             os.kill(broker.ready["pid"], signal.SIGKILL)
-        assert "the parent process has exited: stopping" in broker.log
+        assert "the parent process has exited: stopping" in broker.output()
     assert not list(temporary.iterdir())
 
 
@@ -154,7 +156,7 @@ def test_the_service_manager_is_notified(kind, tmp_path, tmp_path_factory):
 def test_a_missing_notification_socket_only_causes_a_warning(tmp_path):
     with BrokerProcess(tmp_path, *JSON_ON_ANY_PORT, env={"NOTIFY_SOCKET": str(tmp_path / "none")}) as broker:
         broker.stop()
-        assert "NOTIFY_SOCKET" in broker.log
+        assert "NOTIFY_SOCKET" in broker.output()
 
 
 def test_health_finds_the_broker_by_port_file_or_variable(tmp_path, cordwood):
@@ -190,7 +192,7 @@ def test_every_line_of_a_json_log_is_an_object(tmp_path, cordwood):
     with BrokerProcess(tmp_path, *JSON_ON_ANY_PORT, "--override", f"{odd_key}=1") as broker:
         failed = cordwood(*JSON_ON_ANY_PORT, check=False, env=environment())
         broker.stop()
-    lines = [json.loads(line) for line in (broker.log + failed.stderr).splitlines()]
+    lines = [json.loads(line) for line in (broker.output() + failed.stderr).splitlines()]
     assert all(list(line) == ["time", "level", "message"] for line in lines)
     assert any('a"b\\c\n\x1b\ufffd\u2028' in line["message"] for line in lines)
     assert failed.returncode == 1
@@ -239,9 +241,9 @@ def test_an_unwritable_volume_is_reported_with_the_remedy(prepare, remedy, tmp_p
     (tmp_path / "volume").mkdir()
     # The inner namespace drops the privileges that would override the permissions.
     script = f'{prepare} && exec unshare --user "$0" --port 0 --data-dir volume/data "$@"'
-    command = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", script, harness.binary(), *NO_INSPECTOR]
+    namespaces = ["unshare", "--user", "--map-root-user", "--mount"]
+    command = [*namespaces, "sh", "-c", script, harness.binary(), *NO_INSPECTOR]
+    harness.skip_if(probes.why_no_namespaces(*namespaces, "unshare", "--user"))
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=TIMEOUT, check=False)
-    if done.stderr.startswith("unshare:"):
-        pytest.skip(done.stderr)
     assert done.returncode == 1
     assert re.fullmatch(f"cordwood: cannot write to the data directory volume/data: .*{remedy}.*\n", done.stderr)

@@ -267,7 +267,7 @@ def test_fully_secured_broker(tmp_path, cordwood):
         for name in ("dynamic JAAS", "token id"):
             assert inspector.api(f"topics/__cluster_metadata/search?text={known[name]}")["rows"] == []
         broker.stop()
-    seen["log"] = broker.line + broker.log
+    seen["log"] = broker.line + broker.output()
     with BrokerProcess(tmp_path, "inspect", "data", "--port", 0, "--config", "server") as process:
         url, token = re.search(r"(http://\S+/)\?token=(\w+)", process.line).groups()
         seen["inspect"] = every_route(Inspector(url, token), segment)

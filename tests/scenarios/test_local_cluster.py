@@ -32,7 +32,6 @@ def start_cluster(tmp_path):
     yield start
     for cluster in clusters:
         cluster.stop()
-        assert "Sanitizer" not in cluster.log, cluster.log
 
 
 def partition_of(cluster, broker_id, topic="orders"):
@@ -190,14 +189,14 @@ def test_a_changed_minimum_isr_is_reported_with_the_command_that_applies_it(tmp_
 
     with start(1) as cluster:
         cluster.stop()
-    assert "has no effect" not in cluster.log
+    assert "has no effect" not in cluster.output()
     with start(2) as cluster:
-        command = re.search(r"min.insync.replicas=2 has no effect.*HOST:PORT (.*)`", cluster.log)
+        command = re.search(r"min.insync.replicas=2 has no effect.*HOST:PORT (.*)`", cluster.output())
         cluster.tool("configs", *command[1].split())
         cluster.stop()
     with start(2) as cluster:
         cluster.stop()
-    assert "has no effect" not in cluster.log
+    assert "has no effect" not in cluster.output()
 
 
 def test_a_disk_lost_while_the_cluster_was_down_is_refilled_without_errors(start_cluster, tmp_path, wait_until):

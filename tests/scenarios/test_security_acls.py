@@ -368,4 +368,4 @@ def test_super_users_separated_by_a_comma_cause_a_warning(users, warns, tmp_path
     settings = {**AUTHORIZER, "super.users": users, "cordwood.inspector.listener": ""}
     overrides = [word for key, value in settings.items() for word in ("--override", f"{key}={value}")]
     with BrokerProcess(tmp_path, "--ephemeral", *overrides) as broker:
-        assert ("Use semicolons" in broker.log) == warns
+        assert ("Use semicolons" in broker.output()) == warns

@@ -68,7 +68,6 @@ def node(tmp_path_factory):
     with contextlib.ExitStack() as stack:
         node = SecuredNode(tmp_path_factory.mktemp("broker"), stack)
         yield node
-    assert "Sanitizer" not in node.broker.output(), node.broker.output()
 
 
 @pytest.fixture(scope="module")

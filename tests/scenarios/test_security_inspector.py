@@ -109,7 +109,7 @@ def test_generated_token_is_required_on_loopback_and_only_in_a_private_file(prot
         assert inspector.status("/api/v1/topics", {"name": "t", "settings": []}) == 403
         assert "Secure" not in inspector.request(f"/?token={inspector.token}").headers["Set-Cookie"]
         broker.stop()
-    assert inspector.token not in broker.line + broker.log
+    assert inspector.token not in broker.line + broker.output()
     assert not file.exists()
     assert planted.read_text() == TOKEN
 
@@ -129,8 +129,8 @@ def test_inspector_stays_locked_if_the_token_cannot_be_saved(tmp_path):
     with start(tmp_path, AUTHORIZER | settings) as broker:
         assert "token" not in "".join(broker.ready) + broker.ready["inspector_url"].partition("://")[2]
         assert Inspector(broker.ready["inspector_url"]).status("/metrics") == 401
-        assert "the inspector stays locked" in broker.log
-        assert "does not use HTTPS" in broker.log
+        assert "the inspector stays locked" in broker.output()
+        assert "does not use HTTPS" in broker.output()
 
 
 @pytest.mark.parametrize("secured", [True, False])
@@ -254,7 +254,7 @@ def test_cluster_shares_one_token_and_acts_as_its_brokers(tmp_path, ca, server, 
         wait_until(shows_directory, "the inspector of the stopped broker")
         assert_locked(second)
         cluster.stop()
-    assert first.token not in cluster.log
+    assert first.token not in cluster.output()
 
 
 def test_inspect_recognizes_a_secured_directory_and_serves_https(tmp_path, ca, server):

@@ -49,7 +49,7 @@ def start(directory, listeners, env=None):
 
 
 def port_of(broker, listener):
-    return int(re.search(rf"\b{listener}://127\.0\.0\.1:(\d+)", broker.line + broker.log)[1])
+    return int(re.search(rf"\b{listener}://127\.0\.0\.1:(\d+)", broker.line + broker.output())[1])
 
 
 def served_certificate(broker, listener, context):
@@ -94,7 +94,7 @@ def test_keys_from_the_openssl_command(ca, server, tmp_path):
     with start(tmp_path, listeners) as broker:
         for name in listeners:
             assert served_certificate(broker, name, ca.client_context()) == server.der(), name
-    assert secret not in broker.log
+    assert secret not in broker.output()
 
 
 def test_a_store_with_two_types_of_key_serves_both(ca, server, tmp_path):

@@ -52,6 +52,7 @@ class Node:
             name: harness.free_port() for name in ("PLAINTEXT", "SASL", "RENEW", "SHORT", "SECTION", "FALLBACK")
         }
         self.process = harness.Process(str(directory / "broker.log"))
+        self.process.stops_on_close = kind == "cordwood"
         self.properties = directory / "server.properties"
         self.jaas = directory / "server.jaas"
         self.jaas.write_text(
@@ -68,7 +69,11 @@ class Node:
         users.append(f"{SHA256}=[name=bob,password={BOB}]")
         arguments = ["format", "--standalone", "-t", "Q29yZHdvb2RUZXN0MDAwMQ", "-c", str(self.properties)]
         arguments += [word for user in users for word in ("--add-scram", user)]
-        tool = [harness.binary(), "kafka-storage"] if kind == "cordwood" else self.java("kafka.tools.StorageTool")
+        tool = (
+            [harness.binary(), "kafka-storage"]
+            if kind == "cordwood"
+            else harness.java_command("kafka.tools.StorageTool")
+        )
         done = subprocess.run([*tool, *arguments], capture_output=True, text=True, timeout=120, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
 
@@ -101,16 +106,14 @@ class Node:
             "listener.name.short.plain.connections.max.reauth.ms": SHORT_SESSION_MS,
         }
 
-    def java(self, *words):
-        return [*harness.JAVA, "-cp", f"{harness.kafka_libs()}/*", *words]
-
     def start(self):
         option = f"-Djava.security.auth.login.config={self.jaas}"
         if self.kind == "cordwood":
             command = [harness.binary(), "broker", str(self.properties)]
-            self.process.launch(command, r"ready in ", 120, env=environment(KAFKA_OPTS=f"-Xmx1g {option}"))
+            self.process.launch(command, "ready in ", env=environment(KAFKA_OPTS=f"-Xmx1g {option}"))
         else:
-            self.process.launch(self.java(option, "kafka.Kafka", str(self.properties)), "Kafka Server started", 120)
+            command = harness.java_command("kafka.Kafka", self.properties, options=[option])
+            self.process.launch(command, harness.Kafka.ready_pattern)
 
 
 @pytest.fixture(scope="module", params=["cordwood", pytest.param("kafka", marks=[pytest.mark.kafka, pytest.mark.long])])
@@ -119,10 +122,7 @@ def node(request, tmp_path_factory):
     with started.process:
         started.start()
         yield started
-        if request.param == "cordwood":
-            assert started.process.stop() == 0
     output = started.process.output()
-    assert "Sanitizer" not in output, output
     assert ALICE not in output
     assert BOB not in output
 
@@ -611,9 +611,9 @@ def test_failed_logins_are_counted_and_logged_as_text(tmp_path):
     assert 'cordwood_sasl_authentications_total{listener="SASL_PLAINTEXT",result="success"} 1\n' in metrics
     assert 'cordwood_sasl_authentications_total{listener="SASL_PLAINTEXT",result="failure"} 2\n' in metrics
     assert re.findall(
-        r"Failed authentication from 127.0.0.1 port \d+ on listener SASL_PLAINTEXT: (.*)", broker.log
+        r"Failed authentication from 127.0.0.1 port \d+ on listener SASL_PLAINTEXT: (.*)", broker.output()
     ) == [
         'PLAIN: wrong password for user "alice"',
         r'PLAIN: unknown user "eve\u000AERROR forged\u001B[2J"',
     ]
-    assert BOB not in broker.log
+    assert BOB not in broker.output()

@@ -80,7 +80,7 @@ def test_a_secured_file_written_for_kafka_works_unchanged(ca, certificate, cordw
     alice = plain_login(ca, "alice", alice_password)
 
     with BrokerProcess(tmp_path, file, "--topic", "orders", "--topic", "closed", env=variables) as broker:
-        assert "WARN" not in broker.log
+        assert "WARN" not in broker.output()
         ports = ports_of(broker)
         as_admin = ["--bootstrap-server", f"127.0.0.1:{ports['ADMIN']}", "--command-config", client]
         grant = ["--add", "--allow-principal", "User:alice", "--operation", "Read", "--operation", "Write"]
@@ -91,7 +91,7 @@ def test_a_secured_file_written_for_kafka_works_unchanged(ca, certificate, cordw
         assert store["ssl.keystore.location"] in described
         broker.stop()
     for secret in (alice_password, store["ssl.keystore.password"], store["ssl.key.password"]):
-        assert secret not in described + broker.log
+        assert secret not in described + broker.output()
 
     # The ACLs hold from the first request after a restart.
     with BrokerProcess(tmp_path, file, env=variables) as broker:
@@ -122,7 +122,7 @@ def test_the_variables_of_the_container_image_name_stores_and_password_files(ca,
         port = ports_of(broker)["CLIENT"]
         assert "1 brokers" in kcat(port, plain_login(ca, "bob", password), "-L").stdout
         cordwood("health", "--port", port, "--timeout-ms", 60_000, env=environment(**variables))
-    assert password not in broker.log and store["ssl.keystore.password"] not in broker.log
+    assert password not in broker.output() and store["ssl.keystore.password"] not in broker.output()
 
 
 @pytest.mark.parametrize("log_format", ["text", "json"])
@@ -149,7 +149,7 @@ def test_a_dynamic_key_store_is_checked_first_and_outlives_the_static_one(ca, co
         assert rejected.returncode == 1 and "absent.pem" in rejected.stdout + rejected.stderr
         cordwood(*alter, f"listener.name.ssl.ssl.keystore.location={new.key_store()['ssl.keystore.location']}")
         wait_until(lambda: served_certificate(ca, port) == new.der(), "the new certificate")
-        assert "no effect" not in broker.log
+        assert "no effect" not in broker.output()
         broker.stop()
     write(file, {**settings, "ssl.keystore.location": tmp_path / "deleted.pem"})
     with BrokerProcess(tmp_path, file) as broker:
@@ -169,8 +169,8 @@ def test_dynamic_sasl_settings_apply_from_the_next_start_and_cannot_prevent_it(c
         arguments += ["--add-config-file", write(tmp_path / "change.properties", {key: value})]
         with BrokerProcess(tmp_path, file) as broker:
             cordwood("configs", "--bootstrap-server", f"127.0.0.1:{ports_of(broker)['SASL_PLAINTEXT']}", *arguments)
-        assert password not in broker.log
-        return broker.log
+        assert password not in broker.output()
+        return broker.output()
 
     assert "restart the broker" in restart_and_set("static", f'{PLAIN_MODULE} required user_dynamic="{password}";')
     assert "ERROR" not in restart_and_set("dynamic", f"broken {password}")
@@ -185,4 +185,4 @@ def test_a_listener_on_which_nobody_can_log_in_gets_a_warning(tmp_path):
         "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config": f"{SCRAM_MODULE} required;",
     }
     with BrokerProcess(tmp_path, write(tmp_path / "server.properties", settings), "--topic", "t") as broker:
-        assert broker.log.count("nobody can log in on the listener SASL_PLAINTEXT") == 1
+        assert broker.output().count("nobody can log in on the listener SASL_PLAINTEXT") == 1

@@ -6,6 +6,7 @@ import struct
 import subprocess
 
 import harness
+import probes
 import pytest
 import wire
 
@@ -18,9 +19,9 @@ def test_a_signal_inherited_as_ignored_stays_ignored(command, ignored, tmp_path)
     (tmp_path / "server.properties").write_text(SETTINGS)
     script = f'trap "" {ignored.value}; exec "$0" {command} server.properties'
     with harness.Process(str(tmp_path / "broker.log")) as broker:
-        broker.launch(["sh", "-c", script, harness.binary()], "ready in", 60)
+        broker.launch(["sh", "-c", script, harness.binary()], "ready in")
         # If both signals were pending, the broker would take the one with the lower number, which is not SIGTERM.
-        broker.process.send_signal(ignored)
+        broker.send_signal(ignored)
         assert broker.stop() == 0
         assert "SIGTERM: stopping" in broker.output()
 
@@ -28,9 +29,9 @@ def test_a_signal_inherited_as_ignored_stays_ignored(command, ignored, tmp_path)
 def test_sighup_stops_the_broker_otherwise(tmp_path):
     (tmp_path / "server.properties").write_text(SETTINGS)
     with harness.Process(str(tmp_path / "broker.log")) as broker:
-        broker.launch(["env", "--default-signal=HUP", harness.binary(), "broker", "server.properties"], "ready in", 60)
-        broker.process.send_signal(signal.SIGHUP)
-        assert broker.process.wait(60) == 0
+        broker.launch(["env", "--default-signal=HUP", harness.binary(), "broker", "server.properties"], "ready in")
+        broker.send_signal(signal.SIGHUP)
+        assert broker.wait_for_exit() == 0
         assert "SIGHUP: stopping" in broker.output()
 
 
@@ -71,8 +72,7 @@ exit $code
     ids=str,
 )
 def test_server_stop_signals_only_the_selected_brokers(arguments, code, stopped, tmp_path):
-    if subprocess.run([*OWN_PID_NAMESPACE, "true"], capture_output=True, check=False).returncode != 0:
-        pytest.skip("cannot create a PID namespace")
+    harness.skip_if(probes.why_no_namespaces(*OWN_PID_NAMESPACE))
     (tmp_path / "common.properties").write_text(SETTINGS)
     (tmp_path / "two.properties").write_text(SETTINGS + "node.id=2\n")
     command = [*OWN_PID_NAMESPACE, "sh", "-c", STOP_SCRIPT, "sh", harness.binary(), stopped, *arguments]
@@ -97,8 +97,7 @@ kill -HUP $pid1 $pid2 2>/dev/null; wait
 
 @pytest.mark.parametrize(("roles", "stopped"), [("broker", "2"), ("broker,controller", "1")])
 def test_server_stop_tells_a_member_from_a_single_node(roles, stopped, tmp_path):
-    if subprocess.run([*OWN_PID_NAMESPACE, "true"], capture_output=True, check=False).returncode != 0:
-        pytest.skip("cannot create a PID namespace")
+    harness.skip_if(probes.why_no_namespaces(*OWN_PID_NAMESPACE))
     with socket.create_server(("127.0.0.1", 0)) as silent_controller:
         (tmp_path / "single.properties").write_text(SETTINGS + "log.dirs=data1\n")
         (tmp_path / "member.properties").write_text(

@@ -27,7 +27,7 @@ def own_network():
 def log_of_start(directory, *arguments, env=None):
     with BrokerProcess(directory, *QUIET, *arguments, env=env) as broker:
         broker.stop()
-    return broker.log
+    return broker.output()
 
 
 @pytest.mark.parametrize(("log_dirs", "targets"), [("a", "DIR`"), ("a,b", "DIR,...` with 2 empty directories")])
@@ -61,7 +61,7 @@ def test_a_formatted_directory_starts_although_it_holds_a_backup(tmp_path, cordw
 def test_a_listener_wins_over_the_default_inspector_port(arguments, has_inspector, tmp_path, own_network):
     with BrokerProcess(tmp_path, *arguments, wrapper=own_network) as broker:
         assert ("inspector at" in broker.line) == has_inspector
-        assert ("a Kafka listener uses their default port" in broker.log) != has_inspector
+        assert ("a Kafka listener uses their default port" in broker.output()) != has_inspector
         broker.stop()
 
 
@@ -97,7 +97,7 @@ def test_an_impossible_replication_factor_gets_a_warning_until_the_topic_exists(
     with BrokerProcess(tmp_path, *QUIET) as broker:
         broker.tool("topics", "--create", "--topic", topic, "--partitions", "1")
         broker.stop()
-    assert "cannot create" not in broker.log
+    assert "cannot create" not in broker.output()
     assert "cannot create" not in log_of_start(tmp_path, env=variables)
 
 

@@ -80,5 +80,5 @@ def test_two_signals_at_once_stop_the_broker_cleanly(tmp_path):
         os.waitpid(broker.process.pid, os.WUNTRACED)
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGCONT):
             broker.process.send_signal(number)
-        assert broker.process.wait(TIMEOUT) == 0, broker.log
+        assert broker.wait_for_exit() == 0, broker.output()
     assert (tmp_path / "data/.kafka_cleanshutdown").exists()

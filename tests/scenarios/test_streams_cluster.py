@@ -65,4 +65,3 @@ def test_internal_topics_are_created_or_their_error_is_reported(tmp_path):
 
             failure = poll(creation_failure, "the controller's error")
             assert failure.startswith("too-wide-changelog (Unable to replicate the partition 4 time(s)")
-    assert "Sanitizer" not in cluster.log, cluster.log

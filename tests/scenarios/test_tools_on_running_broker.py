@@ -29,7 +29,7 @@ def test_a_backup_leaves_out_the_unused_part_of_indexes(running, tmp_path, cordw
     cordwood("restore", "bk", "restored")
     cordwood("verify", "restored")
     with BrokerProcess(tmp_path, *ARGUMENTS, "--data-dir", "restored") as restored:
-        assert "t-0 recovered: 1 segment checked, 0 bytes truncated" in restored.log
+        assert "t-0 recovered: 1 segment checked, 0 bytes truncated" in restored.output()
         restored.tool("console-producer", "--topic", "t", stdin="more\n")
         read = ["console-consumer", "--topic", "t", "--partition", "0", "--offset", "0", "--max-messages", "21"]
         assert restored.tool(*read) == records + "more\n"
