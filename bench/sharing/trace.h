@@ -1,4 +1,4 @@
-// Records the locks and cache lines that event loops share. docs/contributing/internals/scaling.md describes the
+// Records the locks and cache lines that event loops share. docs/contributing/internals/broker.md describes the
 // method.
 //
 // hooks.cc reports every lock call here, and in a build with -fsanitize=thread also every memory access. Only event

@@ -4,7 +4,7 @@
 // different lanes run in parallel. A lane whose disk stalls therefore occupies one thread, however many tasks wait in
 // it. Lanes take turns, one task each. Threads start when they are first needed.
 //
-// Thread safety: safe for all threads. Design: docs/contributing/decisions/0001-own-epoll-loop.md.
+// Thread safety: safe for all threads. Design: docs/contributing/ARCHITECTURE.md, "Threads".
 #pragma once
 
 #include <cstddef>

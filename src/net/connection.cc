@@ -417,7 +417,7 @@ void Connection::answered(std::uint64_t sequence, Answer answer) {
   request->answer = std::move(answer);
   if (driving_) return;
   if (!set_.loop().on_loop_thread()) return drive();
-  // The responses of one loop iteration leave together: docs/contributing/decisions/0001-own-epoll-loop.md
+  // The responses of one loop iteration leave together: docs/contributing/internals/broker.md, "Scheduling".
   if (!std::exchange(is_drive_deferred_, true)) set_.drive_deferred(id_);
 }
 

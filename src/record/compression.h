@@ -1,6 +1,16 @@
 // record/compression.h — the four codecs of Kafka's batches, each with its framing, every decompressed size capped.
 //
-// Framing and what Kafka's readers accept beyond their writers' output: docs/contributing/formats/record_batch.md, "compression".
+// Framing: docs/contributing/formats/record_batch.md, "compression".
+//
+// The readers accept more than the writers produce, as Kafka's do:
+//   - gzip: optional header fields, with reserved flags ignored; more members, if more than 18 bytes follow and a
+//     member header is there. Any other bytes after the trailer are ignored.
+//   - snappy: a single raw block without a header; another stream header where a block size could be; up to 3 stray
+//     bytes at the end.
+//   - LZ4: blocks of up to 4 MiB; a content size (skipped); block checksums (verified); a content checksum (not
+//     verified). The flags must say version 1, independent blocks and no reserved bit. Anything after the end mark is
+//     ignored, even another frame.
+//   - zstd: further frames; empty input, which holds no records.
 #pragma once
 
 #include <optional>

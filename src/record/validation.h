@@ -1,7 +1,30 @@
 // record/validation.h — what a broker checks and rewrites before it appends a produced batch.
 //
-// Follows Kafka's order of checks, its codes and its texts (docs/contributing/formats/record_batch.md, "append on the leader"; each
-// seen on Kafka 4.4.0). Runs outside any lock. Pure but for the bytes it may rewrite.
+// Follows the order of checks, the codes and the texts of Kafka 4.4.0. docs/contributing/formats/record_batch.md,
+// "append on the leader", describes the rewriting. Runs outside any lock.
+// Pure but for the bytes it may rewrite.
+//
+// The first of these that fails decides the error, which is INVALID_RECORD unless another is named:
+//    1. The data has at least 17 bytes, and the batch length does not exceed it. The batch length is at least 14
+//       and the magic is 0, 1 or 2 (CORRUPT_MESSAGE).
+//    2. The magic is 2. zstd needs Produce v7 (UNSUPPORTED_COMPRESSION_TYPE).
+//    3. No second batch follows. Fewer than 12 extra bytes, or an incomplete batch, are dropped, but a length field
+//       below 14 is CORRUPT_MESSAGE.
+//    4. The base offset is 0.
+//    5. The batch is no larger than max.message.bytes (MESSAGE_TOO_LARGE).
+//    6. The header is complete, and the CRC matches (CORRUPT_MESSAGE).
+//    7. The codec id is not 5, 6 or 7 (UNKNOWN_SERVER_ERROR).
+//    8. The record count is positive and equals the last offset delta + 1. The control bit is clear. A batch with a
+//       producer id has a sequence.
+//    9. The records decompress (UNKNOWN_SERVER_ERROR) and are well-formed. A malformed record before the corrupt part
+//       of a stream is reported first.
+//   10. In a compacted topic, each record has a key. With create time, each timestamp is -1 or within the inclusive
+//       bounds of message.timestamp.{before,after}.max.ms, which wrap around in 64 bits. The batch does not claim log
+//       append time if the topic uses it or its max timestamp is -1. The response lists the invalid records, and any
+//       timestamp error makes it INVALID_TIMESTAMP.
+//
+// A batch that must be rebuilt gets UNKNOWN_SERVER_ERROR if Kafka's builder could not write it: it has a timestamp
+// below -1, is transactional without a producer id, or has a producer id with epoch -1.
 #pragma once
 
 #include <cstdint>

@@ -4,6 +4,13 @@
 //
 // Written as .tmp, fsync, rename, fsync of the directory. An empty or absent file has no entries. A new file with no
 // entries is "0\n0\n"; a fresh directory starts with empty files.
+//
+// A file is read by the rules of Kafka 4.4.0:
+//   - It has no entries if it is missing, is empty, or ends after the version.
+//   - Any white space separates fields, and lines may end in CR LF or CR. A number may start with '+' or be negative.
+//   - If a partition has two entries, the later one is used.
+//   - It is corrupt if it has another version, a wrong count, a blank line, white space before the first field, or a
+//     malformed number.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
 // Every kind of file of a log directory, damaged in every way, after every kind of stop: what a start makes of it is written down in
-// docs/contributing/formats/damage.md, and no cell loses a record that can still be read, gives a wrong answer or shows an aborted one. What the
+// damage_matrix.md, and no cell loses a record that can still be read, gives a wrong answer or shows an aborted one. What the
 // offline checker foretold agrees with it.
 #include <fmt/ranges.h>
 
@@ -269,7 +269,7 @@ Foretold foretell(io::FileSystem& fs) {
   return foretold;
 }
 
-// Whether a start that came to `verdict` did what was foretold. The table is that of docs/contributing/formats/damage.md, "What is foretold".
+// Whether a start that came to `verdict` did what was foretold. The table is that of damage_matrix.md, "Predictions".
 bool agree(const std::string& verdict, const std::set<RecoveryAction>& foretold) {
   const auto has = [&](RecoveryAction action) { return foretold.contains(action); };
   const bool changes_the_log = has(RecoveryAction::kept) || has(RecoveryAction::cut);
@@ -407,10 +407,10 @@ std::string cell(Original& original, const std::string& kind, const std::string&
   return verdicts.empty() ? "-" : fmt::format("{}", fmt::join(verdicts, ", "));
 }
 
-// The rows of the table in docs/contributing/formats/damage.md.
+// The rows of the tables in damage_matrix.md.
 std::vector<std::string> documented_rows() {
   std::vector<std::string> rows;
-  std::ifstream in(source_path("docs/contributing/formats/damage.md"));
+  std::ifstream in(source_path("tests/crash/damage_matrix.md"));
   for (std::string line; std::getline(in, line);) {
     if (line == "| `meta.properties` | lost | refused | refused |") continue;
     for (const char* damage : kDamages) {

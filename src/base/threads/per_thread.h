@@ -1,6 +1,6 @@
 // One value for each thread, so that threads on different cores do not write to the same cache line.
 //
-// docs/contributing/internals/scaling.md describes where it is used.
+// docs/contributing/internals/broker.md describes where it is used.
 #pragma once
 
 #include <array>

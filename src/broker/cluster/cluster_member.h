@@ -1,4 +1,4 @@
-// The role of a broker under a KRaft controller quorum. Design: docs/contributing/internals/member.md.
+// The role of a broker under a KRaft controller quorum. Design: docs/contributing/internals/cluster.md.
 //
 // Each step of a start is triggered by the one before:
 //   1. open() reads the identity of the directories, and start() begins to register. Nothing is written.
@@ -6,6 +6,11 @@
 //   3. The first image that contains our registration decides which logs are stray. The logs are then recovered.
 //   4. Replication and the coordinators start, and the broker reports the directory of each replica.
 //   5. Heartbeats ask to be unfenced. The broker is ready when its own image shows that it is.
+//
+// What a stop does to .kafka_cleanshutdown depends on how far the start had come. Before the registration was accepted,
+// nothing is written. Before the logs began to load, an existing file is rewritten with the new broker epoch, which
+// keeps the broker an eligible leader replica. While the logs load, the file is absent. A registration carries a
+// PreviousBrokerEpoch only if every log directory has the file with the same epoch.
 //
 // Thread safety: as for Role. The session and the assigner live on the control loop, and steps 2 to 4 run on the
 // metadata thread.

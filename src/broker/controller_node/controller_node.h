@@ -3,7 +3,10 @@
 // It is the sole voter of its quorum, keeps its metadata log in a Kafka-format directory, and serves Kafka's controller
 // protocol to brokers. A response is sent only after its records are flushed, and brokers fetch only flushed records.
 // It starts no thread, except to look up the host name in a quota. It authorizes requests, but its caller authenticates
-// them. See docs/contributing/internals/controller.md.
+// them. See docs/contributing/internals/cluster.md.
+//
+// On a full disk, changes fail with KAFKA_STORAGE_ERROR, although deletions and configuration changes may use a
+// reserve. After any other write error, the controller closes every connection until it is restarted.
 //
 // Thread safety: all work runs on the executor. Each method says where it may be called.
 #pragma once

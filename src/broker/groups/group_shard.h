@@ -1,6 +1,14 @@
 // The state machine of one __consumer_offsets partition: its groups, and the protocol of each type of group.
 //
 // A request of the classic protocol may be meant for a consumer group, so those requests enter here.
+//
+// A request for a group of another type follows the rules of Kafka 4.4.0. A converted group keeps its offsets.
+//   - JoinGroup joins a consumer group, and converts an empty consumer or streams group. Otherwise it gets
+//     INCONSISTENT_GROUP_PROTOCOL.
+//   - ConsumerGroupHeartbeat converts a classic group, and StreamsGroupHeartbeat an empty classic group. Any other
+//     heartbeat gets GROUP_ID_NOT_FOUND.
+//   - A share group has no offsets. OffsetCommit, TxnOffsetCommit and OffsetDelete get GROUP_ID_NOT_FOUND.
+//
 // Thread safety: none; see coordinator/state_machine.h.
 #pragma once
 

@@ -1,7 +1,7 @@
 // ShareFetch (key 78), versions 1-2: v2 acquire modes (KIP-1206) and renewals (KIP-1222).
 //
 // This file checks a request and builds its response; share_fetch/delayed_request.h runs it. As in Kafka, only the
-// errors of acknowledgements have messages. See docs/contributing/internals/share-fetch.md.
+// errors of acknowledgements have messages. See docs/contributing/internals/coordinators.md.
 #include <algorithm>
 #include <span>
 #include <utility>

@@ -1,6 +1,6 @@
 // ShareAcknowledge (key 79), versions 1-2: v2 renewals (KIP-1222).
 //
-// It continues or closes a share session, and cannot open one. See docs/contributing/internals/share-fetch.md.
+// It continues or closes a share session, and cannot open one. See docs/contributing/internals/coordinators.md.
 #include <utility>
 
 #include "broker/broker.h"

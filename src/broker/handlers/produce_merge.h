@@ -3,7 +3,16 @@
 // Such requests differ only in their correlation ids and their batches. Merged, they share the decoding, the lookups
 // and the objects of one request, which cost more than appending a small batch does. Each batch is still validated on
 // its own, and each request gets its own response. A request with an invalid batch is not merged.
-// Why, and which requests qualify: docs/contributing/decisions/0011-gathered-appends.md
+// The authorizer is asked only about the first request. Why: docs/contributing/decisions/0011-gathered-appends.md
+//
+// These requests are not merged:
+//   - Requests for several or different partitions: a slow disk under one would delay the response for another.
+//   - Idempotent and transactional batches, which are acknowledged one by one.
+//   - Compressed batches: each request has its own limit on decompression.
+//   - Invalid batches and batches that the topic recompresses, which need the full validation.
+//   - acks=0: a failure must stop the requests after it.
+//   - Any request while a quota exists: each is measured, and may pause the connection.
+//   - Any request on a cluster member: each response leaves as soon as its own batch is replicated.
 #pragma once
 
 #include <memory>

@@ -6,6 +6,12 @@
 //
 // Batches whose append may wait for the disk are queued in their partition and written by the I/O pool. Only the produces
 // that they belong to wait for that.
+//
+//   - Staged batches are written before the loop handles any other kind of request, so later requests see the records.
+//   - A failed write acknowledges none of its batches. On a full disk the later batches are not tried either, so that
+//     none is accepted after an earlier one of the same client was rejected.
+//   - A batch with acks=0 is written at once, with anything staged before it. Its failure closes the connection, and no
+//     later batch may be written.
 #pragma once
 
 #include <cstddef>

@@ -15,6 +15,13 @@
 // partition is left out of the plans until it changes or the reader names it, so a fetch costs only as much as its busy
 // partitions.
 //
+// A waiter in the partition ends the idle state at once when the high watermark moves, the role changes, the log is
+// lost or deleted, or DeleteRecords runs. Each request authorizes the topics that have idle partitions. A log start
+// offset that retention has moved, or a log that fails while its directory stays online, is noticed by the first
+// request 5 seconds later at most. No partition is idle for a consumer that names a rack to the rack-aware replica
+// selector, or for a follower whose min_bytes is above 1. The position of an idle follower is still recorded once a
+// second, or every eighth of replica.lag.time.max.ms if that is shorter, so that it counts as caught up.
+//
 // Answers to the odd ones were seen on Apache Kafka 4.4.0.   Threads: safe for all.
 #pragma once
 

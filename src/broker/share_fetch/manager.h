@@ -2,7 +2,7 @@
 //
 // Everything is created by the first ShareFetch or ShareAcknowledge. Until then, on_image() and disconnected() only
 // load one atomic.
-// Thread safety: safe for all threads. No method waits. Design: docs/contributing/internals/share-fetch.md.
+// Thread safety: safe for all threads. No method waits. Design: docs/contributing/internals/coordinators.md.
 #pragma once
 
 #include <atomic>

@@ -2,6 +2,11 @@
 //
 // One attempt is survey(), read(), and acquire() if the records are enough. Only acquire() changes which member holds
 // what, so an attempt can be abandoned at any point before it. Between two attempts, watch() waits for a change.
+//
+// Each partition that can be read gets an equal share of max_bytes, which the first batch of a response may exceed. The
+// response is a file range from the first acquired batch to the last, so it may include batches that other members
+// hold. A batch that fails its CRC is delivered, and the client finds the error.
+//
 // Thread safety: use it on the event loop of its request.
 #pragma once
 

@@ -2,6 +2,10 @@
 //
 // The request that opens a session has epoch 0, and each later one the next number. A later request lists only the
 // changes to the set of partitions, and its response only the partitions with something to report.
+//
+// Epoch 0 for an existing session replaces it and keeps its records acquired. Epoch -1 acknowledges and then closes the
+// session. Records in a forgotten partition stay locked until they are acknowledged or time out.
+//
 // Thread safety: safe for all threads.
 #pragma once
 

@@ -1,5 +1,5 @@
 // The share coordinator (KIP-932). It stores the state of share partitions in __share_group_state, and has no shard or
-// timer until that topic exists. docs/contributing/internals/share-state.md describes the design.
+// timer until that topic exists. docs/contributing/internals/coordinators.md describes the design.
 //
 // Thread safety: safe for all threads. Only start() and stop() wait for the disk.
 #pragma once

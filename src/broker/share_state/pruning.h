@@ -1,5 +1,11 @@
 // Deletes the start of a partition of __share_group_state. The topic is not compacted, because an update needs the
 // records before it.
+//
+// Only committed snapshots and tombstones count, so no election can remove a record that a deletion relies on. An idle
+// share partition would hold the log start offset back, so every share.coordinator.cold.partition.snapshot.interval.ms
+// a shard copies its older snapshots to the end of the log. It stops doing so while all its snapshots are such copies.
+// A pruned log may begin with updates whose snapshot is gone. A snapshot or tombstone of the same share partition
+// always follows them.
 #pragma once
 
 #include <functional>

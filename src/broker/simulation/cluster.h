@@ -8,7 +8,7 @@
 //   cluster->scheduler().run_for({15'000});
 //
 // Nothing happens unless the caller steps the scheduler. The same seed and the same calls give the same history.
-// See docs/contributing/internals/simulation.md.
+// See tests/simulation/README.md.
 #pragma once
 
 #include <cstdint>

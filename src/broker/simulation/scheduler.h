@@ -2,7 +2,7 @@
 //
 // Each executor stands for a thread and runs its functions in order. The seed chooses which executor runs next, so a
 // seed determines the whole history. A function takes one microsecond, and time jumps to the next timer when no
-// executor has work. See docs/contributing/internals/simulation.md.
+// executor has work. See tests/simulation/README.md.
 //
 // Thread safety: none. Everything in this folder runs on the thread that steps the scheduler.
 #pragma once

@@ -4,7 +4,7 @@
 // each response is a vote: for the idle loop that woke the request, or else for the connection's home, which is the
 // loop that it got when it was accepted. The connection should move once another loop has a clear majority.
 //
-// Thread safety: one thread at a time. Measurements: docs/contributing/decisions/0001-own-epoll-loop.md
+// Thread safety: one thread at a time. Design: docs/contributing/internals/broker.md, "Scheduling".
 #pragma once
 
 #include <cstdint>

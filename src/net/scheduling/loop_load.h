@@ -4,7 +4,7 @@
 // heavy traffic it then pays a context switch and a write for every request. If it waits for the core instead, the
 // requests that arrive meanwhile share both. With an idle core, the choice makes no difference.
 //
-// Thread safety: one thread, the loop. Measurements: docs/contributing/decisions/0001-own-epoll-loop.md
+// Thread safety: one thread, the loop. Design: docs/contributing/internals/broker.md, "Scheduling".
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // How a service behind a node's HTTP port sends Kafka requests, and with whose authority.
-// Design: docs/contributing/internals/inspector-security.md.
+// Design: docs/contributing/internals/security.md.
 #pragma once
 
 #include <cstdint>

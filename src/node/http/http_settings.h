@@ -1,5 +1,5 @@
 // The cordwood.inspector.* settings of a node's HTTP port: its address, its tokens and its key store.
-// Design: docs/contributing/internals/inspector-security.md.
+// Design: docs/contributing/internals/security.md.
 //
 // Thread safety: free functions without shared state.
 #pragma once

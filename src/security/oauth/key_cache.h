@@ -1,5 +1,8 @@
 // Keeps a provider's key set fresh in the background. A failed refresh leaves the old keys in use.
 //
+// A URL is read every sasl.oauthbearer.jwks.endpoint.refresh.ms. A file is read twice a second, and parsed only if its
+// text has changed. A failed refresh is repeated with an exponential backoff.
+//
 // Thread safety: safe for all threads.
 #pragma once
 

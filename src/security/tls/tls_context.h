@@ -2,7 +2,15 @@
 //
 // A context is immutable. To reload certificates, build a new one; open connections keep the old one alive.
 // Sessions are never resumed or renegotiated, so every connection has its certificate checked against the current
-// trust store. Design: docs/contributing/internals/tls.md.
+// trust store. Design: docs/contributing/internals/security.md.
+//
+//   - The server's cipher order decides. By default AES-128-GCM comes first, or ChaCha20 on a CPU without AES
+//     instructions.
+//   - A server uses one key of each type. Among keys of the same type it takes the one that Java's SunX509 key manager
+//     takes, which is the first in a HashMap by alias.
+//   - A server lists its trusted subjects. A client sends a certificate only if that list is empty or names an issuer
+//     in its chain.
+//
 // Thread safety: safe for all threads.
 #pragma once
 

@@ -9,6 +9,14 @@
 //   4. A batch next to a corrupt range follows its other neighbour, if the log has no gaps. In a compacted log it gets
 //      the only offset between its neighbours that differs from the stored one in a single byte.
 // Copies of a batch, and batches to which no rule applies, are rejected. They may belong to another log.
+//
+// Limits:
+//   - A wrong offset that is still in order cannot be detected. That requires a gap next to the batch: in a compacted
+//     log, next to a corrupt range, or at the end of the log after an unclean shutdown.
+//   - In a compacted log, a wrong lowest byte can put two neighbours in conflict with nothing to show which is right.
+//     Both keep their stored offsets, or one is left out if they overlap.
+//   - Two batches of equal length whose wrong offsets are exactly each other's look like a swap, and keep those
+//     offsets.
 #pragma once
 
 #include <vector>

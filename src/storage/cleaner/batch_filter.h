@@ -4,6 +4,12 @@
 // and flags, the records that stay with their offsets; or, when it must survive without any, as 61 bytes of header.
 // Messages of the formats before batches become batches.
 // Rules: docs/contributing/formats/cleaner.md, "what survives" (seen on Kafka 4.4.0). One thread.
+//
+// A rewritten batch is compressed at its codec's default level. Its base timestamp is the delete horizon if it has one,
+// and otherwise the first record's timestamp. Its max timestamp is the largest among its records, or stays unchanged
+// with log append time. A batch made from old messages has no leader epoch, and spans the first to the last surviving
+// offset. Until then, an old tombstone is kept while its segment's file is newer than the last clean segment's time
+// minus delete.retention.ms.
 #pragma once
 
 #include <cstdint>

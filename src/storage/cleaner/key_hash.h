@@ -2,7 +2,8 @@
 //
 // The map keeps no keys, so two keys with one hash would be taken for one, and a record would be lost. SipHash-2-4 with 128
 // bits of output is keyed: with a secret drawn anew for each map, two keys collide with a chance of 2^-128 whoever chose
-// them, while colliding keys for an unkeyed digest (MD5, as in Kafka) can be made. Decision: docs/contributing/decisions/, "key hash".
+// them, while colliding keys for an unkeyed digest (MD5, as in Kafka) can be made.
+// Why: docs/contributing/decisions/0005-key-hash-of-the-cleaner.md
 #pragma once
 
 #include <cstdint>

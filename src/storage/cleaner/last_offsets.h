@@ -4,6 +4,10 @@
 // The second half of a pass then asks for the fate of a record, a batch or a segment by its offsets, in memory that it
 // walks through in order, instead of hashing each key again and looking for it all over the map. Only a record that was
 // put is known; for any other the map itself must be asked. Why: docs/contributing/decisions/0010-fate-by-offset.md. One thread.
+//
+// The map is asked about aborted records, records in the clean part and records beyond a full map. It is also asked if
+// one bit could stand for two records: when offsets do not increase, when a record's offset lies outside its batch, or
+// with the old message formats.
 #pragma once
 
 #include <bit>

@@ -5,6 +5,13 @@
 // Several logs are flushed at a time, by a few threads: most of an fdatasync is waiting, and a journal commits what
 // they ask for together. The threads are started when they are first needed.
 //
+//   - A segment marks its data dirty after the write. If it did so before, a flush in between would miss the bytes.
+//   - The high watermark stops at the recovery point while a due flush runs, so consumers see only flushed records.
+//   - A duplicate of a batch whose flush is running is acknowledged with that batch.
+//   - After a failed flush, every waiting request gets KAFKA_STORAGE_ERROR, and fsync is not called again.
+//   - The wait has no timeout, as in Kafka. A disconnect does not cancel a flush, and a shutdown finishes those that
+//     are due.
+//
 // Threads: safe for all.   Why: docs/contributing/decisions/0008-group-commit.md
 #pragma once
 

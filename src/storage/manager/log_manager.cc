@@ -24,6 +24,9 @@
 namespace cordwood::storage {
 
 // Each part holds references only to parts that are declared before it.
+//
+// Three kinds of lock are held during I/O, and are taken in this order: that of the running background task, that of
+// LogProvisioner (or of a write_checkpoints() request), and that of one directory's checkpoint files.
 struct LogManager::Impl {
   Impl(LogEnvironment environment, LogManagerOptions manager_options, std::unique_ptr<LogDirectories> opened)
       : env(std::move(environment)),

@@ -1,6 +1,21 @@
 // storage/producer/producer_state.h — what a partition knows of its producers: duplicates, sequences, epochs, open transactions.
 //
-// Rules: docs/contributing/formats/producer_snapshot.md (seen on Kafka 4.4.0). Externally locked (by its PartitionLog).
+// Externally locked (by its PartitionLog).
+//
+// The rules are those of Kafka 4.4.0. Sequences are checked only for batches from clients. For a data batch:
+//   - With the epoch and the first and last sequence of one of the last five batches, it is a duplicate, and gets the
+//     original offsets and timestamp. A change of epoch clears those five.
+//   - With a lower epoch, it gets INVALID_PRODUCER_EPOCH. A follower accepts it and adopts its epoch.
+//   - With a higher epoch, its first sequence must be 0, unless no epoch is known.
+//   - With the same epoch, its first sequence must follow the last one, or be 0 if only a marker is known.
+//   - From an unknown producer, any sequence is accepted, except in a transaction of a producer that bumps its own
+//     epoch, where it must be 0.
+//   - If it is not transactional while a transaction is open, it gets INVALID_TXN_STATE, on followers too.
+//
+// A marker gets INVALID_PRODUCER_EPOCH if its epoch is lower than the producer's. With transaction.version 2 it also
+// does if the epoch is equal and not 32767, and a transaction is open. It gets TRANSACTION_COORDINATOR_FENCED if its
+// coordinator epoch is lower than that of the previous marker. Followers do not check markers. A marker without an open
+// transaction completes nothing, and a control batch without records changes nothing.
 #pragma once
 
 #include <algorithm>

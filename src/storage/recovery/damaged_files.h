@@ -7,7 +7,8 @@
 //     report.txt                                   what these hold and why; written last
 //   damaged/<name>                                 an index, snapshot or small file that was made anew; the first bad one
 //
-// Nothing in it is ever overwritten, or read by a broker. docs/contributing/formats/damage.md; docs/contributing/decisions/0006.
+// Nothing in it is ever overwritten, or read by a broker. docs/contributing/formats/damage.md;
+// docs/contributing/decisions/0006-damage-is-kept.md.
 // One thread per partition directory.
 #pragma once
 

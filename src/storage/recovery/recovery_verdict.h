@@ -1,7 +1,8 @@
 // storage/recovery/recovery_verdict.h — what the opening of a log found wrong with its files and what was done about each: plain
 // values for the log line, the offline checker and the tests.
 //
-// docs/contributing/formats/damage.md has the table of all cases, docs/contributing/decisions/0006 the reasons.
+// tests/crash/damage_matrix.md has the table of all cases, and
+// docs/contributing/decisions/0006-damage-is-kept.md has the reasons.
 #pragma once
 
 #include <cstdint>

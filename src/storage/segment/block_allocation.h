@@ -1,5 +1,8 @@
 // Decides when a .log file allocates disk blocks ahead of its writes. See
 // docs/contributing/decisions/0014-write-hints.md.
+//
+// Unused blocks are released when the segment rolls, at a clean shutdown, or during the recovery of a file of 2 MiB or
+// more. A small surplus, 8 to 64 KiB, is left alone, and so is a file that has a second hard link at that moment.
 #pragma once
 
 #include <algorithm>

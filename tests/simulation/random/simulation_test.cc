@@ -1,4 +1,4 @@
-// The randomized simulation; see docs/contributing/internals/simulation.md.
+// The randomized simulation; see tests/simulation/README.md.
 #include <fmt/ranges.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

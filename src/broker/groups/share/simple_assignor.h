@@ -4,8 +4,13 @@
 // are shared by the same number of members, as far as members' present targets allow. Members keep as many of their
 // partitions as that balance permits. If subscriptions differ, each topic is balanced by itself.
 //
-// Members and partitions are visited in the order of Java's hash tables, so the result is Kafka 4.4.0's, with the
-// exceptions in docs/contributing/internals/share-groups.md.
+// Members and partitions are visited in the order of Java's hash tables, so the result is Kafka 4.4.0's, with these
+// exceptions:
+//   - If two member ids, or partitions of two topics, share a hash bucket, Kafka's order depends on the group's
+//     history. Cordwood uses the order of the ids and topic names. The balance is the same.
+//   - Kafka stops filling places at a partition that all waiting members hold already. Cordwood continues with the
+//     next.
+//   - Kafka computes quotas in floating point, and sometimes rounds one up too far. Cordwood uses integers.
 // Thread safety: pure function.
 #pragma once
 

@@ -3,6 +3,12 @@
 // A duplicate request that arrives late would reset the progress of a partition. So an initializing partition is not
 // retried while a request of this shard is under way, nor within group.share.initialize.retry.interval.ms of the last
 // record or of a load in a cluster, where a request of the previous coordinator may still arrive.
+//
+// A topic that is new to the group, or was recreated, is initialized with start offset -1, so the leader applies
+// share.auto.offset.reset. Partitions that are added to a known topic start at 0, so that no record is skipped. As in
+// Kafka, a topic also counts as known after a coordinator has stopped during its initialization. A cluster member
+// forgets a topic only if it sees the deletion happen, because its metadata may lag behind the group's record.
+//
 // Thread safety: none; the shard's lock guards it.
 #pragma once
 

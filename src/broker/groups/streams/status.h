@@ -1,4 +1,8 @@
 // The two ways in which a heartbeat reports a problem: a rejection, or a status beside a normal response.
+//
+// A response lists each status for as long as it applies. While source topics or internal topics are missing, or a
+// topic has the wrong number of partitions, the group is NotReady and all targets are empty. A shutdown request lasts
+// until the group is empty.
 #pragma once
 
 #include <cstdint>

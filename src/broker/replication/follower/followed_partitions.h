@@ -4,6 +4,11 @@
 // offsets after OFFSET_OUT_OF_RANGE. An error pauses only the partition that has it. Apart from a check once a second,
 // the work for a request is proportional to the partitions that changed.
 //
+// If the leader has not seen the metadata yet, the partition is retried after 5 ms, doubling up to
+// replica.fetch.backoff.ms. Any other error, a corrupt batch or a disk below cordwood.min.free.bytes pauses it for
+// replica.fetch.backoff.ms. A response is dropped for a partition whose leader epoch or fetch offset has changed since
+// the request.
+//
 // Thread safety: the fetcher's loop, except for for_each_status().
 #pragma once
 

@@ -1,5 +1,8 @@
 // The host of an ACL: one address, or a network in CIDR notation.
 //
+// Kafka compares a single address as text, in Java's spelling, so "::1" and "localhost" never match. A network such as
+// "::1/128" may use any spelling. IPv4 networks match only IPv4 clients, and IPv6 networks only IPv6 clients.
+//
 // Thread safety: plain values and pure functions.
 #pragma once
 

@@ -1,4 +1,9 @@
-// An immutable index of ACLs. See docs/contributing/internals/acls.md.
+// An immutable index of ACLs.
+//
+// All ACLs of one principal on one pattern are merged into two bit sets, of allowed and of denied operations. A lookup
+// finds the patterns that cover the name: the wildcard, the literal, and a prefix of each length that some ACL has. It
+// then reads the bit sets of the principal and of User:* for each of them. If some of those ACLs name hosts, it does
+// one binary search for each size of network.
 //
 // Lookups take no lock and allocate no memory. The cost of decide() depends on the length of the name, not on the
 // number of ACLs. Thread safety: safe for all threads.

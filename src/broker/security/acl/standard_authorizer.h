@@ -2,7 +2,7 @@
 //
 // A super user may do everything. For any other principal, a DENY that matches wins over every ALLOW. A resource that
 // no ACL covers is closed, unless allow.everyone.if.no.acl.found is set. Until the first call of update(), only super
-// users are allowed. See docs/contributing/internals/acls.md.
+// users are allowed. See docs/contributing/internals/security.md.
 //
 // Thread safety: one thread at a time calls update(); the other methods are safe for all threads.
 #pragma once

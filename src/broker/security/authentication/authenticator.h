@@ -1,4 +1,4 @@
-// Stands between the connections of SASL listeners and the request handlers (docs/contributing/internals/sasl.md).
+// Stands between the connections of SASL listeners and the request handlers (docs/contributing/internals/security.md).
 //
 // It serves the requests of a login itself, and lets other requests pass only while the connection has a valid session.
 // Thread safety: safe for all threads. The state of a connection is in its Peer, and only its event loop touches it.

@@ -1,4 +1,20 @@
-// The SASL state of one connection. docs/contributing/internals/sasl.md has the table of its transitions.
+// The SASL state of one connection.
+//
+//   state                   frame              outcome
+//   versions_or_handshake   ApiVersions        handshake. After UNSUPPORTED_VERSION or INVALID_REQUEST it stays.
+//   the same, handshake     SaslHandshake      authenticate after v1, bare_tokens after v0
+//                           anything else      closed at once
+//   authenticate            SaslAuthenticate   one step of the mechanism; the last one leads to logged_in
+//                           another API        ILLEGAL_SASL_STATE; an unknown API or version is closed at once
+//   bare_tokens             any                one step of the mechanism; a failure has no response
+//   logged_in               SaslHandshake      a renewal (KIP-368), if the session expires; at most one per second
+//                           anything else      admitted, or closed once the session has expired
+//   wrong_mechanism         any                fails without a response
+//   failed                  any                closed
+//
+// A failure waits for connection.failed.authentication.delay.ms before its response. A renewal passes through the same
+// states as a login and must end with the same principal. A session ends after connections.max.reauth.ms or with its
+// token. Expiry is checked when a request arrives, so an idle connection has no timer.
 //
 // Thread safety: only the connection's event loop may use it.
 #pragma once

@@ -2,7 +2,18 @@
 //
 // The pipeline charges the time of each request through record(). The handlers charge the other quotas, because the
 // verdict changes what they do. A request without a RequestMeter arrived while there were no quotas, and is free.
-// docs/contributing/internals/quotas.md explains the arithmetic.
+//
+//   - producer_byte_rate is charged with the header and body when the request arrives. The records are stored even if
+//     it is exceeded, but the connection's next request is neither joined nor pipelined.
+//   - consumer_byte_rate is charged with the size of the response, before the fetch session is updated. If it is
+//     exceeded, the response has no topics, the charge is undone, and the session keeps its state.
+//   - request_percentage is charged when the response is ready. Its pause is at most one window.
+//   - controller_mutation_rate is charged inside the controller's decision. Versions that know
+//     THROTTLING_QUOTA_EXCEEDED get that error, and so does automatic topic creation. Older versions go ahead.
+//
+// The response leaves at once with the longest pause, and the connection is muted for that long (KIP-219). Followers'
+// fetches, authorized WriteTxnMarkers requests and SASL logins are not charged, and neither is the time of a Produce
+// request with acks=0. rates.h has the arithmetic.
 //
 // Thread safety: safe for all threads, but on_image() must not run concurrently with itself. No call waits for I/O.
 #pragma once

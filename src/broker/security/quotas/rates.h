@@ -1,6 +1,11 @@
 // The two ways in which Kafka measures a client against its quota. Both yield Kafka's throttle times to the
 // millisecond.
 //
+// With n windows of length w, a rate is the sum of the recent amounts divided by a span. The span is the age of the
+// oldest window, padded with whole windows to at least (n - 1) * w. The pause is sum / quota - span. A fetch is capped
+// at quota * (n - 1) * w bytes, because a larger response would be withheld at every attempt. A token bucket holds
+// quota * n * w tokens.
+//
 // Thread safety: none.
 #pragma once
 

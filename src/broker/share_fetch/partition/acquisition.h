@@ -1,4 +1,10 @@
 // Decides which records a member acquires from a read of the log. The functions are pure.
+//
+//   - In batch_optimized mode, a member gets whole batches, so it may get more than max_records.
+//   - In record_limit mode, a member gets at most max_records. The rest of the last batch becomes available.
+//   - Records that have used half of their delivery attempts, and at least two, get a response of their own. It holds
+//     half of their batch, a quarter at the next attempt, and so on. If the limit is above two, a record travels alone
+//     on its last attempt.
 #pragma once
 
 #include <cstdint>

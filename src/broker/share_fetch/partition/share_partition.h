@@ -9,7 +9,7 @@
 // faster, or the records were aborted or compacted away.
 //
 // Thread safety: safe for all threads. No method waits. Callbacks run with no lock held, either before the method
-// returns or later on any thread. Design: docs/contributing/internals/share-partition.md.
+// returns or later on any thread. Design: docs/contributing/internals/coordinators.md.
 #pragma once
 
 #include <cstdint>

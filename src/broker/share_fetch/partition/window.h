@@ -2,7 +2,21 @@
 //
 // It does no I/O and reads no clock. Changes that must be stored wait in it until take_write() hands them out, and
 // finish_write() then confirms them or rolls them back. Only one write may be outstanding.
-// Thread safety: none. Rules: docs/contributing/internals/share-partition.md.
+//
+//   from        event                                         to
+//   available   a fetch, which raises the delivery count      acquired
+//   available   retention or compaction removes the record    archived
+//   acquired    accept                                        acknowledged
+//   acquired    gap                                           archived
+//   acquired    reject                                        archived, or archiving with a dead-letter topic
+//   acquired    release, end of the session, lock timeout     available; at the delivery limit, as for reject
+//   acquired    renew                                         acquired, with a new deadline
+//   archiving   the dead letters are written or given up      archived
+//
+// Acquisitions and renewals are not stored, so records that were acquired before a load are delivered again as if they
+// were new. As in Kafka, the start offset moves after a write, so the stored one is one write behind.
+//
+// Thread safety: none.
 #pragma once
 
 #include <cstdint>

@@ -9,6 +9,9 @@
 // be lost if it were taken for the beginning of the log. Apache Kafka 4.4.0 does take it for that, unless the file is
 // missing: then it renames the directory to -stray.
 //
+// If a rename of the switch fails, the old directory gets its name back, whatever the state of the target disk. Only
+// then is the copy removed.
+//
 // Thread safety: one thread at a time. docs/contributing/formats/directory_files.md describes what a crash at each step
 // leaves.
 #pragma once
