@@ -35,6 +35,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 import harness  # noqa: E402
 import wire  # noqa: E402
+from record_batch import crc32c  # noqa: E402
 
 GIB = 1 << 30
 BASE_TIME = 1_700_000_000_000
@@ -83,7 +84,7 @@ def write_segment(directory, base, size, batch_size, timestamp):
 def write_snapshot(directory, offset):
     body = struct.pack(">i", 0)
     with open(os.path.join(directory, f"{offset:020d}.snapshot"), "wb") as f:
-        f.write(struct.pack(">hI", 1, wire.crc32c(body)) + body)
+        f.write(struct.pack(">hI", 1, crc32c(body)) + body)
 
 
 def set_checkpoint(path, name, value):

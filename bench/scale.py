@@ -14,7 +14,6 @@ With --kafka Apache Kafka 4.4.0 does the same (with 1,000 partitions unless told
 """
 import argparse
 import os
-import struct
 import sys
 import tempfile
 import time
@@ -70,13 +69,8 @@ def write(broker, partitions):
         def all_of_them():
             for first in range(0, len(names), 16):
                 some = names[first:first + 16]
-                for topic, partition in some:
-                    connection.send(wire.request(0, 7, wire.produce_body(topic, partition, records)))
-                for topic, partition in some:
-                    answer = connection.receive()[1]
-                    at = 4 + 2 + len(topic) + 4 + 4
-                    code = struct.unpack(">h", answer[at:at + 2])[0]
-                    assert code == 0, f"{topic}-{partition}: {code}"
+                results = wire.produce_many(connection, [wire.produce_request(*name, records) for name in some])
+                assert not any(code for code, _ in results), f"{some}: {results}"
         took, _ = timed(all_of_them)
     show(f"write {ARGUMENTS.segments} into each", took, "s", f"{len(names):,} records")
 

@@ -8,7 +8,6 @@ import argparse
 import contextlib
 import os
 import statistics
-import struct
 import subprocess
 import sys
 import tempfile
@@ -23,7 +22,6 @@ import harness
 import wire
 
 PARTITIONS = 4
-CREATE_ACLS = 30
 ACLS = 10_000
 SMALL_REQUESTS = 40_000
 QUIET = {"cordwood.inspector.listener": ""}
@@ -45,15 +43,14 @@ def create_acls(broker: harness.Process, topic: str) -> None:
     acls = [(topic, literal, "User:ANONYMOUS")]
     for n in range(ACLS // 3):
         acls += [(topic, literal, f"User:u{n}"), (f"load-x{n}", literal, "User:*"), (f"load-p{n}", prefixed, "User:*")]
-    entries = [
-        bytes([topic_type]) + wire.string(name) + bytes([pattern]) + wire.string(user) + wire.string("*")
+    may_write = {"resource_type": topic_type, "host": "*", "operation": write, "permission_type": allow}
+    creations = [
+        {"resource_name": name, "resource_pattern_type": pattern, "principal": user, **may_write}
         for name, pattern, user in acls
     ]
-    body = struct.pack(">i", len(entries)) + b"".join(entry + bytes([write, allow]) for entry in entries)
     with wire.Connection(broker.port) as connection:
-        response = connection.call(CREATE_ACLS, 1, body)
-    (error,) = struct.unpack_from(">h", response, 8)
-    harness.check_equal(error, 0, "the error code of CreateAcls")
+        errors = wire.error_codes(connection.call("CreateAcls", 1, creations=creations))
+    harness.check_equal(errors, set(), "the error codes of CreateAcls")
 
 
 def compare_small_produces(folder: str, args: argparse.Namespace) -> None:

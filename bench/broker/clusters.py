@@ -1,6 +1,5 @@
 """Three brokers of one product under an Apache Kafka controller, as one peer."""
 
-import struct
 from pathlib import Path
 
 import wire
@@ -8,7 +7,7 @@ from cluster import Cluster
 from cluster_node import Product
 
 from .cpu import CpuTime, total_cpu
-from .peers import BROKER_SETTINGS, DELETE_TOPICS, TIMEOUT_SECONDS, Peer, Settings
+from .peers import BROKER_SETTINGS, Peer, Settings
 
 
 class ClusterPeer(Peer):
@@ -48,6 +47,5 @@ class ClusterPeer(Peer):
 
     def delete_topic(self, name: str) -> None:
         with self.cluster.connect() as connection:
-            body = struct.pack(">i", 1) + wire.string(name) + struct.pack(">i", TIMEOUT_SECONDS * 1000)
-            connection.call(DELETE_TOPICS, 1, body)
+            wire.delete_topic(connection, name)
         self.cluster.wait_for(lambda: not any(self.folder.glob(f"node-?/{name}-*")), f"the deletion of {name}")

@@ -8,10 +8,8 @@ import struct
 import subprocess
 from pathlib import Path
 
-import bulk_requests
 import harness
-import wire
-from bulk_requests import decode, error_codes
+from schema_wire import decode_response, encode_request, error_codes
 from tracer import TIMEOUT_SECONDS, Events, Tracer, spin_until
 
 WALL_CLOCK_START_SECONDS = 1_800_000_000
@@ -22,9 +20,7 @@ JEMALLOC_SETTINGS = "background_thread:false,dirty_decay_ms:-1"
 
 def frame(api, version, values):
     """A request with its length. Its client id is too long for the small-string buffer."""
-    request = bulk_requests.frame(api, version, values)
-    request = request[4:12] + wire.string("a-client-id-that-fits-into-no-small-string") + request[14:]
-    return struct.pack(">i", len(request)) + request
+    return encode_request(api, version, values, client="a-client-id-that-fits-into-no-small-string")
 
 
 def build_preloads(folder):
@@ -76,7 +72,7 @@ class Connection:
 
     def receive(self, api, version, check=True):
         """Returns the next response. With `check`, it must have no error."""
-        response = decode(api, version, self._take(int.from_bytes(self._take(4))))
+        response = decode_response(api, version, self._take(int.from_bytes(self._take(4))))
         assert not (check and error_codes(response)), response
         return response
 

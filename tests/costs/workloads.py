@@ -7,18 +7,17 @@ import random
 import select
 import struct
 
-import crc32c
 import lz4.frame
 import snappy
 import wire
 import zstandard
+from record_batch import TRANSACTIONAL
 from traced_broker import TlsConnection, frame
 
 NEWEST_PRODUCE, NEWEST_FETCH = 13, 18
 # Longer than the small-string buffer, so that each copy of it would allocate.
 TOPIC = "a-topic-with-a-name-that-fits-into-no-small-string"
 TRANSACTIONAL_ID = "a-transactional-id-of-some-length"
-TRANSACTIONAL = 0x10  # in the attributes of a batch
 ONE_RECORD, RECORDS_IN_16_KB = 1, 150
 ROUNDS_FOR_A_MOVE = 10
 
@@ -46,11 +45,7 @@ def payload(count, codec):
 
 
 def make_batch(count, codec, timestamp, flags=0, **fields):
-    # The checksum of wire.batch() is too slow for large batches.
-    batch = wire.batch(
-        [], timestamp, CODECS[codec][0] | flags, count=count, payload=payload(count, codec), crc=0, **fields
-    )
-    return batch[:17] + struct.pack(">I", crc32c.crc32c(batch[21:])) + batch[21:]
+    return wire.batch([], timestamp, CODECS[codec][0] | flags, count=count, payload=payload(count, codec), **fields)
 
 
 class Producer:

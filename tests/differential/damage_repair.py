@@ -12,13 +12,13 @@ import shutil
 import struct
 import subprocess
 import sys
-import time
 import zlib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e"))
 import harness  # noqa: E402
 import wire  # noqa: E402
 from harness import check, check_equal  # noqa: E402
+from record_batch import Batch  # noqa: E402
 
 GOLDEN = os.path.join(harness.ROOT, "tests/golden/kafka-4.4.0")
 KINDS = ["plain", "codec-zstd", "transactions", "rolled-size", "compacted-after-2", "compacted-txn-after-1", "kill-txn-after",
@@ -40,7 +40,7 @@ def entries(data):
         entry = data[at:at + 12 + length]
         check(len(entry) == 12 + length, f"the batch at {at} is cut")
         if entry[16] == 2:
-            check_equal(struct.unpack(">I", entry[17:21])[0], wire.crc32c(entry[21:]), f"checksum of the batch at {at}")
+            check(Batch(entry).is_intact(), f"checksum of the batch at {at}")
         else:
             check_equal(struct.unpack(">I", entry[12:16])[0], zlib.crc32(entry[16:]), f"checksum of the message at {at}")
         yield offset, entry
@@ -48,7 +48,7 @@ def entries(data):
 
 
 def last_offset(offset, entry):
-    return offset + struct.unpack(">i", entry[23:27])[0] if entry[16] == 2 else offset
+    return Batch(entry).last_offset if entry[16] == 2 else offset
 
 
 def logs(files):
@@ -377,13 +377,8 @@ def check_statements(name, before, found, after, again):
 
 def fetch_all(connection, topic):
     """Every batch that a broker serves, as {base offset: bytes}."""
-    deadline = time.monotonic() + 60
-    while True:
-        code, _, at = wire.list_offset(connection, topic, 0, -2)
-        if code == 0:
-            break
-        check(time.monotonic() < deadline, f"{topic}: error {code}")
-        time.sleep(0.2)
+    harness.wait_until(lambda: wire.list_offset(connection, topic, 0, -2)[0] == 0, f"a leader of {topic}")
+    at = wire.list_offset(connection, topic, 0, -2)[2]
     end = wire.list_offset(connection, topic, 0, -1)[2]
     found = {}
     while at < end:

@@ -7,14 +7,12 @@ in the other. Then the first directory, which holds the metadata, fails as well.
 import errno
 import os
 import shutil
-import struct
 import subprocess
 import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e"))
 import harness  # noqa: E402
-import readiness  # noqa: E402
 import wire  # noqa: E402
 from harness import check, check_equal  # noqa: E402
 from wire import Connection, batch, produce  # noqa: E402
@@ -33,73 +31,19 @@ def compile_library(folder):
 
 def metadata(connection, topic=TOPIC):
     """partition -> (error, leader, replicas, isr, offline replicas), of Metadata v7."""
-    answer = connection.call(3, 7, struct.pack(">i", 1) + wire.string(topic) + b"\0")
-    at = 4
-
-    def take(form):
-        nonlocal at
-        values = struct.unpack_from(">" + form, answer, at)
-        at += struct.calcsize(">" + form)
-        return values
-
-    def text():
-        nonlocal at
-        length = take("h")[0]
-        at += max(length, 0)
-
-    def ids():
-        return [take("i")[0] for _ in range(take("i")[0])]
-    for _ in range(take("i")[0]):
-        take("i")
-        text()
-        take("i")
-        text()
-    text()
-    take("i")
-    found = {}
-    for _ in range(take("i")[0]):
-        topic_error = take("h")[0]
-        text()
-        take("b")
-        for _ in range(take("i")[0]):
-            error, index, leader, _epoch = take("hiii")
-            found[index] = (topic_error, error, leader, ids(), ids(), ids())
-    return found
-
-
-def delete_records(connection, partition, offset):
-    body = struct.pack(">i", 1) + wire.string(TOPIC) + struct.pack(">iiqi", 1, partition, offset, 10000)
-    answer = connection.call(21, 0, body)
-    return struct.unpack(">h", answer[-2:])[0]
+    described = wire.only(connection.call("Metadata", 7, topics=[{"name": topic}], allow_auto_topic_creation=False), "topics")
+    fields = ("error_code", "leader_id", "replica_nodes", "isr_nodes", "offline_replicas")
+    return {p["partition_index"]: (described["error_code"], *(p[field] for field in fields)) for p in described["partitions"]}
 
 
 def log_dirs(connection):
     """directory -> (error, number of partitions), of DescribeLogDirs v1."""
-    answer = connection.call(35, 1, struct.pack(">i", -1))
-    at = 4
-    count, = struct.unpack_from(">i", answer, at)
-    at += 4
-    found = {}
-    for _ in range(count):
-        error, length = struct.unpack_from(">hh", answer, at)
-        path = answer[at + 4:at + 4 + length].decode()
-        at += 4 + length
-        topics, = struct.unpack_from(">i", answer, at)
-        at += 4
-        number = 0
-        for _ in range(topics):
-            length, = struct.unpack_from(">h", answer, at)
-            at += 2 + length
-            partitions, = struct.unpack_from(">i", answer, at)
-            at += 4 + partitions * (4 + 8 + 8 + 1)
-            number += partitions
-        found[os.path.basename(path)] = (error, number)
-    return found
+    return {os.path.basename(result["log_dir"]): (result["error_code"], sum(len(t["partitions"]) for t in result["topics"]))
+            for result in connection.call("DescribeLogDirs", 1, topics=None)["results"]}
 
 
 def alter_log_dir(connection, path, partition, topic=TOPIC):
-    body = struct.pack(">i", 1) + wire.string(path) + struct.pack(">i", 1) + wire.string(topic) + struct.pack(">ii", 1, partition)
-    return struct.unpack(">h", connection.call(34, 1, body)[-2:])[0]
+    return wire.alter_log_dir(connection, topic, partition, path)
 
 
 def fetch_code(connection, partition):
@@ -115,7 +59,7 @@ def answers(connection, dirs, lost, kept):
             "fetch": fetch_code(connection, partition),
             "latest offset": wire.list_offset(connection, TOPIC, partition, -1)[0],
             "by time": wire.list_offset(connection, TOPIC, partition, T)[0],
-            "delete records": delete_records(connection, partition, 1),
+            "delete records": wire.delete_records(connection, TOPIC, partition, 1),
             "metadata": metadata(connection)[partition],
         }
     told["alter log dirs"] = {
@@ -136,7 +80,7 @@ def remove_directory(path: str) -> None:
     def is_removed() -> bool:
         shutil.rmtree(path, ignore_errors=True)
         return not os.path.exists(path)
-    readiness.wait_for(is_removed, f"the removal of {path}")
+    harness.wait_until(is_removed, f"the removal of {path}")
 
 
 class Scenario:
@@ -170,21 +114,16 @@ class Scenario:
         with self.broker, Connection(self.broker.port) as c:
             wire.create_topic(c, TOPIC, PARTITIONS, {"retention.ms": "-1"})
             for i in range(PARTITIONS):
-                deadline = time.monotonic() + 30
-                while (code := produce(c, TOPIC, i, batch([(b"k", b"v")] * 3, base_timestamp=T))[0]) != 0:
-                    check(time.monotonic() < deadline, f"produce before anything failed: {code}")
-                    time.sleep(0.1)
+                harness.wait_until(lambda i=i: produce(c, TOPIC, i, batch([(b"k", b"v")] * 3, base_timestamp=T))[0] == 0,
+                                   "a produce before anything has failed")
             places = {self.place_of(i): i for i in range(PARTITIONS)}
             check_equal(sorted(places), [0, 1], "directories that hold partitions")
             before = answers(c, self.dirs, places[1], places[0])
             self.break_it()
             first = produce(c, TOPIC, places[1], batch([(b"k", b"v")], base_timestamp=T))[0]
             # Until the broker has noticed, and the controller with it.
-            deadline = time.monotonic() + 30
-            while produce(c, TOPIC, places[1], batch([(b"k", b"v")], base_timestamp=T))[0] == 0 or \
-                    metadata(c)[places[1]][2] != -1:
-                check(time.monotonic() < deadline, "the broker does not notice that the directory has failed")
-                time.sleep(0.2)
+            harness.wait_until(lambda: produce(c, TOPIC, places[1], batch([(b"k", b"v")], base_timestamp=T))[0] != 0
+                               and metadata(c)[places[1]][2] == -1, "the broker to notice that the directory has failed")
             time.sleep(1)
             after = answers(c, self.dirs, places[1], places[0])
             check(self.broker.process.poll() is None, "the broker ended with the first of two directories")

@@ -14,7 +14,6 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e"))
 import harness  # noqa: E402
-import readiness  # noqa: E402
 import wire  # noqa: E402
 from harness import check, check_equal  # noqa: E402
 from wire import Connection, batch, produce  # noqa: E402
@@ -30,10 +29,7 @@ def records(port):
     """offset -> digest of its batch, of the whole partition (one record a batch)."""
     found, at = {}, 0
     with Connection(port) as c:
-        deadline = time.monotonic() + 60
-        while wire.list_offset(c, TOPIC, 0, -1)[0] != 0:
-            check(time.monotonic() < deadline, "the partition is not led")
-            time.sleep(0.1)
+        harness.wait_until(lambda: wire.is_served(c, TOPIC, 0), "a leader of the partition")
         end = wire.list_offset(c, TOPIC, 0, -1)[2]
         while at < end:
             code, _, data = wire.fetch(c, TOPIC, 0, at, max_bytes=4 << 20)
@@ -79,7 +75,7 @@ def kill_during_move(broker: harness.Process, here: str, target: str) -> bool:
         broker.kill()
     else:
         broker.process.send_signal(signal.SIGCONT)
-        readiness.wait_for(is_moved, "the move to finish")
+        harness.wait_until(is_moved, "the move to finish")
     request.join()
     return is_caught
 
@@ -104,10 +100,7 @@ def go_on(broker, dirs, left, expected):
     """The other broker starts on it: the same records at once and when its directories are as in `left`."""
     broker.start()
     check_equal(records(broker.port), expected, f"{type(broker).__name__}: records right after the start")
-    deadline = time.monotonic() + 120
-    while names(dirs) != sorted(left):
-        check(time.monotonic() < deadline, f"{type(broker).__name__} makes {names(dirs)} of it, expected {sorted(left)}")
-        time.sleep(0.1)
+    harness.wait_until(lambda: names(dirs) == sorted(left), f"{type(broker).__name__} to leave {sorted(left)}", 120)
     check_equal(records(broker.port), expected, f"{type(broker).__name__}: records after that")
     with Connection(broker.port) as c:
         code, offset = produce(c, TOPIC, 0, batch([(b"k", b"behind it")], base_timestamp=T))

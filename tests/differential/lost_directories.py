@@ -6,7 +6,6 @@ answered, which partition directories lie where, and which records are read once
 """
 import os
 import re
-import struct
 import sys
 import time
 
@@ -16,7 +15,8 @@ import harness  # noqa: E402
 import readiness  # noqa: E402
 import wire  # noqa: E402
 from failed_directories import metadata  # noqa: E402
-from harness import check, check_equal  # noqa: E402
+from harness import check_equal  # noqa: E402
+from record_batch import read_batches  # noqa: E402
 from wire import Connection, batch, produce  # noqa: E402
 
 T = 1_700_000_000_000
@@ -29,8 +29,7 @@ GROUPS = {wire.offsets_partition(name, PARTITIONS): name for name in (f"group-{i
 
 
 def delete_topic(connection, name):
-    answer = connection.call(20, 1, struct.pack(">i", 1) + wire.string(name) + struct.pack(">i", 30000))
-    check_equal(struct.unpack(">h", answer[-2:])[0], 0, f"deletion of {name}")
+    check_equal(wire.delete_topic(connection, name), 0, f"deletion of {name}")
 
 
 def names(directory):
@@ -67,9 +66,9 @@ def count(connection, topic, partition):
     while at < end:
         code, _, data = wire.fetch(connection, topic, partition, at)
         check_equal(code, 0, f"fetch of {topic}-{partition}")
-        for base, raw in wire.batches(data):
-            number += struct.unpack(">i", raw[57:61])[0]
-            at = base + struct.unpack(">i", raw[23:27])[0] + 1
+        for each in read_batches(data):
+            number += each.count
+            at = each.last_offset + 1
     return number
 
 
@@ -119,7 +118,7 @@ class Scenario:
         with self.start(self.dirs if self.how == "broken" else self.dirs[:1]) as broker, Connection(broker.port) as c:
             readiness.wait_until_served(broker.port, here)
             readiness.wait_until_coordinated(broker.port, [group for p, group in GROUPS.items() if (OFFSETS, p) in here])
-            readiness.wait_for(lambda: all(metadata(c, topic)[p][2] == -1 for topic, p in places.keys() - here),
+            harness.wait_until(lambda: all(metadata(c, topic)[p][2] == -1 for topic, p in places.keys() - here),
                                "the partitions of the lost directory to have no leader")
             time.sleep(2)  # what it would do to the others it has done by now
             result["meanwhile"] = told(c, TOPICS, places)

@@ -8,11 +8,11 @@ import os
 import random
 import re
 import resource
-import struct
 import subprocess
 import threading
 
 import wire
+from record_batch import read_batches
 from harness import Cordwood, binary, check, check_equal, run, workspace
 
 SECONDS = 12
@@ -29,19 +29,11 @@ OUT_OF_RANGE = 1
 ABSENT = (3, 6, 9, 56)  # what a topic may answer while it is deleted or made
 
 
-def partition_of(topic):
-    return struct.pack(">i", 1) + wire.string(topic) + struct.pack(">ii", 1, 0)
-
-
 def records_in(data):
-    """Offset and (key, value) of each. Ours are so small that every varint is one byte."""
-    for base, raw in wire.batches(data):
-        check_equal(wire.crc32c(raw[21:]), int.from_bytes(raw[17:21], "big"), f"CRC of the batch at {base}")
-        at = 61
-        while at < len(raw):
-            key_end, end = at + 5 + raw[at + 4] // 2, at + 1 + raw[at] // 2
-            yield base + raw[at + 3] // 2, (raw[at + 5:key_end], raw[key_end + 1:end - 1])
-            at = end
+    """Offset and (key, value) of each."""
+    for batch in read_batches(data):
+        check(batch.is_intact(), f"CRC of the batch at {batch.base_offset}")
+        yield from ((offset, (key, value)) for offset, key, value in batch.records())
 
 
 class Churn:
@@ -71,7 +63,7 @@ class Churn:
     def recreate(self, c, topic):
         if len(self.records[topic]) < 100:
             return self.produce(c, topic)
-        check_equal(c.call(20, 1, struct.pack(">i", 1) + wire.string(topic) + struct.pack(">i", 30000))[-2:], b"\0\0", "DeleteTopics")
+        check_equal(wire.delete_topic(c, topic), 0, "DeleteTopics")
         self.create(c, topic)
         return "recreate"
 
@@ -86,9 +78,7 @@ class Churn:
 
     def look_up(self, c, topic):
         target = random.choice([-3, T + random.randint(0, len(self.records[topic]))])
-        # Version 7, the first with -3, is flexible: lengths are one more, and zeros stand for no tagged fields.
-        body = struct.pack(">xibBB", -1, 0, 2, len(topic) + 1) + topic.encode() + struct.pack(">Biiq3x", 2, 0, -1, target)
-        code, timestamp, offset = struct.unpack_from(">hqq", c.call(2, 7, body), 12 + len(topic))
+        code, timestamp, offset = wire.list_offset(c, topic, 0, target, version=7)  # The first version with -3.
         if not self.succeeded(topic, code, "ListOffsets") or offset < 0:
             return None
         check(timestamp >= target and 0 <= T + offset - timestamp < 4, f"{topic} at {target}: offset {offset} of {timestamp}")
@@ -96,14 +86,13 @@ class Churn:
 
     def delete_records(self, c, topic):
         below = max(0, wire.list_offset(c, topic, 0, -1)[2] - random.randrange(100))
-        check_equal(c.call(21, 0, partition_of(topic) + struct.pack(">qi", below, 30000))[-2:], b"\0\0", "DeleteRecords")
+        check_equal(wire.delete_records(c, topic, 0, below), 0, "DeleteRecords")
         self.deleted_below = max(self.deleted_below, below)
         return "delete records" if below else None
 
     def move(self, c, topic):
         target = min(self.broker.dirs, key=lambda d: os.path.isdir(os.path.join(d, f"{topic}-0")))
-        answer = c.call(34, 1, struct.pack(">i", 1) + wire.string(target) + partition_of(topic))
-        self.succeeded(topic, struct.unpack(">h", answer[-2:])[0], "AlterReplicaLogDirs")
+        self.succeeded(topic, wire.alter_log_dir(c, topic, 0, target), "AlterReplicaLogDirs")
 
     def run_for(self, seconds, pause):
         def repeat(action, topics, longest_pause):

@@ -1,7 +1,6 @@
 """Puts a broker into a state with every kind of transaction and group that the inspector tells apart."""
 
 import contextlib
-import time
 from collections.abc import Iterator
 
 import harness
@@ -27,17 +26,19 @@ def _leave_hanging_transaction(connection: wire.Connection) -> None:
     batch = wire.batch(
         [(None, b"stuck")], attributes=transactional, producer_id=HANGING_PRODUCER, producer_epoch=0, base_sequence=0
     )
-    connection.call(0, 7, wire.produce_body("stuck", 0, batch, acks=-1, transactional_id="vanished"))
+    connection.call("Produce", 7, wire.produce_request("stuck", 0, batch, acks=-1, transactional_id="vanished"))
 
 
 def _join(address: str, group: str, protocol: str) -> Consumer:
     settings = {"bootstrap.servers": address, "group.id": group, "group.protocol": protocol}
     consumer = Consumer({**settings, "enable.auto.commit": False, "max.poll.interval.ms": 3_600_000})
     consumer.subscribe(["orders"])
-    deadline = time.monotonic() + TIMEOUT_S
-    while len(consumer.assignment()) < 2:
-        harness.check(time.monotonic() < deadline, f"{group} got no assignment")
+
+    def is_assigned() -> bool:
         consumer.poll(0.05)
+        return len(consumer.assignment()) >= 2
+
+    harness.wait_until(is_assigned, f"an assignment in {group}")
     return consumer
 
 
@@ -85,8 +86,5 @@ def play(broker: harness.Cordwood) -> Iterator[Producer]:
 
 def _wait_for_marker(broker: harness.Cordwood) -> None:
     """Markers are written after EndTxn has returned. Each transaction takes two offsets of payments-0."""
-    deadline = time.monotonic() + TIMEOUT_S
     with wire.Connection(broker.port) as connection:
-        while wire.list_offset(connection, "payments", 0, -1)[-1] % 2 == 1:
-            harness.check(time.monotonic() < deadline, "no marker was written")
-            time.sleep(0.01)
+        harness.wait_until(lambda: wire.list_offset(connection, "payments", 0, -1)[-1] % 2 == 0, "the marker")

@@ -1,7 +1,6 @@
 """Many more partitions than descriptors: each is written and read, and nothing complains."""
 import os
 import stat
-import struct
 
 import wire
 from harness import Cordwood, binary, check, check_equal, run, workspace
@@ -26,12 +25,8 @@ def write_all(connection, records, expected_offset):
     # Sixteen at a time: what a connection may have in flight does not matter, how long this takes does.
     for first in range(0, PARTITIONS, 16):
         numbers = range(first, min(first + 16, PARTITIONS))
-        for partition in numbers:
-            connection.send(wire.request(0, 7, wire.produce_body("many", partition, records)))
-        for partition in numbers:
-            answer = connection.receive()[1]
-            at = 4 + 2 + len("many") + 4 + 4
-            check_equal(struct.unpack(">hq", answer[at:at + 10]), (0, expected_offset), f"produce to many-{partition}")
+        results = wire.produce_many(connection, [wire.produce_request("many", partition, records) for partition in numbers])
+        check_equal(results, [(0, expected_offset)] * len(numbers), f"produce to partitions {numbers} of many")
 
 
 def main():

@@ -6,7 +6,6 @@ records are taken without a restart.
 """
 import os
 import shutil
-import struct
 import subprocess
 import sys
 import time
@@ -22,21 +21,12 @@ NEARLY_FULL = "the disk is nearly full"
 
 
 def commit(connection, group, offset):
-    body = wire.string(group) + struct.pack(">i", -1) + wire.string("") + struct.pack(">qi", -1, 1)
-    body += wire.string("fill") + struct.pack(">iiq", 1, 0, offset) + wire.string("")
-    return struct.unpack(">h", connection.call(8, 2, body)[-2:])[0]
+    return wire.commit_offset(connection, group, "fill", 0, offset)
 
 
 def begin_group(connection, group):
-    deadline = time.monotonic() + 30
-    while struct.unpack(">h", connection.call(10, 0, wire.string(group))[:2])[0] != 0 or commit(connection, group, 0) != 0:
-        check(time.monotonic() < deadline, "the group's coordinator does not come")
-        time.sleep(0.1)
-
-
-def delete_records(connection, offset):
-    body = struct.pack(">i", 1) + wire.string("fill") + struct.pack(">iiqi", 1, 0, offset, 10000)
-    return struct.unpack(">h", connection.call(21, 0, body)[-2:])[0]
+    harness.wait_until(lambda: wire.find_coordinator(connection, group) == 0 and commit(connection, group, 0) == 0,
+                       "the group's coordinator")
 
 
 def fill(connection):
@@ -119,11 +109,9 @@ def run(folder, disk, what):
         with Connection(broker.port) as c:
             harness.wait_until(lambda: wire.is_served(c, "fill", 0), "the log to recover")
             # Deleting makes room: whole segments go.
-            check_equal(delete_records(c, end // 2), 0, "DeleteRecords on the full disk")
-            deadline = time.monotonic() + 30
-            while produce(c, "fill", 0, batch([(b"k", b"again")], base_timestamp=T))[0] != 0:
-                check(time.monotonic() < deadline, "no room after records were deleted")
-                time.sleep(0.2)
+            check_equal(wire.delete_records(c, "fill", 0, end // 2), 0, "DeleteRecords on the full disk")
+            harness.wait_until(lambda: produce(c, "fill", 0, batch([(b"k", b"again")], base_timestamp=T))[0] == 0,
+                               "free space after records were deleted")
             os.remove(filler)
             check_equal(commit(c, "g", 7), 0, "a commit")
             new_end = wire.list_offset(c, "fill", 0, -1)[2]
@@ -166,29 +154,29 @@ def mounted(folder, what):
         image = os.path.join(folder, "image")
         with open(image, "wb") as f:
             f.truncate(64 << 20)
-        if subprocess.run(["mkfs.ext4", "-q", "-F", "-m", "0", image], capture_output=True, check=False).returncode != 0:
+        if not shutil.which("mkfs.ext4") or subprocess.run(["mkfs.ext4", "-q", "-F", "-m", "0", image], capture_output=True, check=False).returncode != 0:
             return None
         command = ["mount", "-o", "loop", image, disk]
     return disk if subprocess.run(command, capture_output=True, check=False).returncode == 0 else None
 
 
 def main():
-    if os.geteuid() != 0 or not shutil.which("mount"):
-        print("not root: a full disk is left to the unit tests")
-        return
+    unmountable = ["tmpfs", "ext4"]
     with harness.workspace("full") as folder:
-        for what in ("tmpfs", "ext4"):
-            disk = mounted(folder, what)
-            if disk is None:
-                print(f"{what}: cannot be mounted here")
-                continue
-            try:
-                run(folder, disk, what)
-                run_many(folder, disk, what)
-            finally:
-                subprocess.run(["umount", "-l", disk], capture_output=True, check=False)
+        for what in ("tmpfs", "ext4") if os.geteuid() == 0 and shutil.which("mount") else ():
+            if disk := mounted(folder, what):
+                unmountable.remove(what)
+                try:
+                    run(folder, disk, what)
+                    run_many(folder, disk, what)
+                finally:
+                    subprocess.run(["umount", "-l", disk], capture_output=True, check=False)
+    if len(unmountable) == 2:
+        print("SKIPPED: needs the right to mount a small file system")
+        sys.exit(77)
+    for what in unmountable:
+        print(f"SKIPPED: {what}: it cannot be mounted here")
 
 
 if __name__ == "__main__":
     harness.run(main)
-    sys.exit(0)

@@ -15,6 +15,7 @@ import sys
 import harness
 import wire
 from harness import check, check_equal
+from record_batch import CONTROL, read_batches
 
 GOLDEN = os.path.join(harness.ROOT, "tests/golden/kafka-4.4.0")
 # By their READMEs; in those that end in -after Kafka has left the damage as it was, or an empty time index.
@@ -47,13 +48,7 @@ def hole_in_the_metadata_log(data):
 
 def offsets_of(data, start):
     """Every record offset in the batches of a fetch, from `start` on; data batches only."""
-    out = []
-    for base, raw in wire.batches(data):
-        attributes = int.from_bytes(raw[21:23], "big")
-        count = int.from_bytes(raw[57:61], "big")
-        last = base + int.from_bytes(raw[23:27], "big")
-        out.append((base, last, count, bool(attributes & 0x20)))
-    return out
+    return [(b.base_offset, b.last_offset, b.count, bool(b.attributes & CONTROL)) for b in read_batches(data)]
 
 
 def clean_ends(data):

@@ -1,18 +1,13 @@
 """Gives a broker a share group with records in every delivery state, and a streams group."""
 
 import contextlib
-import sys
 import uuid
 from collections.abc import Iterator
-from pathlib import Path
 
 import harness
 import wire
 
-sys.path += [str(Path(harness.ROOT) / folder) for folder in ("tests/differential", "tools")]
-
-from sequences.connection import COORDINATOR_NOT_READY, Connection, poll
-
+COORDINATOR_NOT_READY = {14, 15, 16}
 HOUR_MS = "3600000"
 # Nothing expires, however slow the machine is.
 SETTINGS = {
@@ -48,7 +43,7 @@ def _join(connection, api, version, is_done, **request):
         epoch = response["member_epoch"]
         return response if is_done(response) else None
 
-    return poll(heartbeat, f"an assignment in {request['group_id']}")
+    return harness.wait_until(heartbeat, f"an assignment in {request['group_id']}")
 
 
 def _work_on_queue(connection):
@@ -113,7 +108,7 @@ def play(broker: harness.Cordwood) -> Iterator[None]:
         wire.create_topic(plain, "clicks", 2)
         for _ in range(2):
             harness.check_equal(wire.produce(plain, "jobs", 0, wire.batch([(None, b"job")] * 10))[0], 0, "the produce")
-    with contextlib.closing(Connection(broker.port)) as connection:
+    with wire.Connection(broker.port, client="tester") as connection:
         _work_on_queue(connection)
         _run_application(connection)
         yield

@@ -16,7 +16,8 @@ import zlib
 import harness
 import wire
 from harness import check, check_equal
-from wire import Closed, Connection, batch, produce, record, request
+from schema_wire import correlation_of, decode_response, varint
+from wire import Closed, Connection, batch, encode_request, produce, raw_request, record
 
 T = 1_700_000_000_000
 
@@ -53,24 +54,22 @@ def frames(broker):
     }
     for name, (key, version, body) in closing_requests.items():
         with Connection(broker.port) as c:
-            c.send(request(key, version, body))
+            c.send_raw(raw_request(key, version, body))
             check(c.is_closed(), f"{name}: the connection stays open")
     with Connection(broker.port) as c:
-        answer = c.call(18, 0, b"" + b"left over bytes")
-        check_equal(struct.unpack(">h", answer[:2])[0], 0, "bytes after the body are ignored")
-        c.send(struct.pack(">hhi", 18, 6, 7) + wire.string("x") + b"\0" + b"\1\1\0")
-        _, answer = c.receive()
-        check_equal(answer, struct.pack(">hihhh", 35, 1, 18, 0, 5), "ApiVersions v6 gets a v0 body with error 35")
+        c.send_raw(raw_request(18, 0, b"left over bytes"))
+        check_equal(decode_response("ApiVersions", 0, c.receive_frame())["error_code"], 0, "bytes after the body are ignored")
+        c.send_raw(raw_request(18, 6, b"\0" + b"\1\1\0"))
+        check_equal(c.receive_frame()[4:], struct.pack(">hihhh", 35, 1, 18, 0, 5), "ApiVersions v6 gets a v0 body with error 35")
         for correlation in (5, -5, 0, 2**31 - 1):
-            c.send(request(18, 0, b"", correlation=correlation, client=None))
-            check_equal(c.receive()[0], correlation, "correlation id")
+            c.send_raw(encode_request("ApiVersions", 0, {}, correlation, client=None))
+            check_equal(correlation_of(c.receive_frame()), correlation, "correlation id")
     with Connection(broker.port) as c:  # five at once, then one byte at a time
-        c.send_raw(b"".join(struct.pack(">i", len(f)) + f for f in (request(18, 0, b"", correlation=i) for i in range(5))))
-        check_equal([c.receive()[0] for _ in range(5)], list(range(5)), "answers in order")
-        frame = request(18, 0, b"", correlation=9)
-        for byte in struct.pack(">i", len(frame)) + frame:
+        c.send_raw(b"".join(encode_request("ApiVersions", 0, {}, correlation) for correlation in range(5)))
+        check_equal([correlation_of(c.receive_frame()) for _ in range(5)], list(range(5)), "answers in order")
+        for byte in encode_request("ApiVersions", 0, {}, correlation=9):
             c.send_raw(bytes([byte]))
-        check_equal(c.receive()[0], 9, "one byte at a time")
+        check_equal(correlation_of(c.receive_frame()), 9, "one byte at a time")
 
 
 def random_frames(broker, chance, count):
@@ -82,9 +81,9 @@ def random_frames(broker, chance, count):
             if chance.random() < 0.5:
                 body = bytes(chance.choice((0, 0, 0, 1, 1, 2, 255)) for _ in range(chance.randrange(0, 100)))
             c.socket.settimeout(0.15)
-            c.send(request(key, version, body))
+            c.send_raw(raw_request(key, version, body))
             try:
-                c.receive()
+                c.receive_frame()
             except (Closed, TimeoutError, socket.timeout):
                 pass
     check(broker.process.poll() is None, "the broker ended")
@@ -112,7 +111,7 @@ def bad_batches(broker):
         "gzip with fewer records": (batch([1, 2], payload=small, attributes=1), 87),
         "negative sequence": (batch([(b"a", b"b")], producer_id=5, producer_epoch=0, base_sequence=-1), 87),
         "too large": (batch([(b"a", b"b" * 1_100_000)], base_timestamp=T), 10),
-        "record length beyond the batch": (batch([1], payload=wire.varint(1000) + b"\0" * 8), 87),
+        "record length beyond the batch": (batch([1], payload=varint(1000) + b"\0" * 8), 87),
         "bytes left after the records": (batch([1], payload=record(0, b"a", b"b") + b"\0\0"), 87),
         "null header key": (batch([1], payload=b"\x10\0\0\0\1\1\2\1\1"), 87),
         "null records": (None, 87),
@@ -132,10 +131,10 @@ def bad_batches(broker):
         check_equal(wire.list_offset(c, "good", 0, -1)[2], before, "nothing of all that was appended")
         check_equal(produce(c, "good", 0, good + b"stray")[0], 0, "fewer than 12 stray bytes are cut off")
     with Connection(broker.port) as c:  # acks=0: nothing on success, closed on failure
-        c.send(request(0, 7, wire.produce_body("good", 0, good, acks=0)))
-        c.send(request(18, 0, b"", correlation=2))
-        check_equal(c.receive()[0], 2, "acks 0 has no answer")
-        c.send(request(0, 7, wire.produce_body("absent", 0, good, acks=0)))
+        c.send_raw(encode_request("Produce", 7, wire.produce_request("good", 0, good, acks=0)))
+        c.send_raw(encode_request("ApiVersions", 0, {}, correlation=2))
+        check_equal(correlation_of(c.receive_frame()), 2, "acks 0 has no answer")
+        c.send_raw(encode_request("Produce", 7, wire.produce_request("absent", 0, good, acks=0)))
         check(c.is_closed(), "a failed acks 0 closes the connection")
 
 
@@ -160,9 +159,7 @@ def many_connections(broker):
     slow = []
     for _ in range(20):
         c = Connection(broker.port)
-        body = struct.pack(">iiiibi", -1, 0, 1, 50_000_000, 0, 1) + wire.string("large") + struct.pack(">iiqi", 1, 0, 0, 50_000_000)
-        for _ in range(50):
-            c.send(request(1, 4, body))
+        c.send("Fetch", 4, *[wire.fetch_request("large", 0, 0, max_bytes=50_000_000)] * 50)
         slow.append(c)
     for _ in range(3):
         alive(broker)  # held up by the slow readers it would never be answered
@@ -248,8 +245,7 @@ def directories(folder):
 
         if os.geteuid() == 0:
             # Root writes into read-only directories; a read-only mount and a full disk need a file system of their own.
-            if shutil.which("mount") and os.path.exists("/proc/self/ns/mnt"):
-                mounted(folder, data)
+            mounted(folder, data)
         else:
             os.chmod(data, stat.S_IRUSR | stat.S_IXUSR)
             start_fails(folder, {}, [data])
@@ -260,8 +256,9 @@ def mounted(folder, data):
     """A read-only file system (tmpfs), where the machine lets us mount one. The full one: full_disk_e2e.py."""
     disk = os.path.join(folder, "disk")
     os.mkdir(disk)
-    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=24m", "tmpfs", disk], capture_output=True).returncode != 0:
-        print("no tmpfs can be mounted here: the read-only disk is left to the unit tests")
+    command = ["mount", "-t", "tmpfs", "-o", "size=24m", "tmpfs", disk]
+    if not shutil.which("mount") or subprocess.run(command, capture_output=True).returncode != 0:
+        print("SKIPPED: read-only directory: root needs a tmpfs for this, and cannot mount one here")
         return
     try:
         own = os.path.join(disk, "data")

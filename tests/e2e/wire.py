@@ -1,168 +1,104 @@
-"""Hand-made Kafka frames: enough of the protocol to send what no client would send, and to read what came back."""
-import socket
+"""The requests that many tests and benchmarks send, each about one topic, partition or group.
+
+The codec is schema_wire.py, and record batches are in record_batch.py. Their most used names are available here too.
+"""
+
 import struct
 
-_TABLE = []
-for _n in range(256):
-    for _ in range(8):
-        _n = (_n >> 1) ^ (0x82F63B78 if _n & 1 else 0)
-    _TABLE.append(_n)
+import schema_wire
+from record_batch import batch as batch
+from record_batch import batches as batches
+from record_batch import record as record
+from schema_wire import Closed as Closed
+from schema_wire import encode_request as encode_request
+from schema_wire import error_codes as error_codes
+from schema_wire import raw_request as raw_request
+
+TIMEOUT_MS = 30_000
+TOPIC, BROKER = 2, 4  # Resource types of the configuration APIs.
+DELETE = 1  # An operation of IncrementalAlterConfigs.
 
 
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = (crc >> 8) ^ _TABLE[(crc ^ byte) & 0xFF]
-    return crc ^ 0xFFFFFFFF
+def only(response, *arrays):
+    """Descends through nested arrays that have exactly one entry each, and returns the innermost entry."""
+    for name in arrays:
+        [response] = response[name]
+    return response
 
 
-def varint(value):
-    value = (value << 1) ^ (value >> 63)
-    value &= (1 << 64) - 1
-    out = bytearray()
-    while value >= 0x80:
-        out.append(value & 0x7F | 0x80)
-        value >>= 7
-    out.append(value)
-    return bytes(out)
-
-
-def record(delta, key, value, ts_delta=0, headers=()):
-    def field(data):
-        return varint(-1) if data is None else varint(len(data)) + data
-    body = b"\0" + varint(ts_delta) + varint(delta) + field(key) + field(value) + varint(len(headers))
-    for name, content in headers:
-        body += varint(len(name)) + name + field(content)
-    return varint(len(body)) + body
-
-
-def batch(records, base_timestamp=1_700_000_000_000, attributes=0, producer_id=-1, producer_epoch=-1, base_sequence=-1,
-          base_offset=0, count=None, last_delta=None, max_timestamp=None, payload=None, magic=2, crc=None, leader_epoch=-1):
-    """A batch v2 of (key, value[, ts_delta]) pairs; every field can be made to lie."""
-    encoded = b""
-    largest = 0
-    if payload is not None:
-        encoded = payload
-    else:
-        for i, item in enumerate(records):
-            key, value, delta = (*item, 0)[:3]
-            largest = max(largest, delta)
-            encoded += record(i, key, value, delta)
-    n = len(records) if count is None else count
-    body = struct.pack(">hiqqqhii", attributes, n - 1 if last_delta is None else last_delta, base_timestamp,
-                       base_timestamp + largest if max_timestamp is None else max_timestamp, producer_id, producer_epoch,
-                       base_sequence, n) + encoded
-    checksum = crc32c(body) if crc is None else crc
-    tail = struct.pack(">ibI", leader_epoch, magic, checksum) + body
-    return struct.pack(">qi", base_offset, len(tail)) + tail
-
-
-def string(text):
-    if text is None:
-        return struct.pack(">h", -1)
-    data = text.encode() if isinstance(text, str) else text
-    return struct.pack(">h", len(data)) + data
-
-
-def request(key, version, body, correlation=1, client="wire"):
-    """A request with header v1 (classic versions)."""
-    return struct.pack(">hhi", key, version, correlation) + string(client) + body
-
-
-class Closed(Exception):
-    """The broker closed the connection without an answer."""
-
-
-class Connection:
-    def __init__(self, port, timeout=120):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.socket.close()
-
-    def send_raw(self, data):
-        self.socket.sendall(data)
-
-    def send(self, frame):
-        self.socket.sendall(struct.pack(">i", len(frame)) + frame)
-
-    def _read(self, count):
-        data = b""
-        while len(data) < count:
-            try:
-                piece = self.socket.recv(count - len(data))
-            except ConnectionError:
-                raise Closed() from None
-            if not piece:
-                raise Closed()
-            data += piece
-        return data
-
-    def receive(self):
-        """The next answer: correlation id and body."""
-        size = struct.unpack(">i", self._read(4))[0]
-        data = self._read(size)
-        return struct.unpack(">i", data[:4])[0], data[4:]
-
-    def call(self, key, version, body, **kw):
-        self.send(request(key, version, body, **kw))
-        return self.receive()[1]
-
-    def is_closed(self):
-        """Waits for the broker to close; False when an answer came instead."""
-        try:
-            self.receive()
-            return False
-        except Closed:
-            return True
+def create_topics_request(names, partitions=1, configs=None, **fields):
+    configs = [{"name": key, "value": str(value)} for key, value in (configs or {}).items()]
+    topic = {"num_partitions": partitions, "replication_factor": 1, "configs": configs, **fields}
+    return {"topics": [{"name": name, **topic} for name in names], "timeout_ms": TIMEOUT_MS}
 
 
 def create_topic(connection, name, partitions=1, configs=None, expect=0):
-    configs = configs or {}
-    body = struct.pack(">i", 1) + string(name) + struct.pack(">ih", partitions, 1) + struct.pack(">i", 0)
-    body += struct.pack(">i", len(configs)) + b"".join(string(k) + string(v) for k, v in configs.items())
-    body += struct.pack(">ib", 30000, 0)
-    answer = connection.call(19, 2, body)
-    length = struct.unpack(">h", answer[8:10])[0]
-    code = struct.unpack(">h", answer[10 + length:12 + length])[0]
-    if code != expect:
-        raise AssertionError(f"CreateTopics {name}: {code}, {answer!r}")
+    result = only(connection.call("CreateTopics", 2, **create_topics_request([name], partitions, configs)), "topics")
+    assert result["error_code"] == expect, f"CreateTopics: {result}"
 
 
-def produce_body(topic, partition, records, acks=1, transactional_id=None):
-    return (string(transactional_id) + struct.pack(">hii", acks, 30000, 1) + string(topic) + struct.pack(">ii", 1, partition)
-            + (struct.pack(">i", -1) if records is None else struct.pack(">i", len(records)) + records))
+def delete_topic(connection, name):
+    """Returns the error code."""
+    response = connection.call("DeleteTopics", 1, topic_names=[name], timeout_ms=TIMEOUT_MS)
+    return only(response, "responses")["error_code"]
+
+
+def delete_records(connection, topic, partition, offset):
+    """Returns the error code."""
+    topics = [{"name": topic, "partitions": [{"partition_index": partition, "offset": offset}]}]
+    response = connection.call("DeleteRecords", 0, topics=topics, timeout_ms=TIMEOUT_MS)
+    return only(response, "topics", "partitions")["error_code"]
+
+
+def alter_log_dir(connection, topic, partition, path):
+    """Returns the error code."""
+    dirs = [{"path": path, "topics": [{"name": topic, "partitions": [partition]}]}]
+    return only(connection.call("AlterReplicaLogDirs", 1, dirs=dirs), "results", "partitions")["error_code"]
+
+
+def alter_configs(connection, resource_type, name, settings):
+    """Returns the error code and message. A value of None deletes the setting."""
+    configs = [
+        {"name": key, "config_operation": DELETE} if value is None else {"name": key, "value": str(value)}
+        for key, value in settings.items()
+    ]
+    resources = [{"resource_type": resource_type, "resource_name": name, "configs": configs}]
+    result = only(connection.call("IncrementalAlterConfigs", 0, resources=resources), "responses")
+    return result["error_code"], result["error_message"]
+
+
+def produce_request(topic, partition, records, acks=1, transactional_id=None):
+    data = [{"name": topic, "partition_data": [{"index": partition, "records": records}]}]
+    return {"transactional_id": transactional_id, "acks": acks, "timeout_ms": TIMEOUT_MS, "topic_data": data}
+
+
+def produce_result(response):
+    """Returns the error code and the base offset."""
+    result = only(response, "responses", "partition_responses")
+    return result["error_code"], result["base_offset"]
 
 
 def produce(connection, topic, partition, records, acks=1, version=7):
-    """Error code and base offset."""
-    return produce_ahead(connection, topic, partition, [records], acks, version)[0]
+    """Returns the error code and the base offset."""
+    return produce_result(connection.call("Produce", version, **produce_request(topic, partition, records, acks)))
+
+
+def produce_many(connection, requests, version=7):
+    """Sends the results of produce_request() in a single write. Returns the error code and the base offset of each."""
+    connection.send("Produce", version, *requests)
+    return [produce_result(connection.receive()) for _ in requests]
 
 
 def produce_ahead(connection, topic, partition, several, acks=1, version=7):
-    """Sends all of them in one go; error code and base offset of each."""
-    frames = [request(0, version, produce_body(topic, partition, records, acks), correlation=i) for i, records in enumerate(several)]
-    connection.send_raw(b"".join(struct.pack(">i", len(frame)) + frame for frame in frames))
-    answers = []
-    for i in range(len(several)):
-        correlation, answer = connection.receive()
-        if correlation != i:
-            raise AssertionError(f"the answer to request {correlation} came in the place of that to {i}")
-        at = 4 + 2 + len(topic.encode()) + 4 + 4
-        answers.append(struct.unpack(">hq", answer[at:at + 10]))
-    return answers
+    """Like produce_many(), with one request for each of several batches for the same partition."""
+    return produce_many(connection, [produce_request(topic, partition, each, acks) for each in several], version)
 
 
-def list_offset(connection, topic, partition, timestamp):
-    """Error code, timestamp, offset (v1)."""
-    body = struct.pack(">ii", -1, 1) + string(topic) + struct.pack(">iiq", 1, partition, timestamp)
-    answer = connection.call(2, 1, body)
-    at = 4 + 2 + len(topic.encode()) + 4 + 4
-    return struct.unpack(">hqq", answer[at:at + 18])
+def list_offset(connection, topic, partition, timestamp, version=1):
+    """Returns the error code, the timestamp and the offset."""
+    topics = [{"name": topic, "partitions": [{"partition_index": partition, "timestamp": timestamp}]}]
+    result = only(connection.call("ListOffsets", version, replica_id=-1, topics=topics), "topics", "partitions")
+    return result["error_code"], result["timestamp"], result["offset"]
 
 
 def is_served(connection, topic, partition):
@@ -170,61 +106,104 @@ def is_served(connection, topic, partition):
     return list_offset(connection, topic, partition, -1)[0] == 0
 
 
+def fetch_request(topic, partition, offset, max_wait=0, min_bytes=1, max_bytes=1 << 20, **fields):
+    position = {"partition": partition, "fetch_offset": offset, "partition_max_bytes": max_bytes}
+    topics = [{"topic": topic, "partitions": [position]}]
+    return {"max_wait_ms": max_wait, "min_bytes": min_bytes, "max_bytes": max_bytes, "topics": topics, **fields}
+
+
+def fetch_result(response):
+    """Returns the error code, the high watermark and the bytes of the batches."""
+    result = only(response, "responses", "partitions")
+    return result["error_code"], result["high_watermark"], result["records"] or b""
+
+
 def fetch(connection, topic, partition, offset, max_wait=0, min_bytes=1, max_bytes=1 << 20):
-    """Error code, high watermark, record bytes (v4)."""
-    body = struct.pack(">iiiibi", -1, max_wait, min_bytes, max_bytes, 0, 1) + string(topic)
-    body += struct.pack(">iiqi", 1, partition, offset, max_bytes)
-    answer = connection.call(1, 4, body)
-    at = 4 + 4 + 2 + len(topic.encode()) + 4 + 4
-    error, high_watermark, _stable, aborted = struct.unpack(">hqqi", answer[at:at + 22])
-    at += 22 + max(aborted, 0) * 16
-    size = struct.unpack(">i", answer[at:at + 4])[0]
-    return error, high_watermark, answer[at + 4:at + 4 + size]
-
-
-def batches(data):
-    """(base offset, bytes) of every whole batch."""
-    at = 0
-    while at + 12 <= len(data):
-        base, length = struct.unpack(">qi", data[at:at + 12])
-        if at + 12 + length > len(data):
-            break
-        yield base, data[at:at + 12 + length]
-        at += 12 + length
+    """Returns the error code, the high watermark and the bytes of the batches."""
+    request = fetch_request(topic, partition, offset, max_wait, min_bytes, max_bytes)
+    return fetch_result(connection.call("Fetch", 4, **request))
 
 
 def find_coordinator(connection, group):
-    """Error code (v1)."""
-    return struct.unpack(">h", connection.call(10, 1, string(group) + b"\0")[4:6])[0]
+    """Returns the error code."""
+    return connection.call("FindCoordinator", 1, key=group)["error_code"]
+
+
+def commit_offset(connection, group, topic, partition, offset, metadata=""):
+    """Commits without being a member. Returns the error code."""
+    position = {"partition_index": partition, "committed_offset": offset, "committed_metadata": metadata}
+    response = connection.call("OffsetCommit", 2, group_id=group, topics=[{"name": topic, "partitions": [position]}])
+    return only(response, "topics", "partitions")["error_code"]
+
+
+def committed_offset(connection, group, topic, partition):
+    """Returns the error code and the offset."""
+    topics = [{"name": topic, "partition_indexes": [partition]}]
+    result = only(connection.call("OffsetFetch", 1, group_id=group, topics=topics), "topics", "partitions")
+    return result["error_code"], result["committed_offset"]
+
+
+def join_group(connection, group, member_id="", session_timeout_ms=10_000):
+    """Joins a classic group with an empty subscription. Returns the response."""
+    member = {"group_id": group, "member_id": member_id, "session_timeout_ms": session_timeout_ms}
+    return connection.call("JoinGroup", 0, **member, protocol_type="consumer", protocols=[{"name": "range"}])
 
 
 def group_codes(connection, group, topic):
-    """What each API answers for a group: request name -> error code. Nothing changes, but for the offset of partition 0."""
-    partitions = struct.pack(">i", 1) + string(topic) + struct.pack(">ii", 1, 0)
-    join = string(group) + struct.pack(">i", 10000) + string("nobody") + string("consumer") + struct.pack(">i", 1)
-    join += string("range") + struct.pack(">i", 0)
+    """Maps each group API to the error code that it returns. Changes only the group's offset of partition 0."""
+    call, member = connection.call, {"group_id": group, "member_id": "nobody"}
+    topics = [{"name": topic, "partition_indexes": [0]}]
     return {
         "FindCoordinator": find_coordinator(connection, group),
-        "JoinGroup": struct.unpack(">h", connection.call(11, 0, join)[:2])[0],
-        "SyncGroup": struct.unpack(">h", connection.call(14, 0, string(group) + struct.pack(">i", 1) + string("nobody")
-                                                         + struct.pack(">i", 0))[:2])[0],
-        "Heartbeat": struct.unpack(">h", connection.call(12, 0, string(group) + struct.pack(">i", 1) + string("nobody"))[:2])[0],
-        "LeaveGroup": struct.unpack(">h", connection.call(13, 0, string(group) + string("nobody"))[:2])[0],
-        "OffsetCommit": struct.unpack(">h", connection.call(8, 2, string(group) + struct.pack(">i", -1) + string("")
-                                                            + struct.pack(">q", -1) + partitions + struct.pack(">q", 7)
-                                                            + string("m"))[-2:])[0],
-        "OffsetFetch": struct.unpack(">h", connection.call(9, 1, string(group) + partitions)[-2:])[0],
-        "OffsetFetch v2": struct.unpack(">h", connection.call(9, 2, string(group) + partitions)[-2:])[0],
-        "DescribeGroups": struct.unpack(">h", connection.call(15, 0, struct.pack(">i", 1) + string(group))[4:6])[0],
-        "DeleteGroups": struct.unpack(">h", connection.call(42, 0, struct.pack(">i", 1) + string("no-" + group))[-2:])[0],
-        "ListGroups": struct.unpack(">h", connection.call(16, 0, b"")[:2])[0],
+        "JoinGroup": join_group(connection, group, "nobody")["error_code"],
+        "SyncGroup": call("SyncGroup", 0, generation_id=1, **member)["error_code"],
+        "Heartbeat": call("Heartbeat", 0, generation_id=1, **member)["error_code"],
+        "LeaveGroup": call("LeaveGroup", 0, **member)["error_code"],
+        "OffsetCommit": commit_offset(connection, group, topic, 0, 7, "m"),
+        "OffsetFetch": committed_offset(connection, group, topic, 0)[0],
+        "OffsetFetch v2": call("OffsetFetch", 2, group_id=group, topics=topics)["error_code"],
+        "DescribeGroups": only(call("DescribeGroups", 0, groups=[group]), "groups")["error_code"],
+        "DeleteGroups": only(call("DeleteGroups", 0, groups_names=["no-" + group]), "results")["error_code"],
+        "ListGroups": call("ListGroups", 0)["error_code"],
     }
 
 
-def offsets_partition(group, partitions):
-    """The partition of __consumer_offsets that holds the group."""
-    number = 0
-    for character in group.encode("utf-16-be")[1::2]:  # ASCII
-        number = (number * 31 + character) & 0xFFFFFFFF
-    number -= (number & 0x80000000) << 1
-    return abs(number) % partitions
+def offsets_partition(key, partitions):
+    """Returns the partition of an internal topic that holds a group or a transactional id."""
+    units, value = key.encode("utf-16-be"), 0
+    for (unit,) in struct.iter_unpack(">H", units):  # Java's String.hashCode().
+        value = (31 * value + unit) & 0xFFFFFFFF
+    return (0 if value == 1 << 31 else min(value, (1 << 32) - value)) % partitions
+
+
+# Transitional: names whose last users are being converted.
+
+from record_batch import crc32c  # noqa: E402, F401, I001
+from schema_wire import string, varint  # noqa: E402, F401
+
+
+def request(key, version, body, **header):
+    return schema_wire.raw_request(key, version, body, **header)[4:]
+
+
+def produce_body(*arguments, **keywords):
+    return schema_wire.coder("request", "Produce", 7).encode(produce_request(*arguments, **keywords))
+
+
+class Connection(schema_wire.Connection):
+    def send(self, api, *arguments, **keywords):
+        if isinstance(api, str):
+            return super().send(schema_wire.api_name(api), *arguments, **keywords)
+        self.send_raw(schema_wire.framed(api))
+
+    def receive(self):
+        if self._in_flight:
+            return super().receive()
+        frame = self.receive_frame()
+        return schema_wire.correlation_of(frame), frame[4:]
+
+    def call(self, api, version, values=None, /, **fields):
+        if isinstance(api, str):
+            return super().call(api, version, values, **fields)
+        self.send_raw(schema_wire.raw_request(api, version, values, **fields))
+        return self.receive_frame()[4:]

@@ -5,8 +5,7 @@ from collections.abc import Mapping
 from itertools import zip_longest
 from pathlib import Path
 
-import wire
-from log_client import CONTROL, TRANSACTIONAL, Batch, Record
+from record_batch import CONTROL, TRANSACTIONAL, Batch, Record, read_batches
 
 DELETE_HORIZON = 0x40
 
@@ -18,7 +17,7 @@ def segments_of(directory: Path) -> list[Path]:
 
 
 def batches_of(segment: Path) -> list[Batch]:
-    return [Batch(data) for _, data in wire.batches(segment.read_bytes())]
+    return read_batches(segment.read_bytes())
 
 
 def log_end_offset(directory: Path) -> int:
@@ -59,8 +58,9 @@ class Replica:
 def describe(batch: Batch | None) -> str:
     if batch is None:
         return "the end of the log"
-    epoch = int.from_bytes(batch.data[12:16], signed=True)
-    return f"offsets {batch.base_offset}-{batch.last_offset} of leader epoch {epoch} with CRC {batch.crc:08x}"
+    return (
+        f"offsets {batch.base_offset}-{batch.last_offset} of leader epoch {batch.leader_epoch} with CRC {batch.crc:08x}"
+    )
 
 
 def first_difference(directories: Mapping[int, Path], *, is_compacted: bool = False) -> str | None:

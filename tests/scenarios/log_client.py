@@ -3,101 +3,30 @@
 import struct
 import time
 from pathlib import Path
-from typing import NamedTuple
 
+import harness
 import wire
+from record_batch import CONTROL, TRANSACTIONAL, marker, read_batches
 
-TRANSACTIONAL = 0x10
-CONTROL = 0x20
-HEADER_SIZE = 61
-TOPIC_RESOURCE = 2
 DYNAMIC_TOPIC_CONFIG = 1
 # LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR
 RETRIABLE = {5, 6, 14, 15, 16}
-
-
-class Record(NamedTuple):
-    offset: int
-    key: bytes | None
-    value: bytes | None
 
 
 def now_ms():
     return int(time.time() * 1000)
 
 
-class Reader:
-    def __init__(self, data, at=0):
-        self.data = data
-        self.at = at
-
-    def take(self, size):
-        self.at += size
-        return self.data[self.at - size : self.at]
-
-    def numbers(self, layout):
-        return struct.unpack(">" + layout, self.take(struct.calcsize(">" + layout)))
-
-    def number(self, layout):
-        return self.numbers(layout)[0]
-
-    def string(self):
-        size = self.number("h")
-        return None if size < 0 else self.take(size).decode()
-
-    def varint(self):
-        value = shift = 0
-        while True:
-            byte = self.number("B")
-            value |= (byte & 0x7F) << shift
-            shift += 7
-            if byte < 0x80:
-                return (value >> 1) ^ -(value & 1)
-
-    def field(self):
-        size = self.varint()
-        return None if size < 0 else self.take(size)
-
-
-class Batch:
-    """An uncompressed v2 batch."""
-
-    def __init__(self, data):
-        self.data = data
-        data = data.ljust(HEADER_SIZE, b"\0")  # A corrupt length may cut the header short.
-        self.base_offset, _, _, _, self.crc, self.attributes, delta = struct.unpack(">qiibIhi", data[:27])
-        self.last_offset = self.base_offset + delta
-        self.producer_id, _, _, self.count = struct.unpack(">qhii", data[43:HEADER_SIZE])
-
-    def is_intact(self):
-        return wire.crc32c(self.data[21:]) == self.crc
-
-    def is_abort(self):
-        return bool(self.attributes & CONTROL) and [r.key for r in self.records()] == [struct.pack(">hh", 0, 0)]
-
-    def records(self):
-        reader = Reader(self.data, HEADER_SIZE)
-        records = []
-        for _ in range(self.count):
-            body = Reader(reader.field(), 1)
-            body.varint()
-            records.append(Record(self.base_offset + body.varint(), body.field(), body.field()))
-        return records
-
-
 def retry(call):
     """Repeats call(), which returns (error code, result), while the error is retriable. Returns the result."""
-    deadline = time.monotonic() + 60
-    while True:
-        error, result = call()
-        if error not in RETRIABLE or time.monotonic() > deadline:
-            assert error == 0, f"error code {error}"
-            return result
-        time.sleep(0.02)
 
+    def attempt():
+        outcome = call()
+        return outcome[0] not in RETRIABLE and outcome
 
-def one_partition(topic, partition):
-    return struct.pack(">i", 1) + wire.string(topic) + struct.pack(">ii", 1, partition)
+    error, result = harness.wait_until(attempt, "a response without a retriable error")
+    assert error == 0, f"error code {error}"
+    return result
 
 
 class Client(wire.Connection):
@@ -106,8 +35,8 @@ class Client(wire.Connection):
 
     def new_producer(self):
         def init():
-            _, error, producer_id = struct.unpack(">ihq", self.call(22, 0, wire.string(None) + b"\0" * 4)[:14])
-            return error, producer_id
+            response = self.call("InitProducerId", 0)
+            return response["error_code"], response["producer_id"]
 
         return Producer(retry(init))
 
@@ -129,13 +58,11 @@ class Client(wire.Connection):
 
     def fetch(self, topic, partition, offset, committed):
         """Returns the error code, the offset to read up to, the aborted transactions and the batches."""
-        body = struct.pack(">iiiib", -1, 0, 0, 1 << 20, committed) + one_partition(topic, partition)
-        reader = Reader(self.call(1, 4, body + struct.pack(">qi", offset, 1 << 20)), 8)
-        reader.string()
-        _, _, error, high_watermark, stable, count = reader.numbers("iihqqi")
-        aborted = [reader.numbers("qq") for _ in range(count)]
-        batches = [Batch(data) for _, data in wire.batches(reader.take(max(reader.number("i"), 0)))]
-        return error, stable if committed else high_watermark, aborted, batches
+        request = wire.fetch_request(topic, partition, offset, min_bytes=0, isolation_level=committed)
+        result = wire.only(self.call("Fetch", 4, request), "responses", "partitions")
+        aborted = [(each["producer_id"], each["first_offset"]) for each in result["aborted_transactions"] or []]
+        end = result["last_stable_offset" if committed else "high_watermark"]
+        return result["error_code"], end, aborted, read_batches(result["records"] or b"")
 
     def read(self, topic, partition=0, committed=False, salvage=False):
         """Reads a partition as a consumer does. With salvage, skips corrupt batches and stops at an error."""
@@ -170,42 +97,35 @@ class Client(wire.Connection):
 
     def commit(self, group, topic, offset, partition=0):
         retry(lambda: (wire.find_coordinator(self, group), None))
-        body = wire.string(group) + struct.pack(">i", -1) + wire.string("") + struct.pack(">q", -1)
-        body += one_partition(topic, partition) + struct.pack(">q", offset) + wire.string("")
-        retry(lambda: (struct.unpack(">h", self.call(8, 2, body)[-2:])[0], None))
+        retry(lambda: (wire.commit_offset(self, group, topic, partition, offset), None))
 
     def committed(self, group, topic, partition=0):
-        def ask():
-            reader = Reader(self.call(9, 1, wire.string(group) + one_partition(topic, partition)), 4)
-            reader.string()
-            offset = reader.numbers("iiq")[2]
-            reader.string()
-            return reader.number("h"), offset
-
         retry(lambda: (wire.find_coordinator(self, group), None))
-        return retry(ask)
+        return retry(lambda: wire.committed_offset(self, group, topic, partition))
+
+    def all_committed(self, group):
+        """Returns an error code and the offsets by (topic, partition)."""
+        response = self.call("OffsetFetch", 2, group_id=group, topics=None)
+        offsets = {
+            (topic["name"], partition["partition_index"]): partition["committed_offset"]
+            for topic in response["topics"]
+            for partition in topic["partitions"]
+        }
+        return min(wire.error_codes(response), default=0), offsets
 
     def partition_count(self, topic):
-        reader = Reader(self.call(3, 4, struct.pack(">i", 1) + wire.string(topic) + b"\0"), 4)
-        for _ in range(reader.number("i")):
-            _ = reader.number("i"), reader.string(), reader.number("i"), reader.string()
-        _ = reader.string(), reader.numbers("ii")
-        assert reader.number("h") == 0, f"there is no topic {topic}"
-        reader.string()
-        return reader.numbers("bi")[1]
+        response = self.call("Metadata", 4, topics=[{"name": topic}], allow_auto_topic_creation=False)
+        assert wire.only(response, "topics")["error_code"] == 0, f"there is no topic {topic}"
+        return len(response["topics"][0]["partitions"])
 
     def own_configs(self, topic):
-        body = struct.pack(">ib", 1, TOPIC_RESOURCE) + wire.string(topic) + struct.pack(">ib", -1, 0)
-        reader = Reader(self.call(32, 1, body), 8)
-        assert reader.number("h") == 0
-        _ = reader.string(), reader.number("b"), reader.string()
-        entries = [(reader.string(), reader.string(), reader.numbers("bbbi")[1]) for _ in range(reader.number("i"))]
-        return {name: value for name, value, source in entries if source == DYNAMIC_TOPIC_CONFIG}
+        resources = [{"resource_type": wire.TOPIC, "resource_name": topic, "configuration_keys": None}]
+        result = wire.only(self.call("DescribeConfigs", 1, resources=resources), "results")
+        assert result["error_code"] == 0
+        return {c["name"]: c["value"] for c in result["configs"] if c["config_source"] == DYNAMIC_TOPIC_CONFIG}
 
     def set_configs(self, topic, configs):
-        body = struct.pack(">ib", 1, TOPIC_RESOURCE) + wire.string(topic) + struct.pack(">i", len(configs))
-        body += b"".join(wire.string(name) + b"\0" + wire.string(value) for name, value in configs.items())
-        assert Reader(self.call(44, 0, body + b"\0"), 8).number("h") == 0
+        assert wire.alter_configs(self, wire.TOPIC, topic, configs)[0] == 0
 
 
 class Producer:
@@ -256,5 +176,27 @@ class LogWriter:
         return self.write(records, timestamp, attributes=attributes, producer_id=producer_id, base_sequence=sequence)
 
     def end_transaction(self, producer_id, commit):
-        marker = (struct.pack(">hh", 0, commit), struct.pack(">hi", 0, 0))
-        self.write([marker], attributes=TRANSACTIONAL | CONTROL, producer_id=producer_id)
+        self.write([marker(commit)], attributes=TRANSACTIONAL | CONTROL, producer_id=producer_id)
+
+
+# Transitional: names whose last users are being converted.
+
+
+class Reader:
+    def __init__(self, data, at=0):
+        self.data = data
+        self.at = at
+
+    def take(self, size):
+        self.at += size
+        return self.data[self.at - size : self.at]
+
+    def numbers(self, layout):
+        return struct.unpack(">" + layout, self.take(struct.calcsize(">" + layout)))
+
+    def number(self, layout):
+        return self.numbers(layout)[0]
+
+    def string(self):
+        size = self.number("h")
+        return None if size < 0 else self.take(size).decode()

@@ -1,37 +1,18 @@
 """A connection that logs in with SASL over a raw socket, one step at a time. It works with Cordwood and with Kafka."""
 
 import base64
-import functools
 import hashlib
 import hmac
 import secrets
-import socket
-import struct
 from typing import Any
 
 import schema_wire
+import wire
 
 Values = dict[str, Any]
 PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule"
 SCRAM_MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule"
 SCRAM_HASHES = {"SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
-TIMEOUT = 120
-
-
-@functools.cache
-def messages(schema: str) -> Any:
-    return schema_wire.Client(0).messages(schema)
-
-
-def framed(content: bytes) -> bytes:
-    return struct.pack(">i", len(content)) + content
-
-
-def request_frame(schema: str, version: int, values: Values) -> bytes:
-    request = messages(schema)["request"]
-    coder = schema_wire.Coder(request, version)
-    header = struct.pack(">hhih", request.number, version, 7, 4) + b"sasl" + (b"\0" if coder.flexible else b"")
-    return framed(header + coder.write(request.body, values))
 
 
 def plain_token(user: str, password: str, authorization_id: str = "") -> bytes:
@@ -66,54 +47,15 @@ class Scram:
         return without_proof.encode() + b",p=" + base64.b64encode(proof)
 
 
-class SaslConnection:
-    """Methods that wait for a response raise schema_wire.Closed if the broker closes the connection instead."""
-
-    def __init__(self, port: int) -> None:
-        self.socket = socket.create_connection(("127.0.0.1", port), TIMEOUT)
-        self.client = schema_wire.Client(port)
-        self.client.socket = self.socket
-
-    def close(self) -> None:
-        self.socket.close()
-
-    def send(self, data: bytes) -> None:
-        try:
-            self.socket.sendall(data)
-        except ConnectionError as error:
-            raise schema_wire.Closed from error
-
-    def receive_frame(self) -> bytes:
-        return bytes(self.client.receive())
-
-    def receive(self, schema: str, version: int) -> Values:
-        response = messages(schema)["response"]
-        coder = schema_wire.Coder(response, version)
-        has_header_tags = coder.flexible and schema != "18_api_versions"
-        return dict(coder.read(response.body, schema_wire.Data(self.receive_frame()[5 if has_header_tags else 4 :])))
-
-    def call(self, schema: str, version: int, **values: Any) -> Values:
-        self.send(request_frame(schema, version, values))
-        return self.receive(schema, version)
-
-    def is_closed_after(self, data: bytes = b"") -> bool:
-        """Sends `data`, and returns whether the broker then closes the connection without another response."""
-        try:
-            if data:
-                self.send(data)
-            self.receive_frame()
-        except schema_wire.Closed:
-            return True
-        return False
-
+class SaslConnection(wire.Connection):
     def is_usable(self) -> bool:
-        return len(self.call("03_metadata", 4, topics=[])["brokers"]) > 0
+        return len(self.call("Metadata", 4, topics=[])["brokers"]) > 0
 
     def handshake(self, mechanism: str, version: int = 1) -> Values:
-        return self.call("17_sasl_handshake", version, mechanism=mechanism)
+        return self.call("SaslHandshake", version, mechanism=mechanism)
 
     def authenticate(self, token: bytes, version: int = 2) -> Values:
-        return self.call("36_sasl_authenticate", version, auth_bytes=token)
+        return self.call("SaslAuthenticate", version, auth_bytes=token)
 
     def log_in(self, mechanism: str, user: str, password: str, scram_extensions: str = "") -> Values:
         """Returns the last SaslAuthenticate response."""
@@ -126,3 +68,22 @@ class SaslConnection:
             response = self.authenticate(scram.final(response["auth_bytes"]))
             assert response["error_code"] != 0 or response["auth_bytes"] == scram.expected_signature
         return response
+
+    # Transitional: names whose last users are being converted.
+
+    def send(self, api, *arguments, **keywords):
+        return super().send(api, *arguments, **keywords) if isinstance(api, str) else self.send_raw(api)
+
+    def receive(self, schema=None, version=None):
+        if schema is None:
+            return super().receive()
+        return schema_wire.decode_response(schema_wire.api_name(schema), version, self.receive_frame())
+
+    is_closed_after = wire.Connection.is_closed
+
+
+framed = schema_wire.framed
+
+
+def request_frame(schema, version, values):
+    return schema_wire.encode_request(schema_wire.api_name(schema), version, values)

@@ -68,8 +68,7 @@ class Session(SaslConnection):
     """Raises LoginFailedError if the broker rejects the credentials."""
 
     def __init__(self, port, ca, user, password, scram_extensions=""):
-        super().__init__(port)
-        self.socket = self.client.socket = ca.client_context().wrap_socket(self.socket, server_hostname="127.0.0.1")
+        super().__init__(port, tls=ca.client_context())
         if self.log_in(MECHANISM, user, password, scram_extensions)["error_code"] != 0:
             self.close()
             raise LoginFailedError(user)
@@ -78,42 +77,36 @@ class Session(SaslConnection):
     def with_token(cls, port, ca, token):
         return cls(port, ca, token["token_id"], base64.b64encode(token["hmac"]).decode(), ",tokenauth=true")
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.close()
-
     def add_acls(self, *entries):
-        assert_no_errors(self.call("30_create_acls", 3, creations=list(entries))["results"])
+        assert_no_errors(self.call("CreateAcls", 3, creations=list(entries))["results"])
 
     def remove_acl(self, entry):
-        (result,) = self.call("31_delete_acls", 3, filters=[acl_filter(entry)])["filter_results"]
+        (result,) = self.call("DeleteAcls", 3, filters=[acl_filter(entry)])["filter_results"]
         assert (result["error_code"], len(result["matching_acls"])) == (0, 1), result
 
     def set_user(self, user, password):
         upsertions = [scram_upsertion(user, password)]
-        assert_no_errors(self.call("51_alter_user_scram_credentials", 0, upsertions=upsertions)["results"])
+        assert_no_errors(self.call("AlterUserScramCredentials", 0, upsertions=upsertions)["results"])
 
     def remove_user(self, user):
         deletions = [{"name": user, "mechanism": SCRAM_SHA_512}]
-        assert_no_errors(self.call("51_alter_user_scram_credentials", 0, deletions=deletions)["results"])
+        assert_no_errors(self.call("AlterUserScramCredentials", 0, deletions=deletions)["results"])
 
     def set_quota(self, user, key, value):
-        assert_no_errors(self.call("49_alter_client_quotas", 1, entries=[quota_entry(user, key, value)])["entries"])
+        assert_no_errors(self.call("AlterClientQuotas", 1, entries=[quota_entry(user, key, value)])["entries"])
 
     def create_token(self):
-        token = self.call("38_create_delegation_token", 3, max_lifetime_ms=-1)
+        token = self.call("CreateDelegationToken", 3, max_lifetime_ms=-1)
         assert_no_errors([token])
         return token
 
     def rules(self):
         """Returns all ACLs, users and quotas in a form that can be compared."""
         acls = self.call(
-            "29_describe_acls", 3, resource_type_filter=1, pattern_type_filter=1, operation=1, permission_type=1
+            "DescribeAcls", 3, resource_type_filter=1, pattern_type_filter=1, operation=1, permission_type=1
         )
-        users = self.call("50_describe_user_scram_credentials", 0, users=[])
-        quotas = self.call("48_describe_client_quotas", 1)
+        users = self.call("DescribeUserScramCredentials", 0, users=[])
+        quotas = self.call("DescribeClientQuotas", 1)
         assert_no_errors([acls, users, quotas])
         return (
             {
@@ -132,11 +125,10 @@ class Session(SaslConnection):
     def create_topic(self, name, partitions=1, version=7):
         """Returns the response."""
         topics = [{"name": name, "num_partitions": partitions, "replication_factor": -1}]
-        return self.call("19_create_topics", version, topics=topics)
+        return self.call("CreateTopics", version, topics=topics)
 
     def produce(self, topic, size=1, partition=0):
         """Returns the error code and the throttle time."""
         records = wire.batch([(None, b"x" * size)], base_timestamp=int(time.time() * 1000))
-        data = [{"name": topic, "partition_data": [{"index": partition, "records": records}]}]
-        response = self.call("00_produce", 9, acks=-1, timeout_ms=60_000, topic_data=data)
-        return response["responses"][0]["partition_responses"][0]["error_code"], response["throttle_time_ms"]
+        response = self.call("Produce", 9, wire.produce_request(topic, partition, records, -1), timeout_ms=60_000)
+        return wire.produce_result(response)[0], response["throttle_time_ms"]

@@ -1,16 +1,13 @@
 """The responses of a Kafka leader that make a Cordwood follower truncate or restart its log."""
 
-import struct
 import time
 
 import pytest
 import wire
 from cluster import Cluster
 from cluster_load import products
-from log_client import one_partition
 
 pytestmark = [pytest.mark.kafka, pytest.mark.long, pytest.mark.timeout(1800)]
-DELETE_RECORDS = 21
 
 
 def batch(*values):
@@ -45,8 +42,11 @@ def test_a_follower_truncates_and_is_refilled_from_a_log_start_inside_a_batch(tm
         cordwood.wipe()
         cluster.wait_for_full_isrs()
         with cluster.connect(1) as leader:
-            response = leader.call(DELETE_RECORDS, 0, one_partition("orders", 0) + struct.pack(">qi", 1, 60_000))
-            assert struct.unpack(">qh", response[-10:]) == (1, 0)
+            topics = [{"name": "orders", "partitions": [{"offset": 1}]}]
+            result = wire.only(
+                leader.call("DeleteRecords", 0, topics=topics, timeout_ms=60_000), "topics", "partitions"
+            )
+            assert (result["low_watermark"], result["error_code"]) == (1, 0)
         cordwood.start()
         cluster.wait_for_full_isrs()
         assert log_bytes(cordwood, "orders") == log_bytes(kafka, "orders")

@@ -1,15 +1,10 @@
 """Cordwood and Kafka give the same responses as followers, and as leaders whose follower is frozen."""
 
-import struct
-
 import pytest
 import wire
 from cluster import CORDWOOD, KAFKA, Cluster
-from cluster_requests import array, compact_array, compact_string
-from log_client import Reader
 
 pytestmark = [pytest.mark.kafka, pytest.mark.long, pytest.mark.timeout(900)]
-PRODUCE, FETCH, LIST_OFFSETS, DELETE_RECORDS, DESCRIBE_PRODUCERS = 0, 1, 2, 21, 61
 CONSUMER, DEBUGGER, STRANGER = -1, -2, 9
 REQUEST_TIMED_OUT = 7
 RACK_VERSION = 11
@@ -17,51 +12,34 @@ RACK_VERSION = 11
 PATIENT = {"broker.session.timeout.ms": 600_000, "replica.lag.time.max.ms": 600_000}
 
 
-def one_partition(topic, fields):
-    return array([wire.string(topic) + array([struct.pack(">i", 0) + fields])])
-
-
-def after_partition_index(response, start):
-    reader = Reader(response, start + 4)
-    reader.string()
-    reader.take(8)
-    return reader
-
-
 def produce(connection, topic, sequence, timeout_ms):
-    """Error code, base offset, log append time and log start offset."""
     batch = wire.batch([(None, b"value")], producer_id=5000, producer_epoch=0, base_sequence=sequence)
-    body = wire.string(None) + struct.pack(">hi", -1, timeout_ms)
-    body += one_partition(topic, struct.pack(">i", len(batch)) + batch)
-    return after_partition_index(connection.call(PRODUCE, 7, body), 0).numbers("hqqq")
+    response = connection.call("Produce", 7, wire.produce_request(topic, 0, batch, acks=-1), timeout_ms=timeout_ms)
+    return wire.only(response, "responses", "partition_responses")
 
 
 def fetch(connection, topic, offset, replica=CONSUMER, epoch=-1, version=RACK_VERSION):
     """Error code, high watermark, last stable offset, log start offset and the size of the records."""
-    body = struct.pack(">iiiibii", replica, 0, 1, 1 << 20, 0, 0, -1)
-    body += one_partition(topic, struct.pack(">iqqi", epoch, offset, -1, 1 << 20)) + array([])
-    body += wire.string("") if version >= RACK_VERSION else b""
-    reader = after_partition_index(connection.call(FETCH, version, body), 10)
-    offsets = reader.numbers("hqqq")
-    reader.take(8 if version >= RACK_VERSION else 4)
-    return (*offsets, reader.number("i"))
+    request = wire.fetch_request(topic, 0, offset, replica_id=replica)
+    wire.only(request, "topics", "partitions")["current_leader_epoch"] = epoch
+    result = wire.only(connection.call("Fetch", version, request), "responses", "partitions")
+    fields = ("error_code", "high_watermark", "last_stable_offset", "log_start_offset")
+    return (*(result[field] for field in fields), -1 if result["records"] is None else len(result["records"]))
 
 
 def list_offset(connection, topic, timestamp, replica):
-    """Error code, timestamp, offset and leader epoch."""
-    body = struct.pack(">ib", replica, 0) + one_partition(topic, struct.pack(">iq", -1, timestamp))
-    return after_partition_index(connection.call(LIST_OFFSETS, 5, body), 4).numbers("hqqi")
+    topics = [{"name": topic, "partitions": [{"timestamp": timestamp}]}]
+    return wire.only(connection.call("ListOffsets", 5, replica_id=replica, topics=topics), "topics", "partitions")
 
 
 def delete_records(connection, topic, offset, timeout_ms):
-    """Low watermark and error code."""
-    body = one_partition(topic, struct.pack(">q", offset)) + struct.pack(">i", timeout_ms)
-    return after_partition_index(connection.call(DELETE_RECORDS, 1, body), 4).numbers("qh")
+    topics = [{"name": topic, "partitions": [{"offset": offset}]}]
+    return wire.only(connection.call("DeleteRecords", 1, topics=topics, timeout_ms=timeout_ms), "topics", "partitions")
 
 
 def describe_producers(connection, topic):
-    body = compact_array([compact_string(topic) + compact_array([struct.pack(">i", 0)]) + b"\0"])
-    return bytes(connection.call(DESCRIBE_PRODUCERS, 0, b"\0" + body + b"\0")).replace(topic.encode(), b"")
+    response = connection.call("DescribeProducers", 0, topics=[{"name": topic, "partition_indexes": [0]}])
+    return repr(response).replace(topic, "")
 
 
 def reads(connection, topic):
@@ -105,6 +83,6 @@ def observe(cluster, leader_id, follower_id):
 def test_both_products_respond_alike(tmp_path):
     with Cluster(tmp_path, [CORDWOOD, KAFKA], settings=PATIENT) as cluster:
         first, second = observe(cluster, 1, 2), observe(cluster, 2, 1)
-    assert first["duplicate"][0] == REQUEST_TIMED_OUT
+    assert first["duplicate"]["error_code"] == REQUEST_TIMED_OUT
     differences = [f"{name}: {first[name]} != {second[name]}" for name in first if first[name] != second[name]]
     assert not differences, "Cordwood leads on the left:\n" + "\n".join(differences)

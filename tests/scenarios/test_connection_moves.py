@@ -6,8 +6,9 @@ from pathlib import Path
 
 import pytest
 import wire
-from log_client import Batch, Client
-from sasl_client import SCRAM_MODULE, SaslConnection, request_frame
+from log_client import Client
+from record_batch import read_batches
+from sasl_client import SCRAM_MODULE
 from secured_session import (
     AUTHORIZER,
     MECHANISM,
@@ -43,9 +44,9 @@ def broker(tmp_path, ca):
         "connections.max.reauth.ms": HOUR_MS,
     }
     with running(secured_broker("cordwood", tmp_path, {"SASL_SSL": "SASL_SSL"}, settings)) as broker:
-        with contextlib.closing(SaslConnection(broker.port)) as anonymous:
+        with wire.Connection(broker.port) as anonymous:
             users = [scram_upsertion(user, PASSWORD) for user in ("admin", "alice")]
-            assert_no_errors(anonymous.call("51_alter_user_scram_credentials", 0, upsertions=users)["results"])
+            assert_no_errors(anonymous.call("AlterUserScramCredentials", 0, upsertions=users)["results"])
         with Client(broker) as client:
             wire.create_topic(client, TOPIC)
             assert client.end_offset(TOPIC) == 0  # Waits until the partition has a leader.
@@ -66,17 +67,13 @@ def loop_of(broker, session):
 
 
 def send_fetch(consumer, offset):
-    topics = [
-        {"topic": TOPIC, "partitions": [{"partition": 0, "fetch_offset": offset, "partition_max_bytes": 1 << 20}]}
-    ]
-    consumer.send(request_frame("01_fetch", 12, {"max_wait_ms": HOUR_MS, "min_bytes": 1, "topics": topics}))
+    consumer.send("Fetch", 12, wire.fetch_request(TOPIC, 0, offset, max_wait=HOUR_MS))
 
 
 def receive_fetch(consumer):
     """Returns the error code and the records."""
-    (partition,) = consumer.receive("01_fetch", 12)["responses"][0]["partitions"]
-    batches = wire.batches(partition["records"] or b"")
-    return partition["error_code"], [record for _, data in batches for record in Batch(data).records()]
+    error, _, data = wire.fetch_result(consumer.receive())
+    return error, [record for batch in read_batches(data) for record in batch.records()]
 
 
 def test_moved_consumer_keeps_its_login_and_gets_every_record(broker, ca, wait_until):

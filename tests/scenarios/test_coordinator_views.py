@@ -3,7 +3,6 @@
 import contextlib
 import json
 import re
-import struct
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -13,6 +12,7 @@ import coordinator_scene as scene
 import harness
 import pytest
 import wire
+from schema_wire import versioned
 
 
 def get(url):
@@ -149,9 +149,10 @@ def test_copy_of_a_directory_and_its_restored_parts(staged_broker, cordwood, sta
 
 def test_ten_thousand_ids_come_in_pages(tmp_path):
     def record(number):
-        # Version 0: producer id, epoch, timeout, state Empty, no partitions, update time, start time.
-        value = struct.pack(">hqhibiqq", 0, number, 0, 60_000, 0, -1, 1_700_000_000_000, -1)
-        return struct.pack(">h", 0) + wire.string(f"id-{number:05}"), value
+        times = {"transaction_last_update_timestamp_ms": 1_700_000_000_000, "transaction_start_timestamp_ms": -1}
+        empty = {"transaction_status": 0, "transaction_partitions": None, "transaction_timeout_ms": 60_000}
+        key = versioned("TransactionLogKey", 0, transactional_id=f"id-{number:05}")
+        return key, versioned("TransactionLogValue", 0, producer_id=number, **empty, **times)
 
     directory = tmp_path / "__transaction_state-0"
     directory.mkdir()

@@ -23,7 +23,8 @@ import harness
 import pytest
 import wire
 from data_model import Cleanup, Model, Outcome, Partition, Topic
-from log_client import CONTROL, HEADER_SIZE, Batch, Client, LogWriter, now_ms
+from log_client import Client, LogWriter, now_ms
+from record_batch import CONTROL, HEADER_SIZE, Batch
 
 SETTINGS = {"offsets.topic.num.partitions": 3, "log.cleaner.enable": "false", "log.initial.task.delay.ms": 3_600_000}
 STRICT_DEFAULTS = "log.retention.bytes=0\nlog.retention.ms=1\nlog.cleanup.policy=compact,delete\n"

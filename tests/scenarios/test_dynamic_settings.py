@@ -1,7 +1,6 @@
 """Dynamic broker settings act while the broker runs and after a restart."""
 
 import contextlib
-import struct
 import time
 
 import wire
@@ -9,9 +8,7 @@ import wire
 
 def alter(connection, key, value):
     """Sets a cluster-wide dynamic setting with IncrementalAlterConfigs v0, or deletes it if `value` is None."""
-    body = struct.pack(">ib", 1, 4) + wire.string("") + struct.pack(">i", 1) + wire.string(key)
-    body += struct.pack(">b", value is None) + wire.string(value) + b"\0"
-    assert struct.unpack(">h", connection.call(44, 0, body)[8:10])[0] == 0
+    assert wire.alter_configs(connection, wire.BROKER, "", {key: value})[0] == 0
 
 
 def served_connections(broker, attempts):
@@ -19,8 +16,8 @@ def served_connections(broker, attempts):
     served = 0
     with contextlib.ExitStack() as stack:
         for _ in range(attempts):
-            with contextlib.suppress(wire.Closed, ConnectionError):
-                stack.enter_context(wire.Connection(broker.port)).call(18, 0, b"")
+            with contextlib.suppress(ConnectionError):
+                stack.enter_context(wire.Connection(broker.port)).call("ApiVersions", 0)
                 served += 1
     return served
 

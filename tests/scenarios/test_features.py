@@ -4,7 +4,6 @@ import contextlib
 import itertools
 import re
 import shutil
-import struct
 import sys
 from pathlib import Path
 from types import SimpleNamespace
@@ -13,8 +12,9 @@ import harness
 import pytest
 import wire
 from api_comparison import api_versions, assert_same, quorum_changes, share_state, telemetry
-from bulk_requests import BulkConnection, error_codes
 from confluent_kafka import ShareConsumer
+from record_batch import Batch, with_valid_crc
+from wire import error_codes
 
 sys.path.insert(0, str(Path(harness.ROOT) / "python"))
 from cordwood import Cluster
@@ -33,7 +33,7 @@ LEVELS_OF_4_4 = {**DEFAULT_LEVELS, "metadata.version": 33, ELR: 1, "share.versio
 
 
 def call(broker, api, version, values):
-    with contextlib.closing(BulkConnection(broker.port)) as connection:
+    with wire.Connection(broker.port) as connection:
         return connection.call(api, version, values)
 
 
@@ -192,11 +192,10 @@ def test_a_directory_from_kafka_storage_keeps_its_levels(oldest_directory, start
 def test_a_directory_from_kafka_4_0_keeps_its_levels(start_broker, tmp_path):
     """Its bootstrap.checkpoint differs from Cordwood's only in the timestamp of the snapshot header."""
     data = shutil.copytree(Path(harness.ROOT, "tests/golden/cordwood-3ac6aae/data"), tmp_path / "data")
-    content = bytearray((data / "bootstrap.checkpoint").read_bytes())
-    end_of_header = 12 + struct.unpack_from(">i", content, 8)[0]
-    struct.pack_into(">q", content, end_of_header - 10, 0)
-    struct.pack_into(">I", content, 17, wire.crc32c(bytes(content[21:end_of_header])))
-    (data / "bootstrap.checkpoint").write_bytes(content)
+    content = (data / "bootstrap.checkpoint").read_bytes()
+    end = Batch(content).size
+    header = with_valid_crc(content[: end - 10] + bytes(8) + content[end - 2 : end])
+    (data / "bootstrap.checkpoint").write_bytes(header + content[end:])
     broker = start_broker()
     assert not join(broker, "share") and not join(broker, "streams")
     assert levels_of(broker) == DEFAULT_LEVELS

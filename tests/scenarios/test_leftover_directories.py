@@ -1,6 +1,5 @@
 """The directory of a deleted partition that is still there after a restart follows log.segment.delete.delay.ms."""
 
-import struct
 from pathlib import Path
 
 import harness
@@ -8,7 +7,6 @@ import pytest
 import wire
 
 DELAY = "log.segment.delete.delay.ms"
-DELETE_TOPICS = 20
 
 
 def check_configured_delay_applies(broker):
@@ -18,7 +16,7 @@ def check_configured_delay_applies(broker):
     with wire.Connection(broker.port) as connection:
         wire.create_topic(connection, "t", 1)
         harness.wait_until(lambda: wire.is_served(connection, "t", 0), "a leader")
-        connection.call(DELETE_TOPICS, 1, struct.pack(">i", 1) + wire.string("t") + struct.pack(">i", 60_000))
+        assert wire.delete_topic(connection, "t") == 0
     harness.wait_until(leftovers, "the renamed directory")
     broker.stop()
     assert leftovers()

@@ -4,14 +4,13 @@ import contextlib
 import gzip
 import random
 import re
-import struct
 import urllib.request
 from pathlib import Path
 
 import harness
 import pytest
 import wire
-from bulk_requests import BulkConnection, decode, frame
+from schema_wire import correlation_of, decode_response
 
 TOPICS = {
     "plain": {"max.message.bytes": "20000"},
@@ -58,15 +57,8 @@ def random_requests(seed, no_records=None, sizes=SMALL_VALUES):
         topic, partition = rng.choice([*TOPICS, "rolling", "missing"]), rng.choice([0, 0, 0, 1, 1, PARTITIONS])
         for _ in range(rng.choice([1, 2, 5, 20])):
             records = random_batch(rng, no_records, sizes)
-            data = [{"name": topic, "partition_data": [{"index": partition, "records": records}]}]
-            encoded = frame("Produce", version, {"acks": acks, "timeout_ms": 30_000, "topic_data": data})
-            requests.append((version, encoded[:8] + struct.pack(">i", len(requests)) + encoded[12:]))
+            requests.append((version, wire.produce_request(topic, partition, records, acks)))
     return requests
-
-
-def acks_of(request):
-    """In all versions, the size, the header and the null transactional id of these requests take 16 bytes."""
-    return struct.unpack_from(">h", request, 16)[0]
 
 
 def play(port, requests, at_a_time):
@@ -78,14 +70,16 @@ def play(port, requests, at_a_time):
                 harness.wait_until(lambda n=name, p=partition: wire.is_served(connection, n, p), "a leader", 60)
         assert wire.produce(connection, "rolling", 0, wire.batch([(None, bytes(1_040_000))])) == (0, 0)
     responses = []
-    with contextlib.closing(BulkConnection(port)) as connection:
+    with wire.Connection(port) as connection:
         for first in range(0, len(requests), at_a_time):
             group = requests[first : first + at_a_time]
-            connection.send(b"".join(encoded for _, encoded in group))
+            connection.send_raw(
+                b"".join(wire.encode_request("Produce", *each, n) for n, each in enumerate(group, first))
+            )
             for version, _ in group:
-                response = connection.receive()
-                assert struct.unpack_from(">i", response) == (len(responses),)
-                responses.append(decode("Produce", version, response))
+                response = connection.receive_frame()
+                assert correlation_of(response) == len(responses)
+                responses.append(decode_response("Produce", version, response))
     return responses
 
 
@@ -124,8 +118,8 @@ def test_pipelining_changes_no_result(start_broker, tmp_path, seed, sizes):
 @pytest.mark.parametrize("size", [100, 60_000])
 def test_nothing_is_written_after_a_failed_request_without_acks(start_broker, size):
     def request(acks, **fields):
-        data = [{"name": "t", "partition_data": [{"records": wire.batch([(None, bytes(size))], **fields)}]}]
-        return frame("Produce", 9, {"acks": acks, "timeout_ms": 30_000, "topic_data": data})
+        records = wire.batch([(None, bytes(size))], **fields)
+        return wire.encode_request("Produce", 9, wire.produce_request("t", 0, records, acks))
 
     port = start_broker().port
     with wire.Connection(port) as other:
@@ -151,6 +145,6 @@ def test_pipelined_requests_get_the_same_offsets_as_from_kafka(start_broker, tmp
     for (_, request), got, wanted in zip(requests, actual, expected, strict=True):
         error = wanted["error_code"]
         # docs/reference/compat.md: an invalid acks takes precedence over malformed records.
-        if error == INVALID_RECORD and acks_of(request) not in (1, -1):
+        if error == INVALID_RECORD and request["acks"] not in (1, -1):
             error = INVALID_REQUIRED_ACKS
         assert (got["error_code"], got["base_offset"]) == (error, wanted["base_offset"])

@@ -4,37 +4,32 @@ import json
 import os
 import re
 import shutil
-import struct
+import uuid
 import zipfile
 from pathlib import Path
 
 import harness
 import pytest
 import wire
+from record_batch import next_batch
+from schema_wire import metadata_record
 
 METADATA_LOG = "__cluster_metadata-0/00000000000000000000.log"
 TOPIC = "g.first"
 
 
-def compact(text):
-    return bytes([len(text) + 1]) + text.encode()
-
-
-def metadata_record(record_id, fields, version=0):
-    return bytes([1, record_id, version]) + fields + b"\0"
-
-
 def topic_setting(key, value):
-    return metadata_record(4, b"\x02" + compact(TOPIC) + compact(key) + compact(value))
+    return metadata_record("Config", 0, resource_type=wire.TOPIC, resource_name=TOPIC, name=key, value=value)
 
 
 def feature_level(name, level):
-    return metadata_record(12, compact(name) + struct.pack(">h", level))
+    return metadata_record("FeatureLevel", 0, name=name, feature_level=level)
 
 
 def deny_all_acl(number):
-    fields = bytes([number] * 16) + b"\x02" + compact("secret") + b"\x03" + compact("User:*") + compact("*")
-    return metadata_record(18, fields + b"\x02\x02")
+    resource = {"resource_type": 2, "resource_name": "secret", "pattern_type": 3}
+    denial = {"principal": "User:*", "host": "*", "operation": 2, "permission_type": 2}
+    return metadata_record("AccessControlEntry", 0, id=uuid.UUID(bytes=bytes([number] * 16)), **resource, **denial)
 
 
 def append_metadata(directory, *records):
@@ -44,11 +39,7 @@ def append_metadata(directory, *records):
 
 def append_batch(path, records):
     log = path.read_bytes()
-    base_offset, last = list(wire.batches(log))[-1]
-    (epoch,) = struct.unpack_from(">i", last, 12)
-    (last_delta,) = struct.unpack_from(">i", last, 23)
-    batch = wire.batch(records, base_offset=base_offset + last_delta + 1, leader_epoch=epoch)
-    path.write_bytes(log + batch)
+    path.write_bytes(log + next_batch(log, records))
 
 
 def separate_metadata(data):
@@ -87,8 +78,8 @@ UNSAFE_METADATA = {
     "tiered topic": (topic_setting("remote.storage.enable", "true"), f"for 1 topic: {TOPIC}"),
     "feature level": (feature_level("metadata.version", 99), "metadata.version at level 99"),
     "unknown feature": (feature_level("future.version", 1), "future.version at level 1"),
-    "record type": (metadata_record(99, b""), "record id 99"),
-    "record version": (metadata_record(20, b"", version=7), "NoOpRecord version 7"),
+    "record type": (bytes([1, 99, 0, 0]), "record id 99"),
+    "record version": (metadata_record("NoOp", 7), "NoOpRecord version 7"),
     "retention value": (topic_setting("retention.ms", "forever"), "retention.ms=forever"),
 }
 

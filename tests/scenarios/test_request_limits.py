@@ -1,6 +1,5 @@
 """A request costs at most what docs/reference/limits.md says. Each broker has one loop and 1 GiB of address space."""
 
-import contextlib
 import itertools
 import re
 import resource
@@ -13,7 +12,8 @@ from pathlib import Path
 import harness
 import pytest
 import wire
-from bulk_requests import MARK, MARK_ID, MARK_INT, BulkConnection, Many, decode, error_codes, frame, messages
+from bulk_requests import MARK, MARK_ID, MARK_INT, Many, with_unknown_tags
+from schema_wire import MESSAGES, decode_response, encode_request, error_codes, varint
 
 MIB = 1 << 20
 REQUEST_TIMED_OUT = 7
@@ -24,11 +24,10 @@ INVALID_RECORD = 87
 
 MAX_ENTRIES = {
     api: int(entries.replace(",", ""))
-    for api, entries in re.findall(
-        r"^\| (\w+) \| ([\d,]+) \|.*\| `INVALID_REQUEST` \|$",
-        Path(harness.ROOT, "docs/reference/limits.md").read_text(),
-        re.MULTILINE,
+    for entries, apis in re.findall(
+        r"^\| ([\d,]+) \| \S+ \| (.*) \|$", Path(harness.ROOT, "docs/reference/limits.md").read_text(), re.MULTILINE
     )
+    for api in apis.split(", ")
 }
 
 
@@ -38,8 +37,8 @@ class LimitedBroker:
     def __init__(self, broker):
         self.broker = broker
         assert resource.prlimit(broker.process.pid, resource.RLIMIT_AS)[0] == 1024 * MIB
-        self.connection = BulkConnection(broker.port)
-        self.bystander = BulkConnection(broker.port)
+        self.connection = wire.Connection(broker.port, 300)
+        self.bystander = wire.Connection(broker.port, 300)
         self.call = self.connection.call
         self.topic_id = self.create_topic("t", 10)
         self.call("FindCoordinator", 0, {"key": "g"})
@@ -47,9 +46,7 @@ class LimitedBroker:
         self.call("FindCoordinator", 1, {"key": "t", "key_type": 1})
 
     def create_topic(self, name, partitions, configs=None):
-        topic = {"name": name, "num_partitions": partitions, "replication_factor": 1}
-        topic["configs"] = [{"name": key, "value": value} for key, value in (configs or {}).items()]
-        created = self.call("CreateTopics", 7, {"topics": [topic]})
+        created = self.call("CreateTopics", 7, wire.create_topics_request([name], partitions, configs))
         assert not error_codes(created)
         return created["topics"][0]["topic_id"]
 
@@ -59,19 +56,18 @@ class LimitedBroker:
 
     def exchange(self, request):
         """Returns the response to `request`. Another connection must be served before that response is read."""
-        self.connection.send(request)
+        self.connection.send_raw(request)
         try:
             assert self.bystander.call("ApiVersions", 0, {})["api_keys"]
-            response = self.connection.receive()
-        except (TypeError, ConnectionError):
-            response = None
-        assert response is not None, f"no response; the broker wrote:\n{self.broker.output()[-2000:]}"
-        return response
+            return self.connection.receive_frame()
+        except wire.Closed:
+            pytest.fail(f"no response; the broker wrote:\n{self.broker.output()[-2000:]}")
 
-    def assert_rejects(self, api, version, values, **options):
-        response = self.exchange(frame(api, version, values, **options))
+    def assert_rejects(self, api, version, values, unknown_tags=0):
+        request = encode_request(api, version, values)
+        response = self.exchange(with_unknown_tags(request, unknown_tags) if unknown_tags else request)
         assert len(response) < 70_000, "a rejection repeats at most two names"
-        decoded = decode(api, version, response)
+        decoded = decode_response(api, version, response)
         assert error_codes(decoded) == {INVALID_REQUEST}
         return decoded
 
@@ -138,7 +134,7 @@ class Filler:
 
     def __init__(self, limited, api, version, name=None):
         self.version = version
-        self.body = messages()[api, "request"].body
+        self.body = MESSAGES["request", api].body
         self.name = name
         self.usual = {"acks": 1, "timeout_ms": 30_000, "session_timeout_ms": 30_000, "resource_type": 2}
         self.usual |= {"resource_types": 2, "client_software_name": "a", "client_software_version": "1"}
@@ -181,12 +177,12 @@ class Filler:
 
 
 def versions_of(api):
-    request = messages()[api, "request"]
+    request = MESSAGES["request", api]
     return range(request.first, request.last + 1)
 
 
 def paths_of(api, version):
-    return list(array_paths(messages()[api, "request"].body, version))
+    return list(array_paths(MESSAGES["request", api].body, version))
 
 
 def cases_at_the_limit():
@@ -205,7 +201,7 @@ def cases_at_the_limit():
 def test_every_served_api_has_a_documented_limit(start_limited):
     limited = start_limited(**{"cordwood.client.metrics.log": "true"})
     served = {entry["api_key"] for entry in limited.call("ApiVersions", 0, {})["api_keys"]}
-    assert served == {messages()[api, "request"].number for api in MAX_ENTRIES}
+    assert served == {MESSAGES["request", api].number for api in MAX_ENTRIES}
 
 
 @pytest.mark.parametrize("versions", ["oldest and newest", pytest.param("all", marks=pytest.mark.long)])
@@ -237,11 +233,11 @@ def test_a_long_name_counts_for_each_entry_below_it(limited):
 
 def request_at_the_limit(limited, api, version, path, distinct):
     """Distinct entries also get names that come close to the limit on text."""
-    structures = [messages()[api, "request"].body] + [field.struct for field in path if field.struct]
+    structures = [MESSAGES["request", api].body] + [field.struct for field in path if field.struct]
     strings = sum(field.base == "string" for structure in structures for field in fields_of(structure, version))
     long_name = "n" * min(32 * MIB // MAX_ENTRIES[api] // max(strings, 1) - 10, 32_000)
     filler = Filler(limited, api, version, long_name if distinct else None)
-    return frame(api, version, filler.request(path, MAX_ENTRIES[api], distinct))
+    return encode_request(api, version, filler.request(path, MAX_ENTRIES[api], distinct))
 
 
 @pytest.mark.parametrize(("api", "version", "path", "distinct"), list(cases_at_the_limit()))
@@ -255,9 +251,9 @@ def test_large_requests_of_several_connections_take_turns(limited):
     request = request_at_the_limit(limited, "CreateTopics", 7, paths_of("CreateTopics", 7)[0], distinct=True)
 
     def call(_):
-        with contextlib.closing(BulkConnection(limited.broker.port)) as connection:
-            connection.send(request)
-            return len(connection.receive())
+        with wire.Connection(limited.broker.port, 300) as connection:
+            connection.send_raw(request)
+            return len(connection.receive_frame())
 
     with ThreadPoolExecutor(4) as pool:
         assert min(pool.map(call, range(4))) > len(request)
@@ -270,8 +266,8 @@ def test_ten_times_the_entries_cost_about_ten_times_as_much(limited, api):
     for path in paths_of(api, version):
         for distinct in (False, True):
             print([field.name for field in path], distinct)
-            usual_size, usual_cpu = limited.cost(frame(api, version, filler.request(path, 2_000, distinct)))
-            size, cpu = limited.cost(frame(api, version, filler.request(path, 20_000, distinct)))
+            usual_size, usual_cpu = limited.cost(encode_request(api, version, filler.request(path, 2_000, distinct)))
+            size, cpu = limited.cost(encode_request(api, version, filler.request(path, 20_000, distinct)))
             assert size <= 15 * usual_size  # An error message may differ between the two.
             # A quadratic loop costs a hundred times as much. Caches and page faults add to a linear one.
             assert cpu <= 35 * usual_cpu + 0.02
@@ -296,9 +292,9 @@ def test_describing_one_broker_many_times_is_rejected(limited):
 
 def test_ten_thousand_topics_are_described_off_the_event_loop(limited):
     topic = {"resource_type": 2, "resource_name": "t", "configuration_keys": None}
-    one = limited.exchange(frame("DescribeConfigs", 3, {"resources": [topic], "include_synonyms": True}))
+    one = limited.exchange(encode_request("DescribeConfigs", 3, {"resources": [topic], "include_synonyms": True}))
     response = limited.exchange(
-        frame("DescribeConfigs", 3, {"resources": Many(topic, 10_000), "include_synonyms": True})
+        encode_request("DescribeConfigs", 3, {"resources": Many(topic, 10_000), "include_synonyms": True})
     )
     assert response == one[:8] + struct.pack(">i", 10_000) + one[12:] * 10_000
     assert limited.cpu_seconds("net-") < limited.cpu_seconds("request-worker")
@@ -318,7 +314,7 @@ def test_describing_one_large_group_many_times_is_rejected(limited):
     assert not error_codes(
         limited.call("SyncGroup", 2, {"group_id": "large", "generation_id": 1, "member_id": joined["member_id"]})
     )
-    assert len(limited.exchange(frame("DescribeGroups", 5, {"groups": Many("large", 10)}))) > 5_000_000
+    assert len(limited.exchange(encode_request("DescribeGroups", 5, {"groups": Many("large", 10)}))) > 5_000_000
     limited.assert_rejects("DescribeGroups", 5, {"groups": Many("large", 10_000)})
 
 
@@ -331,7 +327,7 @@ def test_describing_the_producers_of_one_partition_many_times_is_rejected(limite
 
 def test_one_metadata_request_creates_a_limited_number_of_topics(start_limited):
     limited = start_limited(**{"auto.create.topics.enable": "true"})
-    limited.exchange(frame("Metadata", 12, {"topics": Many({"name": MARK}, 100_000, distinct=True)}))
+    limited.exchange(encode_request("Metadata", 12, {"topics": Many({"name": MARK}, 100_000, distinct=True)}))
     limited.create_topic("last", 1)  # The controller takes its work in order.
     assert len(limited.call("Metadata", 1, {"topics": None})["topics"]) == 1_000 + 4
 
@@ -342,14 +338,16 @@ def test_one_metadata_request_creates_a_limited_number_of_topics(start_limited):
 def produce(limited, topic, batches):
     partitions = [{"index": index, "records": batch} for index, batch in enumerate(batches)]
     request = {"acks": 1, "topic_data": [{"name": topic, "partition_data": partitions}]}
-    return decode("Produce", 9, limited.exchange(frame("Produce", 9, request)))["responses"][0]["partition_responses"]
+    return decode_response("Produce", 9, limited.exchange(encode_request("Produce", 9, request)))["responses"][0][
+        "partition_responses"
+    ]
 
 
 def zstd_batch_of_zeros(mib):
     """Returns a batch of a few KiB with one record, whose value is `mib` MiB of zeros."""
     value_size, block_size = mib * MIB, 128 * 1024
-    fields = b"\0\0\0" + wire.varint(-1) + wire.varint(value_size)
-    head = wire.varint(len(fields) + value_size + 1) + fields
+    fields = b"\0\0\0" + varint(-1) + varint(value_size)
+    head = varint(len(fields) + value_size + 1) + fields
 
     def block(kind, size, content, last=0):
         return (size << 3 | kind << 1 | last).to_bytes(3, "little") + content
@@ -391,8 +389,8 @@ def test_address_space_of_one_large_request_is_available_to_the_next(limited):
 
 def test_a_record_with_millions_of_headers_is_rejected(limited):
     headers = 25_000_000
-    record = b"\0\0\0\1\1" + wire.varint(headers) + b"\0\1" * headers
-    batch = wire.batch([1], payload=zlib.compress(wire.varint(len(record)) + record, 1, wbits=31), attributes=1)
+    record = b"\0\0\0\1\1" + varint(headers) + b"\0\1" * headers
+    batch = wire.batch([1], payload=zlib.compress(varint(len(record)) + record, 1, wbits=31), attributes=1)
     assert produce(limited, "t", [batch])[0]["error_code"] == INVALID_RECORD
 
 
@@ -408,8 +406,8 @@ def test_a_produce_response_lists_a_limited_number_of_invalid_records(limited):
 
 def test_an_oversized_produce_request_without_acks_closes_its_connection(limited):
     topics = [{"name": "t", "partition_data": Many({}, MAX_ENTRIES["Produce"])}]
-    limited.connection.send(frame("Produce", 9, {"acks": 0, "topic_data": topics}))
-    assert limited.connection.receive() is None
+    limited.connection.send("Produce", 9, {"acks": 0, "topic_data": topics})
+    assert limited.connection.is_closed()
     assert "The Produce request was rejected" in limited.broker.output()
 
 
@@ -420,7 +418,7 @@ def fetch_in_session(limited, topic, partitions, session_id=0, epoch=0):
     """Returns the error code and the session id of the response."""
     topics = [{"topic": topic, "partitions": Many({"partition": MARK_INT}, partitions, distinct=True)}]
     request = {"session_id": session_id, "session_epoch": epoch, "topics": topics}
-    return struct.unpack_from(">hi", limited.exchange(frame("Fetch", 11, request)), 8)
+    return struct.unpack_from(">hi", limited.exchange(encode_request("Fetch", 11, request)), 8)
 
 
 def test_a_fetch_session_cannot_outgrow_a_request(limited):

@@ -24,10 +24,10 @@ def test_requests_are_timed_and_their_errors_counted(start_broker):
         wire.create_topic(connection, "orders")
         wire.produce(connection, "orders", 0, batch)
         wire.produce(connection, "orders", 7, batch)
-        connection.send(wire.request(0, 7, wire.produce_body("orders", 0, batch, acks=0)))
+        connection.send_raw(wire.encode_request("Produce", 7, wire.produce_request("orders", 0, batch, acks=0)))
         # There is nothing at offset 2, so this fetch waits for its whole timeout.
         assert wire.fetch(connection, "orders", 0, 2, max_wait=150) == (0, 2, b"")
-        connection.send(wire.request(999, 0, b""))
+        connection.send_raw(wire.raw_request(999, 0, b""))
         assert connection.is_closed()
 
     metrics = scrape(broker)

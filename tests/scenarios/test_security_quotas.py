@@ -6,13 +6,14 @@ on the time, or they use windows and rates under which nothing is forgotten or r
 
 import contextlib
 import math
-import struct
 import time
 
 import harness
 import pytest
 import wire
-from sequences.connection import Connection, coder, poll
+from harness import wait_until
+from schema_wire import decode_response
+from sequences.connection import Connection
 
 LONG_WINDOWS = {"quota.window.size.seconds": "1000"}
 THROTTLING_QUOTA_EXCEEDED = 89
@@ -31,13 +32,11 @@ def change(parts, **values):
 
 def produce_request(topic, size, acks=1):
     records = wire.batch([(None, b"x" * size)], base_timestamp=int(time.time() * 1000))
-    partitions = [{"index": 0, "records": records}]
-    return {"acks": acks, "timeout_ms": 60_000, "topic_data": [{"name": topic, "partition_data": partitions}]}
+    return {**wire.produce_request(topic, 0, records, acks), "timeout_ms": 60_000}
 
 
 def fetch_request(topic, offset=0, **fields):
-    partitions = [{"partition": 0, "fetch_offset": offset, "partition_max_bytes": 1 << 20}]
-    return {"max_bytes": 1 << 20, "topics": [{"topic": topic, "partitions": partitions}], **fields}
+    return {**wire.fetch_request(topic, 0, offset, min_bytes=0), **fields}
 
 
 def records_in(response):
@@ -79,7 +78,7 @@ class Server:
     def add_topic(self, name, *sizes):
         with wire.Connection(self.port) as connection:
             wire.create_topic(connection, name)
-            poll(lambda: wire.is_served(connection, name, 0), f"a leader for {name}")
+            wait_until(lambda: wire.is_served(connection, name, 0), f"a leader for {name}")
         for size in sizes:
             self.produce(ADMIN, name, size)
 
@@ -99,12 +98,6 @@ class Server:
         return {topic["name"]: topic["error_code"] for topic in response["topics"]}
 
 
-def frame(api, version, request, client):
-    writer = coder("request", api, version)
-    data = wire.request(writer.message.number, version, writer.encode(request), client=client)
-    return struct.pack(">i", len(data)) + data
-
-
 def test_a_produce_over_quota_is_stored_and_mutes_its_connection(start_broker):
     server = Server(start_broker().port)
     server.add_topic("t")
@@ -112,13 +105,13 @@ def test_a_produce_over_quota_is_stored_and_mutes_its_connection(start_broker):
     assert server.produce("within", "t", 9000) == 0
 
     # At 1,000 bytes per second, each byte beyond the first 10,000 costs a millisecond.
-    request = frame("Produce", 8, produce_request("t", 10_200), "over")
+    request = wire.encode_request("Produce", 8, produce_request("t", 10_200), client="over")
     with wire.Connection(server.port) as connection:
         sent = time.monotonic()
-        connection.send_raw(request + frame("ApiVersions", 0, {}, "over"))
-        (pause,) = struct.unpack(">i", connection.receive()[1][-4:])
+        connection.send_raw(request + wire.encode_request("ApiVersions", 0, {}, client="over"))
+        pause = decode_response("Produce", 8, connection.receive_frame())["throttle_time_ms"]
         assert pause == len(request) - 4 - 10_000
-        connection.receive()
+        connection.receive_frame()
         assert time.monotonic() - sent >= pause / 1000
     assert server.end_offset("t") == 2
 
@@ -130,10 +123,13 @@ def test_requests_sent_behind_a_throttled_produce_wait(start_broker):
         topic = f"acks{acks}"
         server.add_topic(topic)
         # The requests arrive in one segment, so the broker could write them together.
-        requests = [frame("Produce", 8, produce_request(topic, size, acks), topic) for size in (100, 15_000, 100)]
+        requests = [
+            wire.encode_request("Produce", 8, produce_request(topic, size, acks), client=topic)
+            for size in (100, 15_000, 100)
+        ]
         with wire.Connection(server.port) as connection:
             connection.send_raw(b"".join(requests))
-            poll(lambda topic=topic: server.end_offset(topic) >= 2, "the throttled request")
+            wait_until(lambda topic=topic: server.end_offset(topic) >= 2, "the throttled request")
             assert server.end_offset(topic) == 2
             # Another connection of the client is served, and shares the count.
             assert server.produce(topic, topic, 1) > 0
@@ -359,7 +355,7 @@ def observe_mutations(server):
     seen = {name: outcome(step()) for name, step in steps.items()}
     seen["automatic"] = server.topics("strict", ["rejected"])
     server.topics(ADMIN, ["created"])
-    poll(lambda: "created" in server.topics(), "the automatic creation")
+    wait_until(lambda: "created" in server.topics(), "the automatic creation")
     seen["topics"] = sorted(server.topics())
     return seen
 

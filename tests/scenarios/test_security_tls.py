@@ -16,7 +16,6 @@ import pytest
 import wire
 from security_keys import authority, password, prefixed
 
-API_VERSIONS, DESCRIBE_ACLS, INCREMENTAL_ALTER_CONFIGS, ALTER_CLIENT_QUOTAS = 18, 29, 44, 49
 CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST = 31, 42
 STORES = ["PEM", "INLINE", "JKS", "PKCS12", "LEGACY_PKCS12"]
 PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule"
@@ -28,14 +27,14 @@ class TlsConnection(wire.Connection):
         self.socket = context.wrap_socket(self.socket, server_hostname="localhost")
 
     def works(self):
-        return self.call(API_VERSIONS, 0, b"")[:2] == b"\0\0"
+        return self.call("ApiVersions", 0)["error_code"] == 0
 
     def certificate(self):
         return self.socket.getpeercert(binary_form=True)
 
     def is_super_user(self):
-        any_acl = b"\1" + wire.string(None) + b"\1" + wire.string(None) * 2 + b"\1\1"
-        (error,) = struct.unpack(">h", self.call(DESCRIBE_ACLS, 1, any_acl)[4:6])
+        any_acl = {"resource_type_filter": 1, "pattern_type_filter": 1, "operation": 1, "permission_type": 1}
+        error = self.call("DescribeAcls", 1, any_acl)["error_code"]
         assert error in (0, CLUSTER_AUTHORIZATION_FAILED)
         return error == 0
 
@@ -77,9 +76,7 @@ def client_hello(context):
 
 def alter(connection, settings, broker_id="1"):
     """Returns the error code of IncrementalAlterConfigs v0."""
-    body = struct.pack(">ib", 1, 4) + wire.string(broker_id) + struct.pack(">i", len(settings))
-    body += b"".join(wire.string(key) + b"\0" + wire.string(value) for key, value in settings.items()) + b"\0"
-    return struct.unpack(">h", connection.call(INCREMENTAL_ALTER_CONFIGS, 0, body)[8:10])[0]
+    return wire.alter_configs(connection, wire.BROKER, broker_id, settings)[0]
 
 
 @pytest.fixture(scope="module")
@@ -187,7 +184,7 @@ def test_principals(shared, ca, dave):
 
 def test_the_wrong_protocol_is_closed(shared, ca):
     with wire.Connection(port_of(shared, "PEM")) as plain:
-        plain.send(wire.request(API_VERSIONS, 0, b""))
+        plain.send("ApiVersions", 0, {})
         assert read_to_end(plain.socket) == bytes.fromhex("15030300020250")
     with wire.Connection(shared.port) as plain:
         plain.send_raw(client_hello(ca.client_context()))
@@ -295,19 +292,19 @@ def test_dynamic_connection_quotas(start_broker, wait_until):
 
     def is_served(port):
         with wire.Connection(port) as connection:
-            connection.send(wire.request(API_VERSIONS, 0, b""))
-            return not connection.is_closed()
+            return not connection.is_closed(after=wire.encode_request("ApiVersions", 0, {}))
 
     def set_address_rate(rate, *, remove=False):
-        body = struct.pack(">ii", 1, 1) + wire.string("ip") + wire.string("127.0.0.1") + struct.pack(">i", 1)
-        body += wire.string("connection_creation_rate") + struct.pack(">d??", rate, remove, False)
-        assert admin.call(ALTER_CLIENT_QUOTAS, 0, body)[8:10] == b"\0\0"
+        entity = [{"entity_type": "ip", "entity_name": "127.0.0.1"}]
+        ops = [{"key": "connection_creation_rate", "value": rate, "remove": remove}]
+        response = admin.call("AlterClientQuotas", 0, entries=[{"entity": entity, "ops": ops}])
+        assert wire.only(response, "entries")["error_code"] == 0
 
     with wire.Connection(broker.port) as admin:
         assert alter(admin, {"listener.name.clients.max.connections": "1"}) == 0
         with wire.Connection(clients) as first, wire.Connection(clients) as second:
-            first.call(API_VERSIONS, 0, b"")
-            second.send(wire.request(API_VERSIONS, 0, b""))
+            first.call("ApiVersions", 0)
+            second.send("ApiVersions", 0, {})
             wait_until(lambda: "CLIENTS has stopped accepting" in broker.output(), "the limit of the listener")
             assert is_served(broker.port)
             assert alter(admin, {"listener.name.clients.max.connections": "100"}) == 0

@@ -1,7 +1,6 @@
 """kafka-transactions and the transactions of kafka-producer-perf-test, against a running broker."""
 
 import json
-import struct
 
 import confluent_kafka
 import pytest
@@ -103,8 +102,8 @@ def test_a_hanging_transaction_is_found_and_aborted(start_broker, tool):
         [(None, b"stray")], attributes=TRANSACTIONAL, producer_id=4242, producer_epoch=0, base_sequence=0
     )
     with wire.Connection(broker.port) as connection:
-        response = connection.call(0, 7, wire.produce_body("t", 0, stray, acks=-1, transactional_id="gone"))
-        assert struct.unpack_from(">hq", response, 15) == (0, 0)
+        response = connection.call("Produce", 7, wire.produce_request("t", 0, stray, acks=-1, transactional_id="gone"))
+        assert wire.produce_result(response) == (0, 0)
         assert wire.produce(connection, "t", 0, wire.batch([(None, b"held back")])) == (0, 1)
     broker.kill()
     broker = start_broker()

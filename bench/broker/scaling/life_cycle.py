@@ -6,7 +6,6 @@ A start counts from exec until every partition has returned its end offset, whic
 import contextlib
 import functools
 import shutil
-import struct
 import time
 from collections.abc import Callable, Iterator
 
@@ -24,7 +23,6 @@ CRASH = "scaling/start-crash"
 RESTART = "scaling/start-restart"
 PARTITIONS = 10_000
 SMOKE_PARTITIONS = 100
-PRODUCE = 0
 # As long as the interval of the high watermark checkpoint, the most expensive of the frequent tasks.
 IDLE_SECONDS = 5
 MAX_START_SECONDS = 2
@@ -55,17 +53,22 @@ class LargeBroker:
     def create_topic(self) -> None:
         self._topic = self._peer.create_topic(self._partitions)
 
-    def produce(self) -> None:
-        """An idempotent producer writes one record to each partition."""
+    def produce(self) -> float:
+        """An idempotent producer writes one record to each partition. Returns the seconds, without the encoding."""
         now = int(time.time() * 1000)
         batch = wire.batch([(None, bytes(100))], now, producer_id=1, producer_epoch=0, base_sequence=self._end_offset)
-        body = wire.string(None) + struct.pack(">hii", -1, TIMEOUT_SECONDS * 1000, 1)
-        body += wire.string(self._topic) + struct.pack(">i", self._partitions)
-        body += b"".join(struct.pack(">ii", partition, len(batch)) + batch for partition in range(self._partitions))
+        data = [{"index": index, "records": batch} for index in range(self._partitions)]
+        topics = [{"name": self._topic, "partition_data": data}]
+        request = wire.encode_request(
+            "Produce", 7, {"acks": -1, "timeout_ms": TIMEOUT_SECONDS * 1000, "topic_data": topics}
+        )
+        began = time.monotonic()
         with wire.Connection(self._peer.port, TIMEOUT_SECONDS) as connection:
-            connection.call(PRODUCE, 7, body)
+            connection.send_raw(request)
+            connection.receive_frame()
         self._end_offset += 1
         self._check_end_offsets()
+        return time.monotonic() - began
 
     def kill(self) -> None:
         self._peer.server.kill()
@@ -111,7 +114,7 @@ def first_crash(session: Session, name: str) -> Figures:
         broker.produce()
         broker.kill()
         figures["start_after_kill_s"] = timed(broker.start)
-        figures["first_produce_s"] = timed(broker.produce)
+        figures["first_produce_s"] = broker.produce()
         return figures
 
 

@@ -56,7 +56,7 @@ def sasl_authenticate(turn):
 @row("ApiVersions", never_denied=True)
 def api_versions(turn):
     request = {"client_software_name": "matrix", "client_software_version": "1"}
-    response = turn.world.connection(turn.principal).wire.call("18_api_versions", turn.version, request)
+    response = turn.world.connection(turn.principal).wire.call("ApiVersions", turn.version, request)
     # Kafka has more APIs, so the list is compared with the one that a super user gets.
     is_complete = response["api_keys"] == turn.world.api_versions(request)["api_keys"]
     turn.record("all", {"error_code": response["error_code"], "is_complete": is_complete})

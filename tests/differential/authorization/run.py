@@ -14,8 +14,9 @@ ROOT = Path(__file__).resolve().parents[3]
 sys.path[:1] = [str(ROOT / folder) for folder in ("tests/differential", "tests/e2e", "tools")]
 
 import harness  # noqa: E402
+from schema_wire import MESSAGES  # noqa: E402
 from sequences.brokers import LONG_LOCK_MS  # noqa: E402
-from sequences.connection import Connection, schemas  # noqa: E402
+from sequences.connection import Connection  # noqa: E402
 
 from authorization import (  # noqa: E402, F401
     cluster_rows,
@@ -105,7 +106,7 @@ def create_broker(product, folder, principals, password):
 
 def served_versions(port):
     """Maps the name of each API that the broker advertises to its versions."""
-    requests = {message.number: message for (kind, _), message in schemas().items() if kind == "request"}
+    requests = {message.number: message for (kind, _), message in MESSAGES.items() if kind == "request"}
     with contextlib.closing(Connection(port)) as connection:
         advertised = connection.call("ApiVersions", 0)["api_keys"]
     # Produce is advertised from version 0, but the schema has only the versions that are accepted.

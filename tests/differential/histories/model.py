@@ -2,26 +2,22 @@
 partition log would give. What depends on segments (how far one read goes) or was decided elsewhere (whether a producer is
 refused) it takes from the answer; after damage or compaction it has nothing more to say.
 """
+import os
 import re
-import struct
+import sys
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "e2e"))
+import record_batch  # noqa: E402
 
 
 class Batch:
-    def __init__(self, raw, base, epoch, times, is_stored_as_it_is):
-        delta, self.pid = struct.unpack(">i", raw[23:27])[0], struct.unpack(">q", raw[43:51])[0]
-        attributes = struct.unpack(">h", raw[21:23])[0]
+    def __init__(self, header, base, epoch, times, is_stored_as_it_is):
+        delta, self.pid, attributes = header.last_offset - header.base_offset, header.producer_id, header.attributes
         self.base, self.last, self.epoch = base, base + delta, epoch
-        self.size = len(raw) if is_stored_as_it_is else None  # known from the first read on
+        self.size = header.size if is_stored_as_it_is else None  # known from the first read on
         self.transactional, self.control = bool(attributes & 0x10), bool(attributes & 0x20)
         step = delta // max(1, len(times) - 1)
         self.times = {base + i * step: time for i, time in enumerate(times)}
-
-
-def batches_in(raw):
-    while raw:
-        size = 12 + struct.unpack(">i", raw[8:12])[0]
-        yield raw[:size]
-        raw = raw[size:]
 
 
 class Log:
@@ -50,8 +46,8 @@ class Log:
         epoch = int(re.search(r" epoch=(\d+)", line)[1])
         follower = line.startswith("follow")
         recompressed = self.recompresses and line.startswith("append")
-        batches = [Batch(each, struct.unpack(">q", each[:8])[0] if follower else self.end, epoch, self.times_of(line),
-                         not recompressed) for each in batches_in(raw)]
+        batches = [Batch(each, each.base_offset if follower else self.end, epoch, self.times_of(line),
+                         not recompressed) for each in record_batch.read_batches(raw)]
         base, last = batches[0].base, batches[-1].last
         if not told:
             # A refused append has named its epoch all the same, unless it was refused for what it is.

@@ -11,8 +11,8 @@ import urllib.request
 
 import wire
 from applications import LIBRDKAFKA_SETTINGS
-from bulk_requests import BulkConnection, decode, error_codes, frame
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from wire import error_codes
 
 from soak.records import check_partition, check_transactions, transaction_values
 
@@ -24,10 +24,8 @@ def now_ms():
 
 
 def create_topic(port, name, partitions, configs):
-    entries = [{"name": key, "value": str(value)} for key, value in configs.items()]
-    topic = {"name": name, "num_partitions": partitions, "replication_factor": 1, "configs": entries}
-    with contextlib.closing(BulkConnection(port)) as connection:
-        assert not error_codes(connection.call("CreateTopics", 7, {"topics": [topic]}))
+    with wire.Connection(port) as connection:
+        wire.create_topic(connection, name, partitions, configs)
 
 
 def content(message):
@@ -269,9 +267,9 @@ class Churn(Client):
     def step(self):
         number = next(self._numbers)
         # These fail while the broker restarts. audit() makes sure that none fails always.
-        with contextlib.suppress(OSError, wire.Closed), wire.Connection(self.port) as connection:
+        with contextlib.suppress(OSError), wire.Connection(self.port, client=f"visitor-{number:020}") as connection:
             visit = self._visits[number % len(self._visits)]
-            self.successes[visit.__name__] += not visit(connection, f"visitor-{number:020}")
+            self.successes[visit.__name__] += not visit(connection, connection.client)
             self.progress += 1
             if number % 2:
                 connection.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # reset
@@ -284,15 +282,6 @@ class Churn(Client):
         with direct.open(f"http://127.0.0.1:{self._http_port}/metrics", timeout=TIMEOUT_SECONDS) as response:
             assert b"cordwood_build_info" in response.read()
 
-    @staticmethod
-    def _send(connection, name, api, version, values):
-        request = frame(api, version, values)[4:]
-        connection.send(request[:8] + wire.string(name) + request[10:])
-
-    def _call(self, connection, name, api, version, values):
-        self._send(connection, name, api, version, values)
-        return decode(api, version, bytes(4) + connection.receive()[1])
-
     # Each visit returns the error codes that it did not expect.
 
     def _send_half_a_request(self, connection, _name):
@@ -300,42 +289,42 @@ class Churn(Client):
 
     def _abandon_waiting_fetch(self, connection, name):
         topics = [{"topic": self.name, "partitions": [{"partition": 1, "partition_max_bytes": 1000}]}]
-        opened = self._call(connection, name, "Fetch", 12, {"session_epoch": 0, "topics": topics})
+        opened = connection.call("Fetch", 12, {"session_epoch": 0, "topics": topics})
         session = {"session_id": opened["session_id"], "session_epoch": 1} if opened["session_id"] else {}
-        self._send(connection, name, "Fetch", 12, {"max_wait_ms": 500, "min_bytes": 1, "topics": topics, **session})
+        connection.send("Fetch", 12, {"max_wait_ms": 500, "min_bytes": 1, "topics": topics, **session})
         return error_codes(opened)
 
     def _produce_with_new_producer_id(self, connection, name):
-        identity = self._call(connection, name, "InitProducerId", 4, {})
+        identity = connection.call("InitProducerId", 4, {})
         batch = wire.batch([(None, b"v")], now_ms(), 0, identity["producer_id"], identity["producer_epoch"], 0)
         request = {"acks": -1, "topic_data": [{"name": self.name, "partition_data": [{"records": batch}]}]}
-        return error_codes(identity) or error_codes(self._call(connection, name, "Produce", 9, request))
+        return error_codes(identity) or error_codes(connection.call("Produce", 9, request))
 
     def _commit_for_new_group(self, connection, name):
         topics = [{"name": self.name, "partitions": [{"committed_offset": 1}]}]
-        return error_codes(self._call(connection, name, "OffsetCommit", 8, {"group_id": name, "topics": topics}))
+        return error_codes(connection.call("OffsetCommit", 8, {"group_id": name, "topics": topics}))
 
     def _use_new_transactional_id(self, connection, name):
         request = {"transactional_id": name, "transaction_timeout_ms": 5000}
-        return error_codes(self._call(connection, name, "InitProducerId", 4, request))
+        return error_codes(connection.call("InitProducerId", 4, request))
 
     def _abandon_large_response(self, connection, name):
         error, _, offset = wire.list_offset(connection, "by-size", 0, -2)
         topics = [{"topic": "by-size", "partitions": [{"fetch_offset": offset, "partition_max_bytes": 1 << 20}]}]
-        self._send(connection, name, "Fetch", 12, {"topics": topics})
+        connection.send("Fetch", 12, {"topics": topics})
         connection.socket.recv(100)
         return error
 
     def _request_unknown_topic(self, connection, name):
         unknown_topic_or_partition = 3
         request = {"topics": [{"name": name}], "allow_auto_topic_creation": False}
-        return error_codes(self._call(connection, name, "Metadata", 9, request)) - {unknown_topic_or_partition}
+        return error_codes(connection.call("Metadata", 9, request)) - {unknown_topic_or_partition}
 
     def _replace_topic(self, number):
         with wire.Connection(self.port) as connection:
-            listed = self._call(connection, "", "Metadata", 9, {"topics": None})["topics"]
+            listed = connection.call("Metadata", 9, {"topics": None})["topics"]
             old = [topic["name"] for topic in listed if topic["name"].startswith("short-lived-")]
-            self._call(connection, "", "DeleteTopics", 5, {"topic_names": old, "timeout_ms": 60_000})
+            connection.call("DeleteTopics", 5, {"topic_names": old, "timeout_ms": 60_000})
             topic = {"name": f"short-lived-{number}", "num_partitions": 1, "replication_factor": 1}
-            self._call(connection, "", "CreateTopics", 7, {"topics": [topic]})
+            connection.call("CreateTopics", 7, {"topics": [topic]})
             wire.produce(connection, topic["name"], 0, wire.batch([(None, b"v")], now_ms()))
