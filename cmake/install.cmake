@@ -13,29 +13,40 @@ endif()
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 target_include_directories(cordwood_settings INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/cordwood>)
 target_include_directories(cordwood_cordwood INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-install(FILES ${PROJECT_SOURCE_DIR}/src/cordwood/cordwood.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/cordwood)
-set(engine ${public_folders})
-list(REMOVE_ITEM engine cordwood)  # Its other headers are private.
-foreach(folder IN LISTS engine)
-  foreach(root ${PROJECT_SOURCE_DIR}/src ${PROJECT_BINARY_DIR}/generated)
-    install(DIRECTORY ${root}/${folder} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/cordwood OPTIONAL
-            FILES_MATCHING PATTERN "*.h" PATTERN "*.inc" PATTERN "*_testing.h" EXCLUDE)
-  endforeach()
-endforeach()
+
+set(installed_headers ${PROJECT_SOURCE_DIR}/cmake/installed_headers.txt)
+set(moved_headers ${PROJECT_SOURCE_DIR}/cmake/moved_headers.txt)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${installed_headers} ${moved_headers})
 
 # A header that has moved stays available under its old path.
-set(moved_headers ${PROJECT_SOURCE_DIR}/cmake/moved_headers.txt)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${moved_headers})
+set(forwarded "")
 file(STRINGS ${moved_headers} rows REGEX "^[^#]")
 foreach(row IN LISTS rows)
   separate_arguments(paths UNIX_COMMAND ${row})
   list(POP_FRONT paths old new)
   file(CONFIGURE OUTPUT forwarding/${old} CONTENT "// This header has moved.\n#pragma once\n\n#include \"${new}\"\n")
+  list(APPEND forwarded ${old})
 endforeach()
-install(DIRECTORY ${PROJECT_BINARY_DIR}/forwarding/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/cordwood)
+
+file(STRINGS ${installed_headers} headers REGEX "^[^#]")
+list(TRANSFORM headers REPLACE " +public$" "")
+foreach(header IN LISTS headers)
+  if(header STREQUAL "cordwood.h")
+    set(root ${PROJECT_SOURCE_DIR}/src/cordwood)  # Programs include it as <cordwood/cordwood.h>.
+  elseif(header IN_LIST forwarded)
+    set(root ${PROJECT_BINARY_DIR}/forwarding)
+  elseif(EXISTS ${PROJECT_SOURCE_DIR}/src/${header})
+    set(root ${PROJECT_SOURCE_DIR}/src)
+  else()
+    set(root ${PROJECT_BINARY_DIR}/generated)
+  endif()
+  cmake_path(GET header PARENT_PATH folder)
+  install(FILES ${root}/${header} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/cordwood/${folder})
+endforeach()
 
 install(TARGETS ${targets} EXPORT cordwood ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/cordwood)
 install(EXPORT cordwood NAMESPACE cordwood:: FILE cordwoodTargets.cmake DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/cordwood)
-write_basic_package_version_file(cordwoodConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+# Programs written against one release keep working with every later one.
+write_basic_package_version_file(cordwoodConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_SOURCE_DIR}/cmake/cordwoodConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/cordwoodConfigVersion.cmake
         DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/cordwood)

@@ -1,16 +1,18 @@
 """Lists the public declarations of an installed include folder, one per line.
 
-    public_api.py PREFIX/include/cordwood > tests/compat/api-COMMIT.txt
+    public_api.py PREFIX/include/cordwood
 
 A line is `#include PATH` for a header, or `NAME: TYPE` for a declaration, with the type as the header spells it.
 Default arguments appear as the number of required arguments, and enumerators with their values. Run it with the
 system's Python, which has the package python3-clang-19.
 """
 
+import functools
+import re
 import sys
 from pathlib import Path
 
-from clang.cindex import AccessSpecifier, CursorKind, Diagnostic, Index, TokenKind, TranslationUnit
+from clang.cindex import AccessSpecifier, CursorKind, Diagnostic, Index, TokenKind, TranslationUnit, TypeKind
 
 RECORDS = {CursorKind.STRUCT_DECL, CursorKind.CLASS_DECL, CursorKind.CLASS_TEMPLATE, CursorKind.ENUM_DECL}
 FUNCTIONS = {CursorKind.FUNCTION_DECL, CursorKind.CXX_METHOD, CursorKind.CONSTRUCTOR, CursorKind.CONVERSION_FUNCTION}
@@ -20,18 +22,33 @@ TEMPLATES = {CursorKind.FUNCTION_TEMPLATE, CursorKind.TYPE_ALIAS_TEMPLATE_DECL, 
 
 
 def is_internal(header):
-    return header.endswith("_impl.h") or header.startswith("broker/handlers/")
+    return header.endswith("_impl.h") or header.startswith("broker/handlers/") or "/detail/" in f"/{header}"
+
+
+@functools.cache
+def is_public_file(name, folder):
+    return not is_internal(str(Path(name).relative_to(folder)))
 
 
 def has_default(parameter):
     return any(token.kind == TokenKind.PUNCTUATION and token.spelling == "=" for token in parameter.get_tokens())
 
 
+def function_type(cursor):
+    """Returns the type without the parts that clang has deduced, which depend on the standard library's version."""
+    spelling = cursor.type.spelling
+    if cursor.is_default_method() and not any(token.spelling == "noexcept" for token in cursor.get_tokens()):
+        return re.sub(r" noexcept(\(false\))?$", "", spelling)
+    if cursor.result_type.kind == TypeKind.AUTO:
+        return "auto " + spelling.removeprefix(cursor.result_type.spelling).lstrip()
+    return spelling
+
+
 def describe(cursor):
     """Returns the part of a declaration that programs depend on, or None if it declares nothing of interest."""
     if cursor.kind in FUNCTIONS:
         required = sum(not has_default(parameter) for parameter in cursor.get_arguments())
-        return f"{cursor.type.spelling} requires {required}" + (" pure" if cursor.is_pure_virtual_method() else "")
+        return f"{function_type(cursor)} requires {required}" + (" pure" if cursor.is_pure_virtual_method() else "")
     if cursor.kind in VARIABLES:
         return cursor.type.spelling
     if cursor.kind in ALIASES:
@@ -60,7 +77,7 @@ def declarations(parent, prefix, folder):
         is_defined_out_of_class = parent.kind == CursorKind.NAMESPACE and cursor.semantic_parent.kind != parent.kind
         if cursor.access_specifier == AccessSpecifier.PRIVATE or is_defined_out_of_class:
             continue
-        if is_internal(str(Path(cursor.location.file.name).relative_to(folder))) or cursor.is_anonymous():
+        if not is_public_file(cursor.location.file.name, folder) or cursor.is_anonymous():
             continue
         # A template's members are listed by name only: its parameters may be renamed, or gain defaults.
         in_template = "<" in parent.displayname
