@@ -14,11 +14,21 @@ from build_wheel import write_wheel
 from wheel_metadata import SOURCE, BuildError
 
 TREE = SOURCE / "build/release"
-# The Debian 12 package that provides each program or header.
+
+
+def boost_packages(os_release: Path = Path("/etc/os-release")) -> tuple[str, str]:
+    """Returns the packages of Boost's headers and of Boost.JSON. Debian 12's default Boost is too old."""
+    is_debian_12 = os_release.exists() and "VERSION_CODENAME=bookworm" in os_release.read_text("utf-8").split()
+    version = "1.81" if is_debian_12 else ""
+    return f"libboost{version}-dev", f"libboost-json{version}-dev"
+
+
+BOOST, BOOST_JSON = boost_packages()  # The second has no header of its own.
+# The Debian package that provides each program or header.
 PROGRAMS = {"cmake": "cmake", "ninja": "ninja-build", "strip": "binutils"}
 PAGE_PROGRAMS = {"node": "nodejs", "npm": "npm"}
 HEADERS = {
-    "boost/version.hpp": "libboost1.81-dev",
+    "boost/json.hpp": BOOST,
     "cjose/cjose.h": "libcjose-dev",
     "fmt/format.h": "libfmt-dev",
     "jansson.h": "libjansson-dev",
@@ -31,7 +41,6 @@ HEADERS = {
     "zlib.h": "zlib1g-dev",
     "zstd.h": "libzstd-dev",
 }
-BOOST_JSON = "libboost-json1.81-dev"  # It has no header of its own.
 
 
 def _compiler(*arguments: str, source: str = "") -> str:
@@ -86,7 +95,9 @@ def configure(with_page: bool) -> None:
             "Cordwood runs only on Linux; on other systems, use its container image (docs/guide/installing.md)"
         )
     if missing := missing_packages(with_page):
-        message = f"build tools or libraries are missing. On Debian 12, run: sudo apt-get install {' '.join(missing)}"
+        message = "build tools or libraries are missing. On Debian or Ubuntu, run: sudo apt-get install " + " ".join(
+            missing
+        )
         if set(missing) & set(PAGE_PROGRAMS.values()):
             message += "\nOnly the inspector's web page needs npm. To leave it out, add: --config-settings page=off"
         raise BuildError(message)
@@ -102,7 +113,7 @@ def configure(with_page: bool) -> None:
     if not _succeeds("cmake", "--preset", "release", *options):
         raise BuildError(
             "CMake failed; see its output above. The build needs CMake 3.25, g++ 12 and Boost 1.81, or later versions. "
-            "On Debian 12, `./dev build` installs them."
+            "On Debian, `./dev build` installs them."
         )
 
 

@@ -14,6 +14,7 @@ import zipfile
 from pathlib import Path
 
 import harness
+import probes
 import pytest
 
 ROOT = Path(harness.ROOT)
@@ -109,7 +110,16 @@ def test_a_bad_build_setting_is_rejected(settings, message, tmp_path):
         pip_backend.build_wheel(str(tmp_path), settings)
 
 
+@pytest.mark.parametrize(("codename", "version"), [("bookworm", "1.81"), ("trixie", ""), ("noble", ""), (None, "")])
+def test_only_debian_12_needs_a_version_in_the_names_of_boost(codename, version, tmp_path):
+    if codename:
+        (tmp_path / "os-release").write_text(f'NAME="Some Linux"\nVERSION_CODENAME={codename}\n')
+    expected = (f"libboost{version}-dev", f"libboost-json{version}-dev")
+    assert source_build.boost_packages(tmp_path / "os-release") == expected
+
+
 def test_missing_packages_are_named(tmp_path, monkeypatch):
+    harness.skip_if(probes.why_no_programs(*source_build.PAGE_PROGRAMS))
     assert source_build.missing_packages(with_page=True) == []
     monkeypatch.setenv("CXXFLAGS", f"-nostdinc -I{tmp_path}")
     libraries = source_build.missing_packages(with_page=True)
