@@ -1,10 +1,9 @@
-"""Installs a build, builds examples/embed against it as any other project would, and runs the programs.
+"""Installs the tree of the binary under test, builds two programs of 3ac6aae against it, and runs them.
 
-Usage: embed_e2e.py BUILD_DIRECTORY
+The other two programs in examples/embed are built by tests/scenarios/test_library.py.
 """
 import os
 import subprocess
-import sys
 
 import harness
 import wire
@@ -18,27 +17,27 @@ def run(*command, **more):
 
 
 def main():
-    build = os.path.abspath(sys.argv[1])
+    build = os.path.dirname(harness.binary())
     with harness.workspace("embed") as folder:
         installed, programs = os.path.join(folder, "installed"), os.path.join(folder, "programs")
         run("cmake", "--install", build, "--prefix", installed)
         check_equal(run(os.path.join(installed, "bin/cordwood"), "--version").split()[0], "cordwood", "the installed program")
         run("cmake", "-S", os.path.join(harness.ROOT, "examples/embed"), "-B", programs, "-G", "Ninja",
-            f"-DCMAKE_PREFIX_PATH={installed}", "-DCMAKE_CXX_COMPILER_LAUNCHER=ccache")
-        run("cmake", "--build", programs)
+            f"-DCMAKE_PREFIX_PATH={installed}")
+        run("cmake", "--build", programs, "--target", "one_log", "whole_broker")
 
         one_log, notes = os.path.join(programs, "one_log"), os.path.join(folder, "notes-0")
         check_equal(run(one_log, notes, "first", "second"), "0 first\n1 second\n", "a new log")
         check_equal(run(one_log, notes, "third"), "0 first\n1 second\n2 third\n", "the log opened again")
 
-        with subprocess.Popen([os.path.join(programs, "whole_broker"), os.path.join(folder, "data")], stdin=subprocess.PIPE,
-                              stdout=subprocess.PIPE, text=True) as broker:
-            port = int(broker.stdout.readline().split(":")[1])
+        with harness.Process(os.path.join(folder, "whole_broker.log")) as broker:
+            command = [os.path.join(programs, "whole_broker"), os.path.join(folder, "data")]
+            port = int(broker.launch(command, r"127\.0\.0\.1:(\d+)\n", stdin=subprocess.PIPE)[1])
             with wire.Connection(port) as connection:
                 wire.create_topic(connection, "t")
                 check_equal(wire.produce(connection, "t", 0, wire.batch([(b"k", b"v")])), (0, 0), "a produce")
-            broker.stdin.close()
-            check_equal(broker.wait(60), 0, "its end")
+            broker.process.stdin.close()
+            check_equal(broker.wait_for_exit(), 0, "its end")
 
 
 if __name__ == "__main__":

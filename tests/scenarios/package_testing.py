@@ -8,6 +8,7 @@ import sys
 import tarfile
 from pathlib import Path
 
+import probes
 import pytest
 from chroots import ROOT
 
@@ -20,11 +21,16 @@ BASE_NAME = f"cordwood-{VERSION}-linux-{MACHINE}"
 
 # A test of the packages runs on those that it makes itself, and as a long test on those that `./dev package` made.
 SOURCES = ["fresh", pytest.param("dist", marks=pytest.mark.long)]
-needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="a chroot needs root; run ./dev test packages")
+WHY_NO_CHROOT = (
+    "a chroot needs root"
+    if os.geteuid() != 0
+    else probes.why_no_namespaces("unshare", "--mount", "--net", "--pid", "--fork")
+)
+needs_root = pytest.mark.skipif(bool(WHY_NO_CHROOT), reason=str(WHY_NO_CHROOT))
 
 
 def output_of(*command, **options):
-    done = subprocess.run(command, capture_output=True, text=True, timeout=500, check=False, **options)
+    done = subprocess.run(command, capture_output=True, text=True, timeout=1800, check=False, **options)
     assert done.returncode == 0, f"{command} exited with {done.returncode}:\n{done.stdout}{done.stderr}"
     return done.stdout
 

@@ -4,8 +4,6 @@ import os
 import re
 import shlex
 import shutil
-import socket
-import struct
 import subprocess
 from pathlib import Path
 
@@ -14,7 +12,7 @@ import pytest
 import wire
 
 ROOT = Path(harness.ROOT)
-BINARY = Path(os.environ.get("CORDWOOD_RELEASE_BINARY", ROOT / "build/release/cordwood")).resolve()
+BINARY = Path(harness.binary()).resolve()
 BLOCKS = re.findall(
     r"^```(\w*)\n(.*?)^```", (ROOT / "docs/reference/embedding.md").read_text(), re.DOTALL | re.MULTILINE
 )
@@ -139,32 +137,43 @@ def test_the_tools_and_a_broker_take_over_a_store(programs, tmp_path, cordwood, 
     assert run(programs / "orders", cwd=tmp_path).startswith(OUTPUT + "3 kim: 3 figs\n4 ada")
 
 
-def test_an_embedded_broker_shares_records_with_clients(programs, tmp_path, cordwood):
-    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
-    with subprocess.Popen([programs / "serve"], cwd=tmp_path, **pipes) as host:
-        target = ("--bootstrap-server", host.stdout.readline().strip(), "--topic", "greetings")
-        cordwood("console-producer", *target, input="hello from a client\n")
-        consumed = cordwood("console-consumer", *target, "--partition", 0, "--offset", 0, "--max-messages", 2).stdout
-        assert consumed == "hello from the host program\nhello from a client\n"
-        assert host.communicate(timeout=120)[0] == consumed
-    assert host.returncode == 0
+@pytest.fixture
+def host(programs, tmp_path):
+    """The running example `serve`, which stops at the end of its input."""
+    with harness.Process(tmp_path / "serve.log") as process:
+        process.launch([programs / "serve"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        address = process.process.stdout.readline()
+        assert address, process.tail()
+        process.port = int(address.split(":")[1])
+        yield process
 
 
-def test_consumers_that_hang_up_do_not_kill_the_host(programs, tmp_path):
-    with subprocess.Popen([programs / "serve"], cwd=tmp_path, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as host:
-        port = int(host.stdout.readline().split(b":")[1])
-        with wire.Connection(port) as connection:
-            wire.create_topic(connection, "large")
-            assert wire.produce(connection, "large", 0, wire.batch([(b"k", bytes(900_000))])) == (0, 0)
-        # Fetch v4 of large-0 from offset 0. Its response goes out with sendfile(), which raises SIGPIPE.
-        fetch = struct.pack(">hhihiiiibih5siiqi", 1, 4, 1, -1, -1, 0, 1, 1 << 20, 0, 1, 5, b"large", 1, 0, 0, 1 << 20)
-        for _ in range(20):
-            with socket.create_connection(("127.0.0.1", port)) as consumer:
-                consumer.sendall(struct.pack(">i", len(fetch)) + fetch)
-        with wire.Connection(port) as connection:
-            assert wire.produce(connection, "large", 0, wire.batch([(b"k", b"v")])) == (0, 1)
-        host.communicate(timeout=120)
-    assert host.returncode == 0
+def finish(host):
+    """Returns the rest of the program's output."""
+    output, _ = host.process.communicate(timeout=harness.TIMEOUT_SECONDS)
+    assert host.wait_for_exit() == 0, host.tail()
+    return output
+
+
+def test_an_embedded_broker_shares_records_with_clients(host, cordwood):
+    target = ("--bootstrap-server", f"127.0.0.1:{host.port}", "--topic", "greetings")
+    cordwood("console-producer", *target, input="hello from a client\n")
+    consumed = cordwood("console-consumer", *target, "--partition", 0, "--offset", 0, "--max-messages", 2).stdout
+    assert consumed == "hello from the host program\nhello from a client\n"
+    assert finish(host) == consumed
+
+
+def test_consumers_that_hang_up_do_not_kill_the_host(host):
+    with wire.Connection(host.port) as connection:
+        wire.create_topic(connection, "large")
+        assert wire.produce(connection, "large", 0, wire.batch([(b"k", bytes(900_000))])) == (0, 0)
+    # The response goes out with sendfile(), which raises SIGPIPE.
+    for _ in range(20):
+        with wire.Connection(host.port) as consumer:
+            consumer.send("Fetch", 4, wire.fetch_request("large", 0, 0))
+    with wire.Connection(host.port) as connection:
+        assert wire.produce(connection, "large", 0, wire.batch([(b"k", b"v")])) == (0, 1)
+    finish(host)
 
 
 def test_a_fetched_cordwood_adds_only_what_is_linked(tmp_path):

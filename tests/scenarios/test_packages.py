@@ -10,6 +10,8 @@ import socket
 import subprocess
 import zipfile
 
+import harness
+import probes
 import pytest
 from chroots import ROOT, Chroot, debian_root, stop
 from package_testing import (
@@ -38,6 +40,7 @@ UNIT = "lib/systemd/system/cordwood.service"
 
 @pytest.fixture(scope="module", params=SOURCES)
 def packages(request, tmp_path_factory):
+    harness.skip_if(probes.why_no_programs("dpkg-deb", "dpkg-query"))
     return packages_from(request.param, tmp_path_factory.mktemp("packages"), "tarball", "deb")
 
 
@@ -105,7 +108,7 @@ def test_notices_name_the_code_in_the_binary(tarball):
 
 def test_binary_that_is_unfit_for_users_is_rejected(tmp_path):
     shutil.copy("/bin/bash", tmp_path / "cordwood")
-    (tmp_path / "CMakeCache.txt").write_text("CMAKE_PROJECT_VERSION:STATIC=0.1.0\n")
+    (tmp_path / "CMakeCache.txt").write_text(f"CMAKE_PROJECT_VERSION:STATIC={VERSION}\n")
     done = subprocess.run(package_command(tmp_path / "out", tree=tmp_path), capture_output=True, text=True)
     assert done.returncode == 1
     assert "other than glibc (libtinfo.so.6) and lacks the inspector's page" in done.stderr
@@ -143,12 +146,15 @@ def test_dev_package_has_the_library_and_its_dependencies(packages):
         assert path in listing
     assert "usr/bin" not in listing
     depends = set(output_of("dpkg-deb", "--field", packages / DEV_DEB, "Depends").strip().split(", "))
-    assert {"libboost1.81-dev", "libboost-json1.81-dev", "libfmt-dev", "libssl-dev", "libzstd-dev"} <= depends
+    # The archives need the version of Boost with which they were compiled.
+    (boost,) = re.findall(r"libboost([\d.]+)-dev", " ".join(depends))
+    assert {f"libboost-json{boost}-dev", "libfmt-dev", "libssl-dev", "libzstd-dev"} <= depends
     assert {"libcjose-dev", "libjansson-dev"} <= depends
     assert not {"libgtest-dev", "libjemalloc-dev"} & depends
 
 
 def test_systemd_accepts_the_unit_and_rates_it_as_hardened(deb, tmp_path):
+    harness.skip_if(probes.why_no_programs("systemd-analyze"))
     unit = tmp_path / "cordwood.service"
     unit.write_text((deb / UNIT).read_text().replace("=/usr/bin/", f"={deb}/usr/bin/"))
     verified = subprocess.run(["systemd-analyze", "verify", "--man=no", unit], capture_output=True, text=True)
@@ -156,23 +162,24 @@ def test_systemd_accepts_the_unit_and_rates_it_as_hardened(deb, tmp_path):
     output_of("systemd-analyze", "security", "--offline=yes", "--threshold=25", unit)
 
 
-def test_unit_allows_the_system_calls_that_the_broker_makes(deb, tmp_path, cordwood, release_binary, wait_until):
+def test_unit_allows_the_system_calls_that_the_broker_makes(deb, tmp_path, cordwood, release_binary):
     """Traces a start, requests with a host name, a roll, a deletion and a stop."""
+    harness.skip_if(probes.why_no_programs("strace", "systemd-analyze", "kcat") or probes.why_no_ptrace())
     trace = tmp_path / "trace"
     command = ["strace", "-f", "-qq", "-o", trace, deb / "usr/bin/cordwood", "broker", "--data-dir", tmp_path / "data"]
     for setting in ("listeners=PLAINTEXT://localhost:0", "cordwood.inspector.listener=127.0.0.1:0"):
         command += ["--override", setting]
-    with (tmp_path / "log").open("w") as log:
-        broker = subprocess.Popen(command, stdout=log, stderr=log)
+    broker = harness.Process(tmp_path / "broker.log")
     try:
-        ready = wait_until(lambda: re.search(r"ready.*?://([\w.]+:\d+)", (tmp_path / "log").read_text()), "the broker")
+        ready = broker.launch(command, r"ready.*?://([\w.]+:\d+).*\n")
         topic = ["--bootstrap-server", ready[1], "--topic", "orders"]
         cordwood("topics", *topic, "--create", "--config", "segment.bytes=1048576", "--config", "flush.messages=1")
         cordwood("console-producer", *topic, input=("x" * 100_000 + "\n") * 15)
         assert output_of("kcat", "-C", "-q", "-e", "-b", ready[1], "-t", "orders").count("\n") == 15
         cordwood("topics", *topic, "--delete")
     finally:
-        assert stop(broker) == 0
+        stop(broker.process)  # The signal must go to the broker, not to strace.
+        assert broker.wait_for_exit() == 0, broker.tail()
     made = set(re.findall(r"^\d+ +(\w+)\(", trace.read_text(), re.MULTILINE))
     made = {"cachestat" if name == "syscall_0x1c3" else name for name in made}  # strace 6.1 knows only its number.
     assert {"sendfile", "fsync"} <= made
@@ -251,7 +258,7 @@ def running_service(chroot, wait_until):
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notifications:
         with contextlib.chdir(path.parent):
             notifications.bind(path.name)  # The absolute path can be too long for a socket.
-        notifications.settimeout(60)
+        notifications.settimeout(harness.TIMEOUT_SECONDS)
         path.chmod(0o666)
         command = shlex.split(unit_setting(chroot.root, "ExecStart"))
         with running(chroot, command, wait_until, user=user, env={"NOTIFY_SOCKET": "/run/notify"}):
@@ -341,6 +348,7 @@ def test_program_builds_against_the_dev_package(tmp_path):
 @needs_root
 @pytest.mark.skipif(MACHINE == "aarch64", reason="the other tests run this tarball without an emulator")
 def test_arm64_tarball_serves_under_qemu_and_x86_64_reads_its_data(debian, wait_until):
+    harness.skip_if(probes.why_no_programs("qemu-aarch64"))
     emulator = shutil.which("qemu-aarch64")
     shutil.copy(emulator, debian.root / "usr/local/bin")
     for library in re.findall(r"=> (/\S+)", output_of("ldd", emulator)):

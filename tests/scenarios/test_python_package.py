@@ -19,13 +19,13 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 import harness
+import probes
 import pytest
 
 ROOT = Path(harness.ROOT)
 sys.path.insert(0, str(ROOT / "python"))
 from cordwood import Broker, BrokerError  # noqa: E402
 
-RELEASE_BINARY = os.environ.get("CORDWOOD_RELEASE_BINARY", str(ROOT / "build/release/cordwood"))
 PAGE = (ROOT / "docs/guide/testing.md").read_text()
 # Each example starts with a comment that names its file.
 EXAMPLES = {name: code for code, name in re.findall(r"```\w+\n((?:#|//) (\S+)\n.*?)```", PAGE, re.DOTALL)}
@@ -57,7 +57,7 @@ def temporary(tmp_path, monkeypatch, wait_until):
 
 
 def new_broker(*args, **options):
-    return Broker(*args, **{"binary": harness.binary(), **options})
+    return Broker(*args, **{"binary": harness.binary(), "timeout": harness.TIMEOUT_SECONDS, **options})
 
 
 def fake_binary(tmp_path, script):
@@ -77,7 +77,7 @@ def venv(tmp_path_factory):
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", directory], check=True)
     (site_packages,) = directory.glob("lib/*/site-packages")
     (site_packages / "tests.pth").write_text(sysconfig.get_path("purelib"))
-    subprocess.run(["strip", "-o", directory / "stripped", RELEASE_BINARY], check=True)
+    subprocess.run(["strip", "-o", directory / "stripped", harness.binary()], check=True)
     options = ["-q", "--no-index", "--disable-pip-version-check", f"--config-settings=binary={directory}/stripped"]
     subprocess.run([directory / "bin/python", "-m", "pip", "install", *options, ROOT], check=True)
     yield directory
@@ -397,6 +397,7 @@ EXAMPLE_RUNS = [
 
 @pytest.mark.parametrize(("files", "command", "expected"), EXAMPLE_RUNS)
 def test_documented_example(files, command, expected, run, tmp_path, monkeypatch):
+    harness.skip_if(probes.why_no_programs(command.split()[0]))
     for name in files.split():
         (tmp_path / name).write_text(EXAMPLES[name])
     if command.startswith("java"):
