@@ -115,43 +115,38 @@ class TlsConnection(Connection):
                 self._incoming.write(super()._receive_some())
 
 
-class TracedBroker(harness.Process):
+class TracedBroker(harness.Cordwood):
     """The broker runs only inside deliver() and expire_timers(), each time until all of its threads sleep.
 
     `events` has what it did inside counting() blocks since end_warm_up().
     """
 
     def __init__(self, folder, preloads, settings, environment, with_stacks):
-        super().__init__(str(folder / "broker.log"))
+        super().__init__(str(folder), overrides={**SETTINGS, **settings}, name="broker")
         self.resources = contextlib.ExitStack()
         self.events = Events()
         self._with_stacks = with_stacks
         self._is_warm = False
         self._tracer = None
         self._elapsed_ms = 0
-        settings = {**SETTINGS, "log.dirs": folder / "data", "listeners": "PLAINTEXT://127.0.0.1:0", **settings}
-        self._command = [harness.binary(), "broker"]
-        for key, value in settings.items():
-            self._command += ["--override", f"{key}={value}"]
         own = {"LD_PRELOAD": ":".join(map(str, preloads)), "MALLOC_CONF": JEMALLOC_SETTINGS}
         self._environment = os.environ | own | environment
 
     def start(self):
-        ready = self.launch(
-            self._command, r"ready in .*?PLAINTEXT://127\.0\.0\.1:(\d+).*\n", TIMEOUT_SECONDS, self._environment
-        )
-        self.port = int(ready.group(1))
+        self.port = int(self.launch(ready=self.ready_pattern, env=self._environment)[1])
         self._tracer = Tracer(self.process)
         [self._clock_address] = self._tracer.symbols.exported("manual_clock.so", ["manual_clock_elapsed_ns"])
         return self
 
     def kill(self):
-        (self._tracer or super()).kill()
+        if self._tracer and self.is_running:
+            self._tracer.kill()  # Only the tracer may wait for a traced process.
+            self.discard()
+        super().kill()
 
-    def __exit__(self, *_):
+    def close(self):
         self.resources.close()
-        if self.process:
-            self.kill()
+        self.kill()
 
     def connect(self):
         """Consecutive connections go to consecutive event loops."""

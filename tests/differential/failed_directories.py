@@ -14,7 +14,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e"))
 import harness  # noqa: E402
 import wire  # noqa: E402
-from harness import check, check_equal  # noqa: E402
+from harness import check_equal  # noqa: E402
 from wire import Connection, batch, produce  # noqa: E402
 
 T = 1_700_000_000_000
@@ -126,7 +126,7 @@ class Scenario:
                                and metadata(c)[places[1]][2] == -1, "the broker to notice that the directory has failed")
             time.sleep(1)
             after = answers(c, self.dirs, places[1], places[0])
-            check(self.broker.process.poll() is None, "the broker ended with the first of two directories")
+            self.broker.check_running()
             return {"before": before, "at once": None if self.how == "vanished" else first, "after": after,
                     "end": self.lose_the_other(c, places[0])}
 
@@ -135,15 +135,9 @@ class Scenario:
             remove_directory(self.dirs[0])
             try:
                 wire.create_topic(connection, "unheard-of")
-            except (AssertionError, wire.Closed, OSError):
+            except (AssertionError, OSError):
                 pass
-        return self.exit_code() if self.how == "vanished" else None
-
-    def exit_code(self):
-        try:
-            return self.broker.process.wait(60)
-        except subprocess.TimeoutExpired:
-            return "it lives on"
+        return self.broker.wait_for_exit() if self.how == "vanished" else None
 
 
 def main():

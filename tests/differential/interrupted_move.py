@@ -7,15 +7,13 @@ import glob
 import hashlib
 import os
 import re
-import signal
 import sys
 import threading
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e"))
 import harness  # noqa: E402
 import wire  # noqa: E402
-from harness import check, check_equal  # noqa: E402
+from harness import check_equal  # noqa: E402
 from wire import Connection, batch, produce  # noqa: E402
 
 T = 1_700_000_000_000
@@ -64,17 +62,14 @@ def kill_during_move(broker: harness.Process, here: str, target: str) -> bool:
     def is_moved() -> bool:
         return os.path.isdir(os.path.join(target, f"{TOPIC}-0")) and not os.path.isdir(os.path.join(here, f"{TOPIC}-0"))
 
-    deadline = time.monotonic() + 120
-    while copied_bytes(target) < MIN_COPIED_BYTES and not is_moved():
-        check(time.monotonic() < deadline, "the move does not begin")
-        time.sleep(0.0005)
-    broker.process.send_signal(signal.SIGSTOP)
-    os.waitid(os.P_PID, broker.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+    harness.wait_until(lambda: copied_bytes(target) >= MIN_COPIED_BYTES or is_moved(), "the move to begin", interval=0.0005)
+    broker.pause()
+    os.waitid(os.P_PID, broker.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
     is_caught = MIN_COPIED_BYTES <= copied_bytes(target) <= MAX_COPIED_BYTES
     if is_caught:
         broker.kill()
     else:
-        broker.process.send_signal(signal.SIGCONT)
+        broker.resume()
         harness.wait_until(is_moved, "the move to finish")
     request.join()
     return is_caught
@@ -100,7 +95,7 @@ def go_on(broker, dirs, left, expected):
     """The other broker starts on it: the same records at once and when its directories are as in `left`."""
     broker.start()
     check_equal(records(broker.port), expected, f"{type(broker).__name__}: records right after the start")
-    harness.wait_until(lambda: names(dirs) == sorted(left), f"{type(broker).__name__} to leave {sorted(left)}", 120)
+    harness.wait_until(lambda: names(dirs) == sorted(left), f"{type(broker).__name__} to leave {sorted(left)}")
     check_equal(records(broker.port), expected, f"{type(broker).__name__}: records after that")
     with Connection(broker.port) as c:
         code, offset = produce(c, TOPIC, 0, batch([(b"k", b"behind it")], base_timestamp=T))

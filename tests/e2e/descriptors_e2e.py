@@ -1,24 +1,15 @@
 """Many more partitions than descriptors: each is written and read, and nothing complains."""
 import os
-import stat
 
 import wire
-from harness import Cordwood, binary, check, check_equal, run, workspace
+from harness import Cordwood, check, check_equal, run, workspace
 
 LIMIT = 256
 PARTITIONS = 2_000
 
 
-def limited_binary(folder):
-    path = os.path.join(folder, "limited")
-    with open(path, "w", encoding="utf-8") as script:
-        script.write(f"#!/bin/sh\nulimit -n {LIMIT}\nexec '{binary()}' \"$@\"\n")
-    os.chmod(path, stat.S_IRWXU)
-    return path
-
-
 def descriptors(broker):
-    return len(os.listdir(f"/proc/{broker.process.pid}/fd"))
+    return len(os.listdir(f"/proc/{broker.pid}/fd"))
 
 
 def write_all(connection, records, expected_offset):
@@ -31,8 +22,8 @@ def write_all(connection, records, expected_offset):
 
 def main():
     with workspace("descriptors") as folder:
-        os.environ["CORDWOOD_BINARY"] = limited_binary(folder)
         broker = Cordwood(folder)
+        broker.wrapper = ["prlimit", f"--nofile={LIMIT}"]
         broker.start()
         records = wire.batch([(b"key", b"value")])
         with wire.Connection(broker.port) as connection:

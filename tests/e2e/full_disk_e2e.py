@@ -7,10 +7,10 @@ records are taken without a restart.
 import os
 import shutil
 import subprocess
-import sys
 import time
 
 import harness
+import probes
 import wire
 from harness import check, check_equal
 from wire import Connection, batch, produce
@@ -145,37 +145,38 @@ def run_many(folder, disk, what, partitions=300):
     print(f"{what}: {partitions} partitions stopped and started with no byte free")
 
 
-def mounted(folder, what):
-    disk = os.path.join(folder, what)
+def why_not_mounted(folder, disk, what):
+    """Mounts a small file system. Returns None, or the reason why it could not."""
     os.mkdir(disk)
+    image = os.path.join(folder, "image")
     if what == "tmpfs":
-        command = ["mount", "-t", "tmpfs", "-o", "size=40m", "tmpfs", disk]
+        commands = [["mount", "-t", "tmpfs", "-o", "size=40m", "tmpfs", disk]]
     else:
-        image = os.path.join(folder, "image")
+        commands = [["mkfs.ext4", "-q", "-F", "-m", "0", image], ["mount", "-o", "loop", image, disk]]
         with open(image, "wb") as f:
             f.truncate(64 << 20)
-        if not shutil.which("mkfs.ext4") or subprocess.run(["mkfs.ext4", "-q", "-F", "-m", "0", image], capture_output=True, check=False).returncode != 0:
-            return None
-        command = ["mount", "-o", "loop", image, disk]
-    return disk if subprocess.run(command, capture_output=True, check=False).returncode == 0 else None
+    for command in commands:
+        if reason := probes.why_no_programs(command[0]):
+            return reason
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            return f"{command[0]} failed: {' '.join(done.stderr.split())}"
+    return None
 
 
 def main():
-    unmountable = ["tmpfs", "ext4"]
+    harness.skip_if(probes.why_no_mounts())
     with harness.workspace("full") as folder:
-        for what in ("tmpfs", "ext4") if os.geteuid() == 0 and shutil.which("mount") else ():
-            if disk := mounted(folder, what):
-                unmountable.remove(what)
-                try:
-                    run(folder, disk, what)
-                    run_many(folder, disk, what)
-                finally:
-                    subprocess.run(["umount", "-l", disk], capture_output=True, check=False)
-    if len(unmountable) == 2:
-        print("SKIPPED: needs the right to mount a small file system")
-        sys.exit(77)
-    for what in unmountable:
-        print(f"SKIPPED: {what}: it cannot be mounted here")
+        for what in ("tmpfs", "ext4"):
+            disk = os.path.join(folder, what)
+            if reason := why_not_mounted(folder, disk, what):
+                harness.skip_part(what, reason)
+                continue
+            try:
+                run(folder, disk, what)
+                run_many(folder, disk, what)
+            finally:
+                subprocess.run(["umount", "-l", disk], capture_output=True, check=False)
 
 
 if __name__ == "__main__":

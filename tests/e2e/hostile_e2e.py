@@ -14,6 +14,7 @@ import sys
 import zlib
 
 import harness
+import probes
 import wire
 from harness import check, check_equal
 from schema_wire import correlation_of, decode_response, varint
@@ -86,7 +87,7 @@ def random_frames(broker, chance, count):
                 c.receive_frame()
             except (Closed, TimeoutError, socket.timeout):
                 pass
-    check(broker.process.poll() is None, "the broker ended")
+    broker.check_running()
 
 
 def bad_batches(broker):
@@ -139,7 +140,7 @@ def bad_batches(broker):
 
 
 def resident_kib(broker):
-    with open(f"/proc/{broker.process.pid}/status", encoding="ascii") as f:
+    with open(f"/proc/{broker.pid}/status", encoding="ascii") as f:
         return next(int(line.split()[1]) for line in f if line.startswith("VmRSS"))
 
 
@@ -147,8 +148,8 @@ def many_connections(broker):
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 65536), hard))
     before = resident_kib(broker)
-    idle = [socket.create_connection(("127.0.0.1", broker.port), 10) for _ in range(500)]
-    half = [socket.create_connection(("127.0.0.1", broker.port), 10) for _ in range(500)]
+    idle = [socket.create_connection(("127.0.0.1", broker.port), harness.TIMEOUT_SECONDS) for _ in range(500)]
+    half = [socket.create_connection(("127.0.0.1", broker.port), harness.TIMEOUT_SECONDS) for _ in range(500)]
     for s in half:
         # A hundred megabytes announced, three bytes sent.
         s.sendall(struct.pack(">i", 100_000_000) + b"abc")
@@ -173,12 +174,9 @@ def many_connections(broker):
 
 
 def start_fails(folder, overrides, words, dirs=None):
-    """A start that must fail: exit code 1, soon, with one sentence that has these words."""
-    command = [harness.binary(), "broker", "--override", f"log.dirs={','.join(dirs or [os.path.join(folder, 'data')])}",
-               "--override", "listeners=PLAINTEXT://127.0.0.1:0"]
-    for key, value in overrides.items():
-        command += ["--override", f"{key}={value}"]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=30)
+    """A start that must fail: exit code 1, with one sentence that has these words."""
+    command = harness.Cordwood(folder, dirs, overrides).command()
+    done = subprocess.run(command, capture_output=True, text=True, timeout=harness.TIMEOUT_SECONDS)
     check_equal(done.returncode, 1, f"exit code of a start that must fail ({words}): {done.stdout} {done.stderr}")
     for word in words:
         check(word in done.stderr, f"stderr says '{done.stderr.strip()}', not '{word}'")
@@ -254,12 +252,12 @@ def directories(folder):
 
 def mounted(folder, data):
     """A read-only file system (tmpfs), where the machine lets us mount one. The full one: full_disk_e2e.py."""
+    if reason := probes.why_no_mounts():
+        harness.skip_part("read-only directory", reason)
+        return
     disk = os.path.join(folder, "disk")
     os.mkdir(disk)
-    command = ["mount", "-t", "tmpfs", "-o", "size=24m", "tmpfs", disk]
-    if not shutil.which("mount") or subprocess.run(command, capture_output=True).returncode != 0:
-        print("SKIPPED: read-only directory: root needs a tmpfs for this, and cannot mount one here")
-        return
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=24m", "tmpfs", disk], check=True)
     try:
         own = os.path.join(disk, "data")
         shutil.copytree(data, own)

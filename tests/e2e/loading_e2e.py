@@ -4,6 +4,7 @@ The recovery is held up by a named pipe in the place of partition.metadata: whoe
 """
 import contextlib
 import os
+import signal
 import threading
 import time
 
@@ -11,7 +12,7 @@ from confluent_kafka import Consumer, KafkaException, Producer
 from confluent_kafka.admin import AdminClient
 
 import wire
-from harness import Cordwood, check, check_equal, java, run, wait_until, workspace
+from harness import TIMEOUT_SECONDS, Cordwood, check, check_equal, java, run, wait_until, workspace
 
 RECORDS = 2_000
 SETTINGS = {"offsets.topic.num.partitions": "1"}
@@ -25,7 +26,7 @@ def fill(broker):
     for i in range(RECORDS):
         producer.produce("slow", key=str(i), value=b"x" * 1_000)
     producer.produce("fast", value=b"before")
-    check_equal(producer.flush(60), 0, "records left in the producer")
+    check_equal(producer.flush(TIMEOUT_SECONDS), 0, "records left in the producer")
 
 
 def metadata_file(folder, topic):
@@ -49,7 +50,7 @@ def hold_up(folder, topic="slow"):
     return lambda: os.close(writer)
 
 
-def consume(address, topic, count, group, seconds=60):
+def consume(address, topic, count, group, seconds=TIMEOUT_SECONDS):
     consumer = Consumer({"bootstrap.servers": address, "group.id": group, "auto.offset.reset": "earliest"})
     consumer.subscribe([topic])
     got = []
@@ -74,13 +75,14 @@ def others_work_meanwhile(folder):
     began = time.monotonic()
     broker.start()
     took = time.monotonic() - began
-    check(1.9 < took < 20, f"ready after {took:.1f} s, the grace is 2 s")
+    # The recovery cannot end before let_go(), so being ready at all shows that the broker stopped waiting for it.
+    check(took > 1.9, f"ready after {took:.1f} s, the grace is 2 s")
     check("; 1 partition is still recovering" in broker.output(), "the ready line does not say that a partition recovers")
 
     late = {}
 
     def keys():
-        late["keys"] = [int(m.key()) for m in consume(broker.address(), "slow", RECORDS + 1, "waiting", 240)]
+        late["keys"] = [int(m.key()) for m in consume(broker.address(), "slow", RECORDS + 1, "waiting", 4 * TIMEOUT_SECONDS)]
     waiting = threading.Thread(target=keys)
     waiting.start()
     slow_producer = Producer({"bootstrap.servers": broker.address()})
@@ -88,21 +90,21 @@ def others_work_meanwhile(folder):
 
     producer = Producer({"bootstrap.servers": broker.address()})
     producer.produce("fast", value=b"meanwhile")
-    check_equal(producer.flush(60), 0, "records of the other topic left in the producer")
+    check_equal(producer.flush(TIMEOUT_SECONDS), 0, "records of the other topic left in the producer")
     values = [m.value() for m in consume(broker.address(), "fast", 2, "others")]
     check_equal(values, [b"before", b"meanwhile"], "what the other topic holds")
-    metadata = AdminClient({"bootstrap.servers": broker.address()}).list_topics(timeout=60)
+    metadata = AdminClient({"bootstrap.servers": broker.address()}).list_topics(timeout=TIMEOUT_SECONDS)
     check_equal(metadata.topics["slow"].partitions[0].leader, -1, "leader of the partition that recovers")
     check_equal(slow_producer.flush(1), 1, "records waiting in the producer of the topic that recovers")
     with wire.Connection(broker.port) as connection:
         check_equal(wire.fetch(connection, "slow", 0, 0)[0], 6, "code of a fetch meanwhile")
 
     let_go()
-    check_equal(slow_producer.flush(60), 0, "records left in the producer that waited")
+    check_equal(slow_producer.flush(TIMEOUT_SECONDS), 0, "records left in the producer that waited")
     waiting.join()
     check_equal(late["keys"], list(range(RECORDS + 1)), "keys of the topic that recovered")
     printed = java("org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", broker.address(), "--topic",
-                   "slow", "--from-beginning", "--max-messages", str(RECORDS + 1), "--timeout-ms", "30000")
+                   "slow", "--from-beginning", "--max-messages", str(RECORDS + 1), "--timeout-ms", str(TIMEOUT_SECONDS * 1000))
     check_equal(len(printed.stdout.splitlines()), RECORDS + 1, "lines of Java's consumer")
     check_equal(broker.stop(), 0, "exit code")
     broker.start()
@@ -117,29 +119,19 @@ def a_stop_ends_the_loading(folder):
     broker.kill()
     # The broker waits for small logs even after the grace period, so holding `fast` keeps it from becoming ready.
     releases = {topic: hold_up(folder, topic) for topic in ("slow", "fast")}
-    broker.process = None
-    starting = threading.Thread(target=lambda: _expect_no_start(broker))
-    starting.start()
-    wait_until(lambda: broker.process and has_open(broker.process, metadata_file(folder, "fast")), "the loading to begin")
-    broker.process.terminate()
+    broker.launch()
+    wait_until(lambda: has_open(broker, metadata_file(folder, "fast")), "the loading to begin", watch=[broker])
+    broker.send_signal(signal.SIGTERM)
     time.sleep(5)  # The broker polls for the signal every 50 ms, and shows no reaction until the held logs continue.
     for topic, let_go in releases.items():
         os.remove(metadata_file(folder, topic))  # Opening a pipe that has no writer would block forever.
         let_go()
-    starting.join()
-    check_equal(broker.process.returncode, 143, "exit code of a start that was stopped")
+    check_equal(broker.wait_for_exit(), 143, "exit code of a start that was stopped")
     check("stopped while the logs were loading" in broker.output(), "no line says what was reached")
     check(not os.path.exists(os.path.join(folder, "data/.kafka_cleanshutdown")), "marked as stopped cleanly")
     broker.start()
     check_equal(len(consume(broker.address(), "slow", RECORDS, "g")), RECORDS, "records after the interrupted start")
     check_equal(broker.stop(), 0, "exit code")
-
-
-def _expect_no_start(broker):
-    try:
-        broker.start()
-    except Exception:  # noqa: BLE001  ends before it is ready, which is what is wanted
-        pass
 
 
 def main():

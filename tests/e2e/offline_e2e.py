@@ -27,7 +27,7 @@ def lay(golden, to="data"):
 
 
 def run(line, code=0, cwd=None):
-    done = subprocess.run([BINARY, *line.split()], capture_output=True, text=True, timeout=60, cwd=cwd, check=False)
+    done = subprocess.run([BINARY, *line.split()], capture_output=True, text=True, timeout=harness.TIMEOUT_SECONDS, cwd=cwd, check=False)
     check_equal(done.returncode, code, f"cordwood {line}: {done.stdout} {done.stderr}")
     return done.stdout + done.stderr
 
@@ -234,7 +234,7 @@ def find_tells_of_deleted_records():
 def an_export_to_a_full_disk_fails():
     lay("plain")
     with open("/dev/full", "wb") as full:
-        done = subprocess.run([BINARY, "find", "data"], stdout=full, stderr=subprocess.PIPE, timeout=60, check=False)
+        done = subprocess.run([BINARY, "find", "data"], stdout=full, stderr=subprocess.PIPE, timeout=harness.TIMEOUT_SECONDS, check=False)
     check(done.returncode == 2 and b"No space" in done.stderr, f"{done}")
 
 

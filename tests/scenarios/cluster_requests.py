@@ -29,6 +29,13 @@ class Connection(log_client.Client):
     def __init__(self, host: str, port: int, timeout: float = 60) -> None:
         wire.Connection.__init__(self, port, timeout, host=host)
 
+    @classmethod
+    def taking_over(cls, other: wire.Connection) -> "Connection":
+        """Continues on a connection that has logged in."""
+        connection = cls.__new__(cls)
+        vars(connection).update(vars(other))
+        return connection
+
     def __new__(cls, *_, **__):  # Transitional: test_security_cluster.py skips __init__.
         self = super().__new__(cls)
         self.client, self._correlation, self._in_flight = "wire", 0, __import__("collections").deque()

@@ -37,7 +37,7 @@ def metrics_of(broker):
 def inspect(directory, tmp_path):
     with harness.Process(str(tmp_path / "inspect.log")) as process:
         command = [harness.binary(), "inspect", str(directory), "--port", "0"]
-        yield process.launch(command, r"shown at (http://\S+)/ ", 60).group(1)
+        yield process.launch(command, r"shown at (http://\S+)/ ").group(1)
 
 
 def all_open_transactions(base):

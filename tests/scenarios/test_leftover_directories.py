@@ -23,8 +23,8 @@ def check_configured_delay_applies(broker):
 
     broker.overrides |= {DELAY: "100", "log.initial.task.delay.ms": "100"}
     broker.start()
-    # The default delay is a minute.
-    harness.wait_until(lambda: not leftovers(), "the deletion", 45)
+    # This must stay below the default delay of a minute, which would delete the directory too.
+    harness.wait_until(lambda: not leftovers(), "the deletion", 55)
 
 
 def test_cordwood_uses_the_configured_delay(start_broker):

@@ -67,7 +67,7 @@ def play(port, requests, at_a_time):
         for name, configs in TOPICS.items():
             wire.create_topic(connection, name, PARTITIONS, {"retention.ms": "-1", **configs})
             for partition in range(PARTITIONS):
-                harness.wait_until(lambda n=name, p=partition: wire.is_served(connection, n, p), "a leader", 60)
+                harness.wait_until(lambda n=name, p=partition: wire.is_served(connection, n, p), "a leader")
         assert wire.produce(connection, "rolling", 0, wire.batch([(None, bytes(1_040_000))])) == (0, 0)
     responses = []
     with wire.Connection(port) as connection:

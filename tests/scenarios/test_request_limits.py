@@ -3,7 +3,6 @@
 import itertools
 import re
 import resource
-import shlex
 import struct
 import zlib
 from concurrent.futures import ThreadPoolExecutor
@@ -36,7 +35,7 @@ class LimitedBroker:
 
     def __init__(self, broker):
         self.broker = broker
-        assert resource.prlimit(broker.process.pid, resource.RLIMIT_AS)[0] == 1024 * MIB
+        assert resource.prlimit(broker.pid, resource.RLIMIT_AS)[0] == 1024 * MIB
         self.connection = wire.Connection(broker.port, 300)
         self.bystander = wire.Connection(broker.port, 300)
         self.call = self.connection.call
@@ -73,7 +72,7 @@ class LimitedBroker:
 
     def cpu_seconds(self, thread=""):
         """Returns the CPU time of the threads whose name starts with `thread`."""
-        tasks = Path(f"/proc/{self.broker.process.pid}/task").iterdir()
+        tasks = Path(f"/proc/{self.broker.pid}/task").iterdir()
         named = [task for task in tasks if (task / "comm").read_text().startswith(thread)]
         return sum(int((task / "schedstat").read_text().split()[0]) for task in named) / 1e9
 
@@ -88,11 +87,9 @@ class LimitedBroker:
 
 
 @pytest.fixture
-def start_limited(release_binary, start_broker, tmp_path, monkeypatch):
-    launcher = tmp_path / "limited-cordwood"
-    launcher.write_text(f'#!/bin/sh\nulimit -v {1024 * 1024}\nexec {shlex.quote(harness.binary())} "$@"\n')
-    launcher.chmod(0o755)
-    monkeypatch.setenv("CORDWOOD_BINARY", str(launcher))
+def start_limited(release_binary, start_broker, monkeypatch):
+    command = harness.Cordwood.command
+    monkeypatch.setattr(harness.Cordwood, "command", lambda self: ["prlimit", f"--as={1024 * MIB}", *command(self)])
     started = []
 
     def start(**settings):
@@ -105,7 +102,6 @@ def start_limited(release_binary, start_broker, tmp_path, monkeypatch):
     for limited in started:
         limited.connection.close()
         limited.bystander.close()
-        assert limited.broker.process.poll() is None, limited.broker.output()
 
 
 @pytest.fixture

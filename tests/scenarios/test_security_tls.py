@@ -240,10 +240,8 @@ def test_reloading_certificates(start_tls_broker, ca, server_key, wait_until, tm
 @pytest.mark.parametrize("limit", ["none", "max.connections", "descriptors"])
 def test_a_thousand_stalled_peers_do_not_affect_clients(start_tls_broker, ca, monkeypatch, wait_until, limit):
     if limit == "descriptors":
-        launch = harness.Process.launch
-        monkeypatch.setattr(
-            harness.Process, "launch", lambda self, command, *rest: launch(self, ["prlimit", "-n900", *command], *rest)
-        )
+        command = harness.Cordwood.command
+        monkeypatch.setattr(harness.Cordwood, "command", lambda self: ["prlimit", "-n900", *command(self)])
     _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
     settings = {"cordwood.authentication.timeout.ms": "3600000", "cordwood.inspector.listener": "127.0.0.1:0"}

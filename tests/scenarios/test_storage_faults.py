@@ -71,7 +71,7 @@ def test_a_removed_partition_directory_fails_that_partition_alone(broker, tmp_pa
     with wire.Connection(broker.port) as connection:
         wire.create_topic(connection, "t", partitions=2)
         shutil.rmtree(tmp_path / "data/t-0")
-        wait_until(lambda: produce(connection, "t")[0] == 56, "KAFKA_STORAGE_ERROR", seconds=20)
+        wait_until(lambda: produce(connection, "t")[0] == 56, "KAFKA_STORAGE_ERROR")
         assert produce(connection, "t", partition=1) == (0, 0)
     assert "t-0 is offline" in broker.output()
     assert broker.stop() == 0
@@ -80,7 +80,7 @@ def test_a_removed_partition_directory_fails_that_partition_alone(broker, tmp_pa
 @pytest.mark.usefixtures("release_binary")  # sanitizers need descriptors of their own
 def test_a_log_is_created_once_there_are_descriptors_again(start_broker, wait_until):
     broker = start_broker()
-    pid = broker.process.pid
+    pid = broker.pid
     limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
     with wire.Connection(broker.port) as connection:
         wire.create_topic(connection, "early")
@@ -92,7 +92,7 @@ def test_a_log_is_created_once_there_are_descriptors_again(start_broker, wait_un
         resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
         for topic in ("late", "later"):
             for partition in range(10):
-                wait_until(lambda t=topic, p=partition: produce(connection, t, partition=p) == (0, 0), "a log", 30)
+                wait_until(lambda t=topic, p=partition: produce(connection, t, partition=p) == (0, 0), "a log")
     assert broker.stop() == 0
 
 

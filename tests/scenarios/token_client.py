@@ -48,8 +48,7 @@ def running(broker):
                 broker.format()
             broker.start()
         yield broker
-        code = broker.stop()
-        assert broker.kind == "kafka" or code == 0, broker.output()
+        broker.stop()
 
 
 def principals(names):

@@ -1,7 +1,7 @@
 """The rows for groups and their offsets."""
 
+from harness import wait_until
 from sequences import records
-from sequences.connection import poll
 
 from authorization.rights import CLUSTER, CLUSTER_ACTION, DELETE, DESCRIBE, GROUP, OPEN, READ, TOPIC, TRANSACTION, ZONES
 from authorization.table import row
@@ -132,7 +132,7 @@ def assigned_by_regex(turn):
         response = turn.send(group_id=request["group_id"], member_id="m", member_epoch=response["member_epoch"])
         return False
 
-    poll(has_result, "the regular expression to be resolved")
+    wait_until(has_result, "the regular expression to be resolved")
     return {key: response[key] for key in ("error_code", "assignment")}
 
 

@@ -3,7 +3,8 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from sequences.connection import CLOSED, poll
+from harness import wait_until
+from sequences.connection import CLOSED
 
 from authorization.world import error_codes
 
@@ -55,7 +56,7 @@ class Turn:
             response = connection.receive()
             return retry_on not in error_codes(response) and response
 
-        return poll(attempt, f"{self.api} to get past error {retry_on}")
+        return wait_until(attempt, f"{self.api} to get past error {retry_on}")
 
     def call(self, case, **request):
         """For a request that changes nothing, or that may be denied only in part."""

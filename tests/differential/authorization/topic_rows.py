@@ -3,8 +3,8 @@
 import uuid
 
 import wire
+from harness import wait_until
 from sequences import records
-from sequences.connection import poll
 
 from authorization.rights import (
     ALTER,
@@ -139,7 +139,7 @@ def delete_topics(turn):
         topics = [{"name": name} for name in names] + [{"topic_id": topic_id} for topic_id in ids]
         if turn.change(case, topic_names=list(names), topics=topics, timeout_ms=TIMEOUT_MS):
             world.wait_for_metadata()
-            poll(lambda: error_codes(world.offsets([spare], LATEST)), f"the deletion of {spare}")
+            wait_until(lambda: error_codes(world.offsets([spare], LATEST)), f"the deletion of {spare}")
 
     for zone in ZONES:
         spare = world.spare_topic(zone)
