@@ -5,7 +5,6 @@ import glob
 import hashlib
 import os
 import sys
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 from confluent_kafka import Producer  # noqa: E402
@@ -24,7 +23,7 @@ def produce(broker, first, count):
     for i in range(first, first + count):
         producer.produce(TOPIC, key=b"%d" % i, value=b"%d " % i + b"." * 10_000, partition=0)
         producer.poll(0)
-    check_equal(producer.flush(60), 0, "records left in the producer")
+    check_equal(producer.flush(harness.TIMEOUT_SECONDS), 0, "records left in the producer")
 
 
 def flip(path, at):
@@ -92,10 +91,7 @@ def main():
             kafka.start()
             admin = AdminClient({"bootstrap.servers": kafka.address()})
             admin.delete_topics([TOPIC])[TOPIC].result()
-            deadline = time.monotonic() + 120
-            while glob.glob(os.path.join(cordwood.dirs[0], f"{TOPIC}-0*")):
-                check(time.monotonic() < deadline, "Kafka deletes the directory of the topic with what is in it")
-                time.sleep(1)
+            harness.wait_until(lambda: not glob.glob(os.path.join(cordwood.dirs[0], f"{TOPIC}-0*")), "Kafka to delete the directory")
             kafka.stop()
     print("Kafka serves what Cordwood left, does not touch damaged/, and deletes it with the topic")
 

@@ -7,12 +7,11 @@ import os
 import struct
 import subprocess
 import sys
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e"))
 import harness  # noqa: E402
 import wire  # noqa: E402
-from harness import check, check_equal  # noqa: E402
+from harness import check_equal  # noqa: E402
 from wire import Connection  # noqa: E402
 
 GROUP = "group"
@@ -22,19 +21,16 @@ LARGE_READ = 100_000
 
 
 def wait_for_codes(connection, expected, what):
-    deadline = time.monotonic() + 60
-    while (codes := wire.group_codes(connection, GROUP, "t")) != expected:
-        check(time.monotonic() < deadline, f"{what}: {codes}, expected {expected}")
-        time.sleep(0.1)
+    def codes():
+        return wire.group_codes(connection, GROUP, "t")
+
+    harness.wait_until(lambda: codes() == expected, lambda: f"{what}: {codes()}, expected {expected}", interval=0.1)
 
 
 def fill(connection):
     """Commits of 4 KB each; what a group whose coordinator has loaded is answered."""
     wire.create_topic(connection, "t")
-    deadline = time.monotonic() + 60
-    while wire.group_codes(connection, GROUP, "t")["OffsetCommit"] != 0:
-        check(time.monotonic() < deadline, "no coordinator")
-        time.sleep(0.1)
+    harness.wait_until(lambda: wire.group_codes(connection, GROUP, "t")["OffsetCommit"] == 0, "the coordinator", interval=0.1)
     body = (wire.string(GROUP) + struct.pack(">i", -1) + wire.string("") + struct.pack(">qi", -1, 1) + wire.string("t")
             + struct.pack(">iiq", 1, 0, 9) + wire.string("m" * 4_000))
     for _ in range(COMMITS):
@@ -54,19 +50,11 @@ def of_kafka(folder):
         switch = os.path.join(folder, "slow")
         with open(switch, "w", encoding="ascii"):
             pass
-        os.environ.update({"LD_PRELOAD": library, "SLOW_SWITCH": switch, "SLOW_PART": "__consumer_offsets-0/",
-                           "SLOW_BYTES": str(LARGE_READ)})
-        try:
-            kafka.start()
-        finally:
-            for name in ("LD_PRELOAD", "SLOW_SWITCH", "SLOW_PART", "SLOW_BYTES"):
-                del os.environ[name]
+        kafka.wrapper = ["env", f"LD_PRELOAD={library}", f"SLOW_SWITCH={switch}", "SLOW_PART=__consumer_offsets-0/", f"SLOW_BYTES={LARGE_READ}"]
+        kafka.start()
         with Connection(kafka.port) as c:
-            deadline = time.monotonic() + 30
             # Before it begins to load it is no coordinator.
-            while wire.group_codes(c, GROUP, "t")["OffsetFetch v2"] != 14:
-                check(time.monotonic() < deadline, "the coordinator does not begin to load")
-                time.sleep(0.1)
+            harness.wait_until(lambda: wire.group_codes(c, GROUP, "t")["OffsetFetch v2"] == 14, "the loading to begin", interval=0.1)
             loading = wire.group_codes(c, GROUP, "t")
             os.remove(switch)
             wait_for_codes(c, loaded, "Kafka, loaded")
@@ -90,7 +78,6 @@ def of_cordwood(folder):
             loading = wire.group_codes(c, GROUP, "t")
             os.close(writer)
             wait_for_codes(c, loaded, "Cordwood, loaded")
-        check_equal(broker.stop(), 0, "exit code")
         return loading, loaded
 
 

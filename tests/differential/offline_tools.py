@@ -6,18 +6,16 @@ topic; then Kafka reads everything. Needs confluent-kafka.
 import json
 import os
 import shutil
-import subprocess
 import sys
 import tempfile
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition  # noqa: E402
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition  # noqa: E402
 from confluent_kafka.admin import AdminClient, NewTopic  # noqa: E402
 
 import harness  # noqa: E402
 import readiness  # noqa: E402
-from harness import check, check_equal  # noqa: E402
+from harness import check, check_equal, tool  # noqa: E402
 
 SMALL = {"segment.bytes": "1048576", "index.interval.bytes": "512"}
 TOPICS = {
@@ -28,32 +26,15 @@ COUNT = 6000
 OLD = 1_600_000_000_000
 
 
-def tool(*words, code=0):
-    done = subprocess.run([harness.binary(), *words], capture_output=True, text=True, check=False)
-    check_equal(done.returncode, code, f"cordwood {' '.join(words)}: {done.stdout[-500:]} {done.stderr[-500:]}")
-    return done.stdout
-
-
-def watermarks(consumer, topic, seconds=60):
-    """Waits until the partition has a leader."""
-    deadline = time.monotonic() + seconds
-    while True:
-        try:
-            return consumer.get_watermark_offsets(TopicPartition(topic, 0), timeout=20)
-        except KafkaException as error:
-            if time.monotonic() > deadline:
-                raise harness.TestFailure(f"{topic}: {error}") from error
-            time.sleep(0.2)
-
-
-def read_all(address, topic):
-    consumer = Consumer({"bootstrap.servers": address, "group.id": "reader", "enable.auto.commit": False,
+def read_all(broker, topic):
+    readiness.wait_until_served(broker.port, [(topic, 0)])
+    consumer = Consumer({"bootstrap.servers": broker.address(), "group.id": "reader", "enable.auto.commit": False,
                          "auto.offset.reset": "earliest", "enable.partition.eof": True, "log_level": 0})
-    low, high = watermarks(consumer, topic)
+    low, high = consumer.get_watermark_offsets(TopicPartition(topic, 0), timeout=harness.TIMEOUT_SECONDS)
     consumer.assign([TopicPartition(topic, 0, low)])
     records = []
     while low < high and (not records or records[-1][0] + 1 < high):
-        message = consumer.poll(60)
+        message = consumer.poll(harness.TIMEOUT_SECONDS)
         # The last batch may end with offsets whose records are gone: of a cleaned log, or of an extract.
         if message is not None and message.error() and message.error().code() == KafkaError._PARTITION_EOF:
             break
@@ -82,10 +63,10 @@ def main():
                     producer.produce(topic, key=f"k{i % 50}", value=f"{topic} {i} ".encode() + b"x" * 400, **stamp)
                 producer.poll(0)
             producer.flush()
-            before = {topic: read_all(kafka.address(), topic)[1] for topic in TOPICS}
+            before = {topic: read_all(kafka, topic)[1] for topic in TOPICS}
             # They would look for their broker for the rest of the test.
             del producer, admin
-            check_equal(kafka.stop(), 143, "Kafka's exit code")
+            kafka.stop()
 
         check(tool("explain", "retention", data, "old").count(" is due for deletion: ") >= 2, "retention explains nothing")
         tool("reindex", data)
@@ -104,18 +85,18 @@ def main():
 
         with harness.Kafka(folder, overrides=settings, name="kafka-again") as kafka:
             kafka.start()
-            low, records = read_all(kafka.address(), "plain")
+            low, records = read_all(kafka, "plain")
             check_equal((low, records), (0, before["plain"]), "plain")
-            _, records = read_all(kafka.address(), "compacted")
+            _, records = read_all(kafka, "compacted")
             last = {key: (offset, key, value) for offset, key, value in before["compacted"]}
             check_equal({key: (offset, key, value) for offset, key, value in records}, last, "compacted: last values")
             check(len(records) < COUNT / 2, f"compacted: {len(records)} records are left")
-            low, records = read_all(kafka.address(), "old")
+            low, records = read_all(kafka, "old")
             check(low > 0, "old: nothing was removed")
             check_equal(records, before["old"][low:], "old: what is left")
-            _, records = read_all(kafka.address(), "imported")
+            _, records = read_all(kafka, "imported")
             check_equal(records, [record for record in before["plain"] if record[1] == b"k7"], "imported")
-            check_equal(kafka.stop(), 143, "Kafka's exit code")
+            kafka.stop()
 
 
 if __name__ == "__main__":

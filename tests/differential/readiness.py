@@ -4,21 +4,13 @@ Kafka's controller responds before the broker applies a change. The broker then 
 before it opens the log, and loads the coordinators after that.
 """
 
-import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 
 import harness
 import wire
 
-TIMEOUT_SECONDS = 120
 LATEST_TIMESTAMP = -1
-
-
-def wait_for(condition: Callable[[], object], description: str) -> None:
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while not condition():
-        harness.check(time.monotonic() < deadline, f"waited {TIMEOUT_SECONDS} s for {description}")
-        time.sleep(0.02)
+wait_for = harness.wait_until
 
 
 def partitions_of(partition_counts: Mapping[str, int]) -> list[tuple[str, int]]:

@@ -8,7 +8,6 @@ import hashlib
 import os
 import re
 import sys
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 from confluent_kafka import (Consumer, ConsumerGroupTopicPartitions, KafkaError, KafkaException, Producer,  # noqa: E402
@@ -54,20 +53,22 @@ class World:
                     key, value = b"%d" % (i % 40), b"%s %s %d " % (label.encode(), codec.encode(), i) + b"." * (i * 7)
                     producer.produce(name, key=key, value=value, partition=i % count)
                     self.records.setdefault((name, i % count), []).append((key, value))
-            check_equal(producer.flush(30), 0, "records left in the producer")
+            check_equal(producer.flush(harness.TIMEOUT_SECONDS), 0, "records left in the producer")
         group = f"group-{label}"
         consumer = Consumer({"bootstrap.servers": broker.address(), "group.id": group, "enable.auto.commit": False})
         self.offsets[group] = {(f"{label}-plain", p): 10 + p for p in range(3)}
         wanted_offsets = [TopicPartition(t, p, o, metadata="m") for (t, p), o in self.offsets[group].items()]
-        for attempt in range(50):
+
+        def commit():
             try:
-                consumer.commit(offsets=wanted_offsets, asynchronous=False)
-                break
+                return consumer.commit(offsets=wanted_offsets, asynchronous=False)
             except KafkaException as failure:
                 # Right after its topic was made, Kafka's coordinator may still answer 14, 15 or 16.
-                if attempt == 49 or failure.args[0].code() not in (14, 15, 16):
+                if failure.args[0].code() not in (14, 15, 16):
                     raise
-                time.sleep(0.2)
+                return None
+
+        harness.wait_until(commit, "the coordinator", interval=0.2)
         consumer.close()
         self.read_ids(broker)
 
@@ -79,7 +80,7 @@ class World:
                 key, value = b"again", b"%s %d" % (label.encode(), i)
                 producer.produce(name, key=key, value=value, partition=partition)
                 known.append((key, value))
-        check_equal(producer.flush(30), 0, "records left in the producer")
+        check_equal(producer.flush(harness.TIMEOUT_SECONDS), 0, "records left in the producer")
 
     def describe(self, broker):
         admin = AdminClient({"bootstrap.servers": broker.address()})
@@ -94,7 +95,7 @@ class World:
         readiness.wait_until_served(broker.port, readiness.partitions_of(self.topics))
         readiness.wait_until_coordinated(broker.port, self.offsets)
         admin = AdminClient({"bootstrap.servers": broker.address()})
-        listed = set(admin.list_topics(timeout=30).topics)
+        listed = set(admin.list_topics(timeout=harness.TIMEOUT_SECONDS).topics)
         check(set(self.topics) <= listed, f"{who} does not list {set(self.topics) - listed}")
         for name, topic in self.describe(broker).items():
             check_equal(str(topic.topic_id), self.ids[name], f"{who}: id of {name}")
@@ -129,7 +130,7 @@ def read_all(broker, topic, partition):
     consumer.assign([TopicPartition(topic, partition, 0)])
     out = []
     while True:
-        message = consumer.poll(30)
+        message = consumer.poll(harness.TIMEOUT_SECONDS)
         check(message is not None, f"reading {topic}-{partition} stalled at {len(out)}")
         if message.error():
             check_equal(message.error().code(), KafkaError._PARTITION_EOF, f"reading {topic}-{partition}")

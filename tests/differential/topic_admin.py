@@ -4,7 +4,6 @@ What must differ is made equal first: topic ids, ports, the cluster id and the o
 """
 import os
 import sys
-import time
 import uuid
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
@@ -14,13 +13,6 @@ from schema_wire import Client, Closed  # noqa: E402
 
 ZERO = uuid.UUID(int=0)
 CHANGES_METADATA = ("19_create_topics", "20_delete_topics", "37_create_partitions", "44_incremental_alter_configs")
-
-
-def wait_for(condition, failure):
-    deadline = time.monotonic() + 60
-    while not condition():
-        harness.check(time.monotonic() < deadline, failure)
-        time.sleep(0.005)
 
 
 class Side:
@@ -49,13 +41,13 @@ class Side:
         def shows_marker():
             answer = self.client.call("32_describe_configs", 4, {"resources": [{**defaults, "configuration_keys": None}]})
             return any(config["value"] == change["value"] for config in answer["results"][0]["configs"])
-        wait_for(shows_marker, "the broker does not apply its metadata")
+        harness.wait_until(shows_marker, "the broker to apply its metadata", interval=0.005)
 
     def wait_for_topics(self, *names):
         def knows_them():
             self.learn()
             return set(names) <= set(self.ids)
-        wait_for(knows_them, f"{names} were not created")
+        harness.wait_until(knows_them, f"the creation of {names}")
 
     def learn(self):
         answer = self.client.call("03_metadata", 12, {"topics": None})
@@ -100,20 +92,7 @@ class Side:
         if schema in CHANGES_METADATA:
             self.catch_up()
         self.learn()
-        # Kafka answers a creation before its own broker has heard of the topic.
-        until = time.monotonic() + 5
-        while self.strange_ids(answer) - self.strange_ids(request) and time.monotonic() < until:
-            time.sleep(0.02)
-            self.learn()
         return self.plain(answer)
-
-    def strange_ids(self, value):
-        """The topic ids in `value` that Metadata has not told."""
-        if isinstance(value, dict):
-            return set().union(*map(self.strange_ids, value.values()))
-        if isinstance(value, list):
-            return set().union(*map(self.strange_ids, value))
-        return {value} - {ZERO} - set(self.names) if isinstance(value, uuid.UUID) else set()
 
 
 def topic(name, partitions=1, factor=1, configs=(), assignments=()):

@@ -100,8 +100,7 @@ def read_with_console_consumer(broker, expected):
     """One run for all topics would mix them, so each has its own; two at a time."""
     def read(topic):
         count = sum(n for n, _ in expected[topic].values())
-        command = [*harness.JAVA, *harness.QUIET, "-cp", f"{harness.kafka_libs()}/*",
-                   "org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", broker.address(), "--topic", topic,
+        command = [*harness.java_command("org.apache.kafka.tools.consumer.ConsoleConsumer"), "--bootstrap-server", broker.address(), "--topic", topic,
                    "--from-beginning", "--max-messages", str(count), "--timeout-ms", "60000"]
         for name in ("print.timestamp", "print.partition", "print.key"):
             command += ["--formatter-property", f"{name}=true"]
@@ -137,7 +136,7 @@ def check_readers(broker, expected, folder):
     if go_is_new_enough():
         readers["franz-go"] = lambda b: read_with_franz_go(b, folder)
     else:
-        print("franz-go is left out: there is no Go 1.21 or newer here")
+        harness.skip_part("franz-go", "Go 1.21 or newer is not installed")
 
     def timed(name):
         begin = time.monotonic()
@@ -163,7 +162,7 @@ def timestamps_by_partition():
 
 def consumer_of(broker, group, **settings):
     return Consumer({"bootstrap.servers": broker.address(), "group.id": group, "enable.auto.commit": False,
-                     "auto.offset.reset": "earliest", "session.timeout.ms": 10000, "heartbeat.interval.ms": 500,
+                     "auto.offset.reset": "earliest", "heartbeat.interval.ms": 500,
                      **{k.replace("_", "."): v for k, v in settings.items()}})
 
 
@@ -178,7 +177,7 @@ def check_lookups(broker, chance):
         if chance.random() < 0.5:
             when -= when % 3_600_000  # an hour that records have
         asked = [TopicPartition(topic, p, when) for p in range(flights.PARTITIONS)]
-        for found in consumer.offsets_for_times(asked, timeout=30):
+        for found in consumer.offsets_for_times(asked, timeout=harness.TIMEOUT_SECONDS):
             times = written[found.partition]
             expected = next((i for i, t in enumerate(times) if t >= when), None)
             if expected is None:
@@ -188,33 +187,33 @@ def check_lookups(broker, chance):
     print(f"{LOOKUPS} look-ups by time, {LOOKUPS * flights.PARTITIONS} offsets, as in the data", flush=True)
 
 
-def poll_until(consumers, condition, what, seconds=60):
-    deadline = time.monotonic() + seconds
-    while not condition():
-        check(time.monotonic() < deadline, f"{what}: not within {seconds} s")
+def poll_until(consumers, condition, what):
+    def poll():
         for consumer in consumers:
             message = consumer.poll(0.05)
             if message is not None and message.error() is not None:
                 raise KafkaException(message.error())
+        return condition()
+
+    harness.wait_until(poll, what, interval=0)
 
 
 def partitions_of(consumer):
     return sorted(p.partition for p in consumer.assignment())
 
 
-def committed_offsets(consumer, topic, seconds=30):
-    """Asked again while the group's coordinator is still coming up."""
-    deadline = time.monotonic() + seconds
-    while True:
+def committed_offsets(consumer, topic):
+    """Waits for the group's coordinator."""
+    def fetch():
         try:
-            found = consumer.committed([TopicPartition(topic, p) for p in range(flights.PARTITIONS)], timeout=10)
-            return [p.offset for p in found]
+            return consumer.committed([TopicPartition(topic, p) for p in range(flights.PARTITIONS)], timeout=harness.TIMEOUT_SECONDS)
         except KafkaException as failure:
-            starting = (KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_LOAD_IN_PROGRESS,
-                        KafkaError.COORDINATOR_NOT_AVAILABLE)
-            if time.monotonic() > deadline or failure.args[0].code() not in starting:
+            starting = (KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_LOAD_IN_PROGRESS, KafkaError.COORDINATOR_NOT_AVAILABLE)
+            if failure.args[0].code() not in starting:
                 raise
-        time.sleep(0.1)
+            return None
+
+    return [p.offset for p in harness.wait_until(fetch, "the coordinator", interval=0.1)]
 
 
 def check_group(broker):
@@ -242,7 +241,7 @@ def check_group(broker):
     check_equal(committed_offsets(again, topic), [100, 101, 102], "committed offsets after a restart")
     again.subscribe([topic])
     seen = {}
-    deadline = time.monotonic() + 60
+    deadline = time.monotonic() + harness.TIMEOUT_SECONDS
     while len(seen) < flights.PARTITIONS:
         check(time.monotonic() < deadline, f"reading on from the commits: only {seen}")
         message = again.poll(0.2)
@@ -257,16 +256,12 @@ def first_of(broker, group, policy, partition):
     """The offset of the first record (or end) that a member of the group gets; the error's code when it gets that."""
     consumer = consumer_of(broker, group, auto_offset_reset=policy, enable_partition_eof=True)
     consumer.assign([partition])  # without an offset: from the commit
-    deadline = time.monotonic() + 60
     try:
-        while True:
-            check(time.monotonic() < deadline, f"auto.offset.reset={policy}: nothing within 60 s")
-            message = consumer.poll(0.5)
-            if message is None:
-                continue
-            if message.error() is None or message.error().code() == KafkaError._PARTITION_EOF:
-                return message.offset()
-            return message.error().code()
+        message = consumer.poll(harness.TIMEOUT_SECONDS)
+        check(message is not None, f"auto.offset.reset={policy}: nothing arrives")
+        if message.error() is None or message.error().code() == KafkaError._PARTITION_EOF:
+            return message.offset()
+        return message.error().code()
     finally:
         consumer.close()
 
@@ -278,11 +273,11 @@ def check_reset(broker):
     member = consumer_of(broker, group)
     committed_offsets(member, topic)  # Waits for the coordinator.
     member.commit(offsets=[TopicPartition(topic, partition, 10)], asynchronous=False)
-    end = member.get_watermark_offsets(TopicPartition(topic, partition), timeout=30)[1]
+    end = member.get_watermark_offsets(TopicPartition(topic, partition), timeout=harness.TIMEOUT_SECONDS)[1]
     admin = AdminClient({"bootstrap.servers": broker.address()})
     for future in admin.delete_records([TopicPartition(topic, partition, 500)]).values():
         check_equal(future.result().low_watermark, 500, "low watermark after DeleteRecords")
-    check_equal(member.get_watermark_offsets(TopicPartition(topic, partition), timeout=30), (500, end), "watermarks")
+    check_equal(member.get_watermark_offsets(TopicPartition(topic, partition), timeout=harness.TIMEOUT_SECONDS), (500, end), "watermarks")
     member.close()
     place = TopicPartition(topic, partition)
     check_equal(first_of(broker, group, "earliest", place), 500, "earliest")
@@ -313,7 +308,6 @@ def main():
         check_lookups(broker, random.Random(seed))
         check_group(broker)
         check_reset(broker)
-        check_equal(broker.stop() in (0, 143), True, "a clean stop")
 
 
 if __name__ == "__main__":

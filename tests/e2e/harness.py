@@ -8,6 +8,7 @@ Environment: CORDWOOD_BINARY (the broker), CORDWOOD_RELEASE_BINARY (a broker wit
 import contextlib
 import os
 import random
+import re
 import shutil
 import socket
 import subprocess
@@ -118,6 +119,43 @@ class Cordwood(Broker):
     def start(self, seconds=TIMEOUT_SECONDS):
         self.port = int(self.launch(self.command(), self.ready_pattern, seconds)[1])
         return self
+
+    def inspector_port(self):
+        found = re.search(r"inspector at http://127\.0\.0\.1:(\d+)/", self.latest_output())
+        check(found, f"the ready line names no inspector:\n{self.tail()}")
+        return int(found[1])
+
+
+class Inspect(Process):
+    """`cordwood inspect` on a free port. start() sets `port`, `url` and `token`, which is None unless one is printed."""
+
+    def __init__(self, folder, directory, *options):
+        super().__init__(os.path.join(folder, f"inspect-{os.path.basename(directory)}.log"))
+        self.arguments = ["inspect", directory, "--port", "0", *options]
+
+    def start(self, seconds=TIMEOUT_SECONDS):
+        match = self.launch([binary(), *self.arguments], r"shown at http://[^:]+:(\d+)/(?:\?token=(\w+))?\s", seconds)
+        self.port, self.token = int(match[1]), match[2]
+        self.url = f"http://127.0.0.1:{self.port}"
+        return self
+
+
+def cordwood(*args, check=True, **options):
+    """Runs a command and returns the CompletedProcess. `options` go to subprocess.run.
+
+    A crash always fails the test. With check=True, so does any exit code other than 0.
+    """
+    options = {"capture_output": True, "text": True, "timeout": TIMEOUT_SECONDS, **options}
+    options["env"] = processes.with_sanitizer_options(os.environ if options.get("env") is None else options["env"])
+    done = subprocess.run([binary(), *map(str, args)], check=False, **options)
+    if done.returncode < 0 or processes.has_crashed(done.returncode, str(done.stderr)) or (check and done.returncode):
+        raise TestFailure(f"cordwood {args} exited with {done.returncode}:\n{done.stdout}\n{done.stderr}")
+    return done
+
+
+def tool(*args, stdin=None):
+    """Runs a command that must succeed, and returns its output."""
+    return cordwood(*args, input=stdin).stdout
 
 
 JAVA = ["java", "-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto"]

@@ -9,13 +9,12 @@ import re
 import shutil
 import signal
 import socket
-import subprocess
 import sys
 import threading
 import time
 
 import harness
-from harness import check, check_equal
+from harness import check, check_equal, tool
 
 GOLDEN = os.path.join(harness.ROOT, "tests/golden/kafka-4.4.0")
 
@@ -25,7 +24,7 @@ def warnings_in(output):
     return [line for line in output.splitlines() if re.search(r"\b(WARN|ERROR)\b", line) and "of the file system's" not in line]
 
 
-def ask(port, path, method="GET", headers=None, body=None, timeout=30):
+def ask(port, path, method="GET", headers=None, body=None, timeout=harness.TIMEOUT_SECONDS):
     """Status, headers and text of an answer."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
     try:
@@ -47,12 +46,12 @@ def post(port, path, body, headers=None):
     return status, json.loads(text)
 
 
-def events(port, path="/api/v1/events", seconds=10):
-    """Yields what a stream of events tells, as long as `seconds` have not passed."""
-    with socket.create_connection(("127.0.0.1", port), timeout=seconds) as s:
+def events(port, path):
+    """Yields what a stream of events tells, until the general timeout."""
+    with socket.create_connection(("127.0.0.1", port), timeout=harness.TIMEOUT_SECONDS) as s:
         s.sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
         text = b""
-        deadline = time.monotonic() + seconds
+        deadline = time.monotonic() + harness.TIMEOUT_SECONDS
         while time.monotonic() < deadline:
             piece = s.recv(65536)
             if not piece:
@@ -64,22 +63,10 @@ def events(port, path="/api/v1/events", seconds=10):
                     yield json.loads(event[event.index(b"data: ") + 6:])
 
 
-def own(*words, stdin=None):
-    done = subprocess.run([harness.binary(), *words], capture_output=True, text=True, timeout=120, input=stdin, check=False)
-    check_equal(done.returncode, 0, f"cordwood {' '.join(words)}: {done.stdout} {done.stderr}")
-    return done.stdout
-
-
-def inspector_port(broker):
-    found = re.search(r"inspector at http://127\.0\.0\.1:(\d+)/", broker.output())
-    check(found, f"the ready line names no inspector: {broker.output()[-500:]}")
-    return int(found.group(1))
-
-
 def looks_at_a_broker(broker, port):
     server = broker.address()
-    own("topics", "--bootstrap-server", server, "--create", "--topic", "orders", "--partitions", "3", "--config", "retention.ms=600000")
-    own("console-producer", "--bootstrap-server", server, "--topic", "orders", "--property", "parse.key=true",
+    tool("topics", "--bootstrap-server", server, "--create", "--topic", "orders", "--partitions", "3", "--config", "retention.ms=600000")
+    tool("console-producer", "--bootstrap-server", server, "--topic", "orders", "--property", "parse.key=true",
         stdin="".join(f"key-{i}\tvalue {i}\n" for i in range(100)))
     about = get(port, "/api/v1/about")
     check_equal(about["mode"], "broker", "the mode")
@@ -95,7 +82,7 @@ def looks_at_a_broker(broker, port):
     check_equal(sum(int(p["log_end"]) for p in topic["partitions"]), 100, "log ends")
     retention = next(s for s in topic["settings"] if s["name"] == "retention.ms")
     check_equal((retention["value"], retention["source"]), ("600000", "topic"), "a setting and its origin")
-    own("console-consumer", "--bootstrap-server", server, "--topic", "orders", "--from-beginning", "--max-messages", "100",
+    tool("console-consumer", "--bootstrap-server", server, "--topic", "orders", "--from-beginning", "--max-messages", "100",
         "--group", "readers", "--timeout-ms", "60000")
     rows = {row["name"]: row for row in get(port, "/api/v1/groups")["rows"]}
     check_equal(rows["readers"]["lag"], "0", "the lag of a group that has read everything")
@@ -131,19 +118,19 @@ def acts(port):
 
 
 def tells_events(broker, port):
-    own("topics", "--bootstrap-server", broker.address(), "--create", "--topic", "ticking")
+    tool("topics", "--bootstrap-server", broker.address(), "--create", "--topic", "ticking")
     stop = threading.Event()
 
     def produce():
         while not stop.is_set():
-            own("console-producer", "--bootstrap-server", broker.address(), "--topic", "ticking", stdin="x\n" * 50)
+            tool("console-producer", "--bootstrap-server", broker.address(), "--topic", "ticking", stdin="x\n" * 50)
 
     thread = threading.Thread(target=produce)
     thread.start()
     try:
         told, moments = False, []
         began = time.monotonic()  # The first event may be read late, which would shorten a span that starts there.
-        for event in events(port, "/api/v1/events?topic=ticking&partition=0", seconds=120):
+        for event in events(port, "/api/v1/events?topic=ticking&partition=0"):
             moments.append(time.monotonic())
             for topic in event["topics"]:
                 told = told or (topic["name"] == "ticking" and int(topic["records"]) > 0)
@@ -203,7 +190,7 @@ def survives_a_crowd(broker, port):
     with contextlib.ExitStack() as stack:
         answered, refused = 0, 0
         for _ in range(1000):
-            s = stack.enter_context(socket.create_connection(("127.0.0.1", port), timeout=20))
+            s = stack.enter_context(socket.create_connection(("127.0.0.1", port), timeout=harness.TIMEOUT_SECONDS))
             s.sendall(b"GET /api/v1/events HTTP/1.1\r\nHost: localhost\r\n\r\n")
             with contextlib.suppress(ConnectionError):
                 answer = s.recv(64)
@@ -211,7 +198,7 @@ def survives_a_crowd(broker, port):
                 refused += answer.startswith(b"HTTP/1.1 503")
         check_equal(answered, 64, "streams that are open at a time")
         check(refused > 600, f"the others are refused: {refused}")
-        own("topics", "--bootstrap-server", broker.address(), "--list")
+        tool("topics", "--bootstrap-server", broker.address(), "--list")
     # Ten thousand that begin a request and do not end it, as many at a time as we may have descriptors.
     done = 0
     while done < 10_000:
@@ -222,29 +209,15 @@ def survives_a_crowd(broker, port):
                     s.sendall(b"GET /api/v1/about HTTP/1.1\r\nHost: local")
                 done += 1
         check(descriptors(broker.process) < 1000, f"{descriptors(broker.process)} descriptors are open")
-    deadline = time.monotonic() + 30
-    while True:
+
+    def responds():
         with contextlib.suppress(OSError, http.client.HTTPException):
-            if ask(port, "/api/v1/about")[0] == 200:
-                break
-        check(time.monotonic() < deadline, "the inspector does not come back")
-        time.sleep(0.1)
-    own("topics", "--bootstrap-server", broker.address(), "--list")
+            return ask(port, "/api/v1/about")[0] == 200
+
+    harness.wait_until(responds, "the inspector to come back", watch=[broker])
+    tool("topics", "--bootstrap-server", broker.address(), "--list")
     grown = resident(broker.process) - before
     check(grown < 64 << 20, f"the crowd has cost {grown} bytes")
-
-
-class Inspect(harness.Process):
-    """`cordwood inspect` in a process of its own."""
-
-    def __init__(self, folder, name="inspect"):
-        super().__init__(os.path.join(folder, f"{name}.log"))
-
-    def start(self, dirs, *options):
-        match = self.launch([harness.binary(), "inspect", dirs, "--port", "0", *options], r"is shown at http://[^:]+:(\d+)/(\?token=(\w+))?", 60)
-        self.port = int(match.group(1))
-        self.token = match.group(3)
-        return self
 
 
 def files_of(directory):
@@ -265,8 +238,7 @@ def inspects_directories(folder):
         data = os.path.join(folder, golden)
         shutil.copytree(source, data)
         before = files_of(data)
-        with Inspect(folder) as inspect:
-            inspect.start(data)
+        with harness.Inspect(folder, data).start() as inspect:
             about = get(inspect.port, "/api/v1/about")
             check_equal((about["mode"], about["actions"]), ("directory", False), f"{golden}: about")
             topics = get(inspect.port, "/api/v1/topics?limit=500")["rows"]
@@ -283,7 +255,6 @@ def inspects_directories(folder):
                     get(inspect.port, path + "/compaction")
             get(inspect.port, "/api/v1/groups")
             check_equal(post(inspect.port, "/api/v1/topics/x/records", {"headers": []})[0], 403, "a POST to a directory")
-            check_equal(inspect.stop(), 0, f"{golden}: exit code")
         check_equal(files_of(data).keys(), before.keys(), f"{golden}: the files")
         check(files_of(data) == before, f"{golden}: a file was changed")
 
@@ -302,8 +273,7 @@ def inspects_a_damaged_directory(folder):
         f.write("0\n1\nnonsense\n")
     with open(os.path.join(data, "meta.properties"), "w", encoding="ascii") as f:
         f.write("half")
-    with Inspect(folder) as inspect:
-        inspect.start(data)
+    with harness.Inspect(folder, data).start() as inspect:
         warnings = get(inspect.port, "/api/v1/about")["warnings"]
         check(len(warnings) >= 2, f"warnings: {warnings}")
         names = {row["name"] for row in get(inspect.port, "/api/v1/topics")["rows"]}
@@ -317,21 +287,19 @@ def inspects_a_damaged_directory(folder):
         check_equal(ask(inspect.port, "/api/v1/topics")[0], 200, "the topics of a directory that is gone")
         ask(inspect.port, "/api/v1/topics/g-plain/partitions/0")
         check(any("out of date" in w for w in get(inspect.port, "/api/v1/about")["warnings"]), "a warning of that")
-        check_equal(inspect.stop(), 0, "exit code")
 
 
 def refuses_foreign_directories(folder):
     for words, expected in [([os.path.join(folder, "nowhere")], "nowhere"), ([harness.ROOT + "/src"], "is not a log directory"),
                             ([os.path.join(GOLDEN, "plain/data"), "--port", "99999"], "--port must be 0 to 65535"),
                             ([os.path.join(GOLDEN, "plain/data"), "--token", "a b"], "token")]:
-        done = subprocess.run([harness.binary(), "inspect", *words], capture_output=True, text=True, timeout=60, check=False)
+        done = harness.cordwood("inspect", *words, check=False)
         check_equal(done.returncode, 1, f"inspect {words}: {done.stdout} {done.stderr}")
         check(expected in done.stderr, f"inspect {words}: {done.stderr}")
 
 
 def demands_a_token(folder):
-    with Inspect(folder) as inspect:
-        inspect.start(os.path.join(GOLDEN, "plain/data"), "--listen", "0.0.0.0")
+    with harness.Inspect(folder, os.path.join(GOLDEN, "plain/data"), "--listen", "0.0.0.0").start() as inspect:
         check(inspect.token, f"no token was made: {inspect.output()}")
         check_equal(ask(inspect.port, "/api/v1/about")[0], 401, "without the token")
         check_equal(ask(inspect.port, "/api/v1/about", headers={"Authorization": f"Bearer {inspect.token}"})[0], 200, "with the token")
@@ -349,15 +317,14 @@ def lives_with_a_taken_port(folder):
         taken.bind(("127.0.0.1", 0))
         taken.listen()
         port = taken.getsockname()[1]
-        done = subprocess.run([harness.binary(), "broker", "--override", f"log.dirs={folder}/taken", "--override", "listeners=PLAINTEXT://127.0.0.1:0",
-                               "--override", f"cordwood.inspector.listener=127.0.0.1:{port}"], capture_output=True, text=True, timeout=60, check=False)
+        done = harness.cordwood("broker", "--override", f"log.dirs={folder}/taken", "--override", "listeners=PLAINTEXT://127.0.0.1:0",
+                                "--override", f"cordwood.inspector.listener=127.0.0.1:{port}", check=False)
         check_equal(done.returncode, 1, f"a port that is named and taken: {done.stdout}{done.stderr}")
         check("is already in use" in done.stderr, done.stderr)
         check(not os.path.exists(f"{folder}/taken"), "the data was touched")
     with harness.Cordwood(folder, name="none", log_dirs=[f"{folder}/none"], overrides={"cordwood.inspector.listener": ""}) as broker:
         broker.start()
         check("inspector at" not in broker.output(), f"an inspector that nobody wants: {broker.output()}")
-        check_equal(broker.stop(), 0, "exit code")
     # The default one: the second broker goes on without.
     with harness.Cordwood(folder, name="first", log_dirs=[f"{folder}/first"]) as first, \
             harness.Cordwood(folder, name="second", log_dirs=[f"{folder}/second"]) as second:
@@ -385,7 +352,7 @@ def main():
             settings = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.actions": "true", "group.initial.rebalance.delay.ms": "0"}
             with harness.Cordwood(folder, overrides=settings) as broker:
                 broker.start()
-                port = inspector_port(broker)
+                port = broker.inspector_port()
                 looks_at_a_broker(broker, port)
                 acts(port)
                 tells_events(broker, port)

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """--json of commands whose tables need a broker: each line is an object, and what Kafka's tool mixes into its table is on stderr."""
 import json
-import subprocess
 
 import harness
 from harness import check, check_equal
@@ -9,7 +8,7 @@ from harness import check, check_equal
 
 def run(*words, stdin=None):
     """Exit code, the objects on stdout, stderr."""
-    done = subprocess.run([harness.binary(), *words], capture_output=True, text=True, timeout=120, input=stdin, check=False)
+    done = harness.cordwood(*words, input=stdin, check=False)
     return done.returncode, [json.loads(line) for line in done.stdout.splitlines()], done.stderr
 
 
@@ -56,7 +55,7 @@ def main():
     with harness.workspace("json") as folder, harness.Cordwood(folder, overrides={"group.initial.rebalance.delay.ms": "0"}) as broker:
         broker.start()
         to = ["--bootstrap-server", broker.address()]
-        subprocess.run([harness.binary(), "topics", *to, "--create", "--topic", "t", "--partitions", "2"], check=True, capture_output=True)
+        harness.tool("topics", *to, "--create", "--topic", "t", "--partitions", "2")
         _, (row,), _ = run("log-dirs", *to, "--describe", "--json")
         check_equal(len(row["brokers"][0]["logDirs"][0]["partitions"]), 2, "log-dirs")
         groups = ["consumer-groups", *to, "--json", "--group", "g"]

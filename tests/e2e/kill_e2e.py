@@ -31,7 +31,7 @@ def main():
             future.result()
         producer = Producer({
             "bootstrap.servers": broker.address(), "enable.idempotence": True, "linger.ms": 2, "batch.size": 20000,
-            "message.timeout.ms": 120000, "reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 100, "retry.backoff.ms": 20,
+            "message.timeout.ms": 0, "reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 100, "retry.backoff.ms": 20,
             "queue.buffering.max.messages": 2000})
         acknowledged = {}  # number -> (partition, offset)
         failed = set()
@@ -61,19 +61,15 @@ def main():
         slowest = 0.0
         for _ in range(ROUNDS):
             before = len(acknowledged)
-            deadline = time.monotonic() + 30
-            while len(acknowledged) < before + 200 and time.monotonic() < deadline:
-                time.sleep(0.01)
-            check(len(acknowledged) > before, "no record was acknowledged within 30 s after a restart")
+            harness.wait_until(lambda: len(acknowledged) >= before + 200, "acknowledgements after a restart", watch=[broker])
             time.sleep(chance.random() * 0.3)
             broker.kill()
             begin = time.monotonic()
-            broker.wanted_port = broker.port
             broker.start()
             slowest = max(slowest, time.monotonic() - begin)
         stop.set()
         writer.join()
-        check_equal(producer.flush(60), 0, "records left in the producer")
+        check_equal(producer.flush(harness.TIMEOUT_SECONDS), 0, "records left in the producer")
         check(not failed, f"{len(failed)} records failed although the broker came back")
 
         consumer = Consumer({"bootstrap.servers": broker.address(), "group.id": "checker", "enable.auto.commit": False,
@@ -83,7 +79,7 @@ def main():
         last = [-1] * PARTITIONS
         ended = set()
         while len(ended) < PARTITIONS:
-            message = consumer.poll(30)
+            message = consumer.poll(harness.TIMEOUT_SECONDS)
             check(message is not None, "reading back stalled")
             if message.error():
                 check_equal(message.error().code(), KafkaError._PARTITION_EOF, "reading back")
@@ -97,7 +93,6 @@ def main():
         consumer.close()
         wrong = [(n, where, found.get(n)) for n, where in acknowledged.items() if found.get(n) != where]
         check(not wrong, f"{len(wrong)} acknowledged records are not where they were said to be, for example {wrong[:3]}")
-        check_equal(broker.stop(), 0, "exit code of a clean stop")
         print(f"{ROUNDS} kills, {len(acknowledged)} acknowledged of {sent[0]}, {len(found)} found, slowest restart {slowest:.2f} s")
 
 

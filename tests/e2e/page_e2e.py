@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """The inspector's page in a real Chromium, by the scripts of web/e2e: every view, on an empty broker, on one that the flights are written to, on a directory
 that Apache Kafka wrote, and on a damaged one; every action of the page; every demo; records meant to break it; a segment of 100,000 batches;
-directories that grow, hold 50 GiB, or 10,000 partitions. The scripts fail on errors of the page, on what axe finds, on wrong numbers and on
-long tasks (of processor time, so that a busy machine is no failure). Run it through tests/with_clients.sh.
+directories that grow, hold 50 GiB, or 10,000 partitions. The scripts fail on errors of the page, on what axe finds, and on wrong numbers.
+With CORDWOOD_LONG=1 they also fail on tasks that take more than 100 ms of processor time. Run it through tests/with_clients.sh.
 
   page_e2e.py                 all of them
   page_e2e.py SCRIPT...       these only: `page_e2e.py partition zoom`
@@ -16,15 +16,15 @@ import shutil
 import struct
 import subprocess
 import sys
-import threading
-import time
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import coordinator_scene
 import group_types_scene
 import harness
+import probes
 import wire
-from harness import check, check_equal
+from harness import check, check_equal, tool
 
 sys.path.insert(0, os.path.join(harness.ROOT, "bench"))
 import inspector as bench  # noqa: E402
@@ -49,62 +49,9 @@ BIG_BATCHES = 100_000
 FLIGHTS_A_SECOND = 500
 
 
-def own(*words, stdin=None):
-    done = subprocess.run([harness.binary(), *words], capture_output=True, text=True, timeout=120, input=stdin, check=False)
-    check_equal(done.returncode, 0, f"cordwood {' '.join(words)}: {done.stdout} {done.stderr}")
-    return done.stdout
-
-
-class Turns:
-    """Scripts run side by side, or one of them alone."""
-
-    def __init__(self):
-        self.changed = threading.Condition()
-        self.running = 0
-        self.alone = False
-
-    @contextlib.contextmanager
-    def beside_others(self):
-        with self.changed:
-            self.changed.wait_for(lambda: not self.alone)
-            self.running += 1
-        try:
-            yield
-        finally:
-            with self.changed:
-                self.running -= 1
-                self.changed.notify_all()
-
-    @contextlib.contextmanager
-    def by_itself(self):
-        with self.changed:
-            self.changed.wait_for(lambda: not self.alone)
-            self.alone = True
-            self.changed.wait_for(lambda: self.running == 0)
-        try:
-            yield
-        finally:
-            with self.changed:
-                self.alone = False
-                self.changed.notify_all()
-
-
-TURNS = Turns()
-
-
 def node(script, address, *words, runs=""):
-    def run():
-        return subprocess.run(["node", os.path.join("e2e", f"{script}.mjs"), address, *words], cwd=WEB, capture_output=True, text=True,
-                              timeout=900, check=False, env={**os.environ, "RUNS": runs})
-
-    with TURNS.beside_others():
-        done = run()
-    found = done.stdout.strip().splitlines()[:-1]
-    if done.returncode != 0 and found and all("has no task over 100 ms" in line for line in found):
-        # Two that share a processor's core make each other's time of it longer. What is truly long is long again.
-        print(f"{script}: {'; '.join(found)}; once more, with nothing beside it", flush=True)
-        with TURNS.by_itself():
-            done = run()
+    done = subprocess.run(["node", os.path.join("e2e", f"{script}.mjs"), address, *words], cwd=WEB, capture_output=True, text=True,
+                          timeout=900, check=False, env={**os.environ, "RUNS": runs})
     check_equal(done.returncode, 0, f"{script} {' '.join(words)}:\n{done.stdout[-6000:]}\n{done.stderr[-3000:]}")
     return done.stdout.strip().splitlines()[-1] if done.stdout.strip() else ""
 
@@ -115,22 +62,12 @@ def look(scripts, address, what, chosen):
             print(f"{what}: {node(script, address, runs=EVERYDAY_RUNS.get((what, script), ''))}", flush=True)
 
 
-class Flights(harness.Process):
-    """Writes a day of flights, and goes on for as long as the page is looked at."""
-
-    def __init__(self, folder):
-        super().__init__(os.path.join(folder, "flights.log"))
-
-    def start(self, address):
-        self.launch([sys.executable, os.path.join(harness.ROOT, "examples/flights/tour.py"), address, str(FLIGHTS_A_SECOND)], "more flights follow", 300)
-
-
 def fill_playground(address):
     server = ["--bootstrap-server", address]
-    own("topics", *server, "--create", "--topic", "playground", "--partitions", "2")
-    own("console-producer", *server, "--topic", "playground", "--reader-property", "parse.key=true",
+    tool("topics", *server, "--create", "--topic", "playground", "--partitions", "2")
+    tool("console-producer", *server, "--topic", "playground", "--reader-property", "parse.key=true",
         stdin="".join(f"key-{i}\tvalue {i}\n" for i in range(60)))
-    own("console-consumer", *server, "--topic", "playground", "--group", "resting", "--from-beginning", "--max-messages", "60")
+    tool("console-consumer", *server, "--topic", "playground", "--group", "resting", "--from-beginning", "--max-messages", "60")
 
 
 HOSTILE = [
@@ -145,32 +82,17 @@ HOSTILE = [
 def fill_hostile(address):
     """Records, and a group, meant to break the page."""
     server = ["--bootstrap-server", address]
-    own("topics", *server, "--create", "--topic", "hostile", "--config", "retention.ms=-1")
+    tool("topics", *server, "--create", "--topic", "hostile", "--config", "retention.ms=-1")
     # Not by console-producer: what is no UTF-8 would be made such.
     with wire.Connection(int(address.rsplit(":", 1)[1])) as c:
         for value in HOSTILE:
             code, _ = wire.produce(c, "hostile", 0, wire.batch([(value[:200], value)]))
             check_equal(code, 0, f"produce {value[:40]!r}")
-    own("console-consumer", *server, "--topic", "hostile", "--group", "<img src=x onerror=broken=1>", "--from-beginning", "--max-messages", "5")
+    tool("console-consumer", *server, "--topic", "hostile", "--group", "<img src=x onerror=broken=1>", "--from-beginning", "--max-messages", "5")
 
 
-def inspector_address(process):
-    found = re.search(r"http://127\.0\.0\.1:\d+", process.output().split("inspector at ")[-1])
-    check(found, f"no address of the page: {process.output()[-500:]}")
-    return found.group(0)
-
-
-class Inspect(harness.Process):
-    """`cordwood inspect` on a directory."""
-
-    def __init__(self, folder, directory):
-        super().__init__(os.path.join(folder, os.path.basename(directory) + ".log"))
-        self.directory = directory
-        self.port = harness.free_port()
-
-    def start(self):
-        self.launch([harness.binary(), "inspect", self.directory, "--port", str(self.port)], r"http://127\.0\.0\.1:\d+", 60)
-        return f"http://127.0.0.1:{self.port}"
+def inspector_address(broker):
+    return f"http://127.0.0.1:{broker.inspector_port()}"
 
 
 def golden_copy(folder, name, case="transactions"):
@@ -254,29 +176,28 @@ def many_directory(folder):
 def broker_under_load(folder):
     """As docs/guide/inspector.md sets it up: the flights, the group `billing` far behind, and `departures`, whose member stays and keeps up."""
     settings = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.actions": "true", "group.initial.rebalance.delay.ms": "0"}
-    with harness.Cordwood(folder, ["cordwood-data"], settings) as broker, Flights(folder) as flights:
+    with harness.Cordwood(folder, ["cordwood-data"], settings) as broker, harness.Process(os.path.join(folder, "flights.log")) as flights:
         broker.start()
-        flights.start(broker.address())
-        own("consumer-groups", "--bootstrap-server", broker.address(), "--group", "billing", "--topic", "flights", "--reset-offsets",
+        flights.launch([sys.executable, os.path.join(harness.ROOT, "examples/flights/tour.py"), broker.address(), FLIGHTS_A_SECOND],
+                       "more flights follow", 300)
+        tool("consumer-groups", "--bootstrap-server", broker.address(), "--group", "billing", "--topic", "flights", "--reset-offsets",
             "--to-offset", "2000", "--execute")
         member = subprocess.Popen([harness.binary(), "console-consumer", "--bootstrap-server", broker.address(), "--topic", "flights",
                                    "--group", "departures"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:
             yield broker
-            check(flights.process.poll() is None, f"the load ended early: {flights.output()[-2000:]}")
         finally:
             member.kill()
             member.wait()
         flights.kill()
-        check_equal(broker.stop(), 0, "exit code of the broker")
 
 
 def on_broker(folder, chosen):
     with broker_under_load(folder) as broker:
         fill_playground(broker.address())
         look(ON_BROKER, inspector_address(broker), "broker", chosen)
-        with Inspect(folder, "cordwood-data") as inspect:
-            look(ON_GROWING, inspect.start(), "growing", chosen)
+        with harness.Inspect(folder, "cordwood-data") as inspect:
+            look(ON_GROWING, inspect.start().url, "growing", chosen)
 
 
 def on_coordinators(folder, chosen):
@@ -323,24 +244,20 @@ def three_brokers(folder):
     command = [harness.binary(), "--brokers", "3", "--port", "0", "--log-format", "json", "--override", "cordwood.inspector.listener=127.0.0.1:0",
                "--override", "cordwood.inspector.actions=true"]
     with harness.Process(os.path.join(folder, "cluster.log")) as cluster:
-        ready = json.loads(cluster.launch(command, r'(\{.*"control_token".*\})\n', 120).group(1))
-        own("topics", "--bootstrap-server", ready["bootstrap_servers"], "--create", "--topic", "orders", "--replica-assignment", "2:1:3")
-        own("topics", "--bootstrap-server", ready["bootstrap_servers"], "--create", "--topic", "remote", "--replica-assignment", "2:3")
+        ready = json.loads(cluster.launch(command, r'(\{.*"control_token".*\})\n').group(1))
+        tool("topics", "--bootstrap-server", ready["bootstrap_servers"], "--create", "--topic", "orders", "--replica-assignment", "2:1:3")
+        tool("topics", "--bootstrap-server", ready["bootstrap_servers"], "--create", "--topic", "remote", "--replica-assignment", "2:3")
         address = ready["brokers"][0]["inspector_url"].rstrip("/")
         wait_for_json(f"{address}/api/v1/topics", lambda page: page["total"] == 3)
         yield ready["bootstrap_servers"], address
-        check_equal(cluster.stop(), 0, "exit code of the cluster")
 
 
 def wait_for_json(url, is_wanted):
-    deadline = time.monotonic() + 120
-    while True:
-        with urllib.request.urlopen(url, timeout=60) as response:
-            found = json.load(response)
-        if is_wanted(found):
-            return
-        check(time.monotonic() < deadline, f"{url} still returns {found}")
-        time.sleep(0.05)
+    def load():
+        with urllib.request.urlopen(url, timeout=harness.TIMEOUT_SECONDS) as response:
+            return json.load(response)
+
+    harness.wait_until(lambda: is_wanted(load()), lambda: f"a change of {url}, which returns {load()}")
 
 
 def on_cluster(folder, chosen):
@@ -356,7 +273,7 @@ def cluster_shots(folder, out):
         replicas = f"{address}/api/v1/topics/orders/partitions/0/replicas"
 
         def produce(count):
-            own("console-producer", "--bootstrap-server", servers, "--topic", "orders", "--reader-property", "parse.key=true",
+            tool("console-producer", "--bootstrap-server", servers, "--topic", "orders", "--reader-property", "parse.key=true",
                 stdin="order-1\tplaced\n" * count)
 
         produce(900)
@@ -378,8 +295,8 @@ def on_directories(folder, chosen):
                                 (big_copy, "big", ON_BIG), (huge_directory, "huge", ["huge"]), (many_directory, "many", ["many"])]:
         if chosen and not set(chosen) & set(scripts):
             continue
-        with Inspect(folder, make(folder)) as inspect:
-            look(scripts, inspect.start(), what, chosen)
+        with harness.Inspect(folder, make(folder)) as inspect:
+            look(scripts, inspect.start().url, what, chosen)
 
 
 def shots(folder, chosen):
@@ -390,10 +307,10 @@ def shots(folder, chosen):
     with open(os.path.join(folder, "broken", "flights-0", f"{0:020d}.log"), "r+b") as f:
         f.seek(300_000)
         f.write(b"XXXX")
-    with Inspect(folder, "broken") as inspect:
-        print(node("shots", inspect.start(), out, "damage", "/topics/flights/0?tab=map&segment=0"))
-    with Inspect(folder, os.path.basename(golden_copy(folder, "kafka-data"))) as inspect:
-        print(node("shots", inspect.start(), out, "transactions", "/topics/g-txn/0"))
+    with harness.Inspect(folder, "broken") as inspect:
+        print(node("shots", inspect.start().url, out, "damage", "/topics/flights/0?tab=map&segment=0"))
+    with harness.Inspect(folder, os.path.basename(golden_copy(folder, "kafka-data"))) as inspect:
+        print(node("shots", inspect.start().url, out, "transactions", "/topics/g-txn/0"))
     cluster_shots(folder, out)
 
 
@@ -411,24 +328,16 @@ def need_packages():
 
 def main():
     chosen = sys.argv[1:]
+    harness.skip_if(probes.why_no_browser())
     need_packages()
-    failures = []
-
-    def part(body, folder):
-        try:
-            body(folder, chosen)
-        except Exception as failure:  # pylint: disable=broad-except
-            failures.append(failure)
-
     with harness.workspace("page") as folder:
         parts = [shots] if chosen[:1] == ["shots"] else [on_broker, on_empty_broker, on_directories]
         if chosen and chosen[0] != "shots" and not set(chosen) & set(ON_BROKER):
             parts.remove(on_broker)
-        threads = [threading.Thread(target=part, args=(body, folder)) for body in parts]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
+        # The long run judges the processor time of the page's tasks, which browsers that share a core make longer.
+        with ThreadPoolExecutor(1 if harness.LONG else len(parts)) as pool:
+            runs = [pool.submit(part, folder, chosen) for part in parts]
+        failures = [run.exception() for run in runs if run.exception()]
         for failure in failures[1:]:
             print(f"FAILED: {failure}")
         if failures:

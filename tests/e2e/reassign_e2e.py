@@ -4,8 +4,6 @@ The files are where the tool says they are, the records are all there, and both 
 """
 import json
 import os
-import subprocess
-import time
 
 import harness
 from harness import check, check_equal
@@ -13,12 +11,6 @@ from harness import check, check_equal
 TOPIC = "moved"
 KAFKAS = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand"
 RECORDS = 200
-
-
-def own(*words, stdin=None):
-    done = subprocess.run([harness.binary(), *words], capture_output=True, text=True, timeout=120, input=stdin)
-    check_equal(done.returncode, 0, f"cordwood {' '.join(words)}: {done.stdout} {done.stderr}")
-    return done.stdout
 
 
 def plan(folder, number, directory):
@@ -29,7 +21,7 @@ def plan(folder, number, directory):
 
 
 def our_tool(server, *words):
-    return own("reassign-partitions", "--bootstrap-server", server, *words)
+    return harness.tool("reassign-partitions", "--bootstrap-server", server, *words)
 
 
 def kafkas_tool(server, *words):
@@ -41,13 +33,12 @@ def kafkas_tool(server, *words):
 def wait_for_move(tool, server, path):
     """Until the tool says that the replica is where the plan wants it; what it said last."""
     done = f"Reassignment of replica {TOPIC}-0-1 completed successfully."
-    deadline = time.monotonic() + 60
-    while True:
+
+    def verified():
         said = tool(server, "--verify", "--reassignment-json-file", path)
-        if done in said:
-            return said
-        check(time.monotonic() < deadline, f"the move goes on for a minute: {said}")
-        time.sleep(0.1)
+        return done in said and said
+
+    return harness.wait_until(verified, "the end of the move", interval=0.1)
 
 
 def main():
@@ -56,9 +47,9 @@ def main():
         with harness.Cordwood(folder, log_dirs=directories) as broker:
             broker.start()
             server = f"localhost:{broker.port}"
-            own("topics", "--bootstrap-server", server, "--create", "--topic", TOPIC)
+            harness.tool("topics", "--bootstrap-server", server, "--create", "--topic", TOPIC)
             lines = "".join(f"record {i}\n" for i in range(RECORDS))
-            own("console-producer", "--bootstrap-server", server, "--topic", TOPIC, stdin=lines)
+            harness.tool("console-producer", "--bootstrap-server", server, "--topic", TOPIC, stdin=lines)
             here = next(d for d in directories if os.path.isdir(os.path.join(d, f"{TOPIC}-0")))
             there = next(d for d in directories if d != here)
             for number, (tool, other, target) in enumerate([(our_tool, kafkas_tool, there), (kafkas_tool, our_tool, here)]):
@@ -68,7 +59,7 @@ def main():
                 said = wait_for_move(tool, server, path)
                 check_equal(other(server, "--verify", "--reassignment-json-file", path), said, "what the two tools say")
                 check(os.path.isdir(os.path.join(target, f"{TOPIC}-0")), f"no log in {target}")
-                read = own("console-consumer", "--bootstrap-server", server, "--topic", TOPIC, "--from-beginning", "--max-messages", str(RECORDS))
+                read = harness.tool("console-consumer", "--bootstrap-server", server, "--topic", TOPIC, "--from-beginning", "--max-messages", str(RECORDS))
                 check_equal(read, lines, "records after the move")
             state = json.loads(our_tool(server, "--verify", "--json", "--preserve-throttles", "--reassignment-json-file", path))
             check_equal(state["logDirs"][0]["logDir"], here, "the directory that --json names")

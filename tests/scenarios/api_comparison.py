@@ -4,9 +4,9 @@ Each function returns a list of (request, response) without the values that a br
 """
 
 import contextlib
-import time
 import uuid
 
+import harness
 from bulk_requests import BulkConnection
 
 SOFTWARE = {"client_software_name": "comparison", "client_software_version": "1.2"}
@@ -20,11 +20,9 @@ def connect(port):
 
 
 def repeat_until(function, is_final):
-    deadline = time.monotonic() + 120
-    while not is_final(result := function()):
-        assert time.monotonic() < deadline, result
-        time.sleep(0.02)
-    return result
+    results = []
+    harness.wait_until(lambda: results.append(function()) or is_final(results[-1]), lambda: f"more than {results[-1]}")
+    return results[-1]
 
 
 def api_versions(port):

@@ -38,16 +38,7 @@ class BrokerProcess(harness.Process):
 
     def tool(self, *arguments, stdin=""):
         """Runs one of Kafka's commands against this broker and returns its output."""
-        done = subprocess.run(
-            [harness.binary(), *arguments, "--bootstrap-server", self.ready["bootstrap_servers"]],
-            input=stdin,
-            capture_output=True,
-            text=True,
-            timeout=TIMEOUT,
-            check=False,
-        )
-        assert done.returncode == 0, done.stderr
-        return done.stdout
+        return harness.tool(*arguments, "--bootstrap-server", self.ready["bootstrap_servers"], stdin=stdin)
 
     def close(self):
         with self.process.stdout:

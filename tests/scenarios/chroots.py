@@ -5,8 +5,9 @@ import os
 import shutil
 import signal
 import subprocess
-import time
 from pathlib import Path
+
+import harness
 
 ROOT = Path(__file__).resolve().parents[2]
 SYSTEM_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -84,11 +85,8 @@ class Chroot:
             self.process = subprocess.Popen(
                 [*unshare, *setup, *self._chroot(command)], stdin=subprocess.DEVNULL, stdout=log, stderr=log
             )
-        deadline = time.monotonic() + 60
-        while not ready.exists():
-            assert self.process.poll() is None or ready.exists(), self.output()
-            assert time.monotonic() < deadline, "the chroot was not set up within 60 s"
-            time.sleep(0.01)
+        harness.wait_until(lambda: ready.exists() or self.process.poll() is not None, "the chroot")
+        assert ready.exists(), self.output()
         if template:
             self.root = Path(f"/proc/{self.process.pid}/root{root}")
 

@@ -4,10 +4,9 @@ CORDWOOD_BINARY names the binary under test. CORDWOOD_RELEASE_BINARY names one w
 or measure memory. The default of both is build/dev/cordwood.
 """
 
+import functools
 import hashlib
-import os
 import shutil
-import subprocess
 from pathlib import Path
 
 import harness
@@ -41,22 +40,8 @@ def _processes_of_test(tmp_path):
 
 @pytest.fixture
 def cordwood(tmp_path):
-    """cordwood(*args, check=True, **options): runs a command in tmp_path and returns the CompletedProcess.
-
-    With check=True the test fails unless the exit code is 0. Other options go to subprocess.run.
-    """
-
-    def run(*args, check=True, **options):
-        options = {"cwd": tmp_path, "capture_output": True, "text": True, "timeout": harness.TIMEOUT_SECONDS, **options}
-        options["env"] = processes.with_sanitizer_options(os.environ if options.get("env") is None else options["env"])
-        done = subprocess.run([harness.binary(), *map(str, args)], check=False, **options)
-        assert done.returncode >= 0, f"cordwood {args} was killed by signal {-done.returncode}:\n{done.stderr}"
-        assert not processes.has_crashed(done.returncode, str(done.stderr)), f"cordwood {args} crashed:\n{done.stderr}"
-        if check:
-            assert done.returncode == 0, f"cordwood {args} exited with {done.returncode}:\n{done.stdout}\n{done.stderr}"
-        return done
-
-    return run
+    """cordwood(*args, check=True, **options): harness.cordwood(), run in tmp_path."""
+    return functools.partial(harness.cordwood, cwd=tmp_path)
 
 
 @pytest.fixture

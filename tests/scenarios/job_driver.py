@@ -22,11 +22,10 @@ import itertools
 import json
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 import harness
-from applications import HERE, TIMEOUT_SECONDS, Child, compile_java, java_command
+from applications import HERE, Child, compile_java, java_command
 from client_driver import GO_DRIVER, ClientError, installed
 from identity_provider import java_option
 
@@ -60,13 +59,12 @@ class JobDriver(Child):
         self.submit(**job)()
 
     def _finish(self, job):
-        deadline = time.monotonic() + TIMEOUT_SECONDS
-        while job["id"] not in (errors := self._errors()):
-            self.check_running()
-            assert time.monotonic() < deadline, f"{self.client} did not finish {job['action']}\n{self.tail()}"
-            time.sleep(0.01)
-        if errors[job["id"]]:
-            raise ClientError(f"{self.client} {job['action']}: {errors[job['id']]}")
+        def describe():
+            return f"{self.client} to finish {job['action']}\n{self.tail()}"
+
+        harness.wait_until(lambda: job["id"] in self._errors(), describe, watch=[self], interval=0.01)
+        if error := self._errors()[job["id"]]:
+            raise ClientError(f"{self.client} {job['action']}: {error}")
 
     def _errors(self):
         complete_lines = self.results.read_text().split("\n")[:-1]

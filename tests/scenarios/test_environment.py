@@ -6,6 +6,7 @@ import sys
 import urllib.request
 
 import harness
+import probes
 import pytest
 from broker_process import TIMEOUT, BrokerProcess, environment
 
@@ -180,8 +181,7 @@ SINGLE_NODE = {
     ids=["no settings", "port flag", "compose file", "mounted file"],
 )
 def test_the_container_serves_clients_and_is_healthy(variables, flags, address, in_ready_line):
-    if subprocess.run([*CONTAINER, "true"], capture_output=True, check=False).returncode != 0:
-        pytest.skip("cannot create namespaces")
+    harness.skip_if(probes.why_no_namespaces(*CONTAINER))
     quick = {"KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS": "0", "KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS": "1"}
     done = subprocess.run(
         [*CONTAINER, "sh", "-c", CONTAINER_SCRIPT, "sh", sys.executable, harness.binary(), *flags],

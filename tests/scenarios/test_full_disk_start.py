@@ -7,6 +7,8 @@ import struct
 import subprocess
 
 import harness
+import probes
+import processes
 import pytest
 import wire
 
@@ -39,11 +41,13 @@ class Disk:
 def disk(tmp_path):
     path = tmp_path / "disk"
     path.mkdir()
-    mount = ["mount", "-t", "tmpfs", "-o", "size=48m", "tmpfs", path]
-    if subprocess.run(mount, capture_output=True, check=False).returncode != 0:
-        pytest.skip("cannot mount a tmpfs")
+    harness.skip_if(probes.why_no_mounts())
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=48m", "tmpfs", path], check=True)
     yield Disk(path)
-    subprocess.run(["umount", "-l", path], check=True)
+    try:
+        processes.close_all(processes.running())  # A broker cannot stop cleanly without its disk.
+    finally:
+        subprocess.run(["umount", "-l", path], check=True)
 
 
 def delete_topics(broker, *names):

@@ -148,7 +148,7 @@ class KafkaDirectory:
 
     def wait_for_state(self, expected):
         """Returns Kafka's state once it includes `expected`. Reading it is expensive, so this polls slowly."""
-        deadline = time.monotonic() + 60
+        deadline = time.monotonic() + harness.TIMEOUT_SECONDS
         while missing := missing_from(state := self.state(), expected):
             assert time.monotonic() < deadline, f"Kafka does not report {missing} but {[*map(state.get, missing)]}"
             time.sleep(1)

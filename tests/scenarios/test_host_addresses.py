@@ -3,14 +3,13 @@
 import subprocess
 
 import harness
-import pytest
+import probes
 
 NAMESPACE = ["unshare", "--map-root-user", "--mount"]
 
 
 def test_commands_reach_the_broker_through_the_second_address(start_broker, tmp_path):
-    if subprocess.run([*NAMESPACE, "true"], capture_output=True, check=False).returncode != 0:
-        pytest.skip("this machine does not allow user namespaces")
+    harness.skip_if(probes.why_no_namespaces(*NAMESPACE))
     # The resolver sorts 127.0.0.1 before other addresses, so the name leads to a second listener.
     port = harness.free_port()
     start_broker(

@@ -13,9 +13,8 @@ import pytest
 )
 def test_search_agrees_with_find(case, topic, golden, cordwood, tmp_path):
     data = golden(case)
-    with harness.Process(str(tmp_path / "inspect.log")) as process:
-        command = [harness.binary(), "inspect", str(data), "--port", "0"]
-        search = process.launch(command, r"shown at (http://\S+)/ ", 60).group(1) + f"/api/v1/topics/{topic}/search"
+    with harness.Inspect(tmp_path, data).start() as inspect:
+        search = f"{inspect.url}/api/v1/topics/{topic}/search"
         found, cursor = [], ""
         while cursor is not None:
             with urllib.request.urlopen(f"{search}?limit=7{cursor and '&cursor=' + cursor}", timeout=60) as response:

@@ -64,10 +64,7 @@ def data(start_broker, tmp_path):
 @pytest.fixture
 def inspect(tmp_path):
     """inspect(path): runs `cordwood inspect` and returns its URL."""
-    with harness.Process(str(tmp_path / "inspect.log")) as process:
-        yield lambda path: process.launch(
-            [harness.binary(), "inspect", str(path), "--port", "0", "--token", TOKEN], r"shown at (http://\S+)/ ", 60
-        ).group(1)
+    return lambda path: harness.Inspect(tmp_path, path, "--token", TOKEN).start().url
 
 
 def get(url):

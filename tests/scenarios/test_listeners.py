@@ -27,7 +27,7 @@ def listen(tmp_path):
         def start(listeners, *settings):
             overrides = [f"listeners={listeners}", "cordwood.inspector.listener=", *settings]
             command = [harness.binary(), "broker", *(f"--override={setting}" for setting in overrides)]
-            return int(process.launch(command, r"ready in .*?://\S*?:(\d+),", 60)[1])
+            return int(process.launch(command, r"ready in .*?://\S*?:(\d+),")[1])
 
         yield start
 

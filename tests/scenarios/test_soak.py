@@ -79,19 +79,19 @@ class Soak:
         print(f"{time.monotonic() - self.started:6.0f} s  {text}", flush=True)
 
     def check_running(self):
-        assert self.broker.process.poll() is None, f"the broker has exited:\n{self.broker.output()[-3000:]}"
+        self.broker.check_running()
         for client in self.clients:
             if client.failure:
                 raise client.failure
 
     def audit(self):
         """Waits until every client has succeeded again, and then reads everything back."""
-        for client, before in [(client, client.progress) for client in self.clients]:
-            deadline = time.monotonic() + TIMEOUT_SECONDS
-            while client.progress <= before + 1:
-                self.check_running()
-                assert time.monotonic() < deadline, f"the client {client.name} makes no progress"
-                time.sleep(0.1)
+        before = {client: client.progress for client in self.clients}
+
+        def stalled():
+            return [client.name for client in self.clients if client.progress <= before[client] + 1]
+
+        harness.wait_until(lambda: not stalled(), lambda: f"progress of {stalled()}", TIMEOUT_SECONDS, watch=[self])
         for client in self.clients:
             client.audit()
 

@@ -4,6 +4,7 @@ import subprocess
 import sys
 
 import harness
+import probes
 import pytest
 from broker_process import TIMEOUT, BrokerProcess, environment
 
@@ -19,8 +20,7 @@ OWN_NETWORK = [
 
 @pytest.fixture
 def own_network():
-    if subprocess.run([*OWN_NETWORK, "true"], capture_output=True, check=False).returncode != 0:
-        pytest.skip("network namespaces are not available")
+    harness.skip_if(probes.why_no_namespaces(*OWN_NETWORK))
     return OWN_NETWORK
 
 

@@ -249,8 +249,9 @@ export async function script(name) {
       } catch (error) {
         fail(`${what}: ${error.message.split('\n').slice(0, 3).join(' ')}`);
       }
+      // The limit depends on the processor's speed, so only the long run judges it.
       for (const { what: part, long } of await longTasks(page))
-        expect(`${part} has no task over 100 ms`, long.length === 0, `${long.join(', ')} ms`);
+        if (kIsLong) expect(`${part} has no task over 100 ms`, long.length === 0, `${long.join(', ')} ms`);
       for (const problem of problems) fail(`${what}: ${problem}`);
       // A page that stayed open would go on drawing live numbers.
       await resetPage(tabs.get(size.width), base);
