@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Lists the locks and cache lines that a broker's event loops share. See docs/contributing/internals/scaling.md."""
+"""Lists the locks and cache lines that a broker's event loops share. See docs/contributing/internals/broker.md."""
 
 import argparse
 import json

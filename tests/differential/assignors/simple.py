@@ -6,7 +6,7 @@ lines that both sides read. Each group goes through several rounds, in which mem
 starts from our result of the round before.
 
 Our result must always be valid. It must equal Kafka's, except in the cases that
-docs/contributing/internals/share-groups.md lists.
+src/broker/groups/share/simple_assignor.h lists.
 """
 
 import collections
