@@ -8,7 +8,6 @@ import contextlib
 import itertools
 import os
 import shutil
-import struct
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Mapping
@@ -35,7 +34,6 @@ TITLES = {
 }
 
 Settings = Mapping[str, str]
-DELETE_TOPICS = 20
 TIMEOUT_SECONDS = 300
 # Deleted topics give their memory and disk space back at once.
 BROKER_SETTINGS = {"log.segment.delete.delay.ms": "100", "log.initial.task.delay.ms": "0"}
@@ -119,8 +117,7 @@ class Peer:
 
     def delete_topic(self, name: str) -> None:
         with wire.Connection(self.port, TIMEOUT_SECONDS) as connection:
-            body = struct.pack(">i", 1) + wire.string(name) + struct.pack(">i", TIMEOUT_SECONDS * 1000)
-            (error,) = struct.unpack(">h", connection.call(DELETE_TOPICS, 1, body)[-2:])
+            error = wire.delete_topic(connection, name)
         if error:
             raise BenchmarkError(f"{self.name} did not delete the topic {name}: error code {error}")
         harness.wait_until(lambda: not any(self.data.glob(f"{name}-*")), f"the deletion of {name}", TIMEOUT_SECONDS)

@@ -126,4 +126,4 @@ def report(results: Results, page: Page) -> None:
         page.target(f"{workload.title}: work relative to Kafka", ratio, at_least=TARGET_RATIO_TO_KAFKA)
     names = [TITLES[peer] for peer in peers]
     per_fetch = [f"records per fetch, {name}" for name in names]
-    page.table("share", ["broker CPU us per record", *names, "Kafka / Cordwood", *per_fetch], rows)
+    page.table("share", ["broker CPU us per record", *names, "times better", *per_fetch], rows)

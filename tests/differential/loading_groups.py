@@ -4,7 +4,6 @@ Kafka's loading is held up by a library that lets large reads of the partition's
 of a file that the recovery reads.
 """
 import os
-import struct
 import subprocess
 import sys
 
@@ -31,10 +30,8 @@ def fill(connection):
     """Commits of 4 KB each; what a group whose coordinator has loaded is answered."""
     wire.create_topic(connection, "t")
     harness.wait_until(lambda: wire.group_codes(connection, GROUP, "t")["OffsetCommit"] == 0, "the coordinator", interval=0.1)
-    body = (wire.string(GROUP) + struct.pack(">i", -1) + wire.string("") + struct.pack(">qi", -1, 1) + wire.string("t")
-            + struct.pack(">iiq", 1, 0, 9) + wire.string("m" * 4_000))
     for _ in range(COMMITS):
-        check_equal(struct.unpack(">h", connection.call(8, 2, body)[-2:])[0], 0, "commit")
+        check_equal(wire.commit_offset(connection, GROUP, "t", 0, 9, "m" * 4_000), 0, "commit")
     return wire.group_codes(connection, GROUP, "t")
 
 

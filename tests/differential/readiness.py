@@ -10,7 +10,6 @@ import harness
 import wire
 
 LATEST_TIMESTAMP = -1
-wait_for = harness.wait_until
 
 
 def partitions_of(partition_counts: Mapping[str, int]) -> list[tuple[str, int]]:
@@ -22,7 +21,7 @@ def wait_until_served(port: int, partitions: Iterable[tuple[str, int]]) -> None:
     with wire.Connection(port) as connection:
 
         def wait_for_partition(topic: str, index: int) -> None:
-            wait_for(
+            harness.wait_until(
                 lambda: wire.list_offset(connection, topic, index, LATEST_TIMESTAMP)[0] == 0,
                 f"the broker to serve {topic}-{index}",
             )
@@ -36,8 +35,10 @@ def wait_until_coordinated(port: int, groups: Iterable[str]) -> None:
     with wire.Connection(port) as connection:
 
         def wait_for_group(group: str) -> None:
-            offset_fetch_v2 = wire.string(group) + bytes(4)  # No topics. The response ends with the error code.
-            wait_for(lambda: connection.call(9, 2, offset_fetch_v2).endswith(b"\0\0"), f"the coordinator of {group}")
+            harness.wait_until(
+                lambda: connection.call("OffsetFetch", 2, group_id=group)["error_code"] == 0,
+                f"the coordinator of {group}",
+            )
 
         for group in groups:
             wait_for_group(group)

@@ -9,17 +9,17 @@ import uuid
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
-from schema_wire import Client, Closed  # noqa: E402
+from schema_wire import Closed, Connection  # noqa: E402
 
 ZERO = uuid.UUID(int=0)
-CHANGES_METADATA = ("19_create_topics", "20_delete_topics", "37_create_partitions", "44_incremental_alter_configs")
+CHANGES_METADATA = ("CreateTopics", "DeleteTopics", "CreatePartitions", "IncrementalAlterConfigs")
 
 
 class Side:
     """One of the two brokers, with the ids it gave to topics."""
 
     def __init__(self, port):
-        self.client = Client(port)
+        self.client = Connection(port)
         self.port = port
         self.names = {}  # topic id -> name
         self.ids = {}
@@ -36,10 +36,10 @@ class Side:
         self.marker += 1
         defaults = {"resource_type": 4, "resource_name": ""}
         change = {"name": "max.connections", "config_operation": 0, "value": str(self.marker)}
-        self.client.call("44_incremental_alter_configs", 1, {"resources": [{**defaults, "configs": [change]}]})
+        self.client.call("IncrementalAlterConfigs", 1, {"resources": [{**defaults, "configs": [change]}]})
 
         def shows_marker():
-            answer = self.client.call("32_describe_configs", 4, {"resources": [{**defaults, "configuration_keys": None}]})
+            answer = self.client.call("DescribeConfigs", 4, {"resources": [{**defaults, "configuration_keys": None}]})
             return any(config["value"] == change["value"] for config in answer["results"][0]["configs"])
         harness.wait_until(shows_marker, "the broker to apply its metadata", interval=0.005)
 
@@ -50,7 +50,7 @@ class Side:
         harness.wait_until(knows_them, f"the creation of {names}")
 
     def learn(self):
-        answer = self.client.call("03_metadata", 12, {"topics": None})
+        answer = self.client.call("Metadata", 12, {"topics": None})
         for topic in answer["topics"]:
             self.names[topic["topic_id"]] = topic["name"]
             self.ids[topic["name"]] = topic["topic_id"]
@@ -88,6 +88,8 @@ class Side:
         try:
             answer = self.client.call(schema, version, self.fill(request))
         except Closed:
+            self.client.close()
+            self.client = Connection(self.port)
             return "closed"
         if schema in CHANGES_METADATA:
             self.catch_up()
@@ -119,7 +121,7 @@ LONG = "x" * 249
 
 def questions():
     """(what it is about, schema, versions, request)"""
-    c, d, p, m, t = "19_create_topics", "20_delete_topics", "37_create_partitions", "03_metadata", "75_describe_topic_partitions"
+    c, d, p, m, t = "CreateTopics", "DeleteTopics", "CreatePartitions", "Metadata", "DescribeTopicPartitions"
     for version in range(2, 8):
         yield "create", c, version, create(topic(f"plain{version}", 2), topic(f"default{version}", -1, -1),
                                            topic(f"set{version}", configs=[("retention.ms", "5000"), ("cleanup.policy", "compact")]))
@@ -202,16 +204,16 @@ def questions():
 
     for version in range(3):
         for endpoint in ((1,) if version == 0 else (1, 2, 7)):
-            yield f"cluster, endpoint {endpoint}", "60_describe_cluster", version, {
+            yield f"cluster, endpoint {endpoint}", "DescribeCluster", version, {
                 "include_cluster_authorized_operations": True, "include_fenced_brokers": version == 2,
                 **({"endpoint_type": endpoint} if version else {})}
 
     for kind, name, setting, value in ((32, "readers", "consumer.session.timeout.ms", "50000"), (16, "pushes", "interval.ms", "5000")):
-        yield "set", "44_incremental_alter_configs", 1, {"validate_only": False, "resources": [
+        yield "set", "IncrementalAlterConfigs", 1, {"validate_only": False, "resources": [
             {"resource_type": kind, "resource_name": name, "configs": [{"name": setting, "config_operation": 0, "value": value}]}]}
-    yield "resources that have settings", "74_list_config_resources", 0, {}
+    yield "resources that have settings", "ListConfigResources", 0, {}
     for types in ([], [2], [4], [8], [16], [32], [32, 16, 32], [16, 2], [0], [-1], [1], [3], [64], [99], [16, 99]):
-        yield f"resources of {types}", "74_list_config_resources", 1, {"resource_types": types}
+        yield f"resources of {types}", "ListConfigResources", 1, {"resource_types": types}
 
     yield "delete no time", d, 6, {"topics": [{"name": "plain2"}], "timeout_ms": 0}
     for version in range(1, 6):
@@ -242,12 +244,12 @@ def auto_creation(ours, theirs):
     for version in (0, 3, 4, 9, 12, 13):
         request = {"topics": [{"name": f"auto{version}"}, {"name": f"auto{version}"}, {"name": "a_b.c"}, {"name": "b c"}],
                    "allow_auto_topic_creation": True}
-        answers = [side.ask("03_metadata", version, request) for side in (ours, theirs)]
+        answers = [side.ask("Metadata", version, request) for side in (ours, theirs)]
         lines += differences(*answers, f"auto-creation v{version}")
         for side in (ours, theirs):
             side.wait_for_topics(f"auto{version}", "a_b.c")
         again = {"topics": [{"name": f"auto{version}"}], "allow_auto_topic_creation": False}
-        answers = [side.ask("03_metadata", version, again) for side in (ours, theirs)]
+        answers = [side.ask("Metadata", version, again) for side in (ours, theirs)]
         lines += differences(*answers, f"auto-created v{version}")
         if answers[0]["topics"][0]["error_code"] != 0:
             lines.append(f"auto{version} was not created")

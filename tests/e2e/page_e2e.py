@@ -51,7 +51,7 @@ FLIGHTS_A_SECOND = 500
 
 def node(script, address, *words, runs=""):
     done = subprocess.run(["node", os.path.join("e2e", f"{script}.mjs"), address, *words], cwd=WEB, capture_output=True, text=True,
-                          timeout=900, check=False, env={**os.environ, "RUNS": runs})
+                          timeout=900, check=False, env={**os.environ, "RUNS": runs, "CHROMIUM": probes.browser()})
     check_equal(done.returncode, 0, f"{script} {' '.join(words)}:\n{done.stdout[-6000:]}\n{done.stderr[-3000:]}")
     return done.stdout.strip().splitlines()[-1] if done.stdout.strip() else ""
 

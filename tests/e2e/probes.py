@@ -48,6 +48,10 @@ def why_no_ptrace():
     return f"no ptrace: {os.strerror(error)}" if result else None
 
 
-@functools.cache
+def browser():
+    """Returns the path of Chromium, or None."""
+    return os.environ.get("CHROMIUM") or shutil.which("chromium-headless-shell") or shutil.which("chromium")
+
+
 def why_no_browser():
-    return _why_fails("browser", os.environ.get("CHROMIUM", "/usr/bin/chromium"), "--version")
+    return _why_fails("browser", browser() or "chromium", "--version")

@@ -3,11 +3,10 @@
 Each function returns a list of (request, response) without the values that a broker chooses at random.
 """
 
-import contextlib
 import uuid
 
 import harness
-from bulk_requests import BulkConnection
+import wire
 
 SOFTWARE = {"client_software_name": "comparison", "client_software_version": "1.2"}
 CLIENT_METRICS = 16
@@ -16,7 +15,7 @@ ZERO_ID, OTHER_ID = uuid.UUID(int=0), uuid.UUID(int=7 << 64 | 7)
 
 
 def connect(port):
-    return contextlib.closing(BulkConnection(port))
+    return wire.Connection(port)
 
 
 def repeat_until(function, is_final):

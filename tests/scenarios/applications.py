@@ -6,7 +6,6 @@ in a client or in the test. CORDWOOD_SEED=N changes the order and timing of kill
 
 import os
 import signal
-import struct
 import subprocess
 from pathlib import Path
 from typing import NamedTuple
@@ -49,7 +48,6 @@ LIBRDKAFKA_SETTINGS = {
     "log_level": 0,
 }
 READER_SETTINGS = {"fetch.wait.max.ms": 100, "fetch.error.backoff.ms": 50, "enable.auto.commit": False}
-OFFSET_FETCH = 9
 
 
 class Record(NamedTuple):
@@ -114,25 +112,9 @@ class Node:
 
     def committed_offsets(self, group):
         """Returns {(topic, partition): offset}, without the offsets of open transactions."""
-
-        def fetch_offsets():
-            response = log_client.Reader(client.call(OFFSET_FETCH, 2, wire.string(group) + struct.pack(">i", -1)))
-            offsets = {}
-            for _ in range(response.number("i")):
-                topic = response.string()
-                for _ in range(response.number("i")):
-                    (partition, offset), _metadata, error = (
-                        response.numbers("iq"),
-                        response.string(),
-                        response.number("h"),
-                    )
-                    assert error == 0, f"OffsetFetch returned error code {error} for {topic}-{partition}"
-                    offsets[topic, partition] = offset
-            return response.number("h"), offsets
-
         with self.connect() as client:
             log_client.retry(lambda: (wire.find_coordinator(client, group), None))
-            return log_client.retry(fetch_offsets)
+            return log_client.retry(lambda: client.all_committed(group))
 
     def describe_group(self, group):
         self.committed_offsets(group)  # Waits for the coordinator.

@@ -61,7 +61,7 @@ class SecuredNode:
             salt = secrets.token_bytes(16)
             user = {"name": mechanism.lower(), "mechanism": number, "iterations": 4096, "salt": salt}
             user["salted_password"] = salted_password(mechanism, self.password, salt, 4096)
-            self._change("51_alter_user_scram_credentials", 0, "results", upsertions=[user])
+            self._change("AlterUserScramCredentials", 0, "results", upsertions=[user])
 
     def _settings(self):
         settings = {
@@ -112,9 +112,7 @@ class SecuredNode:
             time.sleep(0.3)  # Kafka's broker applies a change after its controller has responded.
 
     def create_topic(self, name):
-        self._change(
-            "19_create_topics", 4, "topics", topics=[{"name": name, "num_partitions": 1, "replication_factor": 1}]
-        )
+        self._change("CreateTopics", 4, "topics", topics=[{"name": name, "num_partitions": 1, "replication_factor": 1}])
 
     def allow(self, user, *permissions):
         """Each permission is (operation, resource type, name)."""
@@ -122,23 +120,23 @@ class SecuredNode:
         rules = [
             {**rule, "operation": op, "resource_type": kind, "resource_name": name} for op, kind, name in permissions
         ]
-        self._change("30_create_acls", 1, "results", creations=rules)
+        self._change("CreateAcls", 1, "results", creations=rules)
 
     def set_quota(self, user, client_id, key, value):
         entity = [{"entity_type": "user", "entity_name": user}, {"entity_type": "client-id", "entity_name": client_id}]
         entry = {"entity": entity, "ops": [{"key": key, "value": float(value)}]}
-        self._change("49_alter_client_quotas", 1, "entries", entries=[entry])
+        self._change("AlterClientQuotas", 1, "entries", entries=[entry])
 
     def committed_offset(self, group, topic):
         """Returns None while a transaction holds the offset."""
         topics = [{"name": topic, "partition_indexes": [0]}]
-        response = self.admin.call("09_offset_fetch", 7, group_id=group, topics=topics, require_stable=True)
+        response = self.admin.call("OffsetFetch", 7, group_id=group, topics=topics, require_stable=True)
         (partition,) = response["topics"][0]["partitions"]
         return None if partition["error_code"] else partition["committed_offset"]
 
     def end_offset(self, topic):
         topics = [{"name": topic, "partitions": [{"partition_index": 0, "timestamp": -1}]}]
-        response = self.admin.call("02_list_offsets", 2, replica_id=-1, topics=topics)
+        response = self.admin.call("ListOffsets", 2, replica_id=-1, topics=topics)
         return response["topics"][0]["partitions"][0]["offset"]
 
     def metric(self, series):

@@ -270,15 +270,14 @@ def test_an_isolated_leader_acknowledges_nothing_and_truncates_its_log(tmp_path,
             old_leader.append("orders", batch(b"before"))
             cluster.isolate(cluster.brokers[1])
             assert wire.produce(old_leader, "orders", 0, batch(b"acks=1"), acks=1) == (0, 1)
-            old_leader.send(wire.request(0, 7, wire.produce_body("orders", 0, batch(b"acks=all"), acks=-1)))
+            old_leader.send("Produce", 7, wire.produce_request("orders", 0, batch(b"acks=all"), acks=-1))
             cluster.wait_for_full_isrs()
             with cluster.connect(cluster.leader("orders").id) as new_leader:
                 assert new_leader.append("orders", batch(b"after")) == 1
             with cluster.connect(1) as consumer:
                 assert consumer.values("orders") == [b"before"]
             cluster.heal()
-            response = old_leader.receive()[1]
-            error = int.from_bytes(response[len(wire.string("orders")) + 12 :][:2])
+            error, _ = wire.produce_result(old_leader.receive())
             assert error in (6, 7), "expected NOT_LEADER_OR_FOLLOWER or REQUEST_TIMED_OUT"
         cluster.wait_for_full_isrs()
         cluster.assert_identical_replicas()

@@ -8,8 +8,8 @@ from pathlib import Path
 import harness
 import pytest
 import wire
-from schema_wire import Data
-from sequences import brokers, records
+from record_batch import read_batches
+from sequences import brokers
 from sequences.connection import Connection, poll
 
 sys.path.insert(0, str(Path(harness.ROOT) / "python"))
@@ -43,14 +43,9 @@ def describe_configs(connection, kind, name):
 
 
 def decode_letters(content):
-    for _, raw in wire.batches(content or b""):
-        data = Data(raw[records.BATCH_HEADER.size :])
-        while data.at < len(data.content):
-            record = Data(records.nullable_bytes(data))
-            _ = record.take(1), records.varint(record), records.varint(record)
-            key, value = records.nullable_bytes(record), records.nullable_bytes(record)
-            fields = [records.nullable_bytes(record).decode() for _ in range(2 * records.varint(record))]
-            yield key, value, list(zip(fields[::2], fields[1::2], strict=True))
+    for batch in read_batches(content or b""):
+        for record, _, headers in batch.records_in_full():
+            yield record.key, record.value, [(name.decode(), value.decode()) for name, value in headers]
 
 
 def wait_for_letters(connection, topic, partition, count):

@@ -3,7 +3,6 @@
 import contextlib
 import os
 import shutil
-import struct
 import subprocess
 
 import harness
@@ -52,15 +51,14 @@ def disk(tmp_path):
 
 def delete_topics(broker, *names):
     """Returns the error code of the last topic."""
-    body = struct.pack(">i", len(names)) + b"".join(map(wire.string, names)) + struct.pack(">i", 30000)
     with wire.Connection(broker.port) as connection:
-        return struct.unpack(">h", connection.call(20, 1, body)[-2:])[0]
+        response = connection.call("DeleteTopics", 1, topic_names=names, timeout_ms=wire.TIMEOUT_MS)
+    return response["responses"][-1]["error_code"]
 
 
 def delete_records(broker, topic, offset):
-    body = struct.pack(">i", 1) + wire.string(topic) + struct.pack(">iiqi", 1, 0, offset, 30000)
     with wire.Connection(broker.port) as connection:
-        return struct.unpack(">h", connection.call(21, 0, body)[-2:])[0]
+        return wire.delete_records(connection, topic, 0, offset)
 
 
 def produce(broker, value):

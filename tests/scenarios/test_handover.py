@@ -5,7 +5,6 @@ directory without changing a byte. Kafka runs inside one JVM for the whole modul
 """
 
 import json
-import struct
 import subprocess
 import time
 from pathlib import Path
@@ -191,12 +190,8 @@ def served_part(state):
 
 def classic_requests_to(port, group):
     """The error codes of a JoinGroup and an OffsetCommit from a classic consumer."""
-    join = wire.string(group) + struct.pack(">i", 10_000) + wire.string("") + wire.string("consumer")
-    join += struct.pack(">i", 1) + wire.string("range") + struct.pack(">i", 0)
-    commit = wire.string(group) + struct.pack(">i", -1) + wire.string("") + struct.pack(">qi", -1, 1)
-    commit += wire.string("orders") + struct.pack(">iiq", 1, 0, 3) + wire.string("")
     with wire.Connection(port) as connection:
-        return struct.unpack(">hh", connection.call(11, 0, join)[:2] + connection.call(8, 2, commit)[-2:])
+        return wire.join_group(connection, group)["error_code"], wire.commit_offset(connection, group, "orders", 0, 3)
 
 
 @pytest.fixture

@@ -17,7 +17,9 @@ import pytest
 import wire
 from broker_process import BrokerProcess
 from inspector_http import Inspector
+from record_batch import next_batch
 from sasl_client import SCRAM_MODULE, salted_password
+from schema_wire import metadata_record
 from security_keys import authority, password, prefixed, properties_text
 
 SEGMENT = "__cluster_metadata-0/00000000000000000000.log"
@@ -26,16 +28,12 @@ HARMLESS = b"123456789"
 TOKEN = secrets.token_hex(12)
 
 
-def compact(data):
-    return bytes([len(data) + 1]) + data
-
-
-def metadata_record(record_id, fields):
-    return None, bytes([1, record_id, 0]) + fields + b"\0"
+def record(record_type, /, **fields):
+    return None, metadata_record(record_type, 0, **fields)
 
 
 def config_record(name, value, resource_type=4):
-    return metadata_record(4, bytes([resource_type]) + compact(b"1") + compact(name) + compact(value))
+    return record("Config", resource_type=resource_type, resource_name="1", name=name, value=value)
 
 
 SECRET_RECORDS = [
@@ -43,8 +41,24 @@ SECRET_RECORDS = [
     config_record(b"listener.name.ext.plain.sasl.jaas.config", SECRET),
     config_record(b"plugin.api.key", SECRET),
     config_record(b"plugin.api.key", SECRET, resource_type=32),
-    metadata_record(11, compact(b"alice") + b"\1" + compact(SECRET) * 3 + struct.pack(">i", 4096)),
-    metadata_record(10, compact(b"User:a") * 2 + b"\1" + struct.pack(">qqq", 1, 2, 3) + compact(SECRET)),
+    record(
+        "UserScramCredential",
+        name="alice",
+        mechanism=1,
+        salt=SECRET,
+        stored_key=SECRET,
+        server_key=SECRET,
+        iterations=4096,
+    ),
+    record(
+        "DelegationToken",
+        owner="User:a",
+        requester="User:a",
+        issue_timestamp=1,
+        max_timestamp=2,
+        expiration_timestamp=3,
+        token_id=SECRET,
+    ),
 ]
 
 
@@ -53,11 +67,9 @@ def data(start_broker, tmp_path):
     """A stopped directory whose metadata log ends in one batch: a harmless setting, then the secret records."""
     assert start_broker().stop() == 0
     segment = tmp_path / "data" / SEGMENT
-    base, last = list(wire.batches(segment.read_bytes()))[-1]
-    (epoch,), (last_delta,) = struct.unpack_from(">i", last, 12), struct.unpack_from(">i", last, 23)
     records = [config_record(b"log.retention.ms", HARMLESS), *SECRET_RECORDS]
-    with segment.open("ab") as file:
-        file.write(wire.batch(records, base_offset=base + last_delta + 1, leader_epoch=epoch))
+    log = segment.read_bytes()
+    segment.write_bytes(log + next_batch(log, records))
     return tmp_path / "data"
 
 

@@ -2,7 +2,6 @@
 
 import contextlib
 import socket
-import struct
 
 import harness
 import pytest
@@ -34,12 +33,9 @@ def listen(tmp_path):
 
 def advertised(host, port):
     """Returns the host and port that Metadata v0 reports to a client that connected to `host`."""
-    request = wire.request(3, 0, struct.pack(">i", 0))
-    with socket.create_connection((host, port), timeout=60) as client, client.makefile("rb") as stream:
-        client.sendall(struct.pack(">i", len(request)) + request)
-        response = stream.read(struct.unpack(">i", stream.read(4))[0])
-    length = struct.unpack(">h", response[12:14])[0]
-    return response[14 : 14 + length].decode(), struct.unpack(">i", response[14 + length : 18 + length])[0]
+    with wire.Connection(port, host=host) as connection:
+        broker = wire.only(connection.call("Metadata", 0), "brokers")
+    return broker["host"], broker["port"]
 
 
 def test_a_listener_with_a_name_advertises_the_name(listen):

@@ -3,14 +3,13 @@
 import contextlib
 import json
 import secrets
-import socket
 from pathlib import Path
 
 import harness
 import pytest
 import wire
 from broker_process import BrokerProcess
-from bulk_requests import BulkConnection, decode, error_codes, frame
+from wire import error_codes
 
 ANY = 1
 TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER = range(2, 8)
@@ -51,10 +50,9 @@ def acl_filter(name=None, **fields):
     }
 
 
-class Connection(BulkConnection):
+class Connection(wire.Connection):
     def __init__(self, port, source="127.0.0.1"):
-        self.socket = socket.create_connection(("127.0.0.1", port), 120, (source, 0))
-        self.reader = self.socket.makefile("rb")
+        super().__init__(port, source=source)
 
     def create(self, *acls):
         return error_codes(self.call("CreateAcls", 3, {"creations": list(acls)}))
@@ -185,10 +183,10 @@ def test_a_waiting_fetch_gets_no_records_after_its_acl_is_deleted(secured):
     alice = broker.alice()
     assert not broker.admin.create(acl("orders"))
     topics = [{"topic": "orders", "partitions": [{"partition_max_bytes": 10_000}]}]
-    alice.send(frame("Fetch", 12, {"max_wait_ms": 600_000, "min_bytes": 1, "topics": topics}))
+    alice.send("Fetch", 12, {"max_wait_ms": 600_000, "min_bytes": 1, "topics": topics})
     assert not broker.admin.delete(acl_filter("orders"))
     assert not broker.admin.produce("orders")
-    partition = decode("Fetch", 12, alice.receive())["responses"][0]["partitions"][0]
+    partition = alice.receive()["responses"][0]["partitions"][0]
     assert (partition["error_code"], partition["records"]) == (TOPIC_AUTHORIZATION_FAILED, b"")
 
 
@@ -339,9 +337,10 @@ def in_any_order(value, key=None):
 
 def response_of(port, api, version, request):
     with contextlib.closing(Connection(port)) as connection:
-        connection.send(frame(api, version, request))
-        response = connection.receive()
-    return "closed" if response is None else in_any_order(decode(api, version, response))
+        try:
+            return in_any_order(connection.call(api, version, request))
+        except wire.Closed:
+            return "closed"
 
 
 @pytest.mark.long

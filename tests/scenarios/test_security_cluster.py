@@ -16,7 +16,8 @@ from cluster import CORDWOOD, KAFKA, Cluster
 from cluster_node import SMALL_JVM, ClusterNode, random_id, read_properties
 from cluster_requests import Connection
 from confluent_kafka import Consumer, Producer, TopicPartition
-from sasl_client import SCRAM_MODULE, SaslConnection, request_frame
+from sasl_client import SCRAM_MODULE, SaslConnection
+from schema_wire import encode_request
 from secured_session import (
     ALL,
     AUTHORIZER,
@@ -161,13 +162,13 @@ def listening_ports(pid):
 
 
 def assert_demands_login(port, users):
-    fetch = request_frame("01_fetch", 13, {})
-    for frame in (fetch, request_frame("19_create_topics", 7, {"topics": [{"name": "intruder"}]})):
+    fetch = encode_request("Fetch", 13, {})
+    for frame in (fetch, encode_request("CreateTopics", 7, {"topics": [{"name": "intruder"}]})):
         with contextlib.closing(SaslConnection(port)) as connection:
-            assert connection.is_closed_after(frame)
+            assert connection.is_closed(after=frame)
     with contextlib.closing(SaslConnection(port)) as connection:
         assert connection.log_in("PLAIN", "admin", users.password("admin"))["error_code"] == 58
-        assert connection.is_closed_after()
+        assert connection.is_closed()
 
 
 def test_local_cluster_over_sasl_ssl(tmp_path, users):
@@ -189,9 +190,9 @@ def test_local_cluster_over_sasl_ssl(tmp_path, users):
             admin.set_quota("bob", "producer_byte_rate", LOW_BYTE_RATE)
             host_quota = quota_entry("localhost", "connection_creation_rate", 1000)
             host_quota["entity"][0]["entity_type"] = "ip"
-            looked_up = admin.call("49_alter_client_quotas", 1, entries=[host_quota], validate_only=True)
+            looked_up = admin.call("AlterClientQuotas", 1, entries=[host_quota], validate_only=True)
             assert looked_up["entries"][0]["error_code"] == 0
-            described = admin.call("32_describe_configs", 4, resources=[{"resource_type": 4, "resource_name": "1"}])
+            described = admin.call("DescribeConfigs", 4, resources=[{"resource_type": 4, "resource_name": "1"}])
         rules = wait_for_same_rules(users, ports, 9)
         commit_and_read_transaction(users, ports, 3)
 
@@ -292,9 +293,7 @@ class SecuredCluster(Cluster):
 
     def connect(self, node_id=None):
         node = self.brokers[node_id] if node_id else self.reachable(self.brokers.values())[0]
-        connection = Connection.__new__(Connection)
-        connection.socket = self.users.session(node.port, "admin").socket
-        return connection
+        return Connection.taking_over(self.users.session(node.port, "admin"))
 
     def internal_certificate(self, node):
         plain = socket.create_connection((HOST, self.internal_ports[node.id]), 120)
@@ -316,25 +315,25 @@ def forwarded_requests():
     reassignment = {"name": "orders", "partitions": [{"partition_index": 0, "replicas": [1]}]}
     quorum = {"topic_name": "__cluster_metadata", "partitions": [{"partition_index": 0}]}
     return [
-        ("19_create_topics", 7, {"topics": [{"name": name} for name in ("orders", "new", "twice", "twice")]}),
-        ("20_delete_topics", 5, {"topic_names": ["orders", "absent"], "timeout_ms": 60_000}),
-        ("30_create_acls", 3, {"creations": [entry]}),
-        ("31_delete_acls", 3, {"filters": [acl_filter(entry)]}),
-        ("33_alter_configs", 2, {"resources": [topic_config]}),
-        ("37_create_partitions", 3, {"topics": [{"name": "orders", "count": 9}], "timeout_ms": 60_000}),
-        ("38_create_delegation_token", 3, {"owner_principal_type": "User", "owner_principal_name": "admin"}),
-        ("39_renew_delegation_token", 2, {"hmac": b"unknown"}),
-        ("40_expire_delegation_token", 2, {"hmac": b"unknown"}),
-        ("43_elect_leaders", 2, {"topic_partitions": [{"topic": "orders", "partitions": [0]}]}),
-        ("44_incremental_alter_configs", 1, {"resources": [topic_config]}),
-        ("44_incremental_alter_configs", 1, {"resources": [topic_config, topic_config]}),
-        ("45_alter_partition_reassignments", 0, {"topics": [reassignment]}),
-        ("46_list_partition_reassignments", 0, {"topics": [{"name": "orders", "partition_indexes": [0]}]}),
-        ("49_alter_client_quotas", 1, {"entries": [quota_entry("bob", "producer_byte_rate", 1)]}),
-        ("51_alter_user_scram_credentials", 0, {"upsertions": [scram_upsertion("admin", "stolen")]}),
-        ("55_describe_quorum", 2, {"topics": [quorum]}),
-        ("57_update_features", 2, {"feature_updates": [{"feature": "group.version", "upgrade_type": 3}]}),
-        ("64_unregister_broker", 0, {"broker_id": 2}),
+        ("CreateTopics", 7, {"topics": [{"name": name} for name in ("orders", "new", "twice", "twice")]}),
+        ("DeleteTopics", 5, {"topic_names": ["orders", "absent"], "timeout_ms": 60_000}),
+        ("CreateAcls", 3, {"creations": [entry]}),
+        ("DeleteAcls", 3, {"filters": [acl_filter(entry)]}),
+        ("AlterConfigs", 2, {"resources": [topic_config]}),
+        ("CreatePartitions", 3, {"topics": [{"name": "orders", "count": 9}], "timeout_ms": 60_000}),
+        ("CreateDelegationToken", 3, {"owner_principal_type": "User", "owner_principal_name": "admin"}),
+        ("RenewDelegationToken", 2, {"hmac": b"unknown"}),
+        ("ExpireDelegationToken", 2, {"hmac": b"unknown"}),
+        ("ElectLeaders", 2, {"topic_partitions": [{"topic": "orders", "partitions": [0]}]}),
+        ("IncrementalAlterConfigs", 1, {"resources": [topic_config]}),
+        ("IncrementalAlterConfigs", 1, {"resources": [topic_config, topic_config]}),
+        ("AlterPartitionReassignments", 0, {"topics": [reassignment]}),
+        ("ListPartitionReassignments", 0, {"topics": [{"name": "orders", "partition_indexes": [0]}]}),
+        ("AlterClientQuotas", 1, {"entries": [quota_entry("bob", "producer_byte_rate", 1)]}),
+        ("AlterUserScramCredentials", 0, {"upsertions": [scram_upsertion("admin", "stolen")]}),
+        ("DescribeQuorum", 2, {"topics": [quorum]}),
+        ("UpdateFeatures", 2, {"feature_updates": [{"feature": "group.version", "upgrade_type": 3}]}),
+        ("UnregisterBroker", 0, {"broker_id": 2}),
     ]
 
 
@@ -374,11 +373,11 @@ def check_token(cluster, users, issuer, other):
     with cluster.wait_for(log_in, f"a login with the token on {other}") as session:
         assert session.produce("payments")[0] == TOPIC_AUTHORIZATION_FAILED
         assert session.produce("orders")[0] != TOPIC_AUTHORIZATION_FAILED
-        renewal = session.call("39_renew_delegation_token", 2, hmac=token["hmac"], renew_period_ms=-1)
+        renewal = session.call("RenewDelegationToken", 2, hmac=token["hmac"], renew_period_ms=-1)
         assert renewal["error_code"] == DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
     with users.session(other.port, "alice") as alice:
-        assert alice.call("39_renew_delegation_token", 2, hmac=token["hmac"], renew_period_ms=-1)["error_code"] == 0
-        expiry = alice.call("40_expire_delegation_token", 2, hmac=token["hmac"], expiry_time_period_ms=-1)
+        assert alice.call("RenewDelegationToken", 2, hmac=token["hmac"], renew_period_ms=-1)["error_code"] == 0
+        expiry = alice.call("ExpireDelegationToken", 2, hmac=token["hmac"], expiry_time_period_ms=-1)
         assert expiry["error_code"] == 0
     cluster.wait_for(lambda: log_in() is None, "the end of the token")
 

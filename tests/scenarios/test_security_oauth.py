@@ -269,7 +269,7 @@ def test_a_dynamic_key_set_url_must_be_allowed(tmp_path, keys, is_listed):
     with running(secured_broker("cordwood", tmp_path, {"FILE": "SASL_PLAINTEXT"}, settings)) as broker:
         connection = SaslConnection(broker.ports["PLAINTEXT"])
         resource = {"resource_type": 4, "resource_name": "1", "configs": [change]}
-        (result,) = connection.call("44_incremental_alter_configs", 1, resources=[resource])["responses"]
+        (result,) = connection.call("IncrementalAlterConfigs", 1, resources=[resource])["responses"]
         connection.close()
         assert result["error_code"] == 0, result
         assert broker.stop() == 0

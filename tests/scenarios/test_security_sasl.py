@@ -18,11 +18,10 @@ from sasl_client import (
     SCRAM_MODULE,
     SaslConnection,
     Scram,
-    framed,
     plain_token,
-    request_frame,
     salted_password,
 )
+from schema_wire import decode_response, encode_request, framed
 
 UNSUPPORTED_SASL_MECHANISM, ILLEGAL_SASL_STATE, UNSUPPORTED_VERSION, INVALID_REQUEST = 33, 34, 35, 42
 SASL_AUTHENTICATION_FAILED, RESOURCE_NOT_FOUND, DUPLICATE_RESOURCE, UNACCEPTABLE_CREDENTIAL = 58, 91, 92, 93
@@ -33,7 +32,7 @@ ALICE, BOB = secrets.token_hex(12), secrets.token_hex(12)  # Their passwords.
 HOUR_MS = 3_600_000
 SHORT_SESSION_MS = 200
 DELAY_MS = 20
-METADATA = request_frame("03_metadata", 4, {"topics": []})
+METADATA = encode_request("Metadata", 4, {"topics": []})
 WRONG_PLAIN = "Authentication failed: Invalid username or password"
 WRONG_SCRAM = f"Authentication failed during authentication due to invalid credentials with SASL mechanism {SHA256}"
 FOREIGN_ID = "Authentication failed: Client requested an authorization id that is different from username"
@@ -144,7 +143,7 @@ def connect(node):
 def assert_rejected(connection, response, message):
     expected = {"error_code": SASL_AUTHENTICATION_FAILED, "auth_bytes": b"", "session_lifetime_ms": 0}
     assert response == {**expected, "error_message": message}
-    assert connection.is_closed_after()
+    assert connection.is_closed()
 
 
 def logged_in(connection, mechanism="PLAIN"):
@@ -153,12 +152,12 @@ def logged_in(connection, mechanism="PLAIN"):
 
 
 def topic_names(connection):
-    return [topic["name"] for topic in connection.call("03_metadata", 4, topics=None)["topics"]]
+    return [topic["name"] for topic in connection.call("Metadata", 4, topics=None)["topics"]]
 
 
 def creation(topic):
     topics = [{"name": topic, "num_partitions": 1, "replication_factor": 1}]
-    return request_frame("19_create_topics", 7, {"topics": topics, "timeout_ms": 60_000})
+    return encode_request("CreateTopics", 7, {"topics": topics, "timeout_ms": 60_000})
 
 
 def upsertion(user, password, mechanism=1, iterations=4096):
@@ -168,13 +167,13 @@ def upsertion(user, password, mechanism=1, iterations=4096):
 
 
 def alter_credentials(connection, **changes):
-    results = connection.call("51_alter_user_scram_credentials", 0, **changes)["results"]
+    results = connection.call("AlterUserScramCredentials", 0, **changes)["results"]
     return {result["user"]: (result["error_code"], result["error_message"]) for result in results}
 
 
 def describe_credentials(connection, users):
     listed = None if users is None else [{"name": user} for user in users]
-    response = connection.call("50_describe_user_scram_credentials", 0, users=listed)
+    response = connection.call("DescribeUserScramCredentials", 0, users=listed)
     assert (response["error_code"], response["error_message"]) == (0, "")
     return {
         result["user"]: (
@@ -189,7 +188,7 @@ def describe_credentials(connection, users):
 @pytest.mark.parametrize("mechanism", MECHANISMS)
 def test_login(connect, mechanism):
     connection = connect()
-    versions = connection.call("18_api_versions", 3, client_software_name="test", client_software_version="1")
+    versions = connection.call("ApiVersions", 3, client_software_name="test", client_software_version="1")
     assert {17, 36} <= {api["api_key"] for api in versions["api_keys"]}
     response = connection.log_in(mechanism, "alice", ALICE)
     assert (response["error_code"], response["error_message"], response["session_lifetime_ms"]) == (0, "", 0)
@@ -198,18 +197,18 @@ def test_login(connect, mechanism):
 
 def test_api_versions_is_served_once_unless_it_fails(connect):
     connection = connect()
-    connection.send(framed(struct.pack(">hhihb", 18, 99, 7, -1, 0)))
-    assert connection.receive("18_api_versions", 0)["error_code"] == UNSUPPORTED_VERSION
-    assert connection.call("18_api_versions", 3, client_software_name="?")["error_code"] == INVALID_REQUEST
-    assert connection.call("18_api_versions", 0)["error_code"] == 0
-    assert connection.is_closed_after(request_frame("18_api_versions", 0, {}))
+    connection.send_raw(framed(struct.pack(">hhihb", 18, 99, 7, -1, 0)))
+    assert decode_response("ApiVersions", 0, connection.receive_frame())["error_code"] == UNSUPPORTED_VERSION
+    assert connection.call("ApiVersions", 3, client_software_name="?")["error_code"] == INVALID_REQUEST
+    assert connection.call("ApiVersions", 0)["error_code"] == 0
+    assert connection.is_closed(after=encode_request("ApiVersions", 0, {}))
 
 
 @pytest.mark.parametrize(
     "data",
     [
         METADATA,
-        request_frame("36_sasl_authenticate", 1, {"auth_bytes": plain_token("alice", ALICE)}),
+        encode_request("SaslAuthenticate", 1, {"auth_bytes": plain_token("alice", ALICE)}),
         framed(struct.pack(">hhih", 999, 0, 7, -1)),
         framed(struct.pack(">hhihh", 17, 2, 7, -1, 5) + b"PLAIN"),
         framed(struct.pack(">hhihh", 17, 1, 7, -1, 50) + b"PLAIN"),
@@ -220,7 +219,7 @@ def test_api_versions_is_served_once_unless_it_fails(connect):
     ids=["metadata", "authenticate", "unknown_api", "handshake_v2", "short_handshake", "token", "one_byte", "large"],
 )
 def test_other_first_requests_close_the_connection(connect, data):
-    assert connect().is_closed_after(data)
+    assert connect().is_closed(after=data)
 
 
 @pytest.mark.parametrize("mechanism", ["plain", "GSSAPI", ""])
@@ -228,7 +227,7 @@ def test_mechanism_that_is_not_enabled(connect, mechanism):
     connection = connect()
     expected = {"error_code": UNSUPPORTED_SASL_MECHANISM, "mechanisms": ["PLAIN", SHA512, SHA256]}
     assert connection.handshake(mechanism) == expected
-    assert connection.is_closed_after()
+    assert connection.is_closed()
     assert connect("SHORT").handshake(SHA256)["mechanisms"] == ["PLAIN"]
 
 
@@ -237,31 +236,31 @@ def test_other_requests_after_the_handshake_get_their_own_error_response(connect
         connection = connect()
         connection.handshake("PLAIN")
         response = connection.call(schema, version, **values)
-        assert connection.is_closed_after()
+        assert connection.is_closed()
         return response
 
-    metadata = response_to("03_metadata", 12, topics=None)
+    metadata = response_to("Metadata", 12, topics=None)
     assert (metadata["brokers"], metadata["topics"], metadata["cluster_id"]) == ([], [], None)
-    (topic,) = response_to("03_metadata", 4, topics=[{"name": "t"}])["topics"]
+    (topic,) = response_to("Metadata", 4, topics=[{"name": "t"}])["topics"]
     assert (topic["name"], topic["error_code"]) == ("t", ILLEGAL_SASL_STATE)
-    (topic,) = response_to("19_create_topics", 7, topics=[{"name": "t"}])["topics"]
+    (topic,) = response_to("CreateTopics", 7, topics=[{"name": "t"}])["topics"]
     assert topic["error_code"] == ILLEGAL_SASL_STATE
     assert topic["error_message"] == "Unexpected Kafka request of type CREATE_TOPICS during SASL authentication."
     data = [{"name": "t", "partition_data": [{"index": 3, "records": b""}]}]
-    (topic,) = response_to("00_produce", 8, acks=1, topic_data=data)["responses"]
+    (topic,) = response_to("Produce", 8, acks=1, topic_data=data)["responses"]
     assert [(p["index"], p["error_code"]) for p in topic["partition_responses"]] == [(3, ILLEGAL_SASL_STATE)]
-    assert response_to("12_heartbeat", 4)["error_code"] == ILLEGAL_SASL_STATE
-    assert response_to("16_list_groups", 4)["error_code"] == ILLEGAL_SASL_STATE
-    assert response_to("18_api_versions", 0) == {"error_code": ILLEGAL_SASL_STATE, "api_keys": []}
-    assert response_to("17_sasl_handshake", 1, mechanism="PLAIN") == {
+    assert response_to("Heartbeat", 4)["error_code"] == ILLEGAL_SASL_STATE
+    assert response_to("ListGroups", 4)["error_code"] == ILLEGAL_SASL_STATE
+    assert response_to("ApiVersions", 0) == {"error_code": ILLEGAL_SASL_STATE, "api_keys": []}
+    assert response_to("SaslHandshake", 1, mechanism="PLAIN") == {
         "error_code": ILLEGAL_SASL_STATE,
         "mechanisms": [],
     }
 
-    for frame in (framed(struct.pack(">hhih", 999, 0, 7, -1)), request_frame("00_produce", 8, {"topic_data": data})):
+    for frame in (framed(struct.pack(">hhih", 999, 0, 7, -1)), encode_request("Produce", 8, {"topic_data": data})):
         connection = connect()
         connection.handshake("PLAIN")
-        assert connection.is_closed_after(frame)
+        assert connection.is_closed(after=frame)
 
 
 @pytest.mark.parametrize(
@@ -292,20 +291,20 @@ def test_requests_sent_along_with_a_login_run_only_if_it_succeeds(connect):
         connection = connect()
         connection.handshake("PLAIN")
         token = plain_token("alice", password, "alice")
-        connection.send(request_frame("36_sasl_authenticate", 2, {"auth_bytes": token}) + creation(topic))
-        return connection, connection.receive("36_sasl_authenticate", 2)
+        connection.send_raw(encode_request("SaslAuthenticate", 2, {"auth_bytes": token}) + creation(topic))
+        return connection, decode_response("SaslAuthenticate", 2, connection.receive_frame())
 
     assert_rejected(*pipeline(BOB, "smuggled"), WRONG_PLAIN)
     connection, response = pipeline(ALICE, "created")
     assert response["error_code"] == 0
-    assert connection.receive("19_create_topics", 7)["topics"][0]["error_code"] == 0
+    assert decode_response("CreateTopics", 7, connection.receive_frame())["topics"][0]["error_code"] == 0
     harness.wait_until(lambda: "created" in topic_names(connection), "the new topic")
     assert "smuggled" not in topic_names(connection)
 
 
 def test_large_requests_are_served_after_the_login(connect):
     groups = [f"{index:05}" * 200 for index in range(600)]
-    response = logged_in(connect()).call("16_list_groups", 4, states_filter=groups)
+    response = logged_in(connect()).call("ListGroups", 4, states_filter=groups)
     assert response["groups"] == []
 
 
@@ -322,21 +321,21 @@ def test_sasl_requests_outside_of_a_login_leave_the_connection_usable(connect, l
 def test_tokens_have_no_header_after_handshake_v0(connect):
     connection = connect()
     assert connection.handshake("PLAIN", 0)["error_code"] == 0
-    connection.send(framed(plain_token("alice", ALICE)))
+    connection.send_raw(framed(plain_token("alice", ALICE)))
     assert connection.receive_frame() == b""
     assert connection.is_usable()
 
     connection, scram = connect(), Scram(SHA512, "alice", ALICE)
     connection.handshake(SHA512, 0)
-    connection.send(framed(scram.first))
-    connection.send(framed(scram.final(connection.receive_frame())))
+    connection.send_raw(framed(scram.first))
+    connection.send_raw(framed(scram.final(connection.receive_frame())))
     assert connection.receive_frame() == scram.expected_signature
     assert connection.is_usable()
 
     for data in (framed(plain_token("alice", BOB)), METADATA):
         connection = connect()
         connection.handshake("PLAIN", 0)
-        assert connection.is_closed_after(data)
+        assert connection.is_closed(after=data)
 
 
 @pytest.mark.parametrize(
@@ -463,24 +462,24 @@ def test_failed_renewals(connect):
     connection = logged_in(connect("RENEW"), SHA256)
     assert connection.handshake("PLAIN")["error_code"] == 0
     token = plain_token("alice", ALICE)
-    assert connection.is_closed_after(request_frame("36_sasl_authenticate", 2, {"auth_bytes": token}))
+    assert connection.is_closed(after=encode_request("SaslAuthenticate", 2, {"auth_bytes": token}))
 
-    assert logged_in(connect("RENEW")).is_closed_after(request_frame("17_sasl_handshake", 1, {"mechanism": SHA512}))
+    assert logged_in(connect("RENEW")).is_closed(after=encode_request("SaslHandshake", 1, {"mechanism": SHA512}))
 
     connection = logged_in(connect("RENEW"))
     connection.handshake("PLAIN")
-    assert connection.call("16_list_groups", 4)["error_code"] == ILLEGAL_SASL_STATE
-    assert connection.is_closed_after()
+    assert connection.call("ListGroups", 4)["error_code"] == ILLEGAL_SASL_STATE
+    assert connection.is_closed()
 
 
 def test_expired_session_can_only_be_renewed(connect):
     idle, renewed, old_client = logged_in(connect("SHORT")), logged_in(connect("SHORT")), connect("SHORT")
     old_client.handshake("PLAIN", 0)
-    old_client.send(framed(plain_token("alice", ALICE)))
+    old_client.send_raw(framed(plain_token("alice", ALICE)))
     old_client.receive_frame()
     time.sleep(1.5 * SHORT_SESSION_MS / 1000)
-    assert idle.is_closed_after(METADATA)
-    assert old_client.is_closed_after(METADATA)
+    assert idle.is_closed(after=METADATA)
+    assert old_client.is_closed(after=METADATA)
     assert renewed.log_in("PLAIN", "alice", ALICE)["session_lifetime_ms"] == SHORT_SESSION_MS
 
 
@@ -538,7 +537,7 @@ def test_changed_jaas_line_applies_after_a_restart(node, connect):
     key = "listener.name.sasl.plain.sasl.jaas.config"
     value = f'{PLAIN_MODULE} required user_alice="{ALICE}" user_bob="{BOB}" user_carol="{BOB}";'
     resource = {"resource_type": 4, "resource_name": "1", "configs": [{"name": key, "value": value}]}
-    (result,) = connect("PLAINTEXT").call("44_incremental_alter_configs", 1, resources=[resource])["responses"]
+    (result,) = connect("PLAINTEXT").call("IncrementalAlterConfigs", 1, resources=[resource])["responses"]
     assert result["error_code"] == 0, result
     time.sleep(0.1 if node.kind == "cordwood" else 2)
     assert connect().log_in("PLAIN", "carol", BOB)["error_code"] == SASL_AUTHENTICATION_FAILED

@@ -2,7 +2,6 @@
 
 import signal
 import socket
-import struct
 import subprocess
 
 import harness
@@ -113,19 +112,15 @@ def test_server_stop_tells_a_member_from_a_single_node(roles, stopped, tmp_path)
 
 def test_a_client_cannot_forge_a_log_line(broker, wait_until):
     group = "g\n2026-01-01 00:00:00.000 ERROR forged\x1b[2J\u009b"
-    body = wire.string(group) + struct.pack(">i", 30000) + wire.string("") + wire.string("consumer")
-    body += struct.pack(">i", 1) + wire.string("range") + struct.pack(">i", 0)
     with wire.Connection(broker.port) as connection:
 
         def join():
-            connection.call(10, 0, wire.string(group))
-            response = connection.call(11, 0, body)
-            return response if response[:2] == b"\0\0" else None
+            wire.find_coordinator(connection, group)
+            response = wire.join_group(connection, group, session_timeout_ms=30_000)
+            return response["leader"] if response["error_code"] == 0 else None
 
-        response = wait_until(join, "the group's coordinator")
-        leader_at = 2 + 4 + len(wire.string("range"))
-        leader = response[leader_at : leader_at + 2 + struct.unpack_from(">h", response, leader_at)[0]]
-        assert connection.call(13, 0, wire.string(group) + leader) == b"\0\0"
+        leader = wait_until(join, "the group's coordinator")
+        assert connection.call("LeaveGroup", 0, group_id=group, member_id=leader)["error_code"] == 0
     assert broker.stop() == 0
     assert r"g\n2026-01-01 00:00:00.000 ERROR forged\x1b[2J\u009b" in broker.output()
     assert not {"\x1b", "\u009b"} & set(broker.output())

@@ -126,7 +126,7 @@ class World:
             poll(lambda: self.api_versions(request)["finalized_features_epoch"] >= last, "the broker's metadata")
 
     def api_versions(self, request):
-        return self.connection(ADMIN).wire.call("18_api_versions", 3, request)
+        return self.connection(ADMIN).wire.call("ApiVersions", 3, request)
 
     def offsets(self, names, timestamp):
         topics = [{"name": name, "partitions": [{"timestamp": timestamp}]} for name in names]
