@@ -33,7 +33,8 @@ def process_with_pipe(directory, arguments, stream, *, is_full):
     if is_full:
         fill(write_end)
     streams = {"stdout": subprocess.PIPE, stream: write_end}
-    with subprocess.Popen([harness.binary(), *arguments], cwd=directory, env=environment(), **streams) as process:
+    with harness.Process(directory / "output.log") as process:
+        process.launch([harness.binary(), *arguments], env=environment(), **streams)
         try:
             yield process, write_end
         finally:
@@ -45,19 +46,19 @@ def process_with_pipe(directory, arguments, stream, *, is_full):
 def seconds_to_end_by_signals(process, number):
     """A slow machine only makes the result larger."""
     began = time.monotonic()
-    while process.poll() is None:
+    while process.process.poll() is None:
         assert time.monotonic() - began < TIMEOUT
-        process.send_signal(number)
+        process.process.send_signal(number)
         time.sleep(0.01)
     return time.monotonic() - began
 
 
 def test_only_a_later_signal_ends_a_broker_whose_stop_is_blocked(tmp_path):
     with process_with_pipe(tmp_path, BROKER, "stderr", is_full=False) as (broker, log):
-        assert b"ready in" in broker.stdout.readline()
+        assert b"ready in" in broker.process.stdout.readline()
         fill(log)
         assert seconds_to_end_by_signals(broker, signal.SIGTERM) >= 0.5
-        assert broker.returncode == 130
+        assert broker.wait_for_exit() == 130
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM], ids=lambda number: number.name)
@@ -70,7 +71,7 @@ def test_only_a_later_signal_ends_a_blocked_command(number, tmp_path, wait_until
 
         wait_until(is_caught, "the signal handler")
         assert seconds_to_end_by_signals(command, number) >= 0.5
-        assert command.returncode == 128 + number
+        assert command.wait_for_exit() == 128 + number
 
 
 def test_two_signals_at_once_stop_the_broker_cleanly(tmp_path):
