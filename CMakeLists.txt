@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 set(parent_version "${CMAKE_PROJECT_VERSION}")
-project(cordwood VERSION 0.1.0 LANGUAGES CXX)
+project(cordwood VERSION 0.2.0 LANGUAGES CXX)
 if(NOT PROJECT_IS_TOP_LEVEL AND parent_version STREQUAL "")
   # project() would lend our version to a parent project that has none, and CPack would use it.
   foreach(part "" _MAJOR _MINOR _PATCH _TWEAK)
@@ -19,10 +19,16 @@ else()
   set(is_subproject ON)
 endif()
 
+# The code is free of the warnings of g++ 12. A new warning of another compiler must not stop a user's build.
+set(has_known_warnings OFF)
+if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION MATCHES "^12\\.")
+  set(has_known_warnings ON)
+endif()
+
 # As a subproject (FetchContent or add_subdirectory), Cordwood provides its libraries and nothing else unless asked.
 option(CORDWOOD_PROGRAM "build the cordwood program with its commands and the inspector" ${PROJECT_IS_TOP_LEVEL})
 option(CORDWOOD_INSTALL "add Cordwood's files to the installation" ${PROJECT_IS_TOP_LEVEL})
-option(CORDWOOD_WERROR "treat compiler warnings as errors" ${PROJECT_IS_TOP_LEVEL})
+option(CORDWOOD_WERROR "treat compiler warnings as errors" ${has_known_warnings})
 option(CORDWOOD_TESTS "build the unit, property, crash, fault and fuzz-corpus tests" ${PROJECT_IS_TOP_LEVEL})
 option(CORDWOOD_BENCH "build the benchmarks" OFF)
 option(CORDWOOD_FUZZ "build the libFuzzer drivers (clang only)" OFF)
@@ -32,7 +38,8 @@ option(CORDWOOD_DISTRIBUTION "keep this machine's paths out of the debug informa
 set(CORDWOOD_UNITY_FILES 0 CACHE STRING "with CORDWOOD_UNITY, the most files in a group; 0 makes a group of each folder")
 set(CORDWOOD_SANITIZE "" CACHE STRING "value for -fsanitize=, for example address,undefined or thread")
 set(CORDWOOD_PGO "" CACHE STRING "the stage of a profile-guided build: generate or use")
-set(CORDWOOD_HOT_CODE_FLAGS "" CACHE STRING "extra compiler flags for the libraries in which tests spend their time")
+set(CORDWOOD_HOT_CODE_FLAGS "" CACHE STRING "extra compiler flags for the files of cmake/hot_sources.txt")
+set(CORDWOOD_HOT_FOLDERS "" CACHE STRING "limits CORDWOOD_HOT_CODE_FLAGS to these folders of src/")
 set(CORDWOOD_COLD_CODE_FLAGS "" CACHE STRING "extra compiler flags for the libraries whose speed matters little")
 
 if((CORDWOOD_TESTS OR CORDWOOD_BENCH) AND NOT (PROJECT_IS_TOP_LEVEL AND CORDWOOD_PROGRAM))
@@ -58,9 +65,6 @@ endif()
 set(public_folders base io record protocol security storage net broker node cordwood)
 foreach(folder IN LISTS public_folders)
   add_subdirectory(src/${folder})
-endforeach()
-foreach(folder base io record)
-  cordwood_hot_code(cordwood_${folder})
 endforeach()
 
 # Other projects use the same names whether they find an installation or include these sources.

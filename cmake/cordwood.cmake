@@ -1,6 +1,8 @@
 # Compile settings shared by every target, and the functions with which each folder declares itself.
 
+include(${CMAKE_CURRENT_LIST_DIR}/archives.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/precompiled_headers.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/units.cmake)
 
 add_library(cordwood_settings INTERFACE)
 set(options -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers)
@@ -52,55 +54,6 @@ if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CROSSCOMPILING)
   endif()
 endif()
 
-# cordwood_join_sources(<target>): with CORDWOOD_UNITY, compiles the target's files in groups. Most of the time for a single
-# file goes into headers and templates that its neighbours use too. File-local names must therefore be unique within a folder,
-# and each x_test.cc has a namespace x_test.
-#
-# With CORDWOOD_UNITY_FILES=0 a group is one folder, or half of a large one, so an edit recompiles little. Otherwise the target's
-# files are cut into equal groups of at most that many, which is faster from scratch. Sources added after this call are
-# compiled alone.
-function(cordwood_join_sources target)
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${CORDWOOD_UNITY} UNITY_BUILD_MODE GROUP)
-  get_target_property(sources ${target} SOURCES)
-  if(CORDWOOD_UNITY_FILES)
-    list(SORT sources)
-    list(LENGTH sources count)
-    math(EXPR groups "(${count} + ${CORDWOOD_UNITY_FILES} - 1) / ${CORDWOOD_UNITY_FILES}")
-    set(index 0)
-    foreach(source IN LISTS sources)
-      math(EXPR group "${index} * ${groups} / ${count}")
-      math(EXPR index "${index} + 1")
-      set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
-    endforeach()
-    return()
-  endif()
-  foreach(source IN LISTS sources)
-    cmake_path(GET source PARENT_PATH folder)
-    string(MD5 key "${folder}")
-    list(APPEND files_in_${key} ${source})
-  endforeach()
-  foreach(source IN LISTS sources)
-    cmake_path(GET source PARENT_PATH folder)
-    string(MD5 key "${folder}")
-    list(LENGTH files_in_${key} count)
-    math(EXPR groups "(${count} + 23) / 24")
-    cmake_path(GET source STEM stem)
-    string(REGEX REPLACE "_.*" "" word ${stem})
-    string(MD5 hash ${word})
-    string(SUBSTRING ${hash} 0 6 hash)
-    math(EXPR group "0x${hash} % ${groups}")
-    cmake_path(GET folder FILENAME name)
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP "${name}_${group}")
-  endforeach()
-endfunction()
-
-# cordwood_hot_code(<target>): the tests spend their run time in this library, so test builds optimize it. Everything else
-# in those builds is compiled with -O0, which saves more build time than it costs.
-function(cordwood_hot_code target)
-  target_compile_options(${target} PRIVATE ${CORDWOOD_HOT_CODE_FLAGS})
-  set_target_properties(${target} PROPERTIES CORDWOOD_HOT_CODE ON)
-endfunction()
-
 # cordwood_cold_code(<target>): this library is on no path that bench/ measures per record or request, so release builds
 # optimize it less and compile sooner.
 function(cordwood_cold_code target)
@@ -121,7 +74,6 @@ function(cordwood_library folder)
     add_library(cordwood_${folder} STATIC ${sources})
     target_link_libraries(cordwood_${folder} PUBLIC cordwood_settings ${ARG_DEPS})
     cordwood_join_sources(cordwood_${folder})
-    cordwood_use_precompiled_header(cordwood_${folder} library)
   else()
     add_library(cordwood_${folder} INTERFACE)
     target_link_libraries(cordwood_${folder} INTERFACE cordwood_settings ${ARG_DEPS})
@@ -131,26 +83,18 @@ function(cordwood_library folder)
   endif()
 endfunction()
 
-# cordwood_test(<name> SOURCES ... DEPS ... [LABELS ...] [TIMEOUT seconds] [SHARDS count]): a GoogleTest program. ctest runs it
+# cordwood_test(<name> SOURCES ... DEPS ... [TIMEOUT seconds] [SHARDS count]): a GoogleTest program. ctest runs it
 # in shards, by default one for every eight source files, because starting a sanitized process for each case takes longer than
 # most cases do.
 function(cordwood_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT;SHARDS" "SOURCES;DEPS;LABELS" ${ARGN})
+  cmake_parse_arguments(ARG "" "TIMEOUT;SHARDS" "SOURCES;DEPS" ${ARGN})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 600)  # a guard against hanging on any machine, not a measure of speed
-  endif()
-  if(NOT ARG_LABELS)
-    set(ARG_LABELS quick)
-  endif()
-  if(CORDWOOD_SANITIZE MATCHES "thread" AND NOT ARG_LABELS STREQUAL "threads")
-    # ./dev test builds only the programs of tests/threads here.
-    set(ARG_LABELS unbuilt)
   endif()
   add_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE cordwood_settings ${ARG_DEPS} cordwood_source_path GTest::gtest GTest::gmock GTest::gtest_main)
   set_target_properties(${name} PROPERTIES CORDWOOD_TEST_PROGRAM ON)  # see build_info.cmake
-  cordwood_join_sources(${name})
-  cordwood_use_precompiled_header(${name} test)
+  cordwood_join_sources(${name} TEST)
   list(LENGTH ARG_SOURCES count)
   math(EXPR shards "(${count} + 7) / 8")
   if(ARG_SHARDS)
@@ -158,8 +102,9 @@ function(cordwood_test name)
   endif()
   foreach(shard RANGE 1 ${shards})
     math(EXPR index "${shard} - 1")
-    add_test(NAME ${name}.${shard} COMMAND ${name} --gtest_brief=1)
-    set_tests_properties(${name}.${shard} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}"
+    add_test(NAME ${name}.${shard} COMMAND ${name} --gtest_brief=1
+                                           --gtest_output=xml:${PROJECT_BINARY_DIR}/reports/${name}.${shard}.xml)
+    set_tests_properties(${name}.${shard} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS googletest
                          ENVIRONMENT "GTEST_TOTAL_SHARDS=${shards};GTEST_SHARD_INDEX=${index}")
   endforeach()
 endfunction()

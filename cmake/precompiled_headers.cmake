@@ -1,10 +1,13 @@
-# Precompiled system headers for the test builds with clang. Parsing the standard library, fmt and GoogleTest takes longer
-# than most of our files do.
+# Precompiled system headers for the builds with clang. Parsing the standard library, fmt and GoogleTest takes longer than most
+# of our files do.
 #
 # target_precompile_headers() would record the path of the build tree in the result, which defeats the compiler cache as soon as
 # there is a second clone. These are compiled from system headers alone, so they are the same in every tree.
 
-option(CORDWOOD_PRECOMPILED_HEADERS "precompile the system headers (clang only)" OFF)
+option(CORDWOOD_PRECOMPILED_HEADERS "precompile the system headers (ignored unless the compiler is clang)" OFF)
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  set(CORDWOOD_PRECOMPILED_HEADERS OFF)
+endif()
 
 # cordwood_add_precompiled_header(<name> HEADERS ... FLAGS ...). FLAGS are those that the headers' packages give their users.
 function(cordwood_add_precompiled_header name)
@@ -28,13 +31,12 @@ function(cordwood_add_precompiled_header name)
   add_custom_target(precompiled_${name} DEPENDS ${output})
 endfunction()
 
-# cordwood_use_precompiled_header(<target> library|test). A target with cordwood_hot_code() has other flags, so it goes without.
-function(cordwood_use_precompiled_header target name)
+# cordwood_use_precompiled_header(<source> library|hot|test)
+function(cordwood_use_precompiled_header source name)
   if(CORDWOOD_PRECOMPILED_HEADERS)
-    add_dependencies(${target} precompiled_${name})
-    set(option "SHELL:-include-pch ${PROJECT_BINARY_DIR}/precompiled/${name}.pch")
-    target_compile_options(${target} PRIVATE
-                           "$<$<AND:$<COMPILE_LANGUAGE:CXX>,$<NOT:$<BOOL:$<TARGET_PROPERTY:CORDWOOD_HOT_CODE>>>>:${option}>")
+    set(header ${PROJECT_BINARY_DIR}/precompiled/${name}.pch)
+    set_property(SOURCE ${source} APPEND PROPERTY COMPILE_OPTIONS -include-pch ${header})
+    set_property(SOURCE ${source} APPEND PROPERTY OBJECT_DEPENDS ${header})
   endif()
 endfunction()
 
@@ -43,6 +45,7 @@ if(CORDWOOD_PRECOMPILED_HEADERS)
       optional ranges set span string string_view thread unordered_map unordered_set utility variant vector
       fmt/format.h fmt/ranges.h)
   cordwood_add_precompiled_header(library HEADERS ${headers} FLAGS -DFMT_SHARED)
+  cordwood_add_precompiled_header(hot HEADERS ${headers} FLAGS -DFMT_SHARED ${CORDWOOD_HOT_CODE_FLAGS})
   if(CORDWOOD_TESTS)
     cordwood_add_precompiled_header(test HEADERS ${headers} future gtest/gtest.h gmock/gmock.h
                                     FLAGS -DFMT_SHARED -DGTEST_HAS_PTHREAD=1)

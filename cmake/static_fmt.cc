@@ -1,4 +1,4 @@
-// The compiled part of fmt 9, built from its installed headers because Debian has no libfmt.a.
+// The compiled part of fmt 9 or 10, built from its installed headers because Debian has no libfmt.a.
 #include <fmt/format-inl.h>
 
 namespace fmt::detail {

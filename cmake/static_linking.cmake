@@ -17,11 +17,11 @@ function(cordwood_link_statically program)
   endforeach()
 
   get_target_property(fmt_type fmt::fmt TYPE)
-  if(fmt_type STREQUAL "SHARED_LIBRARY" AND fmt_VERSION MATCHES "^9\\.")
+  if(fmt_type STREQUAL "SHARED_LIBRARY" AND fmt_VERSION MATCHES "^(9|10)\\.")
     target_sources(${program} PRIVATE ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/static_fmt.cc)
     # The shared library that this replaces is optimized in every kind of build.
     set_source_files_properties(${CMAKE_CURRENT_FUNCTION_LIST_DIR}/static_fmt.cc PROPERTIES COMPILE_OPTIONS -O2)
   elseif(fmt_type STREQUAL "SHARED_LIBRARY")
-    message(WARNING "Only fmt 9 can be built from its headers, so ${program} will need the shared fmt ${fmt_VERSION} at run time.")
+    message(WARNING "Only fmt 9 and 10 can be built from its headers, so ${program} will need the shared fmt ${fmt_VERSION} at run time.")
   endif()
 endfunction()

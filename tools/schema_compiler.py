@@ -69,6 +69,7 @@ def main():
     arguments.add_argument("--namespace")
     arguments.add_argument("--name", default="message", help="what one is called in the names of the other files")
     arguments.add_argument("--units", type=int, default=1)
+    arguments.add_argument("--hot", action="append", default=[], help="a schema for the unit NAMEs_hot.cc; repeatable")
     arguments.add_argument("--tables")
     arguments.add_argument("schemas", nargs="+")
     options = arguments.parse_args()
@@ -86,8 +87,10 @@ def main():
     for (path, parsed), name in zip(files, headers):
         outputs[name] = header(path, parsed, options.namespace)
     # Dealt out in turn: which unit a file is in does not depend on the others' contents.
-    units = [range(first, len(files), options.units) for first in range(options.units)]
-    for number, indexes in enumerate(units):
+    hot = [headers.index(f"{options.prefix}/{name}.h") for name in options.hot]
+    cold = [i for i in range(len(files)) if i not in hot]
+    units = {first: cold[first::options.units] for first in range(options.units)} | ({"hot": hot} if hot else {})
+    for number, indexes in units.items():
         in_unit = [m for i in indexes for m in files[i][1]]
         outputs[f"{options.prefix}/{options.name}s_{number}.cc"] = (
             unit([headers[i] for i in indexes], in_unit, options.namespace)

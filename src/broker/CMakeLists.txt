@@ -10,7 +10,8 @@ cordwood_schema(broker_records PREFIX broker/groups NAMESPACE cordwood::broker::
                 SCHEMAS ${CMAKE_CURRENT_SOURCE_DIR}/groups/group_records.schema
                         ${CMAKE_CURRENT_SOURCE_DIR}/groups/consumer_group_records.schema
                         ${CMAKE_CURRENT_SOURCE_DIR}/groups/share_group_records.schema
-                        ${CMAKE_CURRENT_SOURCE_DIR}/groups/streams_group_records.schema)
+                        ${CMAKE_CURRENT_SOURCE_DIR}/groups/streams_group_records.schema
+                HOT group_records)
 cordwood_schema(broker_records PREFIX broker/share_state NAMESPACE cordwood::broker::share_state NAME share_state_record
                 UNITS 1 SCHEMAS ${CMAKE_CURRENT_SOURCE_DIR}/share_state/share_state_records.schema)
 cordwood_schema(broker_records PREFIX broker/transactions NAMESPACE cordwood::broker::transactions NAME transaction_record

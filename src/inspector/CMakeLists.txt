@@ -88,5 +88,5 @@ if(CORDWOOD_TESTS AND TARGET inspector_test)
   set(described ${PROJECT_SOURCE_DIR}/web/src/lib/api.ts)
   add_test(NAME inspector.api_is_generated
            COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/inspector_api.py ${CMAKE_CURRENT_SOURCE_DIR}/api.schema --check ${described})
-  set_tests_properties(inspector.api_is_generated PROPERTIES LABELS quick TIMEOUT 60)
+  set_tests_properties(inspector.api_is_generated PROPERTIES TIMEOUT 60)
 endif()

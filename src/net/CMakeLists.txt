@@ -1,8 +1,8 @@
-cordwood_library(net DEPS cordwood_base cordwood_protocol cordwood_security z)
-
 # Boost.Beast is slow to compile, and the HTTP server is on no hot path.
 set_source_files_properties(http/http_server.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
                             COMPILE_OPTIONS "${CORDWOOD_COLD_CODE_FLAGS}")
+cordwood_library(net DEPS cordwood_base cordwood_protocol cordwood_security z)
+
 if(CORDWOOD_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ warns that ThreadSanitizer does not model Asio's fences. Asio's mutexes order the same accesses.
   target_compile_options(cordwood_net PRIVATE -Wno-tsan)

@@ -1,9 +1,6 @@
 # Commands that look at data directories without a broker: kafka-dump-log, kafka-storage, verify, repair, find, explain, ...
 cordwood_library(offline DEPS cordwood_base cordwood_io cordwood_record cordwood_protocol cordwood_storage cordwood_broker
                  cordwood_client cordwood_command cordwood_datadir Boost::json)
-# Its archive: the shared one would bring a second C++ run-time into the program, and time to each start.
-find_library(CORDWOOD_RE2_LIBRARY NAMES libre2.a REQUIRED)
-target_link_libraries(cordwood_offline PRIVATE ${CORDWOOD_RE2_LIBRARY} Threads::Threads)
 
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 

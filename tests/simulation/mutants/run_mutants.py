@@ -45,13 +45,14 @@ def with_output(command, output):
 def compile_mutant(build, source, text, scratch):
     mutant = scratch / source.name
     mutant.write_text(text)
+    included = f'"{source.relative_to(source_root(build) / "src")}"'
     for entry in json.loads((build / "compile_commands.json").read_text()):
         unit = Path(entry["file"])
         if unit == source:
             replacement = mutant
-        elif "Unity" in unit.parts and f'"{source}"' in unit.read_text():
+        elif "units" in unit.parts and included in unit.read_text():
             replacement = scratch / unit.name
-            replacement.write_text(unit.read_text().replace(str(source), str(mutant)))
+            replacement.write_text(unit.read_text().replace(included, f'"{mutant}"'))
         else:
             continue
         command = with_output(entry["command"], scratch / "mutant.o")
