@@ -12,8 +12,10 @@ USUAL = {
     "dpkg-query": "printf 'installed '",
     "apt-get": "",
     "ccache": 'echo "$HOME/.cache/ccache"',
-    "cmake": "mkdir -p build/release; touch build/release/build.ninja; echo CMAKE_HOME_DIRECTORY:INTERNAL=$PWD > build/release/CMakeCache.txt",
-    "ninja": "touch build/release/cordwood",
+    "cmake": '[ "$1" = --preset ] && tree=build/$2 && mkdir -p $tree && touch $tree/build.ninja &&'
+             ' echo CMAKE_HOME_DIRECTORY:INTERNAL=$PWD > $tree/CMakeCache.txt || true',
+    "ninja": 'echo "[1/1] Linking"; ln -sf /bin/true "$2/cordwood"',
+    "apt-cache": 'echo "  Candidate: 1"',
     "id": "echo 0",
     "sudo": '"$@"',
     "sleep": "",
@@ -29,7 +31,13 @@ def on(machine, prepare=lambda folder: None, home="home", arguments=("build",)):
         os.mkdir(bin_)
         os.mkdir(os.path.join(folder, "home"))
         shutil.copy(os.path.join(ROOT, "dev"), clone)
+        shutil.copytree(os.path.join(ROOT, "tools/dev"), os.path.join(clone, "tools/dev"))
+        # A command that the machine maps to None does not exist there.
+        for name in set(os.listdir("/usr/bin")) - set(USUAL) - set(machine):
+            os.symlink(f"/usr/bin/{name}", os.path.join(bin_, name))
         for name, does in {**USUAL, **machine}.items():
+            if does is None:
+                continue
             path = os.path.join(bin_, name)
             with open(path, "w", encoding="ascii") as f:
                 f.write(f'#!/bin/bash\necho "{name} $*" CCACHE_DIR=$CCACHE_DIR >> {calls}\n{does}\n')
@@ -37,7 +45,7 @@ def on(machine, prepare=lambda folder: None, home="home", arguments=("build",)):
         open(calls, "w", encoding="ascii").close()
         prepare(clone)
         done = subprocess.run(["./dev", *arguments], cwd=clone, capture_output=True, text=True, timeout=60, check=False,
-                              env={"PATH": f"{bin_}:/usr/bin:/bin", "HOME": os.path.join(folder, home)})
+                              env={"PATH": bin_, "HOME": os.path.join(folder, home)})
         with open(calls, encoding="ascii") as f:
             return done.returncode, done.stderr.replace(clone, "CLONE"), f.read().replace(clone, "CLONE")
 
@@ -56,7 +64,6 @@ def another_place(clone):
 
 def check_package():
     def add_sysroot_script(clone):
-        os.mkdir(os.path.join(clone, "tools"))
         os.symlink("/bin/true", os.path.join(clone, "tools/arm64_sysroot.sh"))
 
     def package(processor, *options):
@@ -79,6 +86,26 @@ def check_package():
     ]:
         code, said, calls = package("x86_64", *options)
         check(code == 1 and message in said and "ninja" not in calls, f"package {options} fails before it builds", said, calls)
+
+
+def check_other_systems():
+    without_boost = 'case "$*" in *libboost*) exit 1 ;; *) printf "installed " ;; esac'
+    debian_13 = 'case "$*" in *1.81*) ;; *) echo "  Candidate: 1.83" ;; esac'
+    for machine, expected in [({}, "libboost1.81-dev libboost-json1.81-dev"), ({"apt-cache": debian_13}, "libboost-dev libboost-json-dev")]:
+        code, said, calls = on({"dpkg-query": without_boost, **machine})
+        check(code == 0 and f"--no-remove {expected} CCACHE" in calls, "the Boost that apt offers is installed", said, calls)
+
+    code, said, calls = on({"clang++-19": "echo 19.1.7"}, arguments=("run",))
+    check(code == 0 and "--preset dev" in calls and "COMPILER=clang++-19" in calls, "run builds the dev preset", said, calls)
+    check("[1/1] Linking" in said, "a build shows its progress without a terminal", said)
+
+    without_apt = {"apt-get": None, "dpkg-query": None, "ccache": None, "clang++-19": None, "clang++": "echo 14.0.6", "c++": ""}
+    code, said, calls = on(without_apt, arguments=("run",))
+    check(code == 0 and "COMPILER=c++ -DCMAKE_CXX_COMPILER_LAUNCHER= " in calls, "without apt, the installed tools serve", said, calls)
+
+    code, said, calls = on({**without_apt, "ninja": None, "c++": "! grep -q -e re2/ -e boost/json"}, arguments=("run",))
+    check(code == 1 and "packages: ninja-build libboost-json-dev libre2-dev\n" in said and "cmake" not in calls,
+          "without apt, everything that is missing is listed at once", said, calls)
 
 
 def main():
@@ -120,6 +147,7 @@ def main():
     check(code == 0 and "ENOTFOUND" in said and "without the inspector's page" in said and "CORDWOOD_PAGE=OFF" in calls,
           "without npm's registry there is a broker without the page", said, calls)
     check_package()
+    check_other_systems()
     print("passed")
 
 

@@ -88,7 +88,7 @@ def check_headers(source: Path, generated: Path) -> list[str]:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", type=Path, default=ROOT / "build/quick", help="a build with generated headers")
+    parser.add_argument("--build", type=Path, default=ROOT / "build/dev", help="a build with generated headers")
     parser.add_argument("--source", type=Path, default=ROOT / "src")
     args = parser.parse_args()
     findings = check_headers(args.source.resolve(), args.build.resolve() / "generated")

@@ -113,7 +113,7 @@ def check_python(root: Path, files: list[str]) -> list[str]:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", type=Path, default=ROOT / "build/quick", help="a build with generated headers")
+    parser.add_argument("--build", type=Path, default=ROOT / "build/dev", help="a build with generated headers")
     parser.add_argument("--fix", action="store_true", help="format the files instead of checking them")
     args = parser.parse_args()
     exempt, findings = read_exemptions(ROOT)

@@ -1,7 +1,7 @@
 # One entry point per decoder: fuzz_<name>.cc, with what it was fed in corpus/<name>/.
 #
-# Every entry point becomes a test that replays its corpus (fuzz.<name>). With CORDWOOD_FUZZ (preset fuzz: a clang build in
-# which fuzzer-no-link tells the fuzzer which branches of the libraries an input took) it also becomes a libFuzzer program:
+# One program, fuzz_replay, replays every corpus (the tests fuzz.<name>). With CORDWOOD_FUZZ (preset fuzz: a clang build in
+# which fuzzer-no-link tells the fuzzer which branches of the libraries an input took), each becomes a libFuzzer program instead:
 #   ./dev fuzz <name>
 
 if(CORDWOOD_FUZZ)
@@ -13,32 +13,28 @@ if(CORDWOOD_FUZZ)
   endif()
 endif()
 
-add_library(replay_main OBJECT replay_main.cc)
-target_link_libraries(replay_main PRIVATE cordwood_settings)
-
 file(GLOB entry_points CONFIGURE_DEPENDS fuzz_*.cc)
-foreach(source ${entry_points})
-  get_filename_component(program ${source} NAME_WE)
+set(table "")
+foreach(source IN LISTS entry_points)
+  cmake_path(GET source STEM program)
   string(REGEX REPLACE "^fuzz_" "" name ${program})
-
-  # The libraries are those of the folders that it includes from.
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
-  set(libraries cordwood_settings)
-  file(STRINGS ${source} includes REGEX "^#include \"[a-z]+/")
-  foreach(include ${includes})
-    string(REGEX REPLACE "^#include \"([a-z]+)/.*" "cordwood_\\1" library ${include})
-    list(APPEND libraries ${library})
-  endforeach()
-  list(REMOVE_DUPLICATES libraries)
-
-  add_executable(${program}_replay ${source})
-  target_link_libraries(${program}_replay PRIVATE replay_main ${libraries})
-  add_test(NAME fuzz.${name} COMMAND ${program}_replay ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
-  set_tests_properties(fuzz.${name} PROPERTIES LABELS quick TIMEOUT 120)
-
+  cordwood_use_precompiled_header(${source} library)
   if(CORDWOOD_FUZZ)
     add_executable(${program} ${source})
-    target_link_libraries(${program} PRIVATE ${libraries})
+    target_link_libraries(${program} PRIVATE cordwood_server)
     target_link_options(${program} PRIVATE -fsanitize=fuzzer)
+  else()
+    set_source_files_properties(${source} PROPERTIES COMPILE_DEFINITIONS LLVMFuzzerTestOneInput=cordwood_fuzz_${name})
+    add_test(NAME fuzz.${name} COMMAND fuzz_replay ${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
+    set_tests_properties(fuzz.${name} PROPERTIES TIMEOUT 600)
+    string(APPEND table "ENTRY_POINT(${name})\n")
   endif()
 endforeach()
+
+if(NOT CORDWOOD_FUZZ)
+  file(CONFIGURE OUTPUT entry_points.inc CONTENT "${table}")
+  add_executable(fuzz_replay EXCLUDE_FROM_ALL replay_main.cc ${entry_points})
+  target_include_directories(fuzz_replay PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+  target_link_libraries(fuzz_replay PRIVATE cordwood_server)
+  set_target_properties(fuzz_replay PROPERTIES CORDWOOD_TEST_PROGRAM ON)
+endif()

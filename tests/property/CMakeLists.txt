@@ -1,1 +1,1 @@
-cordwood_test(log_property_test SOURCES log_property_test.cc DEPS cordwood_storage LABELS quick)
+cordwood_test(log_property_test SOURCES log_property_test.cc DEPS cordwood_storage)

@@ -1,7 +1,7 @@
-# Tests of several brokers in the deterministic simulation; see docs/contributing/internals/simulation.md.
+# Tests of several brokers in the deterministic simulation; see tests/simulation/README.md.
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc *_testing.cc)
-cordwood_test(cluster_test SOURCES ${sources} DEPS cordwood_broker LABELS quick)
+cordwood_test(cluster_test SOURCES ${sources} DEPS cordwood_broker)
 
 file(GLOB random_sources CONFIGURE_DEPENDS random/*.cc)
 cordwood_test(simulation_test SOURCES ${random_sources} inspection_testing.cc DEPS cordwood_broker
-              LABELS full sampled SHARDS 4 TIMEOUT 7200)
+              SHARDS 4 TIMEOUT 7200)

@@ -1,5 +1,5 @@
 # Under ThreadSanitizer: the unit tests of every folder that start threads, in one program. A test of one thread gains
-# nothing there, and the whole of the test programs once more would take half of ./dev test.
+# nothing there, and the whole of the test programs once more would take half of the long tests' TSan part.
 file(GLOB_RECURSE tests CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/*_test.cc)
 file(GLOB_RECURSE helpers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/*_testing.cc)
 list(FILTER helpers EXCLUDE REGEX "source_path_testing|posix_calls_testing")
@@ -14,11 +14,11 @@ endforeach()
 set_source_files_properties(${CMAKE_SOURCE_DIR}/src/cordwood/concurrency_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 cordwood_test(threads_test SOURCES ${threaded} ${helpers} DEPS cordwood_broker cordwood_net cordwood_client cordwood_inspector
               cordwood_node cordwood_offline cordwood_cordwood
-              cordwood_broker_records_metadata_record_testing cordwood_broker_records_group_record_testing LABELS threads TIMEOUT 600)
+              cordwood_broker_records_metadata_record_testing cordwood_broker_records_group_record_testing TIMEOUT 600)
 
-# Event loops that serve different partitions must share no lock and no variable: docs/contributing/internals/scaling.md.
+# Event loops that serve different partitions must share no lock and no variable: docs/contributing/internals/broker.md.
 add_subdirectory(${CMAKE_SOURCE_DIR}/bench/sharing sharing)
 add_dependencies(threads_test sharing_trace)
 add_test(NAME sharing.disjoint_partitions
          COMMAND python3 -B ${CMAKE_SOURCE_DIR}/bench/sharing/analyze.py --check --instrumented $<TARGET_FILE:sharing_trace>)
-set_tests_properties(sharing.disjoint_partitions PROPERTIES LABELS threads TIMEOUT 600)
+set_tests_properties(sharing.disjoint_partitions PROPERTIES TIMEOUT 600)

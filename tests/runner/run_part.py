@@ -1,0 +1,81 @@
+#!/usr/bin/env python3
+"""Runs one part of tests/tiers.toml with ctest, in a tree that is already built, and adds its outcomes to a file.
+
+A failed test is an outcome. The exit code is 1 only if the part could not run.
+"""
+
+import argparse
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import results
+from tiers import Tiers, matches
+
+# The most output that ctest keeps of a test. It must include the lines that report a skip.
+MAX_OUTPUT = str(16 << 20)
+
+
+def registered_tests(build):
+    """Returns the tree's tests in ctest's order."""
+    listing = subprocess.check_output(["ctest", "--test-dir", build, "--show-only=json-v1"])
+    return [test["name"] for test in json.loads(listing)["tests"]]
+
+
+def table_errors(tiers, part, tests):
+    errors = [f"{test} is in no part" for test in tests if not any(p.patterns(test) for p in tiers.parts.values())]
+    for entry in part.tests:
+        if not any(matches(entry.partition("::")[0], test) for test in tests):
+            errors.append(f"{entry} in the part {part.name} matches no test")
+    return errors
+
+
+def run(part, build, tests, jobs, only):
+    numbers = [str(n) for n, test in enumerate(tests, 1) if part.patterns(test) and matches(only, test)]
+    if not numbers:
+        sys.exit(f"the part {part.name} has no test named {only}")
+    reports = build / "reports"
+    shutil.rmtree(reports, ignore_errors=True)
+    reports.mkdir()
+    times = build / f"times-{part.name}.xml"
+    times.unlink(missing_ok=True)
+    environment = {**os.environ, "CORDWOOD_PART": part.name} | ({"CORDWOOD_LONG": "1"} if part.runs_full_size() else {})
+    command = [
+        "ctest",
+        "--test-dir",
+        build,
+        "-I",
+        ",".join(["0,0,0", *numbers]),
+        "-j",
+        str(jobs),
+        "--output-on-failure",
+    ]
+    command += ["--test-output-size-passed", MAX_OUTPUT, "--output-junit", times]
+    done = subprocess.run(command, env=environment, check=False)
+    outcomes = results.read_ctest_report(times, reports)
+    if done.returncode != 0 and not any(outcome.status == "failed" for outcome in outcomes):
+        outcomes.append(results.Outcome("failed", "ctest", f"exit code {done.returncode}"))
+    return outcomes
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("part")
+    parser.add_argument("--build", type=Path, required=True)
+    parser.add_argument("--results", type=Path, required=True)
+    parser.add_argument("--jobs", type=int, default=os.cpu_count())
+    parser.add_argument("--only", default="*", metavar="PATTERN", help="run only the tests with such a name")
+    args = parser.parse_args()
+    tiers = Tiers.load()
+    part = tiers.parts[args.part]
+    tests = registered_tests(args.build)
+    if errors := table_errors(tiers, part, tests):
+        sys.exit("\n".join(f"tests/tiers.toml: {error}" for error in errors))
+    results.append(args.results, run(part, args.build.resolve(), tests, args.jobs, args.only))
+
+
+if __name__ == "__main__":
+    main()

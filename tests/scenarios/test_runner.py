@@ -1,0 +1,109 @@
+"""tests/runner gives every test one home, and its summary hides no failure and no skip."""
+
+import subprocess
+import sys
+
+import pytest
+import results
+import run_part
+import select_cases
+from results import Outcome
+from tiers import Part, Tiers
+
+TIERS = Tiers(
+    {
+        "test": Part("test", ["unit.*", "scenarios.a::test_x[java]"]),
+        "again": Part("again", ["scenarios.a", "scenarios.b"], long=True, repeats=True),
+        "rest": Part("rest", ["scenarios.a"], long=True),
+    },
+    [{"test": "unit::Cache.*", "reason": "keeps all pages"}],
+)
+
+
+@pytest.mark.parametrize(
+    ("case", "is_long", "parts"),
+    [
+        ("test_x[java]", False, ["test", "again"]),
+        ("test_x[j]", False, ["again", "rest"]),
+        ("test_x[java]", True, ["rest"]),
+    ],
+)
+def test_a_case_has_one_home(case, is_long, parts):
+    assert [name for name in TIERS.parts if TIERS.runs(name, "scenarios.a", case, is_long)] == parts
+
+
+def test_a_test_without_a_home_and_an_entry_without_a_test_are_errors():
+    assert run_part.table_errors(TIERS, TIERS.parts["test"], ["unit.1", "scenarios.a"]) == []
+    assert run_part.table_errors(TIERS, TIERS.parts["test"], ["scenarios.a", "scenarios.c"]) == [
+        "scenarios.c is in no part",
+        "unit.* in the part test matches no test",
+    ]
+    assert select_cases.table_errors(TIERS, [("scenarios.a", "test_x[java]", False)]) == []
+    assert select_cases.table_errors(TIERS, [("scenarios.a", "test_y", False), ("scenarios.b", "test_z", False)]) == [
+        "scenarios.b::test_z is in no part",
+        "scenarios.a::test_x[java] in the part test matches no case",
+    ]
+
+
+def test_outcomes_come_from_a_real_ctest_run(tmp_path):
+    (tmp_path / "test_cases.py").write_text(
+        "import pytest\ndef test_passes(): pass\ndef test_skips(): pytest.skip('no browser')\n"
+    )
+    pytest_command = f"{sys.executable} -m pytest -p no:cacheprovider test_cases.py --junitxml=reports"
+    scripts = {
+        "passes": "true",
+        "fails": "false",
+        "skips": "echo SKIPPED: no mounts && exit 77",
+        "skips_silently": "exit 77",
+        "skips_a_part": "echo SKIPPED: ext4: no loop device",
+        "cases": f"{pytest_command}/cases.xml",
+        "dies_after_its_cases": f"{pytest_command}/dies_after_its_cases.xml -k passes && kill -ABRT $$",
+    }
+    lines = [f"add_test({name} /bin/sh -c [[{script}]])" for name, script in scripts.items()]
+    lines += [
+        "add_test(missing /no/such/program)",
+        f"set_tests_properties({' '.join(scripts)} PROPERTIES SKIP_RETURN_CODE 77)",
+    ]
+    (tmp_path / "CTestTestfile.cmake").write_text("\n".join(lines))
+    outcomes = run_part.run(Part("", ["*"]), tmp_path, run_part.registered_tests(tmp_path), 2, "*")
+    assert sorted((o.name, o.status, o.reason) for o in outcomes) == [
+        ("cases::test_passes", "passed", ""),
+        ("cases::test_skips", "skipped", "no browser"),
+        ("dies_after_its_cases", "failed", ""),
+        ("dies_after_its_cases::test_passes", "passed", ""),
+        ("fails", "failed", ""),
+        ("missing", "failed", ""),
+        ("passes", "passed", ""),
+        ("skips", "skipped", "no mounts"),
+        ("skips_a_part", "passed", ""),
+        ("skips_a_part", "skipped", "ext4: no loop device"),
+        ("skips_silently", "failed", ""),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("skip", "last_line", "passed"),
+    [
+        (
+            Outcome("skipped", "unit::Cache.Evicts", "the file system keeps all pages"),
+            "1 passed, 0 failed, 1 skipped",
+            True,
+        ),
+        (Outcome("skipped", "unit::Cache.Evicts", "another reason"), "1 passed, 1 failed, 0 skipped", False),
+        (
+            Outcome("skipped", "unit::Other.Case", "the file system keeps all pages"),
+            "1 passed, 1 failed, 0 skipped",
+            False,
+        ),
+    ],
+)
+def test_ci_accepts_only_expected_skips(skip, last_line, passed):
+    lines, verdict = results.summarize([Outcome("passed", "a"), skip], TIERS.expects_skip)
+    assert (lines[-1], verdict) == (last_line, passed)
+    assert skip.name in lines[0] and skip.reason in lines[0]
+
+
+def test_a_run_without_tests_fails(tmp_path):
+    (tmp_path / "results").touch()
+    done = subprocess.run([sys.executable, results.__file__, tmp_path / "results"], capture_output=True, text=True)
+    assert (done.returncode, done.stdout) == (1, "0 passed, 0 failed, 0 skipped\n")

@@ -1,0 +1,153 @@
+# Part of ./dev: the test tiers. tests/tiers.toml lists the tests of each part, and this file prepares what the part needs.
+
+# Outcomes gather in one file, and the command ends with their summary. With CORDWOOD_RESULTS, several commands share a file.
+start_results() {
+  results=${CORDWOOD_RESULTS:-}
+  [ -n "$results" ] || results=$(mktemp)
+  trap finish_results EXIT
+}
+
+finish_results() {
+  local status=$?
+  trap - EXIT
+  if ! python3 -c 'import tomllib' 2>/dev/null; then echo "0 passed, 1 failed, 0 skipped"; exit 1; fi
+  [ "$status" = 0 ] || record --add-failure "./dev $verb ended early with status $status"
+  record || status=1
+  [ -n "${CORDWOOD_RESULTS:-}" ] || rm -f "$results"
+  exit "$status"
+}
+
+record() { python3 -B tests/runner/results.py "$results" "$@"; }
+
+# run_part PART PRESET: more tests run at once than there are cores, because many of them wait for a broker or a timeout.
+run_part() {
+  say "running the part '$1' in build/$2"
+  env -u CORDWOOD_RESULTS python3 -B tests/runner/run_part.py "$1" --build "build/$2" --results "$results" \
+    --jobs "$((jobs + ${3:-2}))" --only "$only"
+}
+
+long_parts() { PYTHONPATH=tests/runner python3 -B -c 'import tiers; tiers.print_long_parts()'; }
+
+# prepare_dev_tree [TARGET...]: the program that `./dev run` starts, the clients, Kafka and the given test programs.
+prepare_dev_tree() {
+  need_dev_build; need_unit_tests; need_kafka; need_clients; need_class_archive
+  configure dev CORDWOOD_TESTS=ON
+  build_preset dev cordwood "$@"
+}
+
+prepare_release_tree() {
+  prepare_dev_tree; need_release_build; need_package_tests
+  configure release CORDWOOD_TESTS=ON
+  build_preset release cordwood
+}
+
+test_everyday() {
+  prepare_dev_tree all
+  want_browser
+  run_part test dev
+}
+
+test_ci() {
+  prepare_dev_tree; need_linters; need_clang
+  run_part promises dev 0
+  run_part lint dev 0
+  build_preset asan+ubsan all fuzz_replay
+  run_part sanitized-units asan+ubsan 1
+}
+
+# test_packages [PYTEST_ARGUMENT...]
+test_packages() {
+  [ -e dist/SHA256SUMS ] || die "dist/ has no packages; run ./dev package first"
+  need_command kcat kcat; need_python_packages; need_package_tests; need_packages debootstrap
+  [ "$(uname -m)" = aarch64 ] || need_command qemu-aarch64 qemu-user
+  say "testing the packages in dist/"
+  rm -f build/packages.xml
+  as_root env CORDWOOD_PART=packages "PATH=$PATH" "CORDWOOD_BINARY=$root/build/release/cordwood" \
+    "CORDWOOD_RELEASE_BINARY=$root/build/release/cordwood" "$CORDWOOD_VENV/bin/python" -B -m pytest \
+    --junitxml=build/packages.xml tests/scenarios/test_{packages,container_image}.py "$@" || [ $? = 1 ]
+  record --add-report build/packages.xml
+}
+
+test_long_part() {
+  case $1 in
+    tsan-units) need_dev_build; need_unit_tests; need_clang; build_preset tsan threads_test; run_part "$1" tsan 0 ;;
+    tsan) prepare_dev_tree; need_clang; build_preset tsan cordwood; run_part "$1" tsan 0 ;;
+    asan-*) prepare_dev_tree; need_clang; build_preset asan+ubsan cordwood drivers; run_part "$1" asan+ubsan 1 ;;
+    release | soak) prepare_release_tree; run_part "$1" release 0 ;;
+    packages) verb_package; test_packages ;;
+    pgo) prepare_release_tree; build_pgo; configure pgo CORDWOOD_TESTS=ON; run_part "$1" pgo ;;
+    *)
+      prepare_dev_tree all drivers; need_long_clients; need_old_kafka; need_packages iproute2; want_browser
+      CORDWOOD_SCRIPTS=3 run_part "$1" dev 1
+      ;;
+  esac
+}
+
+# test_long [PART...] [HISTORIES]
+test_long() {
+  local known parts=() word
+  known=$(long_parts | cut -d' ' -f1)
+  for word in "$@"; do
+    if [[ $word =~ ^[0-9]+$ ]]; then export CORDWOOD_HISTORIES=$word
+    elif grep -qxF -- "$word" <<<"$known"; then parts+=("$word")
+    else die "unknown part '$word'; ./dev test long --list lists the parts"
+    fi
+  done
+  [ ${#parts[@]} -gt 0 ] || mapfile -t parts <<<"$known"
+  start_results
+  for word in "${parts[@]}"; do test_long_part "$word"; done
+}
+
+verb_test() {
+  local words=()
+  only='*'
+  while [ $# -gt 0 ]; do
+    case $1 in
+      --only) only=${2:-}; shift 2 || die "--only needs a pattern" ;;
+      *) words+=("$1"); shift ;;
+    esac
+  done
+  set -- "${words[@]}"
+  case ${1:-} in
+    "") start_results; test_everyday ;;
+    ci) start_results; test_ci ;;
+    long)
+      python3 -c 'import tomllib' 2>/dev/null || need_packages python3
+      if [ "${2:-}" = --list ]; then long_parts; else test_long "${@:2}"; fi
+      ;;
+    quick)
+      start_results
+      need_dev_build; need_unit_tests; need_clang
+      build_preset quick ${2:+"$2"}
+      [ -z "${2:-}" ] || only="$2.*"
+      run_part quick quick 0
+      ;;
+    # The test of reproducibility packages everything twice more, so it is left to the long part.
+    packages) start_results; test_packages -k "not reproducible" "${@:2}" ;;
+    *) die "unknown test suite '$1'; use ci, long, quick or packages, or no argument for the usual tests" ;;
+  esac
+}
+
+verb_scenario() {
+  prepare_dev_tree
+  tests/with_clients.sh -m pytest "$@"
+}
+
+verb_fuzz() {
+  if [ $# = 0 ]; then
+    printf 'decoders that can be fuzzed:\n' >&2
+    ls tests/fuzz/fuzz_*.cc | sed 's,.*/fuzz_,  ,; s,\.cc$,,'
+    return 0
+  fi
+  local name=${1#fuzz_} seconds=${2:-60}
+  name=${name//-/_}
+  [ -e "tests/fuzz/fuzz_$name.cc" ] || die "unknown decoder '$1'; run ./dev fuzz to list the decoders"
+  need_dev_build; need_unit_tests; need_clang
+  build_preset fuzz "fuzz_$name"
+  local work=build/fuzz-work/$name
+  mkdir -p "$work"
+  say "fuzzing $name for $seconds seconds; new inputs are saved in $work"
+  # An input that fails is saved there as crash-..., and belongs in the corpus once the bug is fixed.
+  build/fuzz/tests/fuzz/"fuzz_$name" -max_total_time="$seconds" -rss_limit_mb=2048 -timeout=20 -artifact_prefix="$work/" \
+    "$work" "tests/fuzz/corpus/$name"
+}
