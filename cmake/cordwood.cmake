@@ -68,6 +68,7 @@ function(cordwood_library folder)
   file(GLOB_RECURSE all CONFIGURE_DEPENDS *.cc)
   set(tests ${all})
   list(FILTER tests INCLUDE REGEX "_(test|testing)\\.cc$")
+  list(FILTER tests EXCLUDE REGEX "/source_path_testing\\.cc$")  # a library of its own, which every test links
   set(sources ${all})
   list(FILTER sources EXCLUDE REGEX "_(test|testing)\\.cc$")
   if(sources)
