@@ -18,8 +18,8 @@ ROOT = Path(__file__).resolve().parent.parent
 CONFIGS = ROOT / "src/broker/configs"
 PAGE = ROOT / "docs/reference/configuration.md"
 
-# Kafka changes these while it runs. Cordwood reads them only at startup (see is_applied_dynamically()).
-RESTART_ONLY = {
+# Kafka changes these while it runs. Cordwood stores a dynamic value but never uses it (see is_applied_dynamically()).
+STATIC_ONLY = {
     "config.providers",
     "listeners",
     "listener.security.protocol.map",
@@ -30,11 +30,13 @@ RESTART_ONLY = {
 TOPIC_DEFAULTS_SECTION = "Defaults for topics"
 TYPE_NAMES = {"int16": "short", "int32": "int", "int64": "long", "float64": "double", "class_name": "class"}
 MAXIMA = {str(2**31 - 1), str(2**63 - 1), "1.7976931348623157E308"}
+TYPE_MAXIMA = {"short": 2**15 - 1, "int": 2**31 - 1, "long": 2**63 - 1}
 TIME_UNITS = [(86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1000, "second")]
 SIZE_UNITS = [(2**30, "GiB"), (2**20, "MiB"), (2**10, "KiB")]
 
 ROW = re.compile(
-    r'[A-Z]+_CONFIG\("(?P<name>[^"]+)", (?P<type>\w+), (?:"(?P<default>[^"]*)"|kNoDefault), \w+\(.*\), '
+    r'[A-Z]+_CONFIG\("(?P<name>[^"]+)", (?P<type>\w+), (?:"(?P<default>[^"]*)"|kNoDefault), '
+    r"(?P<rule>\w+)\((?P<arguments>.*)\), "
     r'(?:"(?P<broker_key>[^"]+)"|(?P<scope>\w+)), (?:shown|hidden), (?P<effect>acted|quiet|ignored|rejected)\)'
 )
 
@@ -53,6 +55,8 @@ class Key:
     type: str
     default: str | None
     kafka_default: str | None
+    rule: str  # a function of config_value.h, such as at_least
+    arguments: tuple[str, ...]  # of the rule: its bounds or its choices
     effect: str
     scope: str | None  # of a broker key
     broker_key: str | None  # of a topic or group key: the broker key that supplies its default
@@ -66,12 +70,21 @@ class Key:
     def dynamic(self) -> str:
         """The Dynamic column of a broker key."""
         if self.type == "unknown":  # Kafka stores a dynamic value of any key that it does not define
-            return "restart"
+            return "no"
         if self.scope == "read_only":
             return "no"
         if self.name.startswith(("ssl.keystore.", "ssl.truststore.", "ssl.key.")):
             return "per listener"
-        return "restart" if self.name in RESTART_ONLY or self.name.startswith("sasl.") else "yes"
+        if self.name.startswith("sasl."):
+            return "next start"
+        return "no" if self.name in STATIC_ONLY else "yes"
+
+    @property
+    def bounds(self) -> tuple[int, int] | None:
+        """The inclusive range of an integer key, or None if it has no rule of its own."""
+        if self.type not in TYPE_MAXIMA or self.rule not in ("at_least", "between", "between_or"):
+            return None
+        return int(self.arguments[0]), TYPE_MAXIMA[self.type] if self.rule == "at_least" else int(self.arguments[1])
 
 
 def table_rows(file_name: str, pattern: re.Pattern[str]) -> list[re.Match[str]]:
@@ -97,6 +110,8 @@ def read_keys(kind: str) -> dict[str, Key]:
             type=TYPE_NAMES.get(row["type"], row["type"]),
             default=own_defaults.get(row["name"], row["default"]),
             kafka_default=row["default"],
+            rule=row["rule"],
+            arguments=tuple(row["arguments"].strip('"').split(", ")),
             effect=row["effect"],
             scope=row["scope"] if kind == "broker" else None,
             broker_key=row["broker_key"],
@@ -156,17 +171,32 @@ def format_default(key: Key) -> str:
     return text if key.default == key.kafka_default else f"{text}; Kafka: {format_value(key.name, key.kafka_default)}"
 
 
+def format_values(key: Key) -> str:
+    """Formats the type with its valid range or its choices."""
+    if key.rule in ("one_of", "one_of_any_case", "list_of", "non_empty_list_of"):
+        choices = ", ".join(f"`{choice}`" for choice in key.arguments)
+        return f"list of {choices}" if key.type == "list" else choices
+    if key.rule == "at_least" and key.type == "int" and "bytes" in key.name:
+        # People do run into this maximum, unlike that of a count or a timeout.
+        return f"int, {in_larger_unit(key.name, key.arguments[0]) or key.arguments[0]} to 2 GiB − 1"
+    if key.rule == "at_least":
+        return f"{key.type}, ≥ {key.arguments[0]}"
+    if key.rule in ("between", "between_or"):
+        low, high, *other = key.arguments
+        return " or ".join([f"{key.type}, {low} to {high}", *other])
+    return "string" if key.type == "unknown" else key.type
+
+
 def table(keys: dict[str, Key], descriptions: dict[str, str]) -> str:
     """Formats the described keys, which are all of one kind."""
     is_broker = all(keys[name].scope for name in descriptions)
-    lines = [f"| Setting | Type | Default | {'Dynamic' if is_broker else 'Broker default'} | Description |"]
+    lines = [f"| Setting | Values | Default | {'Dynamic' if is_broker else 'Broker default'} | Description |"]
     lines.append("|---|---|---|---|---|")
     for name, description in descriptions.items():
         key = keys[name]
         inherited = f"`{key.broker_key}`" if key.broker_key else ""
-        shown_type = "string" if key.type == "unknown" else key.type
-        cells = [f"`{name}`", shown_type, format_default(key), key.dynamic if is_broker else inherited, description]
-        lines.append(f"| {' | '.join(cells)} |")
+        cells = [f"`{name}`", format_values(key), format_default(key), key.dynamic if is_broker else inherited]
+        lines.append(f"| {' | '.join([*cells, description])} |")
     return "\n".join(lines)
 
 

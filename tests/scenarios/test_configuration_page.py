@@ -1,13 +1,13 @@
 """docs/reference/configuration.md is up to date, and a running broker behaves as the page says."""
 
 import re
-import struct
 
 import configuration_page
 import pytest
 import wire
 
 BROKER_KEYS = configuration_page.read_keys("broker")
+TOPIC, BROKER = 2, 4  # resource types
 
 
 def test_the_page_is_up_to_date():
@@ -56,29 +56,50 @@ def test_the_defaults_are_those_that_the_broker_describes(broker, cordwood):
     assert described == {name: BROKER_KEYS[name].default for name in described}
 
 
-def set_dynamically(connection, key, value):
-    """Sets a key with IncrementalAlterConfigs v0. Returns the error message, or None."""
-    resource = "1" if key.scope == "per_broker" else ""
-    body = struct.pack(">ib", 1, 4) + wire.string(resource) + struct.pack(">i", 1) + wire.string(key.name)
-    response = connection.call(44, 0, body + b"\0" + wire.string(value) + b"\0")
-    code, length = struct.unpack(">hh", response[8:12])
-    return response[12 : 12 + length].decode() if code else None
+def alter(connection, resource_type, resource_name, name, value, validate_only=False):
+    """Sets one key. Returns the error message, or None."""
+    configs = [{"name": name, "config_operation": 0, "value": value}]
+    resource = {"resource_type": resource_type, "resource_name": resource_name, "configs": configs}
+    response = connection.call("IncrementalAlterConfigs", 1, resources=[resource], validate_only=validate_only)
+    (result,) = response["responses"]
+    return result["error_message"] if result["error_code"] else None
 
 
-def test_the_dynamic_column_matches_the_broker(broker):
+def test_the_dynamic_column_matches_the_broker(start_broker):
+    def warnings_of(broker):
+        broker.stop()
+        return "\n".join(line for line in broker.output().splitlines() if "no effect" in line)
+
     keys = [key for key in BROKER_KEYS.values() if key.needs_description]
     errors = {}
-    with wire.Connection(broker.port) as connection:
+    first = start_broker()
+    with wire.Connection(first.port) as connection:
         for key in keys:
-            errors[key.name] = set_dynamically(connection, key, "1" if key.default is None else key.kafka_default or "")
-    assert broker.stop() == 0
-    warnings = "\n".join(line for line in broker.output().splitlines() if "no effect" in line)
+            value = "1" if key.default is None else key.kafka_default or ""
+            errors[key.name] = alter(connection, BROKER, "1" if key.scope == "per_broker" else "", key.name, value)
+    while_running = warnings_of(first)
+    after_restart = warnings_of(start_broker())
 
     def observed(name):
         if "only per-listener" in (errors[name] or ""):
             return "per listener"
         if errors[name]:
             return "no" if "Cannot update these configs dynamically" in errors[name] else errors[name]
-        return "restart" if f"'{name}'" in warnings else "yes"
+        if f"'{name}'" not in while_running:
+            return "yes"
+        return "no" if f"'{name}'" in after_restart else "next start"
 
     assert {key.name: observed(key.name) for key in keys} == {key.name: key.dynamic for key in keys}
+
+
+def test_the_ranges_of_topic_settings_are_those_that_the_broker_enforces(broker):
+    keys = [key for key in configuration_page.read_keys("topic").values() if key.needs_description and key.bounds]
+    assert len(keys) > 15
+    with wire.Connection(broker.port) as connection:
+        wire.create_topic(connection, "orders")
+        for key in keys:
+            low, high = key.bounds
+            values = (low - 1, low, high, high + 1)
+            errors = [alter(connection, TOPIC, "orders", key.name, str(value), validate_only=True) for value in values]
+            assert [error is None for error in errors] == [False, True, True, False], (key.name, errors)
+    assert "| `segment.bytes` | int, 1 MiB to 2 GiB − 1 |" in configuration_page.PAGE.read_text()
