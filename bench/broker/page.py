@@ -1,9 +1,11 @@
 """Collects the tables, charts and targets of a report.
 
 A block of Markdown named NAME replaces the text between `<!-- bench:NAME -->` and `<!-- /bench:NAME -->` in
-performance.md. Charts go into pictures/. Targets appear on the terminal only.
+docs/reference/performance.md or bench/details.md, whichever has these markers. Charts go into docs/pictures/. Targets
+appear on the terminal only.
 """
 
+import os
 import re
 from collections.abc import Sequence
 from pathlib import Path
@@ -13,6 +15,8 @@ from .results import Results
 from .stats import Spread, number
 
 Cell = str | float | Spread | None  # None is a figure that was not measured
+
+PICTURES = "<pictures>"  # stands for the path from a page to the folder of the charts
 
 
 def cell_text(cell: Cell) -> str:
@@ -48,7 +52,7 @@ class Page:
         """Appends pictures/NAME.svg to the block. `svg` comes from charts.py, which returns None without data."""
         if svg:
             self._pictures[f"{name}.svg"] = svg
-            self.text(block, f"![{description}](../pictures/{name}.svg)")
+            self.text(block, f"![{description}]({PICTURES}/{name}.svg)")
 
     def target(
         self, title: str, ratio: float | None, *, at_most: float | None = None, at_least: float | None = None
@@ -85,21 +89,27 @@ class Page:
 
     def write(self, docs: Path) -> None:
         """Changes nothing if a block has no markers. Blocks without results keep their text."""
-        path = docs / "reference/performance.md"
-        if not path.is_file():
-            raise BenchmarkError(f"{path} does not exist; --docs names the folder that has it")
-        text = path.read_text(encoding="utf-8")
+        manual, details = docs / "reference/performance.md", docs.resolve().parent / "bench/details.md"
+        if not manual.is_file():
+            raise BenchmarkError(f"{manual} does not exist; --docs names the folder that has it")
+        texts = {path: path.read_text(encoding="utf-8") for path in (manual, details) if path.is_file()}
         missing = []
         for block, parts in self._blocks.items():
             begin, end = f"<!-- bench:{block} -->", f"<!-- /bench:{block} -->"
-            if found := re.search(f"{re.escape(begin)}.*?{re.escape(end)}", text, re.DOTALL):
-                text = text[: found.start()] + "\n\n".join([begin, *parts, end]) + text[found.end() :]
+            for path, text in texts.items():
+                if found := re.search(f"{re.escape(begin)}.*?{re.escape(end)}", text, re.DOTALL):
+                    pictures = os.path.relpath((docs / "pictures").resolve(), path.resolve().parent)
+                    new = "\n\n".join([begin, *parts, end]).replace(PICTURES, pictures)
+                    texts[path] = text[: found.start()] + new + text[found.end() :]
+                    break
             else:
                 missing += [begin, end]
         if missing:
-            raise BenchmarkError("\n".join([f"{path} has no place for some results; add these lines:", *missing]))
+            message = f"some results have no place; add these lines to {manual} or {details}:"
+            raise BenchmarkError("\n".join([message, *missing]))
         (docs / "pictures").mkdir(exist_ok=True)
         for name, svg in self._pictures.items():
             (docs / "pictures" / name).write_text(svg, encoding="utf-8")
-        path.write_text(text, encoding="utf-8")
-        print(f"\nUpdated {path} and {len(self._pictures)} charts in {docs / 'pictures'}")
+        for path, text in texts.items():
+            path.write_text(text, encoding="utf-8")
+        print(f"\nUpdated {' and '.join(map(str, texts))}, and {len(self._pictures)} charts in {docs / 'pictures'}")

@@ -26,7 +26,7 @@ BATCHES = Line(
 WIDE = Line(
     "raw/produce-wide",
     "cpu_s_per_gb",
-    "the same with 500 B records, 100 partitions in each request, 1 connection",
+    "CPU seconds per GB produced: 500 B records, 100 partitions in each request, 1 connection",
     "produce to 100 partitions",
 )
 PIPELINED = Line(
@@ -36,7 +36,10 @@ PIPELINED = Line(
     "produce single records, 5 in flight",
 )
 SINGLE = Line(
-    "raw/produce-single", "cpu_us_per_request", "the same, 1 in flight", "produce single records, 1 in flight"
+    "raw/produce-single",
+    "cpu_us_per_request",
+    "CPU us per one-record request: 100 connections, 1 in flight",
+    "produce single records, 1 in flight",
 )
 FETCH = Line("raw/fetch", "cpu_s_per_gb", "CPU seconds per GB fetched: 1 MiB at a time, 10 connections", "fetch")
 FLUSH = Line(
@@ -52,15 +55,23 @@ P50 = Line(
     "produce-to-consume latency at 2,000 records per second over 10 partitions, p50 in us",
     "latency, p50",
 )
-P99 = Line("raw/latency", "p99_us", "the same, p99", "latency, p99")
+P99 = Line(
+    "raw/latency",
+    "p99_us",
+    "produce-to-consume latency at 2,000 records per second over 10 partitions, p99 in us",
+    "latency, p99",
+)
 CACHED = Line(
     "raw/latency-cached",
     "p99_us",
-    "p99 at 1,000 records per second while four consumers read from the page cache",
+    "p99 in us at 1,000 records per second while four consumers read from the page cache",
     "p99 beside readers of the page cache",
 )
 COLD = Line(
-    "raw/latency-cold", "p99_us", "the same while they read from a cold disk", "p99 beside readers of a cold disk"
+    "raw/latency-cold",
+    "p99_us",
+    "p99 in us at 1,000 records per second while four consumers read from a cold disk",
+    "p99 beside readers of a cold disk",
 )
 CPU_LINES = [BATCHES, WIDE, PIPELINED, SINGLE, FETCH]
 LINES = [*CPU_LINES, FLUSH, P50, P99, CACHED, COLD]
@@ -88,7 +99,7 @@ def report_machine(results: Results, page: Page) -> None:
 
 def report_figures(results: Results, page: Page) -> None:
     measured = dict.fromkeys(peer for line in LINES for peer in results.rows.get(line.row, {}))
-    peers = [CORDWOOD, *(peer for peer in measured if peer not in (*TITLES, PGO)), KAFKA, KFAKE, BARE]
+    peers = [CORDWOOD, *(peer for peer in measured if peer not in (*TITLES, PGO)), KAFKA]
     page.table(
         "raw",
         ["", *(TITLES.get(peer, peer) for peer in peers), "times better than Kafka"],
@@ -97,10 +108,15 @@ def report_figures(results: Results, page: Page) -> None:
             for line in LINES
         ],
     )
+    page.table(
+        "other-servers",
+        ["", TITLES[KFAKE], TITLES[BARE]],
+        [[line.title, *(results.spread(line.row, p, line.figure) for p in (KFAKE, BARE))] for line in LINES],
+    )
     title = "How many times better Cordwood is than Kafka 4.4.0 (below 1, Kafka is better)"
     labels = {line: f"CPU to {line.label}" if line in CPU_LINES else line.label for line in LINES}
     ratios = {labels[line]: {CORDWOOD: advantage(results, line, KAFKA)} for line in LINES}
-    page.chart("raw", "broker-against-kafka", title, bar_chart(title, ratios))
+    page.chart("other-servers", "broker-against-kafka", title, bar_chart(title, ratios))
 
 
 def report_limit(results: Results, page: Page) -> None:

@@ -133,12 +133,12 @@ def manual_in(docs):
 def test_the_report_replaces_its_blocks_and_prints_the_targets(tmp_path):
     results = produce_results(tmp_path / "results.json")
     manual = manual_in(tmp_path)
-    manual.write_text(f"before\n{markers('raw', 'limit', 'unmeasured')}after\n")
+    manual.write_text(f"before\n{markers('raw', 'other-servers', 'limit', 'unmeasured')}after\n")
     page = Page(results)
     raw_report.report(results, page)
     page.write(tmp_path)
     text = manual.read_text()
-    assert "5 in flight | 3.00 (2.00 to 9.00) | 12.0 | 2.00 | 4.00 |\n" in text
+    assert "5 in flight | 3.00 (2.00 to 9.00) | 12.0 | 4.00 |\n" in text and "5 in flight | 2.00 |\n" in text
     assert text.startswith("before\n") and text.endswith(f"{markers('unmeasured')}after\n")
     assert text.count("old") == 1 and "MISSED" not in text and "kfake" not in text
     assert "4.00\u00d7" in (tmp_path / "pictures/broker-against-kafka.svg").read_text()
@@ -174,7 +174,7 @@ def test_the_profile_guided_build_has_a_table_of_its_own(tmp_path):
         results.record("clients/zstd", peer, [{"cpu_us_per_record": cost, "codec_or_cipher_us_per_record": 4}])
     results.record("clients/gzip", "cordwood", [{"cpu_us_per_record": 1}])
     manual = manual_in(tmp_path)
-    manual.write_text(markers("raw", "limit", "pgo"))
+    manual.write_text(markers("raw", "other-servers", "limit", "pgo"))
     page = Page(results)
     pgo_report.report(results, page)
     raw_report.report(results, page)
@@ -182,8 +182,27 @@ def test_the_profile_guided_build_has_a_table_of_its_own(tmp_path):
     text = manual.read_text()
     assert "| produce 16 KB batches | 2.40 | 0.800 | 5.00 | 1.20 |\n" in text
     assert "| Java producer, zstd | 9.00 | 0.900 | 2.00 | 1.50 |\n" in text
-    assert "5 in flight | 3.00 (2.00 to 9.00) | 12.0 | 2.00 | 4.00 |\n" in text
+    assert "5 in flight | 3.00 (2.00 to 9.00) | 12.0 | 4.00 |\n" in text
     assert "gzip" not in text
+
+
+def test_each_block_goes_to_the_page_that_has_its_markers(tmp_path):
+    pages = ["docs/reference/performance.md", "bench/details.md"]
+    for name in pages:
+        (tmp_path / name).parent.mkdir(parents=True)
+        (tmp_path / name).write_text((BENCH.parent / name).read_text())
+    results = produce_results(tmp_path / "results.json")
+    for peer, cost in {"cordwood": 10, "kafka": 70, "bare": 8}.items():
+        others = {"kernel_us_per_record": 5, "codec_or_cipher_us_per_record": 0, "kb_per_batch": 16}
+        results.record("clients/gzip", peer, [{"cpu_us_per_record": cost, **others}])
+    page = Page(results)
+    raw_report.report(results, page)
+    clients.report(results, page)
+    page.write(tmp_path / "docs")
+    manual, details = ((tmp_path / name).read_text() for name in pages)
+    assert "| Java producer, gzip | 10.0 | 70.0 | 7.00 |\n" in manual and "(../pictures/broker-clients.svg)" in manual
+    assert "| Java producer, gzip | 8.00 | 1.25 | 50% | 2.00 |\n" in details
+    assert "(../docs/pictures/broker-against-limit.svg)" in details
 
 
 def test_a_missing_marker_changes_nothing(tmp_path):

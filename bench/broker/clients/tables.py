@@ -48,13 +48,14 @@ def ratio_to_kafka(results: Results, workload: Workload) -> float | None:
 
 
 def cost_row(results: Results, workload: Workload) -> list[Cell]:
-    costs = [results.spread(workload.key, peer, COST) for peer in (CORDWOOD, KAFKA, BARE)]
+    costs = [results.spread(workload.key, peer, COST) for peer in (CORDWOOD, KAFKA)]
     return [workload.title, *costs, ratio_to_kafka(results, workload)]
 
 
 def limit_row(results: Results, workload: Workload) -> list[Cell]:
     shares = [f"{share:.0%}" if share else None for share in limit_shares(results, workload)]
-    return [workload.title, ratio_to_bare(results, workload), *shares, ratio_to_kernel(results, workload)]
+    bare = results.spread(workload.key, BARE, COST)
+    return [workload.title, bare, ratio_to_bare(results, workload), *shares, ratio_to_kernel(results, workload)]
 
 
 def size_row(results: Results, workload: Workload) -> list[Cell]:
@@ -87,12 +88,13 @@ def report(results: Results, page: Page) -> None:
     page.chart("clients", "broker-clients", title, bar_chart(title, bars))
     page.table(
         "clients",
-        ["broker CPU us per record", *names, TITLES[BARE], "Kafka / Cordwood"],
+        ["broker CPU us per record", *names, "times better"],
         [cost_row(results, workload) for workload in measured],
     )
     page.table(
         "clients-limits",
-        ["", "cost / bare server", "kernel's share", "codec or cipher alone", "cost / those two"],
+        ["", "bare server, CPU us per record", "Cordwood's multiple of that"]
+        + ["kernel's share", "codec's or cipher's share", "Cordwood's multiple of both shares"],
         [limit_row(results, workload) for workload in measured],
     )
     page.table(
