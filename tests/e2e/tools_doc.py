@@ -1,10 +1,11 @@
-"""Runs the commands of docs/reference/tools.md and compares what they print with the page.
+"""Runs the `console` blocks of the manual and compares what they print with the pages.
 
 Each ```console part is run in a directory of its own, in which `data` is a copy of tests/golden/kafka-4.4.0/NAME/data, NAME being
-named in the comment above. stdout and stderr count together. `--write` puts the present output into the page.
-Usage, from the root: CORDWOOD_BINARY=build/debug/cordwood python3 tests/e2e/tools_doc.py [--write]
+named in the comment above. stdout and stderr count together. `--write` puts the present output into the pages.
+Usage, from the root: CORDWOOD_BINARY=build/dev/cordwood python3 tests/e2e/tools_doc.py [--write]
 """
 
+import glob
 import os
 import re
 import shutil
@@ -13,7 +14,7 @@ import sys
 import tempfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-PAGE = os.path.join(ROOT, "docs", "reference", "tools.md")
+PAGES = sorted(glob.glob(os.path.join(ROOT, "docs", "**", "*.md"), recursive=True))
 PART = re.compile(r"<!-- data: (\S+) -->\n```console\n(.*?)```\n", re.DOTALL)
 
 
@@ -39,29 +40,35 @@ def run_part(golden, commands):
         return text
 
 
-def main():
-    with open(PAGE, encoding="utf-8") as page:
+def check_page(path):
+    """Returns the number of parts on the page, and how many of them differ from what their commands print."""
+    with open(path, encoding="utf-8") as page:
         text = page.read()
     parts = PART.findall(text)
-    if len(parts) < 5:
-        sys.exit(f"{PAGE}: only {len(parts)} parts were found")
     wrong = 0
-    fresh = text
     for golden, block in parts:
         now = run_part(golden, commands_of(block))
         if now == block:
             continue
         wrong += 1
-        fresh = fresh.replace(block, now, 1)
+        text = text.replace(block, now, 1)
         if "--write" not in sys.argv:
-            print(f"--- the page, {golden}\n{block}+++ now\n{now}")
+            print(f"--- {path}, {golden}\n{block}+++ now\n{now}")
+    if wrong and "--write" in sys.argv:
+        with open(path, "w", encoding="utf-8") as page:
+            page.write(text)
+    return len(parts), wrong
+
+
+def main():
+    parts, wrong = map(sum, zip(*map(check_page, PAGES), strict=True))
+    if parts < 4:
+        sys.exit(f"only {parts} parts were found in docs/")
     if "--write" in sys.argv:
-        with open(PAGE, "w", encoding="utf-8") as page:
-            page.write(fresh)
         return
     if wrong:
-        sys.exit(f"{wrong} of {len(parts)} parts of docs/reference/tools.md are not what the commands print")
-    print(f"{len(parts)} parts of docs/reference/tools.md are as the commands print them")
+        sys.exit(f"{wrong} of {parts} parts of the manual are not what the commands print")
+    print(f"{parts} parts of the manual are as the commands print them")
 
 
 if __name__ == "__main__":

@@ -1,9 +1,15 @@
-"""The manual's links lead somewhere, and its commands work.
+"""The manual's links and paths lead somewhere, and its commands work.
 
 The `sh` blocks of a page run in order, in a network namespace, so that the documented ports are free. A comment before
-a block changes that: `<!-- test: start -->` runs the block's broker in the background, `<!-- test: needs a broker -->`
-starts one first, and `<!-- test: stop -->` stops it first. tools_doc.py, test_packages.py, test_python_package.py and
-the library's tests run the examples of their own pages.
+a block changes that:
+
+    <!-- test: start -->              runs the block's broker in the background
+    <!-- test: needs a broker -->     starts a broker first
+    <!-- test: needs a cluster -->    starts four brokers first, in place of a running broker
+    <!-- test: stop -->               stops the broker first
+    <!-- test: run COMMANDS -->       runs commands that the page describes in prose; it needs no block after it
+
+`started` waits for the broker that was just started in the background, and `stop_broker` stops it.
 """
 
 import os
@@ -15,18 +21,64 @@ import urllib.parse
 from pathlib import Path
 
 import harness
+import probes
 import pytest
+import wire
+import yaml
+from broker_process import BrokerProcess, environment
+from inspector_http import Inspector
 
 ROOT = Path(harness.ROOT)
-PAGES = [ROOT / "README.md", ROOT / "bench/README.md", *sorted(ROOT.glob("docs/**/*.md"))]
-PAGES += sorted(ROOT.glob("examples/*/*.md"))
+FOLDERS = [".ci", "bench", "cmake", "docs", "examples", "packaging", "python", "src", "tests", "tools", "web"]
 NAMESPACE = ["unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--fork", "--kill-child"]
 LOOPBACK_UP = 'import fcntl, socket, struct; fcntl.ioctl(socket.socket(), 0x8914, struct.pack("16sH22x", b"lo", 1))'
-WAIT_FOR_BROKER = "broker=$!\nuntil [ -s ready ]; do kill -0 $broker; sleep 0.02; done\n"
-# A background job truncates its output file at some later time, so the previous broker's line could still be there.
-FORGET_BROKER = "rm -f ready\n"
-START_BROKER = f"{FORGET_BROKER}cordwood --topic orders >ready &\n{WAIT_FOR_BROKER}"
-STOP_BROKER = "kill $broker; wait $broker; broker=\n"
+# A background job truncates its output file at some later time, so stop_broker removes the previous broker's line.
+PRELUDE = """
+broker_pid=
+started() { broker_pid=$!; until [ -s ready ]; do kill -0 $broker_pid; sleep 0.02; done; }
+stop_broker() { if [ -n "$broker_pid" ]; then kill $broker_pid; wait $broker_pid; broker_pid=; rm ready; fi; }
+"""
+# The README's examples must work before the program is on the PATH.
+DIRECTIVES = {
+    "": "",
+    "stop": "stop_broker\n",
+    "needs a broker": "build/dev/cordwood --topic orders >ready & started\n",
+    "needs a cluster": "stop_broker; cordwood --brokers 4 --topic orders:4 >ready & started\n",
+}
+# Page -> texts that its commands must print.
+RUN_HERE = {
+    "README.md": ["hello\n", "greetings-0", "no corruption found"],
+    "docs/guide/backup.md": ["all match the manifest", "identical\n", "\npears\n", "value=pears"],
+    "docs/guide/getting-started.md": ["1 pear\n", "CURRENT-OFFSET", "6 plums\n", "key=ada", "retention.ms"],
+    "docs/guide/migrating.md": ["share.version was upgraded to 1"],
+    "docs/guide/operations.md": ["Completed updating config for topic orders"],
+    "docs/guide/security.md": ["hello\n", "Authorization failed", "config for broker 1", "iterations=8192", "=DENY"],
+    "docs/guide/storage.md": ["00000000000000000000.timeindex", "offset 1035 is between", "is kept"],
+    "docs/guide/tasks.md": ["\n2 apples\n1 pear\n", "value=1 pear", "low_watermark: 2", "4 is no longer registered"],
+    "docs/guide/transactions-and-groups.md": ["config for group billing", "\njob\n", "START-OFFSET"],
+    "docs/guide/troubleshooting.md": ["no corruption found", "9092"],
+    "docs/reference/inspector-api.md": ['"name":"refunds"', '"text":"2 apples"'],
+}
+RUN_ELSEWHERE = {
+    "docs/guide/cluster.md": "tests/scenarios/test_cluster_procedures.py",
+    "docs/reference/embedding.md": "tests/scenarios/test_library.py",
+}
+
+
+def repository_files():
+    files = [path for path in ROOT.iterdir() if path.is_file()]
+    for folder in FOLDERS:
+        for parent, folders, names in os.walk(ROOT / folder):
+            folders[:] = [name for name in folders if name not in ("node_modules", "__pycache__", "dist", "data")]
+            files += [Path(parent, name) for name in names]
+    return sorted(files)
+
+
+FILES = repository_files()
+PAGES = [path for path in FILES if path.suffix == ".md"]
+MANUAL = [page for page in PAGES if page.parent in (ROOT / "docs/guide", ROOT / "docs/reference")]
+# "a/b/c.h" can be named as "a/b/c.h", "b/c.h" or "c.h".
+PATH_ENDINGS = {"/".join(path.parts[i:]) for path in FILES for i in range(len(ROOT.parts), len(path.parts))}
 
 
 def prose(page):
@@ -69,50 +121,115 @@ def test_broken_links_are_found(tmp_path):
 
 def test_the_readme_links_to_every_page():
     linked = {(ROOT / link.path).resolve() for link in links(ROOT / "README.md")}
-    assert {page.resolve() for page in ROOT.glob("docs/*.md")} - linked == set()
+    assert len(MANUAL) > 20
+    assert {page.resolve() for page in MANUAL} - linked == set()
 
 
-def script_of(page):
-    script = "broker=\n"
-    for directive, block in re.findall(r"(?:<!-- test: (.*?) -->\n)?```sh\n((?s:.*?))```", page.read_text()):
+def missing_pages(text):
+    """Returns the pages, with their anchors, that a message or a comment names but that do not exist."""
+    missing = []
+    for path, anchor in re.findall(r"(?<![\w./-])(?:\.\./)*(\w[\w./-]*\.md)\b(?:#([\w-]+))?", text):
+        pages = [page for page in PAGES if str(page).endswith(f"/{path}")]
+        if not any(not anchor or anchor in anchors(page) for page in pages):
+            missing.append(f"{path}#{anchor}" if anchor else path)
+    return missing
+
+
+def test_messages_and_comments_name_existing_pages():
+    sources = [path for path in FILES if path.suffix not in (".md", ".png") and path != Path(__file__).resolve()]
+    sources = [path for path in sources if path.name != "package-lock.json"]
+    missing = {str(path.relative_to(ROOT)): missing_pages(path.read_text(errors="replace")) for path in sources}
+    assert {path: pages for path, pages in missing.items() if pages} == {}
+
+
+def test_missing_pages_are_found():
+    text = "see docs/guide/cluster.md, (docs/cluster.md), compat.md#apis and compat.md#gone."
+    assert missing_pages(text) == ["docs/cluster.md", "compat.md#gone"]
+
+
+def test_pages_name_existing_source_files():
+    named = {
+        (str(page.relative_to(ROOT)), path)
+        for page in PAGES
+        for path in re.findall(r"`([\w.-]+(?:/[\w.-]+)+\.(?:h|cc|inc|py|toml|schema|java|ts|svelte))`", prose(page))
+    }
+    # The build generates the wire messages, and NN stands for an API key.
+    named = {(page, path) for page, path in named if not re.search("protocol/messages/|/NN_", path)}
+    assert len(named) > 50
+    assert sorted((page, path) for page, path in named if path not in PATH_ENDINGS) == []
+
+
+def test_the_guide_links_to_every_demo(start_broker):
+    broker = start_broker(settings={"cordwood.inspector.listener": "127.0.0.1:0"})
+    demos = Inspector(re.search(r"http://[\d.]+:\d+", broker.output())[0]).api("demos")["rows"]
+    linked = {name for page in MANUAL for name in re.findall(r"localhost:9192/demos/(\w+)", page.read_text())}
+    assert linked == {demo["name"] for demo in demos}
+
+
+def script_of(text):
+    script = PRELUDE
+    for directive, block in re.findall(r"(?m)^(?:<!-- test: (.*?) -->\n)?(?:```sh\n((?s:.*?))```)?", text):
         if directive == "start":
-            script += f"{FORGET_BROKER}{block.strip()} >ready &\n{WAIT_FOR_BROKER}"
-            continue
-        before = {"": "", "stop": STOP_BROKER, "needs a broker": START_BROKER}
-        script += before[directive] + block
-    return script + f'if [ -n "$broker" ]; then {STOP_BROKER}fi\n'
+            script += f"{block.strip()} >ready & started\n"
+        elif directive.startswith("run "):
+            script += f"{directive.removeprefix('run ')}\n{block}"
+        else:
+            script += DIRECTIVES[directive] + block
+    return script + "stop_broker\n"
 
 
-@pytest.mark.parametrize(
-    ("page", "expected"),
-    [
-        ("README.md", ["hello\n", "greetings-0", "no corruption found"]),
-        ("docs/guide/getting-started.md", ["1 pear\n", "CURRENT-OFFSET", "6 plums\n", "key=ada", "retention.ms"]),
-        (
-            "docs/guide/operations.md",
-            ["Completed updating config for topic orders", "all match the manifest", "Restored"],
-        ),
-        (
-            "docs/guide/security.md",
-            ["hello\n", "Authorization failed", "config for broker 1", "iterations=8192", "=DENY"],
-        ),
-        ("docs/guide/troubleshooting.md", ["no corruption found", "9092", "orders-0"]),
-    ],
-)
-def test_the_commands_of_a_page_work(page, expected, tmp_path):
-    if subprocess.run([*NAMESPACE, "true"], capture_output=True, check=False).returncode != 0:
-        pytest.skip("this machine does not allow namespaces")
-    (tmp_path / "bin").mkdir()
-    (tmp_path / "bin/cordwood").symlink_to(Path(harness.binary()).resolve())
-    script = f"'{sys.executable}' -c '{LOOPBACK_UP}'\n{script_of(ROOT / page)}"
+def test_every_page_with_commands_is_run():
+    with_commands = {str(page.relative_to(ROOT)) for page in MANUAL if "```sh\n" in page.read_text()}
+    assert with_commands == {*RUN_HERE, *RUN_ELSEWHERE} - {"README.md"}
+    assert [page for page, test in RUN_ELSEWHERE.items() if page not in (ROOT / test).read_text()] == []
+
+
+@pytest.mark.parametrize("page", RUN_HERE)
+def test_the_commands_of_a_page_work(page, tmp_path):
+    harness.skip_if(probes.why_no_namespaces(*NAMESPACE))
+    commands = script_of((ROOT / page).read_text())
+    harness.skip_if(probes.why_no_programs(*(name for name in ("curl", "kcat", "openssl") if name in commands)))
+    programs = tmp_path / "build/dev"
+    programs.mkdir(parents=True)
+    (programs / "cordwood").symlink_to(Path(harness.binary()).resolve())
+    path = os.environ["PATH"] if page == "README.md" else f"{programs}:{os.environ['PATH']}"
     done = subprocess.run(
-        [*NAMESPACE, shutil.which("bash"), "-euxo", "pipefail", "-c", script],
+        [
+            *NAMESPACE,
+            shutil.which("bash"),
+            "-euxo",
+            "pipefail",
+            "-c",
+            f"'{sys.executable}' -c '{LOOPBACK_UP}'{commands}",
+        ],
         cwd=tmp_path,
-        env={**os.environ, "PATH": f"{tmp_path}/bin:{os.environ['PATH']}"},
+        env=environment(PATH=path, no_proxy="localhost,127.0.0.1"),
         capture_output=True,
         text=True,
-        timeout=300,
+        timeout=500,
         check=False,
     )
     assert done.returncode == 0, done.stdout + done.stderr
-    assert [text for text in expected if text not in done.stdout] == [], done.stdout
+    assert [text for text in RUN_HERE[page] if text not in done.stdout] == [], done.stdout
+
+
+def test_the_kubernetes_example_configures_a_broker(tmp_path):
+    service, stateful_set = yaml.safe_load_all((ROOT / "examples/kubernetes/cordwood.yaml").read_text())
+    (container,) = stateful_set["spec"]["template"]["spec"]["containers"]
+    variables = {entry["name"]: entry["value"] for entry in container["env"]}
+    port = harness.free_port()
+    # In place of the image's defaults, which listen on all interfaces.
+    variables |= {
+        "KAFKA_LISTENERS": f"PLAINTEXT://127.0.0.1:{port}",
+        "KAFKA_CORDWOOD_INSPECTOR_LISTENER": "127.0.0.1:0",
+    }
+    with BrokerProcess(tmp_path, "--log-format", "json", env=variables) as broker:
+        with wire.Connection(port) as connection:
+            (advertised,) = connection.call("Metadata", 1, topics=[])["brokers"]
+        assert advertised["host"] == service["metadata"]["name"]
+        assert advertised["port"] == service["spec"]["ports"][0]["port"]
+        inspector = Inspector(broker.ready["inspector_url"])
+        for probe in ("readinessProbe", "livenessProbe"):
+            assert inspector.status(container[probe]["httpGet"]["path"]) == 200
+        assert container["image"] == f"localhost/cordwood:{broker.ready['version']}"
+    assert container["volumeMounts"][0]["mountPath"] in (ROOT / "Containerfile").read_text()

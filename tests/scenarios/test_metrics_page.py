@@ -14,6 +14,7 @@ from sasl_client import SCRAM_MODULE, SaslConnection
 from security_keys import authority, password
 
 PAGE = (Path(harness.ROOT) / "docs/reference/monitoring.md").read_text()
+OPERATIONS = (Path(harness.ROOT) / "docs/guide/operations.md").read_text()
 RULES = (Path(harness.ROOT) / "examples/prometheus/alerts.yml").read_text()
 INSPECTOR = {"cordwood.inspector.listener": "127.0.0.1:0"}
 TOPIC_AUTHORIZATION_FAILED = 29
@@ -111,7 +112,7 @@ def test_expressions_name_only_real_metrics_and_labels(text):
 
 
 def test_the_page_lists_the_rules():
-    assert re.findall(r"^\| `(Cordwood\w+)`", PAGE, re.MULTILINE) == re.findall(r"alert: (\w+)", RULES)
+    assert re.findall(r"^\| `(Cordwood\w+)`", OPERATIONS, re.MULTILINE) == re.findall(r"alert: (\w+)", RULES)
 
 
 def test_storage_metrics_describe_every_directory(start_broker, tmp_path):
