@@ -56,10 +56,10 @@ def test_the_page_lists_exactly_the_metrics_of_a_broker(start_broker):
     with group_types_scene.play(broker), wire.Connection(broker.port) as connection:
         wire.create_topic(connection, "orders")
         wire.produce(connection, "orders", 0, wire.batch([(b"key", b"value")]))
-        connection.send(wire.request(999, 0, b""))
+        connection.send_raw(wire.raw_request(999, 0, b""))
         assert connection.is_closed()
     with wire.Connection(broker.port) as connection:
-        connection.send(wire.request(0, 7, b"x"))
+        connection.send_raw(wire.raw_request(0, 7, b"x"))
         assert connection.is_closed()
 
     served = families(scrape(broker))
@@ -89,7 +89,7 @@ def test_the_page_lists_exactly_the_metrics_of_a_secured_broker(start_broker, tm
     with contextlib.closing(SaslConnection(ports["SASL_PLAINTEXT"])) as connection:
         assert connection.log_in("SCRAM-SHA-256", "nobody", password())["error_code"] != 0
     with wire.Connection(ports["SSL"]) as connection, contextlib.suppress(ConnectionResetError):
-        connection.send(wire.request(18, 0, b""))
+        connection.send_raw(wire.raw_request(18, 0, b""))
         while connection.socket.recv(100):
             pass
 
