@@ -141,16 +141,6 @@ def make_many(folder, partitions):
 
 # --- requests ---
 
-class Inspect(harness.Process):
-    def __init__(self, folder, name="inspect"):
-        super().__init__(os.path.join(folder, f"{name}.log"))
-
-    def start(self, dirs):
-        match = self.launch([harness.binary(), "inspect", dirs, "--port", "0"], r"is shown at http://[^:]+:(\d+)/", 120)
-        self.port = int(match.group(1))
-        return self
-
-
 def ask(connection, path):
     """Seconds, and what was answered."""
     began = time.perf_counter()
@@ -176,18 +166,18 @@ def time_requests(connection, paths):
     return slowest
 
 
-def opened(folder, data, paths_of, what):
-    inspect = Inspect(folder, what)
+def opened(folder, data, paths_of):
+    inspect = harness.Inspect(folder, data)
     with inspect:
         began = time.perf_counter()
-        inspect.start(data)
+        inspect.start()
         connection = http.client.HTTPConnection("127.0.0.1", inspect.port, timeout=120)
         ask(connection, "/api/v1/about")
         to_about = time.perf_counter() - began
         show("exec to the first answer (/about)", to_about * 1000, "ms")
         slowest = max(to_about, time_requests(connection, paths_of()))
         show("the slowest of them", slowest * 1000, "ms", "wanted: less than 1,000")
-        with open(f"/proc/{inspect.process.pid}/status", encoding="ascii") as status:
+        with open(f"/proc/{inspect.pid}/status", encoding="ascii") as status:
             resident = next(int(line.split()[1]) for line in status if line.startswith("VmRSS"))
         show("resident", resident / 1024, "MiB")
         inspect.stop()
@@ -244,15 +234,15 @@ def bench_open():
         used = sum(os.stat(os.path.join(at, name)).st_blocks * 512 for at, _, names in os.walk(data) for name in names)
         print(f"\n{ARGUMENTS.gib} segments of 1 GiB, {end:,} batches, {used / GIB:.1f} GiB on the disk (made in {time.monotonic() - began:.0f} s)")
         print(" closed well:")
-        opened(folder, data, paths_of_large(bases, end), "clean")
+        opened(folder, data, paths_of_large(bases, end))
         os.unlink(os.path.join(data, ".kafka_cleanshutdown"))
         print(" as after a crash:")
-        opened(folder, data, paths_of_large(bases, end), "crashed")
+        opened(folder, data, paths_of_large(bases, end))
     with tempfile.TemporaryDirectory(dir=ARGUMENTS.folder) as folder:
         began = time.monotonic()
         data = make_many(folder, ARGUMENTS.partitions)
         print(f"\n{ARGUMENTS.partitions:,} partitions in {ARGUMENTS.partitions // 1000} topics (made in {time.monotonic() - began:.0f} s)")
-        opened(folder, data, paths_of_many, "many")
+        opened(folder, data, paths_of_many)
 
 
 # --- what a follower costs ---

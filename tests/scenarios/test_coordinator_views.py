@@ -35,9 +35,8 @@ def metrics_of(broker):
 
 @contextlib.contextmanager
 def inspect(directory, tmp_path):
-    with harness.Process(str(tmp_path / "inspect.log")) as process:
-        command = [harness.binary(), "inspect", str(directory), "--port", "0"]
-        yield process.launch(command, r"shown at (http://\S+)/ ").group(1)
+    with harness.Inspect(tmp_path, directory) as inspector:
+        yield inspector.start().url
 
 
 def all_open_transactions(base):

@@ -14,9 +14,8 @@ def get(url):
 
 
 def test_directory_shows_offsets_committed_in_a_transaction(golden, tmp_path):
-    command = [harness.binary(), "inspect", str(golden("consumer-offsets")), "--port", "0"]
-    with harness.Process(str(tmp_path / "inspect.log")) as process:
-        url = process.launch(command, r"shown at (http://\S+)/ ").group(1)
+    with harness.Inspect(tmp_path, golden("consumer-offsets")) as inspector:
+        url = inspector.start().url
         # Kafka committed 9 in one transaction and aborted 11 in the next.
         group = json.loads(get(f"{url}/api/v1/groups/g-group-tx"))
         assert [offset["committed"] for offset in group["offsets"]] == ["9"]

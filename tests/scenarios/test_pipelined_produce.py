@@ -144,7 +144,7 @@ def test_pipelined_requests_get_the_same_offsets_as_from_kafka(start_broker, tmp
     actual = results(play(start_broker().port, requests, 30))
     for (_, request), got, wanted in zip(requests, actual, expected, strict=True):
         error = wanted["error_code"]
-        # docs/reference/compat.md: an invalid acks takes precedence over malformed records.
+        # tests/differential/differences.md: an invalid acks takes precedence over malformed records.
         if error == INVALID_RECORD and request["acks"] not in (1, -1):
             error = INVALID_REQUIRED_ACKS
         assert (got["error_code"], got["base_offset"]) == (error, wanted["base_offset"])

@@ -73,5 +73,6 @@ def is_unknown_topic_id_in_share_session(key, path, kafka, cordwood):
     return (path, kafka, cordwood) == (".error_code", -1, 0) or (path, kafka) == (".acquisition_lock_timeout_ms", 0)
 
 
-# Each takes (API, version, principal, case), the path and both values. docs/reference/compat.md gives the reasons.
+# Each takes (API, version, principal, case), the path and both values.
+# tests/differential/differences.md gives the reasons.
 INTENDED = [is_request_dump, is_unknown_topic_id_in_share_session]
