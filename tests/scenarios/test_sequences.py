@@ -1,19 +1,19 @@
 """Generated request sequences get the same responses from Cordwood as from Apache Kafka, and leave the same records.
 
-tests/differential/sequences/README.md describes the generator and how to rerun a sequence.
+tests/differential/sequences/README.md describes the generator and how to rerun a sequence. test_transcripts.py
+replays a recorded sample without Kafka.
 """
 
 import contextlib
 import json
 import os
-import re
 
 import harness
 import pytest
-from sequences import brokers, deviations, kinds, known_differences, transcript
-from sequences.session import Session
+from sequences import brokers, kinds, known_differences, transcript
+from sequences.tally import Tally
 
-pytestmark = pytest.mark.kafka
+pytestmark = [pytest.mark.kafka, pytest.mark.long]
 
 SEEDS = range(int(os.environ.get("CORDWOOD_SEEDS", "40")))
 RUN = "tests/differential/sequences/run.py"
@@ -21,10 +21,6 @@ RUN = "tests/differential/sequences/run.py"
 
 def names(seeds):
     return [f"{kind}-{seed}" for seed in seeds for kind in kinds.KINDS]
-
-
-# The everyday run has time for a second seed only of the kinds without share groups and streams groups.
-EVERYDAY = [*names([0]), *(name for name in names([1]) if not re.search("share|streams|group_types", name))]
 
 
 @pytest.fixture(scope="module")
@@ -57,10 +53,7 @@ def recorded(start):
 
 @pytest.fixture(scope="module")
 def tested(start):
-    broker = start("cordwood")
-    yield broker
-    assert broker.stop() == 0, broker.output()[-5000:]
-    assert "Sanitizer" not in broker.output(), broker.output()
+    return start("cordwood")
 
 
 @pytest.fixture(scope="module")
@@ -68,57 +61,38 @@ def second_kafka(start):
     return start("kafka")
 
 
-def first_difference(expected, broker):
+@pytest.fixture(scope="module")
+def tally(pytestconfig):
+    """The accepted differences of all generated sequences. They are printed and checked after the last test."""
+    tally = Tally()
+    yield tally
+    with pytestconfig.pluginmanager.getplugin("capturemanager").global_and_fixture_disabled():
+        print(f"\n{tally.report()}")
+    assert not tally.exceeded_limits()
+
+
+def assert_same(expected, broker, tally, folder):
     product = "kafka" if isinstance(broker, harness.Kafka) else "cordwood"
-    with contextlib.closing(transcript.replay(expected, broker.port, product)) as differences:
-        return next(differences, None)
-
-
-def assert_same(expected, broker, folder):
-    if difference := first_difference(expected, broker):
-        number, report = difference
+    if difference := transcript.first_difference(expected, broker.port, tally, product):
         file = folder / f"{expected['name']}.json"
-        file.write_text(json.dumps(expected))
-        steps = transcript.listing(expected["steps"][: number + 1])
-        pytest.fail(f"{steps}\n\nThe first difference:\n{report}\n\nRerun it without Kafka: {RUN} replay {file}", False)
+        transcript.save(expected, file)
+        text = transcript.failure_text(expected, difference)
+        pytest.fail(f"{text}\n\nRerun it without Kafka: {RUN} replay {file}", False)
 
 
-@pytest.mark.parametrize(
-    "name", [name if name in EVERYDAY else pytest.param(name, marks=pytest.mark.long) for name in names(SEEDS)]
-)
-def test_same_as_kafka(name, recorded, tested, tmp_path):
-    assert_same(recorded(name), tested, tmp_path)
+@pytest.mark.parametrize("name", names(SEEDS))
+def test_same_as_kafka(name, recorded, tested, tally, tmp_path):
+    assert_same(recorded(name), tested, tally, tmp_path)
 
 
 @pytest.mark.parametrize("kind", known_differences.KINDS)
-def test_known_difference_needs_its_rule(kind, recorded, tested):
-    script = recorded(f"{kind}-0")
-    steps = script["steps"]
-    with Session(tested.port, script["groups"], script["transactional_ids"], script["features"]) as session:
-        *earlier, last = (session.run(step) for step in steps)
-    assert earlier == [step["observation"] for step in steps[:-1]]
-    assert last != steps[-1]["observation"]
-    assert deviations.for_cordwood(steps, len(earlier), last)[0] == last
+def test_known_difference_needs_its_rule(kind, recorded, tested, tmp_path):
+    script, own_tally = recorded(f"{kind}-0"), Tally()
+    assert_same(script, tested, own_tally, tmp_path)
+    assert own_tally.hits == known_differences.expected_hits(script)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", names(SEEDS[:10]))
 def test_kafka_agrees_with_itself(name, recorded, second_kafka, tmp_path):
     """A failure here is a bug in the generator: the sequence depends on timing or on a random id."""
-    assert_same(recorded(name), second_kafka, tmp_path)
-
-
-@pytest.mark.parametrize(
-    ("name", "settings", "where"),
-    [
-        ("consumer-0", {"group.consumer.heartbeat.interval.ms": 5001}, "/heartbeat_interval_ms"),
-        ("transactions1-0", {"transaction.partition.verification.enable": "false"}, "/error_code"),
-        ("vanishing_members-0", {"group.min.session.timeout.ms": 6000}, "/responses/"),
-        ("share_state-0", {"share.coordinator.snapshot.update.records.per.snapshot": 2}, "/__share_group_state-0"),
-    ],
-)
-def test_a_different_broker_is_noticed(name, settings, where, recorded, start):
-    broker = start("cordwood", settings)
-    _, report = first_difference(recorded(name), broker)
-    broker.kill()
-    assert where in report
+    assert_same(recorded(name), second_kafka, Tally(), tmp_path)

@@ -7,10 +7,11 @@ import uuid
 from pathlib import Path
 
 import harness
+import schema_wire
 import wire
 
 from sequences import records
-from sequences.connection import COORDINATOR_NOT_READY, Connection, coder, poll
+from sequences.connection import COORDINATOR_NOT_READY, Connection, poll
 
 LONG_MS = 36_000_000  # a timeout that no run reaches
 SHORT_MS = 20  # a timeout that a step waits for
@@ -92,8 +93,7 @@ KAFKA_SETTINGS = {"broker.session.timeout.ms": 600_000}
 
 
 def metadata_record(name, version, /, **fields):
-    writer = coder("record", name, version)
-    return None, bytes([1, writer.message.number, version]) + writer.encode(fields)
+    return None, schema_wire.metadata_record(name, version, **fields)
 
 
 def topic_records(topic, partition_count, directory_id):
@@ -110,7 +110,7 @@ def topic_records(topic, partition_count, directory_id):
 
 
 def worn_transaction_record(transactional_id, producer_id, now_ms):
-    value = records.encode_versioned(
+    value = schema_wire.versioned(
         "TransactionLogValue",
         0,
         producer_id=producer_id,
@@ -119,7 +119,7 @@ def worn_transaction_record(transactional_id, producer_id, now_ms):
         transaction_last_update_timestamp_ms=now_ms,
         transaction_start_timestamp_ms=-1,
     )
-    return records.encode_versioned("TransactionLogKey", 0, transactional_id=transactional_id), value
+    return schema_wire.versioned("TransactionLogKey", 0, transactional_id=transactional_id), value
 
 
 def worn_transactional_id(sequence_name):

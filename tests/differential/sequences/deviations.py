@@ -1,12 +1,15 @@
-"""The cases in which Cordwood differs from Kafka on purpose. docs/reference/compat.md gives the reasons.
+"""The cases in which Cordwood differs from Kafka on purpose. tests/differential/differences.md gives the reasons.
 
 A rule turns Kafka's observation of a step into the one that Cordwood must produce, so the case is still checked.
 A rule that returns True ends the comparison, because the two brokers are in different states from then on.
+Every rule has a script in known_differences.py, and tally.py reports and limits how often it applies.
 """
 
 import copy
+import dataclasses
 
 from sequences import share_deviations, streams_deviations
+from sequences.adoption import adopt_group, adopt_response
 
 UNKNOWN_SERVER_ERROR, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS = -1, 25, 27
 
@@ -26,7 +29,7 @@ def respond_to_abandoned_requests(steps, number, expected, actual):
             expected["responses"][held] = response
 
 
-def write_each_tombstone_once(expected, actual):
+def write_each_tombstone_once(_steps, _number, expected, actual):
     """Kafka writes two tombstones for an offset that is both committed and pending. Cordwood may write one."""
     for log, records in expected["records"].items():
         single = [record for i, record in enumerate(records) if record.get("value", True) or record not in records[:i]]
@@ -52,9 +55,9 @@ def write_tombstones_of_forgotten_group(steps, number, expected, actual):
             expected["records"][log] = actual["records"][log]
 
 
-def delete_groups_in_request_order(step, expected, actual):
+def delete_groups_in_request_order(steps, number, expected, actual):
     """Kafka can write the tombstones of several groups in another order. Within a group, the order must be equal."""
-    if step["api"] != "DeleteGroups":
+    if steps[number]["api"] != "DeleteGroups":
         return
 
     def by_group(records):
@@ -65,22 +68,45 @@ def delete_groups_in_request_order(step, expected, actual):
             expected["records"][log] = actual["records"].get(log, [])
 
 
-def upgrade_differently(steps, number, expected, actual):
-    """Returns whether this step is an upgrade of a classic group that leaves the two brokers in different states."""
-    step, own = steps[number], str(number)
+def rebalancing_group_before_upgrade(steps, number):
+    """Returns the description of the classic group that this step tries to upgrade during a rebalance, or None."""
+    step = steps[number]
     if step["api"] != "ConsumerGroupHeartbeat" or step["request"].get("member_epoch", 0) != 0 or number == 0:
-        return False
+        return None
     before = steps[number - 1]["observation"]["state"]["groups"].get(step["request"]["group_id"], {})
-    if before.get("group_state") not in ("PreparingRebalance", "CompletingRebalance"):
+    return before if before.get("group_state") in ("PreparingRebalance", "CompletingRebalance") else None
+
+
+def upgrade_without_common_protocol(steps, number, expected, actual):
+    """Returns whether Kafka has thrown an exception while upgrading a group that has yet to choose its protocol."""
+    request, own = steps[number]["request"], str(number)
+    before = rebalancing_group_before_upgrade(steps, number)
+    if not before or expected["responses"][own]["error_code"] != UNKNOWN_SERVER_ERROR:
         return False
-    error = expected["responses"][own]["error_code"]
-    if error == UNKNOWN_SERVER_ERROR and actual["responses"][own].get("error_code") == 0:
-        expected.update(actual)  # Kafka has thrown an exception, so there is nothing to compare with.
-        return True
-    if error != 0 and len(expected["responses"]) > 1 and len(actual["responses"]) == 1:
-        expected["responses"] = {own: expected["responses"][own]}  # A rejected upgrade releases no waiting request.
-        return True
-    return False
+    after = actual["state"]["groups"][request["group_id"]]
+    if actual["responses"][own].get("error_code") != 0 or "group_epoch" not in after:
+        return False
+    instance_id = request.get("instance_id")
+    kept = {m["member_id"] for m in before["members"] if instance_id is None or m["group_instance_id"] != instance_id}
+    if {member["member_id"] for member in after["members"]} != kept | {actual["responses"][own]["member_id"]}:
+        return False
+    adopt_response(number, expected, actual)
+    adopt_group(request["group_id"], expected, actual)
+    return True
+
+
+def keep_waiting_after_rejected_upgrade(steps, number, expected, actual):
+    """Returns whether Kafka has released the waiting requests of a classic group that it then did not upgrade."""
+    if not rebalancing_group_before_upgrade(steps, number):
+        return False
+    own = str(number)
+    released = {response["error_code"] for held, response in expected["responses"].items() if held != own}
+    if expected["responses"][own]["error_code"] == 0 or released != {REBALANCE_IN_PROGRESS}:
+        return False
+    if list(actual["responses"]) != [own]:
+        return False
+    expected["responses"] = {own: expected["responses"][own]}
+    return True
 
 
 def assign_nothing_without_subscription(steps, number, expected, actual):
@@ -99,22 +125,38 @@ def assign_nothing_without_subscription(steps, number, expected, actual):
     targets = [m["target_assignment"]["topic_partitions"] for m in members if m["member_id"] == request["member_id"]]
     if targets != [[]]:
         return False
-    expected.update(state=actual["state"], records=actual["records"])
+    adopt_group(request["group_id"], expected, actual)
     return True
 
 
+RULES = (
+    respond_to_abandoned_requests,
+    write_each_tombstone_once,
+    write_tombstones_of_forgotten_group,
+    delete_groups_in_request_order,
+    upgrade_without_common_protocol,
+    keep_waiting_after_rejected_upgrade,
+    assign_nothing_without_subscription,
+    *share_deviations.RULES,
+    *streams_deviations.RULES,
+)
+
+
+@dataclasses.dataclass
+class Expectation:
+    observation: dict
+    rules: list = dataclasses.field(default_factory=list)  # the names of the rules that applied
+    ends_comparison: bool = False
+
+
 def for_cordwood(steps, number, actual):
-    """Returns the observation to expect, and whether the rest of the sequence can still be compared."""
-    expected = copy.deepcopy(steps[number]["observation"])
-    respond_to_abandoned_requests(steps, number, expected, actual)
-    write_each_tombstone_once(expected, actual)
-    write_tombstones_of_forgotten_group(steps, number, expected, actual)
-    delete_groups_in_request_order(steps[number], expected, actual)
-    share_deviations.word_errors_by_batch(steps, number, expected, actual)
-    diverging_rules = (
-        upgrade_differently,
-        assign_nothing_without_subscription,
-        *share_deviations.DIVERGING_RULES,
-        *streams_deviations.DIVERGING_RULES,
-    )
-    return expected, not any(rule(steps, number, expected, actual) for rule in diverging_rules)
+    """Returns the Expectation for step `number`, at which Cordwood's observation is `actual`."""
+    expected = Expectation(steps[number]["observation"])
+    for rule in RULES:
+        if expected.ends_comparison or expected.observation == actual:
+            break
+        changed = copy.deepcopy(expected.observation)
+        ends_comparison = bool(rule(steps, number, changed, actual))
+        if ends_comparison or changed != expected.observation:
+            expected = Expectation(changed, [*expected.rules, rule.__name__], ends_comparison)
+    return expected

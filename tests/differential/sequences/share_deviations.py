@@ -1,5 +1,6 @@
 """The rules of deviations.py for ShareFetch and ShareAcknowledge."""
 
+from sequences.adoption import adopt_share_state
 from sequences.share_history import acquired_ranges, overlap, partition_histories, results_of
 
 UNKNOWN_SERVER_ERROR, INVALID_RECORD_STATE = -1, 121
@@ -126,38 +127,35 @@ def reject_range_around_start_offset(steps, number, expected, actual):
     has_fetched = step["request"].get("max_records", 0) > 0
     if len(batches) == 1 and not has_fetched and step["request"]["share_session_epoch"] > 0:
         return False
-    expected.update(actual)  # Kafka has abandoned the rest of the request at an arbitrary point.
+    # Kafka has abandoned the rest of the request at an arbitrary point.
+    adopt_share_state(step["request"]["group_id"], expected, actual)
     return True
-
-
-def without_counts(value):
-    if isinstance(value, dict):
-        return {k: without_counts(v) for k, v in value.items() if k not in ("lag", "delivery_complete_count")}
-    return [without_counts(item) for item in value] if isinstance(value, list) else value
 
 
 def count_only_records_after_start_offset(steps, number, expected, actual):
     """Returns whether Kafka has counted deleted records as complete, so that its lag is too small.
 
-    It does if DeleteRecords has moved the start offset into an aborted batch.
+    It does if DeleteRecords has moved the start offset into an aborted batch. The excess cannot be larger than the
+    deleted parts of such batches in the same partition, and the lag must be too small by the same amount.
     """
+    kafkas, ours = (observation["records"].get("__share_group_state-0", []) for observation in (expected, actual))
+    excesses = {}
+    for theirs, own in zip(kafkas, ours, strict=False):
+        if not (theirs["value"] and own["value"]):
+            continue
+        group_id, *partition = (theirs["key"][field] for field in ("group_id", "topic_id", "partition"))
+        excess = theirs["value"]["delivery_complete_count"] - own["value"]["delivery_complete_count"]
+        if 0 < excess <= partition_histories(steps[:number])[tuple(partition)].deleted_from_cut_batches:
+            theirs["value"]["delivery_complete_count"] -= excess
+            excesses[group_id, tuple(partition)] = excess
+    for (group_id, partition), excess in excesses.items():
+        offsets = results_of({"responses": expected["state"]["share_offsets"][group_id]["topics"]})
+        offsets[partition]["lag"] += excess
+    return bool(excesses)
 
-    def complete_count(observation):
-        written = observation["records"].get("__share_group_state-0", [])
-        return sum(record["value"]["delivery_complete_count"] for record in written if record["value"])
 
-    earlier = steps[:number]
-    has_deleted = any(step["api"] == "DeleteRecords" for step in earlier)
-    has_aborted = any(step["api"] == "EndTxn" and not step["request"]["committed"] for step in earlier)
-    if not (has_deleted and has_aborted and complete_count(expected) > complete_count(actual)):
-        return False
-    if without_counts(expected) != without_counts(actual):
-        return False
-    expected.update(actual)
-    return True
-
-
-DIVERGING_RULES = (
+RULES = (
+    word_errors_by_batch,
     start_inside_aborted_batch,
     continue_after_deleted_records,
     reject_range_around_start_offset,

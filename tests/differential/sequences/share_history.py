@@ -36,11 +36,20 @@ class Acquisition:
 @dataclasses.dataclass
 class PartitionHistory:
     log_start: int = 0
+    log_starts: set = dataclasses.field(default_factory=set)  # every value that DeleteRecords has set
     aborted: list = dataclasses.field(default_factory=list)  # the inclusive range of each aborted batch
     acquisitions: list = dataclasses.field(default_factory=list)
 
     def cuts_aborted_batch(self, start_offset):
         return any(first < start_offset <= last for first, last in self.aborted)
+
+    @property
+    def deleted_from_cut_batches(self):
+        """The number of records that DeleteRecords has removed from aborted batches while it kept the rest of them."""
+        return sum(
+            max((start - first for start in self.log_starts if first < start <= last), default=0)
+            for first, last in self.aborted
+        )
 
 
 def partition_histories(steps):
@@ -69,6 +78,7 @@ def partition_histories(steps):
                     for entry in topic["partitions"]:
                         history = histories[topic_ids[topic["name"]], entry["partition_index"]]
                         history.log_start = max(history.log_start, entry["low_watermark"])
+                        history.log_starts.add(history.log_start)
             elif api == "ShareFetch":
                 limits_records = answered["version"] >= 2 and request.get("share_acquire_mode") == RECORD_LIMIT
                 for partition, result in results_of(response).items():

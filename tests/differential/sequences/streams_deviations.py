@@ -1,6 +1,9 @@
 """The rules of deviations.py for StreamsGroupHeartbeat."""
 
+from sequences.adoption import adopt_group, adopt_response
+
 UNKNOWN_SERVER_ERROR = -1
+TOPIC_STATUSES = {1, 2, 3}  # MISSING_SOURCE_TOPICS, INCORRECTLY_PARTITIONED_TOPICS, MISSING_INTERNAL_TOPICS
 TASK_LISTS = "active_tasks", "standby_tasks", "warmup_tasks"
 
 
@@ -13,9 +16,11 @@ def list_endpoints_without_topics(steps, number, expected, actual):
     ):
         return False
     response = actual["responses"][own]
-    if not (response.get("status") and response.get("partitions_by_user_endpoint")):
+    statuses = {status["status_code"] for status in response.get("status") or []}
+    if not (statuses & TOPIC_STATUSES and response.get("partitions_by_user_endpoint")):
         return False
-    expected.update(actual)
+    adopt_response(number, expected, actual)
+    adopt_group(steps[number]["request"]["group_id"], expected, actual)
     return True
 
 
@@ -93,8 +98,9 @@ def ignore_rejected_instance_id(steps, number, expected, actual):
     own = number, group_id, member_id
     if without_reconciliation(expected, *own) != without_reconciliation(actual, *own):
         return False
-    expected.update(actual)
+    adopt_response(number, expected, actual)
+    adopt_group(group_id, expected, actual)
     return True
 
 
-DIVERGING_RULES = list_endpoints_without_topics, ignore_rejected_instance_id
+RULES = list_endpoints_without_topics, ignore_rejected_instance_id

@@ -18,8 +18,13 @@ class Script:
     def until_members(self, count):
         return {"group": self.group_id, "members": count}
 
-    def join(self, client, member_id="", until=None, **timeouts):
+    def join(self, client, member_id="", until=None, **fields):
         w = self.world
+        defaults = {
+            "protocols": [{"name": "range", "metadata": as_hex(records.subscription(TOPICS))}],
+            "session_timeout_ms": brokers.LONG_MS,
+            "rebalance_timeout_ms": brokers.LONG_MS,
+        }
         return w.send(
             "JoinGroup",
             w.version("JoinGroup", first=1, last=None if member_id else 3),
@@ -28,8 +33,7 @@ class Script:
             group_id=self.group_id,
             member_id=member_id,
             protocol_type="consumer",
-            protocols=[{"name": "range", "metadata": as_hex(records.subscription(TOPICS))}],
-            **{"session_timeout_ms": brokers.LONG_MS, "rebalance_timeout_ms": brokers.LONG_MS, **timeouts},
+            **defaults | fields,
         )
 
     def heartbeat(self, member_id, epoch=0, until=None, **fields):

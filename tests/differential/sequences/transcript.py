@@ -4,7 +4,11 @@ A transcript is plain JSON: {"name", "groups", "transactional_ids", "features", 
 "observation".
 """
 
+import contextlib
 import json
+import lzma
+
+import harness
 
 from sequences import deviations, kinds, known_differences
 from sequences.session import Session
@@ -20,7 +24,7 @@ def record(name, port):
     with Session(port, world.groups, world.transactional_ids, world.features) as session:
         try:
             world.play(session, actions)
-        except (TimeoutError, ConnectionError) as error:
+        except (harness.TestFailure, OSError) as error:
             error.add_note(f"while recording {name}:\n{listing(world.steps)}")
             raise
     return {part: getattr(world, part) for part in ("name", "groups", "transactional_ids", "features", "steps")}
@@ -60,22 +64,51 @@ def listing(steps):
     return "\n".join(lines)
 
 
-def replay(transcript, port, product="cordwood"):
-    """Yields (step number, report) for each step at which the broker differs from the transcript."""
+def replay(transcript, port, tally, product="cordwood"):
+    """Yields (step number, report) for each step at which the broker differs from the transcript.
+
+    The accepted differences, and the steps that they leave uncompared, go into `tally`.
+    """
     steps = transcript["steps"]
+    tally.add_sequence(transcript["name"], len(steps))
     with Session(port, transcript["groups"], transcript["transactional_ids"], transcript["features"]) as session:
         for number, step in enumerate(steps):
             request = f"{number:3} {step['api']} v{step['version']}: {brief(step['request'])}"
             try:
                 actual = session.run(step)
-            except (OSError, KeyError, ValueError) as error:
+            except (harness.TestFailure, OSError, KeyError, ValueError) as error:
                 yield number, f"{request}\n  failed with {error!r}"
                 return
-            expected, can_continue = step["observation"], True
+            expected = deviations.Expectation(step["observation"])
             if product == "cordwood":
-                expected, can_continue = deviations.for_cordwood(steps, number, actual)
-            if found := list(differences(expected, actual)):
+                expected = deviations.for_cordwood(steps, number, actual)
+            for rule in expected.rules:
+                is_last = expected.ends_comparison and rule == expected.rules[-1]
+                tally.add_hit(transcript["name"], number, rule, len(steps) - number - 1 if is_last else 0)
+            if found := list(differences(expected.observation, actual)):
                 lines = (f"  {path}\n    Kafka:  {brief(a)}\n    tested: {brief(b)}" for path, a, b in found)
                 yield number, "\n".join([request, *lines])
-            if not can_continue:
+            if expected.ends_comparison:
                 return
+
+
+def first_difference(transcript, port, tally, product="cordwood"):
+    """Returns the first item of replay(), or None."""
+    with contextlib.closing(replay(transcript, port, tally, product)) as found:
+        return next(found, None)
+
+
+def failure_text(transcript, difference):
+    number, report = difference
+    return f"{listing(transcript['steps'][: number + 1])}\n\nThe first difference:\n{report}"
+
+
+def save(transcript, file):
+    """Compresses the transcript if the file's name ends in .xz. Equal transcripts give equal bytes."""
+    data = json.dumps(transcript, separators=(",", ":")).encode()
+    file.write_bytes(lzma.compress(data) if file.suffix == ".xz" else data)
+
+
+def load(file):
+    data = file.read_bytes()
+    return json.loads(lzma.decompress(data) if file.suffix == ".xz" else data)

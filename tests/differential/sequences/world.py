@@ -2,8 +2,9 @@
 
 import random
 
+from schema_wire import MESSAGES
+
 from sequences import brokers
-from sequences.connection import schemas
 from sequences.session import DISCONNECT
 
 STEPS = 80
@@ -68,7 +69,7 @@ class World:
 
     def version(self, api, first=None, last=None):
         """A version in the inclusive range, which defaults to all. Half of the time it is the last one."""
-        message = schemas()["request", api]
+        message = MESSAGES["request", api]
         first, last = message.first if first is None else first, message.last if last is None else last
         return self.pick(last, self.random.randint(first, last))
 
