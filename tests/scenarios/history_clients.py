@@ -19,6 +19,7 @@ import uuid
 
 from applications import LIBRDKAFKA_SETTINGS, READER_SETTINGS, SEED
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from coordinator_watch import CoordinatorWatch
 from history_checker import Outcome, Transaction, Write
 
 PARTITIONS = {"events": 4, "latest": 2, "copies": 2}
@@ -70,6 +71,8 @@ class Client:
         self.random = random.Random(f"{SEED} {name}")
         self.stopping = False
         self.producer = None
+        self.coordinators = None  # Only a copier in a cluster has a CoordinatorWatch.
+        self.coordinators_used_at = time.monotonic()
 
     def note(self, *event):
         self.journal.write(json.dumps(event).encode() + b"\n")
@@ -100,24 +103,37 @@ class Client:
         elif message.offset() is not None:
             self.note("acknowledged", message.value().decode(), message.offset())
 
+    def restart(self):
+        """A restart is like a kill."""
+        self.note("error", "stuck in send_offsets_to_transaction after a coordinator left")
+        if self.stopping:
+            os._exit(0)
+        # This thread has not inherited the signal that ends the process with the test.
+        os.execvp("setpriv", ["setpriv", "--pdeathsig", "KILL", sys.executable, *sys.argv])
+
     @contextlib.contextmanager
     def restart_if_stuck(self):
-        """librdkafka 2.16 waits forever if the coordinator has left the metadata. A restart is like a kill."""
+        """librdkafka 2.16 waits forever if the coordinator has left the metadata.
 
-        def restart():
-            self.note("error", "stuck in send_offsets_to_transaction")
-            if self.stopping:
-                os._exit(0)
-            # This thread has not inherited the signal that ends the process with the test.
-            os.execvp("setpriv", ["setpriv", "--pdeathsig", "KILL", sys.executable, *sys.argv])
+        The client restarts only if a coordinator has left since the last successful call began. Otherwise it stays
+        stuck and fails the test, because the broker may have lost a response.
+        """
+        start, has_returned = time.monotonic(), threading.Event()
 
-        watchdog = threading.Timer(STUCK_SECONDS, restart)
-        if self.is_in_cluster:
-            watchdog.start()
+        def watch():
+            while not has_returned.wait(STUCK_SECONDS):
+                if self.coordinators.has_left_since(self.coordinators_used_at):
+                    self.restart()
+                else:
+                    self.note("error", "stuck in send_offsets_to_transaction although no coordinator has left")
+
+        if self.coordinators:
+            threading.Thread(target=watch, daemon=True).start()
         try:
             yield
+            self.coordinators_used_at = start
         finally:
-            watchdog.cancel()
+            has_returned.set()
 
     def transact(self, writes, offsets=None):
         """Gives the writes their values and runs them as one transaction. Returns the Outcome."""
@@ -217,6 +233,8 @@ class Copier(Client):
             **({"session.timeout.ms": 2000, "heartbeat.interval.ms": 100} if protocol == "classic" else {}),
         }
         self.batch = []
+        if self.is_in_cluster:
+            self.coordinators = CoordinatorWatch(address, GROUP, name)
 
     def on_revoke(self, _consumer, partitions):
         revoked = {p.partition for p in partitions}

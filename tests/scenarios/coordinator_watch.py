@@ -1,0 +1,46 @@
+"""Notices when the coordinator of a group or of a transactional id leaves a cluster."""
+
+import threading
+import time
+
+from schema_wire import Connection
+
+GROUP_KEY, TRANSACTION_KEY = 0, 1
+POLL_SECONDS = 0.2
+RESPONSE_TIMEOUT_SECONDS = 2
+
+
+class CoordinatorWatch:
+    """Polls every broker from a thread of its own, until the process ends.
+
+    A coordinator has left when a broker that named it names another one or none, or when it stops responding itself.
+    """
+
+    def __init__(self, bootstrap_servers, group_id, transactional_id):
+        self.keys = {GROUP_KEY: group_id, TRANSACTION_KEY: transactional_id}
+        self.last_departure = float("-inf")
+        for address in bootstrap_servers.split(","):
+            host, port = address.rsplit(":", 1)
+            threading.Thread(target=self.watch, args=[(host, int(port))], daemon=True).start()
+
+    def has_left_since(self, moment):
+        """`moment` is a value of time.monotonic()."""
+        return self.last_departure >= moment
+
+    def find_coordinators(self, broker):
+        """Maps each key type to the (host, port) that `broker` names. Leaves out those that have no coordinator."""
+        with Connection(broker[1], RESPONSE_TIMEOUT_SECONDS, host=broker[0]) as connection:
+            found = {t: connection.call("FindCoordinator", 1, key=key, key_type=t) for t, key in self.keys.items()}
+        return {t: (entry["host"], entry["port"]) for t, entry in found.items() if entry["error_code"] == 0}
+
+    def watch(self, broker):
+        known = {}
+        while True:
+            try:
+                current = self.find_coordinators(broker)
+            except OSError:
+                current = {key_type: address for key_type, address in known.items() if address != broker}
+            if not known.items() <= current.items():
+                self.last_departure = time.monotonic()
+            known = current
+            time.sleep(POLL_SECONDS)
