@@ -27,7 +27,7 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "differential", "cli"))
 import flights  # noqa: E402
 import harness  # noqa: E402
 import wire  # noqa: E402
-from cli import MAIN_CLASSES, NOT_OURS  # noqa: E402
+from tool_runners import MAIN_CLASSES, NOT_OURS  # noqa: E402
 from warm_memory import warm_memory  # noqa: E402
 
 # The options of kafka-run-class. What the script itself takes is left out, in Kafka's favour.

@@ -11,7 +11,6 @@ import json
 import re
 import shlex
 import subprocess
-import sys
 import threading
 import time
 import uuid
@@ -21,6 +20,9 @@ from pathlib import Path
 import harness
 import pytest
 from broker_process import TIMEOUT, BrokerProcess, environment
+from cli.comparable_text import without_frames, without_option_help
+from cli.quiet_output import without_loggers_and_advertisement
+from cli.tool_runners import KafkasTools
 from security_keys import authority, openssl, password, prefixed, properties_text
 
 SECURITY = "org.apache.kafka.common.security"
@@ -259,9 +261,8 @@ def secured_kafka(tmp_path_factory):
     settings["listener.security.protocol.map"] += ",CONTROLLER:SSL"
     settings["controller.quorum.bootstrap.servers"] = f"127.0.0.1:{port}"
     with harness.Kafka(str(broker.folder), overrides=settings) as kafka:
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(harness, "JAVA", [*harness.JAVA, broker.java_options])
-            kafka.format(release="4.4-IV2").start()
+        kafka.jvm = [*harness.JAVA, broker.java_options]
+        kafka.format(release="4.4-IV2").start()
         broker.populate()
         yield broker
 
@@ -580,11 +581,10 @@ TOKEN_LINES = [
 
 
 def comparable(code, stdout, stderr):
-    """Leaves out what docs/reference/compat-commands.md lists, and the values that differ from run to run."""
-    import cli  # noqa: PLC0415
+    """Leaves out what tests/differential/differences.md lists, and the values that differ from run to run."""
 
     def lines(text):
-        text = cli.without_option_help(cli.without_frames(text), False)
+        text = without_option_help(without_frames(text), False)
         text = re.sub(r"(?m)^\[\d{4}-.{18}\] ", "[time] ", text)
         text = re.sub(r"(adminclient|admin|console-consumer|correlation id)[- ]\d+", r"\1", text)
         text = re.sub(
@@ -605,10 +605,7 @@ def comparable(code, stdout, stderr):
 
 
 @pytest.mark.long
-def test_output_equals_that_of_kafkas_tools(secured_kafka, tmp_path, monkeypatch):
-    monkeypatch.setattr(sys, "path", [*sys.path, str(Path(harness.ROOT, "tests/differential/cli"))])
-    import cli  # noqa: PLC0415
-
+def test_output_equals_that_of_kafkas_tools(secured_kafka, tmp_path):
     broker = secured_kafka
     # Kafka's e2e-latency starts with its consumer and ours with the admin client, so they log different clients.
     cases = [case for case in CASES if case.command != "e2e-latency"]
@@ -620,13 +617,14 @@ def test_output_equals_that_of_kafkas_tools(secured_kafka, tmp_path, monkeypatch
     runs += [broker.words(f"delegation-tokens {line}") for line in TOKEN_LINES]
     runs += [broker.words("delegation-tokens --describe", {}, "PLAINTEXT")]
 
-    tools = cli.KafkasTools(str(tmp_path))
+    tools = KafkasTools(str(tmp_path))
     tools.runs_overlap = True
     Path(tools.directory, "delete.json").write_text((broker.folder / "delete.json").read_text())
 
     def compare(words):
         ours = broker.execute(words)
-        theirs = tools.run([f"kafka-{words[0]}", *words[1:]], "line\n", TIMEOUT)
+        *theirs, their_errors = tools.run([f"kafka-{words[0]}", *words[1:]], "line\n", TIMEOUT)
+        theirs.append(without_loggers_and_advertisement(their_errors))
         code, output, errors = comparable(ours.returncode, ours.stdout, ours.stderr)
         if words[0] == "console-share-consumer" and theirs[0] is None:
             # Kafka's tool often hangs. When it does exit, it has this code and this exception.
