@@ -173,7 +173,7 @@ public class HistoryDriver {
 
   void checkpoint() throws Exception {
     manager.checkpointLogRecoveryOffsets();
-    // Cordwood checks a segment more after some crashes (docs/reference/compat.md): with its recovery point both sides check the same.
+    // Cordwood checks a segment more after some crashes (tests/differential/differences.md): with its recovery point both sides check the same.
     long point = log.recoveryPoint();
     if (point == log.logEndOffset() && point > log.activeSegment().baseOffset() && log.activeSegment().size() > 0) {
       new OffsetCheckpointFile(new File(root, "recovery-point-offset-checkpoint"), failures).write(Map.of(PARTITION, point - 1));
@@ -257,7 +257,7 @@ public class HistoryDriver {
         if (file.isFile() && (file.getName().equals(words[1]) || file.getName().endsWith("." + words[1]))) found.add(file);
       }
     }
-    // Whether a segment without batches has its index files yet differs (docs/reference/compat.md), so they are not counted.
+    // Whether a segment without batches has its index files yet differs (tests/differential/differences.md), so they are not counted.
     found.removeIf(file -> file.getName().endsWith("index") && new File(inLog, file.getName().replaceAll("\\w+$", "log")).length() == 0);
     found.sort(Comparator.comparing(File::getName));
     int index = found.size() - 1 - Integer.parseInt(words[2]);

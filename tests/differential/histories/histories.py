@@ -171,7 +171,7 @@ class Comparison:
 
 
 def comparable(lines, number, answer):
-    """What of an answer must be equal. Each difference that is left out is a row of docs/reference/compat.md."""
+    """What of an answer must be equal. Each difference that is left out is a row of tests/differential/differences.md."""
     operation = lines[number - 1].split()
     if operation[:2] == ["stop", "unclean"] or operation[0] == "files":
         # A recovery point at the log end is checkpointed as one less; leader epochs are written with the next flush; the
@@ -201,7 +201,7 @@ def comparable(lines, number, answer):
 
 
 def parts_ways(lines, number, theirs, ours):
-    """Why the two sides differ from here on, where that is a row of docs/reference/compat.md; else None."""
+    """Why the two sides differ from here on, where that is a row of tests/differential/differences.md; else None."""
     line = lines[number - 1]
     several_batches = re.match(r"follow .* (times=|magic=\d( lat)? records=.*,)", line)
     if theirs == "refused UNKNOWN_SERVER_ERROR" and ours.startswith("ok") and several_batches:
