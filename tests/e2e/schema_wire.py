@@ -367,34 +367,3 @@ class Connection:
         except Closed:
             return True
         return False
-
-
-# Transitional: names whose last users are being converted.
-
-
-def api_name(schema):
-    return schema[3:].title().replace("_", "") if schema[0].isdigit() else schema
-
-
-class Client:
-    def __init__(self, port, timeout=30):
-        self.port, self.timeout, self.socket = port, timeout, None
-
-    _read, receive_frame = Connection._read, Connection.receive_frame
-
-    def close(self):
-        if self.socket:
-            self.socket.close()
-        self.socket = None
-
-    def call(self, schema, version, values):
-        self.socket = self.socket or socket.create_connection(("127.0.0.1", self.port), self.timeout)
-        self.socket.sendall(encode_request(api_name(schema), version, values))
-        return decode_response(api_name(schema), version, self.receive())
-
-    def receive(self):
-        try:
-            return self.receive_frame()
-        except Closed:
-            self.close()
-            raise

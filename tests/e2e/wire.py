@@ -5,11 +5,11 @@ The codec is schema_wire.py, and record batches are in record_batch.py. Their mo
 
 import struct
 
-import schema_wire
 from record_batch import batch as batch
 from record_batch import batches as batches
 from record_batch import record as record
 from schema_wire import Closed as Closed
+from schema_wire import Connection as Connection
 from schema_wire import encode_request as encode_request
 from schema_wire import error_codes as error_codes
 from schema_wire import raw_request as raw_request
@@ -174,36 +174,3 @@ def offsets_partition(key, partitions):
     for (unit,) in struct.iter_unpack(">H", units):  # Java's String.hashCode().
         value = (31 * value + unit) & 0xFFFFFFFF
     return (0 if value == 1 << 31 else min(value, (1 << 32) - value)) % partitions
-
-
-# Transitional: names whose last users are being converted.
-
-from record_batch import crc32c  # noqa: E402, F401, I001
-from schema_wire import string, varint  # noqa: E402, F401
-
-
-def request(key, version, body, **header):
-    return schema_wire.raw_request(key, version, body, **header)[4:]
-
-
-def produce_body(*arguments, **keywords):
-    return schema_wire.coder("request", "Produce", 7).encode(produce_request(*arguments, **keywords))
-
-
-class Connection(schema_wire.Connection):
-    def send(self, api, *arguments, **keywords):
-        if isinstance(api, str):
-            return super().send(schema_wire.api_name(api), *arguments, **keywords)
-        self.send_raw(schema_wire.framed(api))
-
-    def receive(self):
-        if self._in_flight:
-            return super().receive()
-        frame = self.receive_frame()
-        return schema_wire.correlation_of(frame), frame[4:]
-
-    def call(self, api, version, values=None, /, **fields):
-        if isinstance(api, str):
-            return super().call(api, version, values, **fields)
-        self.send_raw(schema_wire.raw_request(api, version, values, **fields))
-        return self.receive_frame()[4:]

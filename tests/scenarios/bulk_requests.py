@@ -34,31 +34,3 @@ class Many(schema_wire.Many):
 def with_unknown_tags(frame, count):
     """Adds tagged fields to the end of a flexible request that has none."""
     return schema_wire.framed(frame[4:-1] + schema_wire.uvarint(count) + b"\x63\0" * count)
-
-
-# Transitional: names whose last users are being converted.
-
-frame, decode, error_codes = schema_wire.encode_request, schema_wire.decode_response, schema_wire.error_codes
-
-
-class BulkConnection:
-    def __init__(self, port):
-        self.socket = schema_wire.Connection(port, 300).socket
-
-    _read, receive_frame = schema_wire.Connection._read, schema_wire.Connection.receive_frame
-
-    def close(self):
-        self.socket.close()
-
-    def send(self, request):
-        self.socket.sendall(request)
-
-    def receive(self):
-        try:
-            return self.receive_frame()
-        except schema_wire.Closed:
-            return None
-
-    def call(self, api, version, values):
-        self.send(frame(api, version, values))
-        return decode(api, version, self.receive())

@@ -36,11 +36,6 @@ class Connection(log_client.Client):
         vars(connection).update(vars(other))
         return connection
 
-    def __new__(cls, *_, **__):  # Transitional: test_security_cluster.py skips __init__.
-        self = super().__new__(cls)
-        self.client, self._correlation, self._in_flight = "wire", 0, __import__("collections").deque()
-        return self
-
     def metadata(self) -> Metadata:
         response = self.call("Metadata", 7, topics=None, allow_auto_topic_creation=False)
         partitions = {

@@ -1,6 +1,5 @@
 """A small Kafka client on top of wire.py, and a writer of transactional logs, for tests that move data around."""
 
-import struct
 import time
 from pathlib import Path
 
@@ -177,26 +176,3 @@ class LogWriter:
 
     def end_transaction(self, producer_id, commit):
         self.write([marker(commit)], attributes=TRANSACTIONAL | CONTROL, producer_id=producer_id)
-
-
-# Transitional: names whose last users are being converted.
-
-
-class Reader:
-    def __init__(self, data, at=0):
-        self.data = data
-        self.at = at
-
-    def take(self, size):
-        self.at += size
-        return self.data[self.at - size : self.at]
-
-    def numbers(self, layout):
-        return struct.unpack(">" + layout, self.take(struct.calcsize(">" + layout)))
-
-    def number(self, layout):
-        return self.numbers(layout)[0]
-
-    def string(self):
-        size = self.number("h")
-        return None if size < 0 else self.take(size).decode()

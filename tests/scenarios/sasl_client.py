@@ -6,7 +6,6 @@ import hmac
 import secrets
 from typing import Any
 
-import schema_wire
 import wire
 
 Values = dict[str, Any]
@@ -68,22 +67,3 @@ class SaslConnection(wire.Connection):
             response = self.authenticate(scram.final(response["auth_bytes"]))
             assert response["error_code"] != 0 or response["auth_bytes"] == scram.expected_signature
         return response
-
-    # Transitional: names whose last users are being converted.
-
-    def send(self, api, *arguments, **keywords):
-        return super().send(api, *arguments, **keywords) if isinstance(api, str) else self.send_raw(api)
-
-    def receive(self, schema=None, version=None):
-        if schema is None:
-            return super().receive()
-        return schema_wire.decode_response(schema_wire.api_name(schema), version, self.receive_frame())
-
-    is_closed_after = wire.Connection.is_closed
-
-
-framed = schema_wire.framed
-
-
-def request_frame(schema, version, values):
-    return schema_wire.encode_request(schema_wire.api_name(schema), version, values)
