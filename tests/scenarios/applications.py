@@ -75,6 +75,7 @@ class Node:
         self.admin = None
 
     def __enter__(self):
+        self.broker.__enter__()
         return self
 
     def __exit__(self, *failure):
