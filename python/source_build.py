@@ -25,7 +25,7 @@ def boost_packages(os_release: Path = Path("/etc/os-release")) -> tuple[str, str
 
 BOOST, BOOST_JSON = boost_packages()  # The second has no header of its own.
 # The Debian package that provides each program or header.
-PROGRAMS = {"cmake": "cmake", "ninja": "ninja-build", "strip": "binutils"}
+PROGRAMS = {"cmake": "cmake", "ninja": "ninja-build", "pkg-config": "pkgconf", "strip": "binutils"}
 PAGE_PROGRAMS = {"node": "nodejs", "npm": "npm"}
 HEADERS = {
     "boost/json.hpp": BOOST,
@@ -108,8 +108,6 @@ def configure(with_page: bool) -> None:
         options += ["--fresh", "-DCORDWOOD_TESTS=OFF", f"-DPython3_EXECUTABLE={_tools_python()}"]
     if not shutil.which("ccache"):
         options.append("-DCMAKE_CXX_COMPILER_LAUNCHER=")
-    if _compiler("-dumpversion").partition(".")[0] != "12":
-        options.append("-DCORDWOOD_WERROR=OFF")  # A new warning of another compiler must not stop an installation.
     if not _succeeds("cmake", "--preset", "release", *options):
         raise BuildError(
             "CMake failed; see its output above. The build needs CMake 3.25, g++ 12 and Boost 1.81, or later versions. "

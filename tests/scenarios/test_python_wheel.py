@@ -123,11 +123,16 @@ def test_missing_packages_are_named(tmp_path, monkeypatch):
     assert source_build.missing_packages(with_page=True) == []
     monkeypatch.setenv("CXXFLAGS", f"-nostdinc -I{tmp_path}")
     libraries = source_build.missing_packages(with_page=True)
-    need_build = re.search(r"need_build\(\) \{\n(.*?[^\\])\n", (ROOT / "dev").read_text(), re.DOTALL)[1]
-    assert {*libraries, source_build.BOOST_JSON} == set(re.findall(r"\S+-dev", need_build))
+    of_dev = re.search(r"^libraries=\((.*?)\)", (ROOT / "tools/dev/tools.sh").read_text(), re.DOTALL | re.MULTILINE)[1]
+    # `./dev` lists Debian 12's Boost as an alternative.
+    assert {name.replace("1.81", "") for name in (*libraries, source_build.BOOST_JSON)} == set(
+        re.findall(r"[\w-]+-dev", re.sub(r'"\S+\|', "", of_dev))
+    )
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.delenv("CXX", raising=False)
-    with pytest.raises(SystemExit, match=r"apt-get install g\+\+ cmake ninja-build binutils nodejs npm\n.*page=off"):
+    with pytest.raises(
+        SystemExit, match=r"apt-get install g\+\+ cmake ninja-build pkgconf binutils nodejs npm\n.*page=off"
+    ):
         pip_backend.build_wheel(str(tmp_path))
 
 
