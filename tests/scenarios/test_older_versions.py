@@ -1,14 +1,20 @@
-"""Data directories and backups that an earlier Cordwood wrote still open, with every record."""
+"""Data directories and backups that an earlier Cordwood wrote still open, with every record and all other state."""
 
 import json
 import shutil
+import uuid
 from pathlib import Path
 
 import harness
 import pytest
+import stored_state
+import wire
 from log_client import Client, Producer
+from record_batch import Batch
 
 WRITTEN_BY_3AC6AAE = Path(harness.ROOT) / "tests/golden/cordwood-3ac6aae"
+WRITTEN_BY_8EEE61F = Path(harness.ROOT) / "tests/golden/cordwood-8eee61f"
+TOPIC_AUTHORIZATION_FAILED = 29
 
 
 @pytest.mark.parametrize("way", ["data directory", "whole backup", "topics of the backup"])
@@ -22,7 +28,7 @@ def test_files_of_3ac6aae_open(way, cordwood, start_broker, tmp_path):
         cordwood("restore", WRITTEN_BY_3AC6AAE / "backup", "data", *topics)
     cordwood("verify", "data")
 
-    broker = start_broker()
+    broker = start_broker(settings=stored_state.NOTHING_EXPIRES)
     with Client(broker) as client:
         for name, records in expected["records"].items():
             topic, partition = name.split("-")
@@ -40,3 +46,63 @@ def test_files_of_3ac6aae_open(way, cordwood, start_broker, tmp_path):
 
     cut = cordwood("find", "data/events-0/damaged/cut-000001", "--json", check=False).stdout
     assert [json.loads(line)["offset"] for line in cut.splitlines()] == [6, 7]
+
+
+def check_producers_continue(brokers, stored):
+    last = Batch(brokers.fetch("orders", 0, 3)["records"])
+    producer = {"producer_id": last.producer_id, "producer_epoch": 0}
+    # The broker recognizes the idempotent producer's retry.
+    assert brokers.produce("orders", 0, wire.batch([(None, b"again")], base_sequence=3, **producer)) == 3
+    assert brokers.produce("orders", 0, wire.batch([(None, b"next")], base_sequence=4, **producer)) == 4
+
+    used = {last.producer_id, *(each["producer_id"] for each in stored["transactions"].values())}
+    assert brokers.call("InitProducerId", 4)["producer_id"] > max(used)
+
+
+def check_open_transaction_commits(brokers, stored):
+    states = [each["transaction_state"] for each in stored["transactions"].values()]
+    assert states == ["CompleteCommit", "CompleteAbort", "Ongoing"]
+    assert stored["partitions"]["payments-0"]["last_stable_offset"] == 4
+    assert stored["offsets"]["pipeline"]["orders-0"] == [0, "note"]
+
+    producer = {field: stored["transactions"]["open"][field] for field in ("producer_id", "producer_epoch")}
+    brokers.call("EndTxn", 5, transactional_id="open", committed=True, **producer)
+    harness.wait_until(lambda: brokers.transaction("open")["transaction_state"] == "CompleteCommit", "the markers")
+    payments = brokers.partition("payments", 0)
+    assert payments["last_stable_offset"] == 6
+    assert payments["aborted_from"] == [2]
+    assert [record[3] for record in payments["records"]] == [b"committed", b"aborted", b"open"]
+    assert brokers.offsets("pipeline") == {"orders-0": [2, "note"], "orders-1": [3, "note"]}
+
+
+def check_members_continue(brokers, stored):
+    def member(group):
+        (described,) = stored["groups"][group]["members"]
+        return {"group_id": group, **{key: described[key] for key in ("member_id", "member_epoch") if key in described}}
+
+    brokers.call("Heartbeat", 4, generation_id=1, **member("classic"))
+    brokers.call("ConsumerGroupHeartbeat", 1, subscribed_topic_names=None, topic_partitions=None, **member("consumer"))
+    brokers.call("ShareGroupHeartbeat", 1, subscribed_topic_names=None, **member("share"))
+    unchanged = ["active_tasks", "standby_tasks", "warmup_tasks", "client_tags", "task_offsets", "task_end_offsets"]
+    brokers.call("StreamsGroupHeartbeat", 0, **dict.fromkeys(unchanged), **member("streams"))
+    # Only the released records are delivered again.
+    assert brokers.share_fetch("share-member", uuid.UUID(stored["topics"]["jobs"]["id"])) == [[2, 3, 2], [7, 9, 2]]
+
+
+@pytest.mark.parametrize("layout", stored_state.LAYOUTS)
+def test_files_of_8eee61f_open(layout, cordwood, tmp_path):
+    stored = json.loads((WRITTEN_BY_8EEE61F / f"{layout}.json").read_text())
+    data = shutil.copytree(WRITTEN_BY_8EEE61F / layout, tmp_path / "data")
+    directories = [data] if layout == "single" else [data / f"broker-{number}" for number in (1, 2, 3)]
+    for directory in directories:
+        cordwood("verify", directory)
+
+    with stored_state.running(tmp_path, layout) as brokers:
+        assert brokers.state() == stored
+        denied = brokers.try_call("Fetch", 4, **wire.fetch_request("secrets", 0, 0))
+        assert wire.error_codes(denied) == {TOPIC_AUTHORIZATION_FAILED}
+        check_producers_continue(brokers, stored)
+        check_open_transaction_commits(brokers, stored)
+        check_members_continue(brokers, stored)
+    for directory in directories:
+        cordwood("verify", directory)
