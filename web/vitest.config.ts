@@ -8,6 +8,9 @@ export default defineConfig({
     environment: 'jsdom',
     include: ['src/**/*.test.ts'],
     setupFiles: ['./src/test_setup.ts'],
+    // Starting jsdom for each file would take five times as long as the tests.
+    isolate: false,
+    poolOptions: { forks: { singleFork: true } },
     testTimeout: 60_000,
     hookTimeout: 60_000,
   },

@@ -18,5 +18,6 @@ script_test(e2e.loading COMMAND tests/with_clients.sh tests/e2e/loading_e2e.py T
 script_test(e2e.descriptors COMMAND ${Python3_EXECUTABLE} tests/e2e/descriptors_e2e.py TIMEOUT 600)
 script_test(e2e.inspector COMMAND ${Python3_EXECUTABLE} tests/e2e/inspector_e2e.py TIMEOUT 900 SERIAL)
 script_test(page.units COMMAND npm --prefix web test --silent TIMEOUT 600)
+script_test(e2e.page_sample COMMAND tests/with_clients.sh tests/e2e/page_e2e.py hostile TIMEOUT 1200)
 script_test(e2e.page COMMAND tests/with_clients.sh tests/e2e/page_e2e.py TIMEOUT 1200 SERIAL)
 script_test(e2e.flights COMMAND tests/with_clients.sh tests/e2e/flights_e2e.py TIMEOUT 1500)

@@ -294,6 +294,7 @@ def update_requests():
 
 
 @pytest.mark.kafka
+@pytest.mark.long
 def test_responses_and_levels_are_those_of_kafka(oldest_directory, start_broker, wait_until):
     oldest_directory("data")
     broker = start_broker()
