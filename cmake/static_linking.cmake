@@ -16,6 +16,13 @@ function(cordwood_link_statically program)
     endif()
   endforeach()
 
+  # Debian 13's LZ4 uses the system's xxHash.
+  find_library(CORDWOOD_ARCHIVE_xxhash NAMES libxxhash.a)
+  mark_as_advanced(CORDWOOD_ARCHIVE_xxhash)
+  if(CORDWOOD_ARCHIVE_xxhash)
+    target_link_libraries(${program} PRIVATE ${CORDWOOD_ARCHIVE_xxhash})
+  endif()
+
   get_target_property(fmt_type fmt::fmt TYPE)
   if(fmt_type STREQUAL "SHARED_LIBRARY" AND fmt_VERSION MATCHES "^(9|10)\\.")
     target_sources(${program} PRIVATE ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/static_fmt.cc)
