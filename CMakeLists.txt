@@ -55,7 +55,7 @@ include(cmake/cordwood.cmake)
 
 find_package(fmt REQUIRED)
 find_package(Threads REQUIRED)
-find_package(Boost 1.81 REQUIRED COMPONENTS json)
+find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 if(CORDWOOD_TESTS)
   find_package(GTest REQUIRED)
   enable_testing()

@@ -144,8 +144,7 @@
       >
       and
       <a href="/api/v1/topics" target="_blank">/api/v1/topics</a>.
-      <a href="/api/v1/openapi.json" target="_blank">/api/v1/openapi.json</a> describes the API. Prometheus
-      can scrape
+      <a href="/api/v1/openapi.json" target="_blank">/api/v1/openapi.json</a> describes the API. Prometheus can scrape
       <a href="/metrics" target="_blank">/metrics</a>.
     </p>
   </section>
