@@ -95,7 +95,7 @@ def main():
         outputs[f"{options.prefix}/{options.name}s_{number}.cc"] = (
             unit([headers[i] for i in indexes], in_unit, options.namespace)
             + response_summaries(in_unit, options.namespace))
-    outputs[f"{options.prefix}/{options.name}s_0.cc"] += request_layouts(messages, options.namespace)
+    outputs[f"{options.prefix}/{options.name}s_{'hot' if hot else 0}.cc"] += request_layouts(messages, options.namespace)
     outputs[f"{options.prefix}/every_{options.name}.h"] = every_message(headers, messages, options.namespace)
     random = f"{options.prefix}/random_{options.name}s_testing"
     outputs[random + ".h"], outputs[random + ".cc"] = randomize_files(options.prefix, options.name, messages,
