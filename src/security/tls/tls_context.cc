@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <array>
@@ -61,10 +62,16 @@ Result<SslContext> new_ssl_context(TlsRole role, const TlsOptions& options) {
   return owner;
 }
 
+// Only some versions of OpenSSL check the signatures of a server's own chain. A root's signature protects nothing.
+bool has_weak_signature(const Certificate& certificate) {
+  constexpr int kMinSecurityBits = 80;  // OpenSSL's level 1
+  int bits = 0;
+  return (X509_get_extension_flags(certificate.get()) & EXFLAG_SS) == 0 &&
+         X509_get_signature_info(certificate.get(), nullptr, nullptr, &bits, nullptr) == 1 && bits < kMinSecurityBits;
+}
+
 std::string take_key_error() {
   switch (ERR_GET_REASON(ERR_peek_error())) {
-    case SSL_R_CA_MD_TOO_WEAK:
-      return "its chain is signed with SHA-1 or MD5; have it issued again with SHA-256";
     case SSL_R_CA_KEY_TOO_SMALL:
     case SSL_R_EE_KEY_TOO_SMALL:
       return "a key in its chain is too short; use at least 2048 bits for RSA";
@@ -77,13 +84,17 @@ std::string take_key_error() {
 Result<void> install_server_keys(SSL_CTX& context, const std::vector<KeyEntry>& keys, const Settings& settings) {
   for (auto entry = keys.rbegin(); entry != keys.rend(); ++entry) {
     X509* const certificate = entry->chain.front().get();
-    if (SSL_CTX_use_cert_and_key(&context, certificate, entry->key.get(), intermediates_of(*entry).get(), 1) == 1) {
+    const bool is_weak = std::ranges::any_of(entry->chain, has_weak_signature);
+    if (!is_weak &&
+        SSL_CTX_use_cert_and_key(&context, certificate, entry->key.get(), intermediates_of(*entry).get(), 1) == 1) {
       continue;
     }
+    const std::string reason =
+        is_weak ? "its chain is signed with SHA-1 or MD5; have it issued again with SHA-256" : take_key_error();
     const std::string subject = escape_for_log(distinguished_name(*X509_get_subject_name(certificate)));
     const std::string file = escape_for_log(settings.text("ssl.keystore.location", "the key store"));
     return settings.error(key_store_setting(settings),
-                          fmt::format("cannot use the certificate {} in {}: {}", subject, file, take_key_error()));
+                          fmt::format("cannot use the certificate {} in {}: {}", subject, file, reason));
   }
   return {};
 }
