@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "client/consumer/group_member.h"
 #include "net/net_testing.h"
 
 namespace cordwood::server::program_test {
@@ -241,6 +242,39 @@ TEST(Program, SaysWhyItCannotStart) {
   EXPECT_FALSE(std::filesystem::exists(folder / "untouched")) << "a taken port is found before the data is touched";
   first.signal(SIGTERM);
   EXPECT_EQ(first.wait(), 0);
+}
+
+// A consumer can learn of a new topic between its JoinGroup and SyncGroup responses.
+TEST(Program, AGroupMemberRejoinsAfterAChangeDuringItsRebalance) {
+  struct Listener final : client::ClusterListener {
+    void cannot_connect(const client::Node&, const std::string& address) override { ADD_FAILURE() << address; }
+    void unresolvable(const client::HostPort& server) override { ADD_FAILURE() << server.to_string(); }
+  } listener;
+  TemporaryFolder folder;
+  Program program(on_any_port({"--override", "group.initial.rebalance.delay.ms=0"}), folder.path());
+  const client::ClusterOptions cluster{.bootstrap = {{"127.0.0.1", port_in(program.line())}}};
+  const SystemClock clock;
+  const MonotonicNs deadline = clock.monotonic() + to_ns(DurationMs{180'000});
+
+  using Step = client::Membership::Step;
+  for (const std::string change : {"nothing", "partitions", "subscription"}) {
+    client::GroupMember member(cluster, {.group_id = change}, clock, listener);
+    member.want({"a"});
+    bool is_syncing = false;
+    const auto step = [&] {
+      CHECK(clock.monotonic() < deadline, "the rebalance did not end");
+      const auto lay_out = [&](const std::vector<std::string>&) {
+        is_syncing = true;
+        return client::TopicLayout{};
+      };
+      return member.step(deadline, lay_out).value();
+    };
+    while (!is_syncing) step();
+    if (change == "partitions") member.rejoin();
+    if (change == "subscription") member.want({"a", "b"});
+    while (step() != Step::assigned) {}
+    EXPECT_EQ(step(), change == "nothing" ? Step::nothing : Step::must_revoke) << change;
+  }
 }
 
 }  // namespace

@@ -80,10 +80,13 @@ void GroupMember::want(std::vector<std::string> topics) {
   if (topics == topics_) return;
   topics_ = std::move(topics);
   if (state_ == State::stable) state_ = State::outside;
+  else round_is_outdated_ = true;
 }
 
 void GroupMember::rejoin() {
   if (state_ == State::stable) state_ = State::outside;
+  // Until the JoinGroup response, the leader has not computed an assignment that could be outdated.
+  if (state_ == State::syncing) round_is_outdated_ = true;
 }
 
 void GroupMember::lost_coordinator() {
@@ -173,6 +176,7 @@ Outcome<GroupMember::Step> GroupMember::join(MonotonicNs deadline) {
   // Until then the link is ours alone: nothing else may be asked on it.
   link_ = *found;
   state_ = State::joining;
+  round_is_outdated_ = false;
   return Step::nothing;
 }
 
@@ -285,7 +289,7 @@ Outcome<GroupMember::Step> GroupMember::take_sync() {
   if (joining_since_) joining_time_ += DurationMs{(answered_ - *joining_since_).value / 1'000'000};
   joining_since_.reset();
   // What this member lets go of, somebody else waits for: one more round gives it away.
-  if (lets_go) state_ = State::outside;
+  if (lets_go || round_is_outdated_) state_ = State::outside;
   return Step::assigned;
 }
 

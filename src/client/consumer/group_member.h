@@ -70,6 +70,7 @@ class GroupMember final : public Membership {
   std::string protocol_;
   std::vector<TopicPartition> partitions_;
   bool leads_ = false;
+  bool round_is_outdated_ = false;  // the topics changed during this rebalance, so another must follow
   bool revoked_ = true;  // whoever holds the partitions has been told that they go
   MonotonicNs next_heartbeat_{0};
   MonotonicNs not_before_{0};
