@@ -25,6 +25,11 @@ def registered_tests(build):
     return [test["name"] for test in json.loads(listing)["tests"]]
 
 
+def programs(part, tests):
+    """Returns the GoogleTest programs that the part needs. Their tests are named PROGRAM.SHARD."""
+    return sorted({test.partition(".")[0] for test in tests if part.patterns(test) and matches("*_test.*", test)})
+
+
 def table_errors(tiers, part, tests):
     errors = [f"{test} is in no part" for test in tests if not any(p.patterns(test) for p in tiers.parts.values())]
     for entry in part.tests:
@@ -65,7 +70,9 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("part")
     parser.add_argument("--build", type=Path, required=True)
-    parser.add_argument("--results", type=Path, required=True)
+    action = parser.add_mutually_exclusive_group(required=True)
+    action.add_argument("--results", type=Path)
+    action.add_argument("--programs", action="store_true", help="only list the test programs to build")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--only", default="*", metavar="PATTERN", help="run only the tests with such a name")
     args = parser.parse_args()
@@ -74,7 +81,10 @@ def main():
     tests = registered_tests(args.build)
     if errors := table_errors(tiers, part, tests):
         sys.exit("\n".join(f"tests/tiers.toml: {error}" for error in errors))
-    results.append(args.results, run(part, args.build.resolve(), tests, args.jobs, args.only))
+    if args.programs:
+        print(*programs(part, tests))
+    else:
+        results.append(args.results, run(part, args.build.resolve(), tests, args.jobs, args.only))
 
 
 if __name__ == "__main__":

@@ -20,9 +20,12 @@ class Part:
     summary: str = ""
     long: bool = False
     repeats: bool = False
+    without: list[str] = field(default_factory=list)
 
     def patterns(self, test):
         """Returns (pattern, case pattern) for each entry that names the ctest test."""
+        if any(matches(pattern, test) for pattern in self.without):
+            return []
         entries = ((pattern, *pattern.partition("::")) for pattern in self.tests)
         return [(pattern, case or "*") for pattern, program, _, case in entries if matches(program, test)]
 
@@ -42,6 +45,8 @@ class Tiers:
     def load(cls, path=TABLE):
         table = tomllib.loads(path.read_text())
         parts = {name: Part(name, **fields) for name, fields in table["parts"].items()}
+        for part in parts.values():
+            part.without = [pattern for name in part.without for pattern in parts[name].tests]
         return cls(parts, table.get("expected_skips", []))
 
     def homes(self):

@@ -45,6 +45,16 @@ def test_a_test_without_a_home_and_an_entry_without_a_test_are_errors():
     ]
 
 
+def test_a_part_builds_and_runs_nothing_that_it_leaves_to_another(tmp_path):
+    table = tmp_path / "tiers.toml"
+    table.write_text('parts.units = {tests = ["*"], without = ["slow"]}\nparts.slow = {tests = ["crash_test.*"]}')
+    parts = Tiers.load(table).parts
+    tests = ["base_test.1", "base_test.2", "crash_test.1", "fuzz.batch"]
+    assert [test for test in tests if not parts["units"].patterns(test)] == ["crash_test.1"]
+    assert run_part.programs(parts["units"], tests) == ["base_test"]
+    assert run_part.programs(parts["slow"], tests) == ["crash_test"]
+
+
 def test_outcomes_come_from_a_real_ctest_run(tmp_path):
     (tmp_path / "test_cases.py").write_text(
         "import pytest\ndef test_passes(): pass\ndef test_skips(): pytest.skip('no browser')\n"

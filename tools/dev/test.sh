@@ -26,6 +26,14 @@ run_part() {
     --jobs "$((jobs + ${3:-2}))" --only "$only"
 }
 
+# build_test_programs PART PRESET [TARGET...]
+build_test_programs() {
+  local programs
+  build_preset "$2" build.ninja
+  programs=$(python3 -B tests/runner/run_part.py "$1" --build "build/$2" --programs)
+  build_preset "$2" $programs "${@:3}"
+}
+
 long_parts() { PYTHONPATH=tests/runner python3 -B -c 'import tiers; tiers.print_long_parts()'; }
 
 # prepare_dev_tree [TARGET...]: the program that `./dev run` starts, the clients, Kafka and the given test programs.
@@ -51,7 +59,7 @@ test_ci() {
   prepare_dev_tree; need_linters; need_clang
   run_part promises dev 0
   run_part lint dev 0
-  build_preset asan+ubsan all fuzz_replay
+  build_test_programs sanitized-units asan+ubsan fuzz_replay
   run_part sanitized-units asan+ubsan 1
 }
 
@@ -72,6 +80,7 @@ test_long_part() {
   case $1 in
     tsan-units) need_dev_build; need_unit_tests; need_clang; build_preset tsan threads_test; run_part "$1" tsan 0 ;;
     tsan) prepare_dev_tree; need_clang; build_preset tsan cordwood; run_part "$1" tsan 0 ;;
+    asan-faults) need_dev_build; need_unit_tests; need_clang; build_test_programs "$1" asan+ubsan; run_part "$1" asan+ubsan 0 ;;
     asan-*) prepare_dev_tree; need_clang; build_preset asan+ubsan cordwood drivers; run_part "$1" asan+ubsan 1 ;;
     release | soak) prepare_release_tree; run_part "$1" release 0 ;;
     packages) verb_package; test_packages ;;
