@@ -54,8 +54,9 @@ if(CORDWOOD_PAGE)
   file(GLOB page_settings CONFIGURE_DEPENDS ${web}/*.json ${web}/*.ts ${web}/*.js ${web}/*.html)
   add_custom_command(
     OUTPUT ${node_modules}
-    COMMAND ${fetch}
-    COMMAND ${CMAKE_COMMAND} -E touch ${fetched}
+    # All build trees share the packages, so another tree may have fetched them.
+    COMMAND test ${node_modules} -nt package-lock.json || ${fetch}
+    COMMAND test ${node_modules} -nt package-lock.json || ${CMAKE_COMMAND} -E touch ${fetched}
     DEPENDS ${web}/package-lock.json
     WORKING_DIRECTORY ${web}
     COMMENT "Fetching what the inspector's page is built with"
