@@ -91,11 +91,11 @@ def next_batch(log, records):
 
 
 def batches(data):
-    """Yields the base offset and the bytes of every whole batch."""
+    """Yields the base offset and the bytes of every whole batch, up to the first length that cannot be right."""
     at = 0
     while at + LENGTH_END <= len(data):
         base_offset, length = struct.unpack_from(">qi", data, at)
-        if at + LENGTH_END + length > len(data):
+        if not 0 <= length <= len(data) - at - LENGTH_END:
             break
         yield base_offset, data[at : at + LENGTH_END + length]
         at += LENGTH_END + length

@@ -43,6 +43,7 @@ sys.path.insert(0, str(ROOT / "python"))
 import cordwood as package  # noqa: E402
 
 HOST = "127.0.0.1"
+DELEGATION_TOKEN_NOT_FOUND = 62
 DELEGATION_TOKEN_REQUEST_NOT_ALLOWED = 64
 THROTTLING_QUOTA_EXCEEDED = 89
 # At this quota, a batch of this size is throttled for minutes.
@@ -376,7 +377,13 @@ def check_token(cluster, users, issuer, other):
         renewal = session.call("RenewDelegationToken", 2, hmac=token["hmac"], renew_period_ms=-1)
         assert renewal["error_code"] == DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
     with users.session(other.port, "alice") as alice:
-        assert alice.call("RenewDelegationToken", 2, hmac=token["hmac"], renew_period_ms=-1)["error_code"] == 0
+
+        def renew():
+            return alice.call("RenewDelegationToken", 2, hmac=token["hmac"], renew_period_ms=-1)["error_code"]
+
+        # Kafka's controller looks tokens up in a cache, which it can fill later than the brokers fill theirs.
+        cluster.wait_for(lambda: renew() != DELEGATION_TOKEN_NOT_FOUND, "the controller to know the token")
+        assert renew() == 0
         expiry = alice.call("ExpireDelegationToken", 2, hmac=token["hmac"], expiry_time_period_ms=-1)
         assert expiry["error_code"] == 0
     cluster.wait_for(lambda: log_in() is None, "the end of the token")
