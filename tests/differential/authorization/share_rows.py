@@ -30,7 +30,7 @@ def acknowledgement(world, group, *names):
     """Opens a session that holds the records of the named logs. Returns a request that accepts them."""
     member = {"group_id": group, "member_id": "m"}
     for name in names:
-        world.inspect("ShareFetch", 1, topics=first_partitions(world, name), **member, **FETCH)
+        world.open_share_session(topics=first_partitions(world, name), **member, **FETCH)
     topics = first_partitions(world, *names, acknowledgement_batches=ACCEPT_FIRST)
     return {**member, "share_session_epoch": 1, "topics": topics}
 

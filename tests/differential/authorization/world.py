@@ -73,6 +73,7 @@ class World:
         self.is_kafka = isinstance(broker, harness.Kafka)
         self.connections = {}
         self.numbers = itertools.count(1)
+        self.share_sessions = itertools.count()
         self.topic_ids = {}
         self.spare_topics = {}
         self.members = {}
@@ -82,10 +83,10 @@ class World:
         for connection in self.connections.values():
             connection.close()
 
-    def connection(self, principal):
-        connection = self.connections.get(principal.name)
+    def connection(self, principal, number=0):
+        connection = self.connections.get((principal.name, number))
         if connection is None or connection.wire.socket is None:
-            connection = self.connections[principal.name] = Connection(self.port)
+            connection = self.connections[principal.name, number] = Connection(self.port)
             connection.call("SaslHandshake", 1, mechanism="PLAIN")
             login = connection.call("SaslAuthenticate", 2, auth_bytes=f"\0{principal.name}\0{self.password}".encode())
             harness.check_equal(login["error_code"], 0, f"the login of {principal.name}")
@@ -93,6 +94,12 @@ class World:
 
     def inspect(self, api, version, **request):
         return self.connection(ADMIN).call(api, version, **request)
+
+    def open_share_session(self, **request):
+        """The session stays open. Cordwood allows 100 on one connection, so several connections are used."""
+        connection = self.connection(ADMIN, 1 + next(self.share_sessions) // 50)
+        error = connection.call("ShareFetch", 1, **request)["error_code"]
+        harness.check(error != SHARE_SESSION_LIMIT_REACHED, "the matrix opens too many share sessions")
 
     def admin(self, api, version, **request):
         """Sends a request that must succeed, and repeats it while a coordinator is not ready."""
