@@ -32,9 +32,11 @@ def programs(part, tests):
 
 def table_errors(tiers, part, tests):
     errors = [f"{test} is in no part" for test in tests if not any(p.patterns(test) for p in tiers.parts.values())]
-    for entry in part.tests:
-        if not any(matches(entry.partition("::")[0], test) for test in tests):
-            errors.append(f"{entry} in the part {part.name} matches no test")
+    # A part without any test here belongs to another build.
+    for checked in [p for p in tiers.parts.values() if p is part or any(map(p.patterns, tests))]:
+        for entry in checked.tests:
+            if not any(matches(entry.partition("::")[0], test) for test in tests):
+                errors.append(f"{entry} in the part {checked.name} matches no test")
     return errors
 
 

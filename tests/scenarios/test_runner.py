@@ -33,10 +33,11 @@ def test_a_case_has_one_home(case, is_long, parts):
 
 
 def test_a_test_without_a_home_and_an_entry_without_a_test_are_errors():
-    assert run_part.table_errors(TIERS, TIERS.parts["test"], ["unit.1", "scenarios.a"]) == []
+    assert run_part.table_errors(TIERS, TIERS.parts["test"], ["unit.1", "scenarios.a", "scenarios.b"]) == []
     assert run_part.table_errors(TIERS, TIERS.parts["test"], ["scenarios.a", "scenarios.c"]) == [
         "scenarios.c is in no part",
         "unit.* in the part test matches no test",
+        "scenarios.b in the part again matches no test",
     ]
     assert select_cases.table_errors(TIERS, [("scenarios.a", "test_x[java]", False)]) == []
     assert select_cases.table_errors(TIERS, [("scenarios.a", "test_y", False), ("scenarios.b", "test_z", False)]) == [
