@@ -14,6 +14,7 @@ from authorization.rights import ADMIN, ANY, HIDDEN, OPEN, ZONES
 
 LONG_MS = 36_000_000  # a timeout that no run reaches
 TIMEOUT_MS = 60_000
+SHARE_SESSION_LIMIT_REACHED = 133
 UNKNOWN_ID = uuid.UUID(int=404)
 LATEST, EARLIEST = -1, -2
 METADATA_PARTITION = [{"topic_name": "__cluster_metadata", "partitions": [{}]}]
