@@ -18,7 +18,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 COMPILER = ["clang++-19", "-std=gnu++23", "-Wall", "-Wextra", "-Werror", "-Wno-deprecated-declarations"]
 COMPILER += ["-Wno-gnu-statement-expression", "-Wno-missing-field-initializers", "-Wno-missing-braces"]
-PREAMBLES = 32
+PREAMBLES = 12
 # Rough costs of parsing, relative to a typical header.
 HEAVY = {"fmt/format.h": 30, "boost/json.hpp": 40, "gtest/gtest.h": 40, "string": 10, "memory": 10, "functional": 10}
 
