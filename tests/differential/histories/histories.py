@@ -117,7 +117,9 @@ class Comparison:
             return theirs, {}, {}
         with open(path, "a", encoding="ascii") as file:
             file.writelines(f"{number} = {batch}\n" for number, batch in batches.items())
-        return theirs, self.ours.run(path)[0], batches
+        ours = self.ours.run(path)[0]
+        leave_out_held_recovery_points(theirs, ours)
+        return theirs, ours, batches
 
     def difference(self, lines):
         """None, or (line number, Kafka's answer, ours, whose)."""
@@ -168,6 +170,14 @@ class Comparison:
         self.kafka.stop()
         if self.ours:
             self.ours.stop()
+
+
+def leave_out_held_recovery_points(theirs, ours):
+    """Our driver says when it has checkpointed the offset of a gap instead of the log end. differences.md has the reason."""
+    for number in theirs:
+        if ours.get(number, "").endswith(" held-at-gap"):
+            for side in (theirs, ours):
+                side[number] = re.sub(r" (recovery-point-offset-checkpoint=\S*|held-at-gap)", "", side[number])
 
 
 def comparable(lines, number, answer):

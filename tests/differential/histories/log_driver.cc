@@ -208,14 +208,17 @@ class Driver {
   }
 
   std::string stop(const std::string& how) {
+    bool is_held_at_gap = false;
     if (how == "clean") {
       if (Result<void> stopped = manager_->shut_down(7); !stopped) return refusal(stopped.error());
+      const Offset point = log_->recovery_point_to_checkpoint();
+      is_held_at_gap = point == log_->recovery().unflushed_gap && point < log_->log_end_offset();
       let_go();
     } else {
       die();
     }
     const std::string complaint = complaints();
-    return "ok " + files() + (complaint.empty() ? "" : " complaint=" + complaint);
+    return "ok " + files() + (complaint.empty() ? "" : " complaint=" + complaint) + (is_held_at_gap ? " held-at-gap" : "");
   }
 
   // What the offline checker, and the log while it was open, hold against files that nobody has damaged: one word.
