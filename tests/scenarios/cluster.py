@@ -132,12 +132,18 @@ class Cluster:
             node.format(self.id)
 
     def start(self) -> None:
-        """Starts all nodes that are down, at the same time."""
+        """Starts all nodes that are down, at the same time. Kafka's brokers wait for a quorum of several controllers.
+
+        A broker of Kafka 4.4.0 may never register if the active controller changes during its first attempt, and
+        controllers that start together often need two elections.
+        """
         down = [node for node in reversed(self.nodes) if not node.is_running]
-        for node in down:
-            node.launch()
-        for node in down:
-            node.wait_until_ready()
+        late = [n for n in down if len(self.controllers) > 1 and n.id in self.brokers and n.product is KAFKA]
+        for nodes in ([node for node in down if node not in late], late):
+            for node in nodes:
+                node.launch()
+            for node in nodes:
+                node.wait_until_ready()
         self.wait_for_full_isrs()
 
     def stop(self) -> None:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import harness
 import pytest
-from cluster import Cluster
+from cluster import TEST_SETTINGS, Cluster
 from cluster_load import FEW_CLIENTS, LOAD_SETTINGS, TOPICS, Load, products
 from cluster_node import SMALL_JVM, random_id, read_properties
 
@@ -23,6 +23,7 @@ KAFKA_TOOLS = {
 }
 # What an operator changes in the example files.
 OWN_SETTINGS = ["node.id", "listeners", "advertised.listeners", "log.dirs", "controller.quorum.bootstrap.servers"]
+START_TIMEOUT = "initial.broker.registration.timeout.ms"  # The default is too short for six JVMs on a slow machine.
 
 
 class Operator:
@@ -47,6 +48,7 @@ class Operator:
         node.settings = {**read_properties(ROOT / f"examples/cluster/{role}.properties"), **own}
         if role == "broker":
             node.settings |= {**LOAD_SETTINGS, "broker.rack": f"rack-{node.id}", "cordwood.inspector.listener": ""}
+            node.settings[START_TIMEOUT] = TEST_SETTINGS[START_TIMEOUT]
 
     def run(self, name, node=None, check=True):
         """Runs the block on the node's machine. Returns its output, or None if it fails and `check` is off."""
