@@ -117,9 +117,7 @@ class Comparison:
             return theirs, {}, {}
         with open(path, "a", encoding="ascii") as file:
             file.writelines(f"{number} = {batch}\n" for number, batch in batches.items())
-        ours = self.ours.run(path)[0]
-        leave_out_held_recovery_points(theirs, ours)
-        return theirs, ours, batches
+        return theirs, self.ours.run(path)[0], batches
 
     def difference(self, lines):
         """None, or (line number, Kafka's answer, ours, whose)."""
@@ -172,14 +170,6 @@ class Comparison:
             self.ours.stop()
 
 
-def leave_out_held_recovery_points(theirs, ours):
-    """Our driver says when it has checkpointed the offset of a gap instead of the log end. differences.md has the reason."""
-    for number in theirs:
-        if ours.get(number, "").endswith(" held-at-gap"):
-            for side in (theirs, ours):
-                side[number] = re.sub(r" (recovery-point-offset-checkpoint=\S*|held-at-gap)", "", side[number])
-
-
 def comparable(lines, number, answer):
     """What of an answer must be equal. Each difference that is left out is a row of tests/differential/differences.md."""
     operation = lines[number - 1].split()
@@ -230,7 +220,7 @@ def parts_ways(lines, number, theirs, ours):
     before = "\n".join(lines[:number])
     if re.search(r"^(delete-records|retention)", before, re.MULTILINE) and all(".snapshot=" in name for name in ours - theirs):
         return "Kafka takes no producer snapshot of an emptied log"
-    no_epochs = "complaint=checker:_leader-epoch-checkpoint:_missing_(no_entry);_at_the_next_start:_rebuilt;_"
+    no_epochs = "complaint=checker:_leader-epoch-checkpoint:_missing_(the_file_has_no_entries);_at_the_next_start:_rebuilt;_"
     if re.search(r" magic=.*\ntruncate ", before, re.DOTALL) and ours - theirs == {no_epochs}:
         return "legacy messages emptied the epoch file and were truncated away"
     return None

@@ -188,6 +188,9 @@ class Driver {
       executor_ = std::make_unique<ManualExecutor>(clock_);
       manager_->start_background(*executor_);
       log_ = TRY(manager_->get_or_create(kPartition, kTopicId, config_));
+      // A single node leads at once, which releases a recovery point that is held at a gap. No epoch is added.
+      const std::optional<EpochEntry> latest = log_->latest_epoch();
+      if (log_->recovery().unflushed_gap && latest) TRY(log_->begin_leader_epoch(latest->epoch));
       return {};
     }();
     if (opened) return "ok";
@@ -208,17 +211,14 @@ class Driver {
   }
 
   std::string stop(const std::string& how) {
-    bool is_held_at_gap = false;
     if (how == "clean") {
       if (Result<void> stopped = manager_->shut_down(7); !stopped) return refusal(stopped.error());
-      const Offset point = log_->recovery_point_to_checkpoint();
-      is_held_at_gap = point == log_->recovery().unflushed_gap && point < log_->log_end_offset();
       let_go();
     } else {
       die();
     }
     const std::string complaint = complaints();
-    return "ok " + files() + (complaint.empty() ? "" : " complaint=" + complaint) + (is_held_at_gap ? " held-at-gap" : "");
+    return "ok " + files() + (complaint.empty() ? "" : " complaint=" + complaint);
   }
 
   // What the offline checker, and the log while it was open, hold against files that nobody has damaged: one word.
