@@ -188,9 +188,10 @@ class Driver {
       executor_ = std::make_unique<ManualExecutor>(clock_);
       manager_->start_background(*executor_);
       log_ = TRY(manager_->get_or_create(kPartition, kTopicId, config_));
-      // A single node leads at once, which releases a recovery point that is held at a gap. No epoch is added.
-      const std::optional<EpochEntry> latest = log_->latest_epoch();
-      if (log_->recovery().unflushed_gap && latest) TRY(log_->begin_leader_epoch(latest->epoch));
+      // A single node leads at once, which releases a recovery point that is held at a gap. Kafka's side gets no new
+      // epoch, so repeat the latest one. Without any, the log rejects -1 but releases the point too.
+      const LeaderEpoch latest = log_->latest_epoch() ? log_->latest_epoch()->epoch : LeaderEpoch{-1};
+      if (log_->recovery().unflushed_gap) static_cast<void>(log_->begin_leader_epoch(latest));
       return {};
     }();
     if (opened) return "ok";
