@@ -2,8 +2,8 @@
 # Reasons: docs/contributing/decisions/0017-profile-guided-build.md
 
 # The libraries of this build hold no machine code, so other compilers could not link them.
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR CORDWOOD_INSTALL OR CORDWOOD_TESTS)
-  message(FATAL_ERROR "CORDWOOD_PGO needs g++, CORDWOOD_INSTALL=OFF and CORDWOOD_TESTS=OFF.")
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR CORDWOOD_INSTALL)
+  message(FATAL_ERROR "CORDWOOD_PGO needs g++ and CORDWOOD_INSTALL=OFF.")
 endif()
 
 if(CORDWOOD_PGO STREQUAL "generate")
