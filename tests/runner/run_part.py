@@ -43,7 +43,7 @@ def table_errors(tiers, part, tests):
 def run(part, build, tests, jobs, only):
     numbers = [str(n) for n, test in enumerate(tests, 1) if part.patterns(test) and matches(only, test)]
     if not numbers:
-        sys.exit(f"the part {part.name} has no test named {only}")
+        sys.exit(f"no test of the part '{part.name}' matches '{only}'; tests/tiers.toml lists the names")
     reports = build / "reports"
     shutil.rmtree(reports, ignore_errors=True)
     reports.mkdir()

@@ -42,10 +42,12 @@ build_preset() {
   local preset=$1
   shift
   configure "$preset"
-  say "building build/$preset"
   # Huge pages for the compilers' heaps save about a tenth of clang's time.
   local -x GLIBC_TUNABLES=glibc.malloc.hugetlb=1 NINJA_STATUS='[%f/%t, %e s] '
-  ninja -C "build/$preset" -j "$(compile_jobs)" "$@" >&2 || die "the build failed"
+  local command=(ninja -C "build/$preset" -j "$(compile_jobs)" "$@")
+  # Outside a terminal, ninja prints nothing until a unit is done, and a unit can take minutes.
+  if [ -t 2 ]; then say "building build/$preset"; "${command[@]}" >&2; else step "building build/$preset" "${command[@]}"; fi ||
+    die "the build failed"
 }
 
 # A compiler needs up to 2 GiB for a unit, so a small machine runs fewer of them than it has cores.

@@ -119,6 +119,7 @@ verb_test() {
   set -- "${words[@]}"
   case ${1:-} in
     "") start_results; test_everyday ;;
+    -h | --help) usage ;;
     ci) start_results; test_ci ;;
     long)
       python3 -c 'import tomllib' 2>/dev/null || need_packages python3
