@@ -6,7 +6,6 @@ CORDWOOD_SCENARIO_BROKER=kafka, `products` returns only Kafka brokers, which tel
 
 import contextlib
 import os
-import re
 import signal
 import sys
 import time
@@ -17,7 +16,7 @@ import history_checker
 from applications import HERE, LIBRDKAFKA_SETTINGS, Child, Reader
 from cluster import CORDWOOD, KAFKA
 from cluster_replicas import log_end_offset
-from history_checker import Anomaly, History, Outcome
+from history_checker import History, Outcome
 from history_clients import FAILOVER_SETTINGS, GROUP, PARTITIONS, PLAIN_PARTITIONS, PLAIN_TOPIC, read_journals
 
 FAULT_SECONDS = float(os.environ.get("CORDWOOD_FAULT_SECONDS", "2"))
@@ -44,21 +43,6 @@ def products(letters):
     """Turns "CCK" into two Cordwood brokers and a Kafka broker."""
     only_kafka = os.environ.get("CORDWOOD_SCENARIO_BROKER") == "kafka"
     return [CORDWOOD if letter == "C" and not only_kafka else KAFKA for letter in letters]
-
-
-def is_client_duplicate(finding, broker_logs):
-    """Whether librdkafka 2.16 wrote the record twice because of a Kafka broker.
-
-    A Kafka broker that becomes leader between two pipelined batches rejects the second because it skips sequence
-    numbers. The client then sends its unacknowledged batches again in a new epoch. A broker that has forgotten a stored
-    batch reports a sequence number that is too low instead, and that remains a failure.
-    """
-    anomaly, detail = finding
-    rejections = re.findall(
-        rf"in partition {PLAIN_TOPIC}-\d+: (\d+) \(incoming seq\. number\), (\d+) \(current end", broker_logs
-    )
-    only_skips = bool(rejections) and all(int(incoming) > int(end) + 1 for incoming, end in rejections)
-    return only_skips and anomaly is Anomaly.DUPLICATE and f"topic='{PLAIN_TOPIC}'" in detail
 
 
 class Load:
@@ -202,8 +186,5 @@ class Load:
         committed = Counter(t.producer for t in transactions if t.outcome == Outcome.COMMITTED)
         print(f"{len(findings)} anomalies in {len(final_read)} records; commits: {dict(committed)}")
         print(f"client errors: {dict(Counter(errors))}")
-        if findings:
-            logs = "".join(broker.output() for broker in self.cluster.brokers.values())
-            findings = [finding for finding in findings if not is_client_duplicate(finding, logs)]
         assert not findings, "\n".join(f"{anomaly.value}: {detail}" for anomaly, detail in findings[:20])
         self.cluster.assert_identical_replicas(compacted={COMPACTED_TOPIC})

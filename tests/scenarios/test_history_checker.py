@@ -2,7 +2,6 @@
 
 import pytest
 from applications import Record
-from cluster_load import is_client_duplicate
 from history_checker import Anomaly, History, Outcome, Transaction, Write, check
 
 
@@ -110,15 +109,3 @@ def test_anomaly_is_found(anomaly, spoil):
     example = Example()
     spoil(example)
     assert example.anomalies() == {anomaly}
-
-
-def test_only_a_skip_that_kafka_rejected_explains_a_duplicate():
-    def rejection(incoming):
-        return f"at offset 9 in partition plain-1: {incoming} (incoming seq. number), 8 (current end sequence number)"
-
-    duplicate = (Anomaly.DUPLICATE, str(Write("plain", 1, "key", "a")))
-    assert is_client_duplicate(duplicate, rejection(10))
-    assert not is_client_duplicate(duplicate, "")
-    assert not is_client_duplicate(duplicate, rejection(10) + rejection(6))
-    assert not is_client_duplicate((Anomaly.LOST_WRITE, duplicate[1]), rejection(10))
-    assert not is_client_duplicate((Anomaly.DUPLICATE, str(Write("events", 1, "key", "a"))), rejection(10))
