@@ -32,8 +32,11 @@ COMPACTED_TOPIC = "latest"
 ROLLING = {"segment.ms": 4000, "segment.index.bytes": 4096}
 COMPACTING = {**ROLLING, "cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0.01}
 
-# Each client is a role of history_clients.py with its arguments, or java/HistoryWriter.java.
-ALL_CLIENTS = ["appender 5", "writer", "java", "copier classic", "copier consumer"]
+# Each client is a role of history_clients.py with its arguments, or a role of java/HistoryWriter.java.
+ALL_CLIENTS = ["appender 5", "writer", "java writer", "copier classic", "copier consumer"]
+# librdkafka writes batches twice if a Kafka broker becomes leader between two pipelined requests. Java's producer does
+# not, so it takes that role in a cluster with a Kafka broker.
+WITH_KAFKA_BROKERS = {"appender 5": "java appender"}
 # A restarted broker, Kafka's too, may recognize only a producer's last batch as a duplicate. Use these clients where
 # a retry can reach the broker that was restarted instead of another replica.
 FEW_CLIENTS = ["appender 1", "writer", "copier classic"]
@@ -50,7 +53,8 @@ class Load:
 
     def __init__(self, cluster, clients=ALL_CLIENTS, replicas=()):
         self.cluster = cluster
-        self.client_names = clients
+        has_kafka_broker = any(broker.product == KAFKA for broker in cluster.brokers.values())
+        self.client_names = [WITH_KAFKA_BROKERS.get(name, name) for name in clients] if has_kafka_broker else clients
         self.replicas = replicas
         # Reader needs these two.
         self.partitions = {topic: range(count) for topic, count in TOPICS.items()}
@@ -89,7 +93,8 @@ class Load:
         self.journals.append(journal)
         program = [sys.executable, HERE / "history_clients.py", role]
         if role == "java":
-            applications.compile_java(folder, "HistoryWriter.java")
+            if not (folder / "HistoryWriter.class").exists():
+                applications.compile_java(folder, "HistoryWriter.java")
             program = applications.java_command(folder, "HistoryWriter")
         command = [*program, self.cluster.bootstrap_servers, name, journal, *arguments]
         return Child(folder / f"{name}.log", command).start()

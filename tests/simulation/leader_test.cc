@@ -182,6 +182,28 @@ TEST_F(LeaderTest, PipelinedWritesWaitTogetherAndTheirRetriesAreRecognizedAfterA
   EXPECT_EQ(cluster_.log(1, orders_).log_end_offset(), Offset{6});
 }
 
+TEST_F(LeaderTest, BatchesAfterARejectedOneGetItsErrorInsteadOfASequenceError) {
+  EXPECT_EQ(error_of(send_idempotent(0, {30'000})), ErrorCode::NONE);
+  cluster_.stop(1);
+  cluster_.start(1);
+  cluster_.wait_until_in_sync(orders_);
+  EXPECT_EQ(error_of(send_idempotent(1, {30'000})), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  cluster_.stop(3);
+  cluster_.stop(2);
+  cluster_.start(2);
+  wait_for_isr({1, 2});
+  ASSERT_EQ(cluster_.leader(orders_), 1);
+
+  EXPECT_EQ(error_of(send_idempotent(2, {30'000})), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  EXPECT_EQ(error_of(send_idempotent(3, {30'000})), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  // A producer that has given up the first batch must learn of the gap.
+  EXPECT_EQ(error_of(send_idempotent(2, {30'000})), ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
+  for (std::int32_t sequence = 1; sequence <= 3; ++sequence) {
+    EXPECT_EQ(error_of(send_idempotent(sequence, {30'000})), ErrorCode::NONE);
+  }
+  EXPECT_EQ(cluster_.consume(orders_), (Values{"first", "0", "1", "2", "3"}));
+}
+
 TEST_F(LeaderTest, AnExpansionWhoseResponseIsLateHoldsTheHighWatermark) {
   cut_off(3);
   cluster_.produce(orders_, {"second"});

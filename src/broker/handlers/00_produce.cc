@@ -28,6 +28,7 @@
 #include "broker/handlers/produce_verification.h"
 #include "broker/handlers/produce_wait.h"
 #include "broker/handlers/produced_batch.h"
+#include "broker/handlers/rejected_batches.h"
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replication/delayed_operation.h"
@@ -199,7 +200,11 @@ class ProduceCall final : public StagedProduce {
                ProduceResponse::Partition& into) {
     reset(into, asked.index);
     into.error_code = stage(topic, asked, into);
-    if (into.error_code != ErrorCode::NONE) failed_ = into.error_code;
+    if (into.error_code == ErrorCode::NONE) return;
+    failed_ = into.error_code;
+    if (const auto header = asked.records ? peek_batch_header(asked.records->bytes) : std::nullopt) {
+      broker_.scratch().rejected_batches->add(PartitionId{asked.index}, *header, into.error_code);
+    }
   }
 
   // Everything in the order in which Kafka looks at it: which error is told when several hold is part of the answer.
@@ -302,11 +307,12 @@ class ProduceCall final : public StagedProduce {
   // Puts the result of an append into partition `index` of the response. `staged` is that batch, or the one it follows.
   void take(const Staged& staged, const Partition::Appended& appended, std::size_t index) {
     ProduceResponse::Partition& into = response_.responses[staged.topic].partition_responses[index];
-    note_wait(staged, appended, index);
     if (appended.code != ErrorCode::NONE) {
-      failed_ = into.error_code = explain(*staged.partition, appended, into);
+      failed_ = into.error_code = rejection_of(staged, explain(*staged.partition, appended, into));
+      if (into.error_code == appended.code) note_wait(staged, appended, index);
       return;
     }
+    note_wait(staged, appended, index);
     into.base_offset = appended.base_offset.value;
     into.log_start_offset = appended.log_start_offset.value;
     if (appended.duplicate) {
@@ -314,6 +320,17 @@ class ProduceCall final : public StagedProduce {
     } else if (staged.gets_append_time) {
       into.log_append_time_ms = staged.validated.header.max_timestamp.value;
     }
+  }
+
+  // Returns the error to report for a batch that the log has rejected with `error`. See rejected_batches.h.
+  ErrorCode rejection_of(const Staged& staged, ErrorCode error) {
+    RejectedBatches& rejected = *broker_.scratch().rejected_batches;
+    const PartitionId partition = staged.partition->name().partition;
+    if (error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER) {
+      error = rejected.take_error_before(partition, staged.validated.header).value_or(error);
+    }
+    rejected.add(partition, staged.validated.header, error);
+    return error;
   }
 
   // A merged request gets a partition of the response only if it cannot share that of the request before it.

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/threads/spares.h"
+#include "broker/handlers/rejected_batches.h"
 
 namespace cordwood::broker {
 namespace {
@@ -17,6 +18,11 @@ std::size_t retained_bytes(const std::vector<Topic>& topics, std::string Topic::
 }
 
 }  // namespace
+
+HandlerScratch::HandlerScratch(IoPool& io_pool)
+    : produce_turns(io_pool), rejected_batches(std::make_unique<RejectedBatches>()) {}
+
+HandlerScratch::~HandlerScratch() = default;
 
 ProduceScratchLease take_produce_scratch() {
   std::unique_ptr<ProduceScratch> scratch = Spares<std::unique_ptr<ProduceScratch>>::take();

@@ -17,6 +17,8 @@
 
 namespace cordwood::broker {
 
+class RejectedBatches;
+
 struct ProduceScratch {
   struct Entry {
     std::uint32_t topic = 0;      // index into request.topic_data
@@ -54,9 +56,11 @@ using FetchRequestLease = std::unique_ptr<protocol::FetchRequest, KeepFetchReque
 FetchRequestLease take_fetch_request();
 
 struct HandlerScratch {
-  explicit HandlerScratch(IoPool& io_pool) : produce_turns(io_pool) {}
+  explicit HandlerScratch(IoPool& io_pool);
+  ~HandlerScratch();
 
   ProduceTurns produce_turns;
+  std::unique_ptr<RejectedBatches> rejected_batches;
   RemoteTopicCreator topic_creator;  // only for a cluster member
   groups::streams::InternalTopicCreator streams_topic_creator;
   RequestWorker worker;

@@ -16,11 +16,12 @@ import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * The writer of history_clients.py with Kafka's Java client: HistoryWriter ADDRESSES NAME JOURNAL.
+ * Two roles of history_clients.py with Kafka's Java client: HistoryWriter ADDRESSES NAME JOURNAL writer|appender.
  * Unlike librdkafka, this client uses version 2 of the transaction protocol (KIP-890).
  */
 public class HistoryWriter {
   private static final Map<String, Integer> PARTITIONS = Map.of("events", 4, "latest", 2);
+  private static final int PLAIN_PARTITIONS = 3;
   private static final Random random = new Random();
   private static FileOutputStream journal;
   private static volatile boolean stopping;
@@ -33,7 +34,8 @@ public class HistoryWriter {
       Runtime.getRuntime().halt(finished.join());
     }));
     try {
-      run(args[0], args[1]);
+      if (args[3].equals("appender")) append(args[0], args[1]);
+      else write(args[0], args[1]);
       finished.complete(0);
     } catch (RuntimeException | InterruptedException error) {
       error.printStackTrace();
@@ -43,7 +45,34 @@ public class HistoryWriter {
     System.exit(finished.join());
   }
 
-  private static void run(String addresses, String id) throws InterruptedException {
+  /** Has up to five requests in flight, and retries each until it is acknowledged. */
+  private static void append(String addresses, String id) throws InterruptedException {
+    Map<String, Object> settings = Map.of(
+        "bootstrap.servers", addresses, "request.timeout.ms", 4000, "delivery.timeout.ms", Integer.MAX_VALUE,
+        "max.block.ms", Integer.MAX_VALUE, "metadata.max.age.ms", 1000, "linger.ms", 0, "retry.backoff.ms", 20,
+        "retry.backoff.max.ms", 200, "reconnect.backoff.max.ms", 200);
+    try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+      while (!stopping) {
+        for (int count = 1 + random.nextInt(8); count > 0; count--) {
+          String name = id + "-" + UUID.randomUUID();
+          var record = new ProducerRecord<>("plain", random.nextInt(PLAIN_PARTITIONS), "key", name);
+          note("[\"begin\", \"%s\", [%s]]", name, json(record));
+          note("[\"outcome\", \"%s\", \"unknown\"]", name);
+          producer.send(record, (metadata, error) -> {
+            if (error != null) {
+              note("[\"error\", \"java: %s\"]", error.getClass().getSimpleName());
+              return;
+            }
+            if (metadata.hasOffset()) note("[\"acknowledged\", \"%s\", %d]", name, metadata.offset());
+            note("[\"outcome\", \"%s\", \"committed\"]", name);
+          });
+        }
+        Thread.sleep(random.nextBoolean() ? 1 : 100);
+      }
+    }
+  }
+
+  private static void write(String addresses, String id) throws InterruptedException {
     Map<String, Object> settings = Map.of(
         "bootstrap.servers", addresses, "transactional.id", id, "transaction.timeout.ms", 10000,
         "request.timeout.ms", 4000, "delivery.timeout.ms", 10000, "metadata.max.age.ms", 1000, "linger.ms", 0,
