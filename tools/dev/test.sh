@@ -84,7 +84,12 @@ test_long_part() {
     asan-*) prepare_dev_tree; need_clang; want_browser; build_preset asan+ubsan cordwood drivers; run_part "$1" asan+ubsan 1 ;;
     release | soak) prepare_release_tree; run_part "$1" release 0 ;;
     # Most of the simulated code is not optimized in build/dev.
-    simulation) prepare_release_tree; build_test_programs "$1" release; run_part "$1" release 0 ;;
+    simulation)
+      need_release_build; need_unit_tests
+      configure release CORDWOOD_TESTS=ON
+      build_test_programs "$1" release
+      run_part "$1" release 0
+      ;;
     packages) verb_package; test_packages ;;
     pgo) prepare_release_tree; build_pgo; configure pgo CORDWOOD_TESTS=ON; run_part "$1" pgo ;;
     *)
