@@ -15,7 +15,7 @@ ONE_FILE_PER_API = "broker/handlers"
 LAYERS = [
     [
         {"storage/index", "storage/segment", "storage/producer", "storage/recovery"},
-        {"storage/log"},
+        {"storage/log", "storage/health"},
         {"storage/cleaner", "storage/check"},
         {"storage/manager"},
     ],

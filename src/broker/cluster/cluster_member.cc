@@ -5,11 +5,13 @@
 #include <utility>
 
 #include "broker/configs/cluster_settings.h"
+#include "broker/configs/topic_configs.h"
 #include "broker/metadata/observer/metadata_observer.h"
 #include "broker/metadata/observer/remote_controller_channel.h"
 #include "broker/replication/follower/replica_fetchers.h"
 #include "broker/replication/leader/isr_manager.h"
 #include "broker/replication/leader/replication_quotas.h"
+#include "broker/replication/repair/replica_healer.h"
 #include "broker/security/security.h"
 #include "broker/security/tls/listener_tls.h"
 #include "protocol/messages/allocate_producer_ids.h"
@@ -74,6 +76,7 @@ Result<void> ClusterMember::start(Broker::StartOptions options) {
   options_ = std::move(options);
   isr_manager_ = std::make_unique<IsrManager>(broker());
   fetchers_ = TRY(ReplicaFetchers::start(broker()));
+  create_healer();
   session_ = std::make_unique<ControllerSession>(
       broker(), *directories_, incarnation_,
       ControllerSession::Callbacks{.applied_offset = [this] { return observer_->applied_offset(); },
@@ -87,6 +90,36 @@ Result<void> ClusterMember::start(Broker::StartOptions options) {
     if (!has_failed_) session_->start();
   });
   return {};
+}
+
+void ClusterMember::create_healer() {
+  const Config& config = broker().config();
+  RepairContext context{config, broker().environment(), broker().logs(), network_,
+                        [this] { return observer_->image(); },
+                        [&config](const metadata::Image& image, const std::string& topic) {
+                          return configs::make_log_config(config, image, image.config({metadata::ResourceType::topic, topic}));
+                        }};
+  ReplicaHealer::Hooks hooks;
+  hooks.post = [this](std::function<void(const metadata::Image&)> task) {
+    observer_->run_between_changes([this, task = std::move(task)](const metadata::Image& image) {
+      if (!has_failed_ && !is_stopping_) task(image);
+    });
+  };
+  hooks.on_changed = [this](const TopicPartition& partition, const metadata::Image& image) {
+    offer_log_to_coordinators(partition, image);
+    // Thousands of replicas may change at once, and the report costs as much as they are many.
+    if (std::exchange(is_replication_update_due_, true)) return;
+    observer_->run_between_changes([this](const metadata::Image&) {
+      is_replication_update_due_ = false;
+      if (!has_failed_ && !is_stopping_) update_replication(observer_->image());
+    });
+  };
+  hooks.report_again = [this](Uuid topic_id, PartitionId partition) {
+    control_loop_->post([this, topic_id, partition] { assigner_.repeat(topic_id, partition); });
+  };
+  healer_ = std::make_unique<ReplicaHealer>(std::move(context), broker().partitions(), metadata_thread_, std::move(hooks),
+                                            directories_->clean_shutdown_epoch() >= 0);
+  broker().partitions().set_healer(healer_.get());
 }
 
 void ClusterMember::on_registered(std::int64_t broker_epoch) {
@@ -141,6 +174,11 @@ Result<void> ClusterMember::recover(const std::shared_ptr<const metadata::Image>
   storage::LogManager::LoadCallbacks callbacks = load_callbacks(image, options_);
   callbacks.stop_requested = [this] { return is_stopping_.load(); };
   callbacks.loaded_late = [this](const TopicPartition& partition) { log_loaded_late(partition); };
+  callbacks.replicated_epoch = [image](const TopicPartition& partition) -> std::optional<LeaderEpoch> {
+    const metadata::PartitionState* state = image->partition(partition);
+    if (state == nullptr || state->replicas.size() == 1) return std::nullopt;
+    return LeaderEpoch{state->leader_epoch};
+  };
   disk_state_ = DiskState::loading;
   TRY(broker().logs().load(std::move(callbacks)));
   disk_state_ = DiskState::loaded;
@@ -169,9 +207,9 @@ void ClusterMember::log_loaded_late(const TopicPartition& partition) {
   observer_->run_between_changes([this, partition](const metadata::Image& image) {
     if (has_failed_) return;
     broker().partitions().log_loaded(partition, image);
-    isr_manager_->on_image(observer_->image());
     offer_log_to_coordinators(partition, image);
     notice_failed_directories();
+    update_replication(observer_->image());
     control_loop_->post([this, partition] { assigner_.check(partition); });
     unfence_when_recovered();
   });
@@ -223,6 +261,7 @@ void ClusterMember::hand_over(std::function<void()> done) {
 void ClusterMember::stop() {
   if (is_stopping_.exchange(true)) return;
   metadata_thread_.stop();
+  if (healer_) healer_->stop();
   if (fetchers_) fetchers_->stop();
   if (isr_manager_) isr_manager_->stop();
   if (control_loop_) control_loop_->stop();

@@ -48,12 +48,18 @@ std::optional<ReplicaHealth> parse_replica_health(std::string_view text) {
 }  // namespace
 
 void ReplicaHealth::add(const ReplicaHealth& other) {
-  if (is_intact()) cause = other.cause;
+  if (is_intact() || cause.empty()) cause = other.cause;
   suspect_offsets.insert(other.suspect_offsets.begin(), other.suspect_offsets.end());
   is_stale = is_stale || other.is_stale;
   is_short = is_short || other.is_short;
   committed_end = std::max(committed_end, other.committed_end);
   sparse_below = std::max(sparse_below, other.sparse_below);
+}
+
+void ReplicaHealth::clear_short() {
+  is_short = false;
+  committed_end = Offset{0};
+  if (is_intact()) cause.clear();
 }
 
 Result<ReplicaHealth> read_replica_health(io::FileSystem& fs, const io::Path& partition_directory) {

@@ -37,6 +37,7 @@ struct ReplicaHealth {
   bool is_intact() const { return !needs_repair() && !is_short; }
   // Adds the faults of `other`.
   void add(const ReplicaHealth& other);
+  void clear_short();
   bool operator==(const ReplicaHealth&) const = default;
 };
 

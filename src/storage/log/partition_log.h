@@ -36,6 +36,8 @@
 namespace cordwood::storage {
 
 class Headroom;
+class LoadGuard;
+class LogIntegrity;
 class LookupTrace;
 class OpenFiles;
 class Segment;
@@ -87,6 +89,7 @@ struct OpenOptions {
   // If set, recovery renames an outdated producer snapshot to *.deleted and passes the new path here, instead of
   // deleting it. Freeing a file's blocks can take longer than the rest of a small recovery. Called during open() only.
   const std::function<void(const io::Path&)>* delete_later = nullptr;
+  LoadGuard* guard = nullptr;  // for a partition with other replicas; during open() only
 };
 
 // What recovery did to one log, for the log line, `explain` and the tests.
@@ -327,6 +330,7 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   std::optional<Offset> first_segment_base() const;  // absent once the log was closed abruptly
   std::vector<ProducerEntry> active_producers() const;
   const RecoveryReport& recovery() const;
+  LogIntegrity& integrity() const;  // internal
 
   // Called after the log end or the recovery point moved because of a roll: LogManager flushes in the background.
   void on_roll(std::function<void(Offset new_base)> callback);
@@ -336,6 +340,8 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // Called once when a look-up met an index that does not fit its batches: LogManager calls repair_indexes() in the background.
   // Look-ups are right meanwhile, and slower. An append calls it with the log's lock held, so it must not call the log.
   void on_index_damage(std::function<void()> callback);
+  // Has the indexes of one of its segments compared with the batches, as if a lookup had met a wrong entry.
+  void suspect_indexes(const Segment& segment);
   // Makes the indexes of every such segment anew. Errors: io, no_space: nothing has changed for that one.
   Result<void> repair_indexes();
   // The same for all segments, whatever their indexes hold; appends wait while those of the active one are made. Answers how many

@@ -25,6 +25,8 @@
 namespace cordwood::storage {
 
 class GroupCommit;
+class HeldLogs;
+class LogScrubber;
 
 struct LogManagerOptions {
   std::vector<io::Path> log_dirs;
@@ -46,6 +48,7 @@ struct LogManagerOptions {
   // If true, open() creates and locks nothing. It gives each directory without an id a new one, in memory only, and
   // take_directories() must precede every change.
   bool defers_directories = false;
+  ByteCount scrub_bytes_per_second{0};  // cordwood.scrub.bytes.per.second; 0 turns the scrubber off
 };
 
 struct LogDirectory {
@@ -99,6 +102,9 @@ class LogManager {
     std::function<bool(const TopicPartition&)> is_urgent = nullptr;
     // The broker's log.segment.delete.delay.ms. It applies to deleted partitions whose topic settings are unknown.
     DurationMs default_delete_delay = LogConfig().file_delete_delay_ms;
+    // Only for a cluster member. Returns the partition's leader epoch if it has other replicas. The load of such a log
+    // removes no readable batch, and holds the log for repair instead (held_logs.h).
+    std::function<std::optional<LeaderEpoch>(const TopicPartition&)> replicated_epoch = nullptr;
   };
   // Opens the logs of all directories; deletes .kafka_cleanshutdown first. Returns when all are open or, with `grace`
   // over, when those are that need no recovery: the others follow, each as soon as it is ready.
@@ -121,6 +127,7 @@ class LogManager {
   struct LostLog {
     io::Path log_directory;
     Offset end_offset;
+    Offset high_watermark{0};
   };
   // Returns it once, to the caller that creates an empty log in its place.
   std::optional<LostLog> take_lost_log(const TopicPartition& partition);
@@ -174,6 +181,9 @@ class LogManager {
   // The cleaner cleans on executors of its own from now on. Nothing happens where log.cleaner.enable is off.
   void start_cleaner(LogCleaner::ExecutorFactory factory);
   LogCleaner& cleaner();
+  // These two are internal.
+  HeldLogs& held_logs();
+  const LogScrubber& scrubber() const;
   Result<void> write_checkpoints();  // recovery points, log starts and high watermarks, of every directory
   // Stops background work, closes every log cleanly, writes checkpoints, then .kafka_cleanshutdown. Idempotent.
   // A full disk gets a warning instead of the mark; it is an error only where a log start could not be saved.

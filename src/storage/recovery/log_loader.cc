@@ -10,8 +10,10 @@
 #include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
 #include "storage/full_disk.h"
+#include "storage/health/load_guard.h"
 #include "storage/index/index_builder.h"
 #include "storage/recovery/orphaned_aborts.h"
+#include "storage/segment/readable_batches.h"
 #include "storage/segment/resuming_scan.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -83,6 +85,7 @@ class Loader {
  private:
   Result<LoadedLog> load() {
     std::vector<io::DirectoryEntry> entries = TRY(list_or_create());
+    const std::vector<io::DirectoryEntry> found = options_.guard != nullptr ? entries : decltype(entries)();
     if (TRY(clean_up_unfinished(fs_, directory_, entries, report_))) entries = TRY(fs_.list(directory_));
     const Inventory inventory = take_inventory(entries);
     for (const std::string& name : inventory.odd) {
@@ -100,9 +103,17 @@ class Loader {
     log.directory_is_new = directory_is_new_;
     if (inventory.partition_metadata) log.topic_id = TRY(topic_id());
 
+    if (options_.guard != nullptr) {
+      const std::optional<EpochEntry> first = log.epochs.earliest();
+      TRY(options_.guard->check_files(found, options_.log_start_checkpoint,
+                                      first ? std::optional(first->start_offset) : std::nullopt));
+    }
     TRY(open_segments(log, inventory));
-    report_.unflushed_gap = clean() ? find_remembered_gap(log) : find_lost_first_segment(log);
-    if (!clean()) TRY(recover_unflushed(log));
+    if (!clean()) {
+      report_.unflushed_gap = find_lost_first_segment(log);
+      if (report_.unflushed_gap) TRY(check_gap(*report_.unflushed_gap, log.segments.front()->base_offset()));
+      TRY(recover_unflushed(log));
+    }
     TRY(find_log_end(log));
     // A log without a record has no epoch to lose.
     if (epochs_lost_ && options_.log_start_checkpoint < log.log_end) TRY(restore_epochs(log, inventory.epochs));
@@ -128,7 +139,8 @@ class Loader {
 
   // `later` are the segments that go when this one is cut.
   Result<ByteCount> recover(LoadedLog& log, Segment& segment, std::span<const std::shared_ptr<Segment>> later) {
-    RecoveryContext context{environment_, options_, log.snapshots, log.epochs, report_, [&](const FoundCut& cut) {
+    RecoveryContext context{environment_, options_, log.snapshots, log.epochs, report_, [&](const FoundCut& cut) -> Result<void> {
+                              if (options_.guard != nullptr) TRY(guard_cut(log, cut, later));
                               return keep_what_a_cut_takes(environment_, directory_, report_, cut, later);
                             }};
     context.unsaved_producers = &unsaved_producers_;
@@ -136,6 +148,53 @@ class Loader {
     Result<ByteCount> cut = recover_segment(context, segment, log.segments);
     if (context.overflowed) overflowed_ = segment.base_offset();
     return cut;
+  }
+
+  // A torn tail is cut as on a single node. It may have been a committed batch, so the replica is short then.
+  Result<void> guard_cut(const LoadedLog& log, const FoundCut& cut, std::span<const std::shared_ptr<Segment>> later) {
+    const std::shared_ptr<io::File> file = TRY(cut.segment.file());
+    const bool is_last = later.empty() && !log.segments.empty() && log.segments.back().get() == &cut.segment;
+    std::string cause = fmt::format("{} is corrupt at offset {}, byte {}: {}",
+                                    segment_file_name(cut.segment.base_offset(), kLogSuffix), cut.next_offset, cut.at,
+                                    cut.reason);
+    if (!is_last || !TRY(find_readable(*file, cut.at, cut.end, cut.segment.base_offset(), Survey::first_batch_only)).empty()) {
+      return options_.guard->suspect(cut.segment.base_offset(), std::move(cause));
+    }
+    return options_.guard->note_short(options_.high_watermark_checkpoint, std::move(cause));
+  }
+
+  Result<void> check_gap(Offset from, Offset to) {
+    return options_.guard != nullptr ? options_.guard->check_gap(from, to) : Result<void>();
+  }
+
+  // Compares the end of a replica's log with what the checkpoints and the epoch file say about it.
+  Result<void> guard_end(const LoadedLog& log, const std::optional<Segment::End>& end) {
+    LoadGuard& guard = *options_.guard;
+    const Offset log_end = end ? end->next_offset : options_.log_start_checkpoint;
+    const Offset flushed_end = options_.recovery_point_checkpoint;
+    if (end && clean()) {
+      const Segment& last = *log.segments.back();
+      const auto suspect = [&](std::string_view what) {
+        return guard.suspect(last.base_offset(), fmt::format("{} {}", segment_file_name(last.base_offset(), kLogSuffix), what));
+      };
+      if (const std::optional<EpochEntry> latest = log.epochs.latest()) guard.limit_epoch(latest->epoch);
+      if (end->valid_end < FilePosition{last.size().value}) return suspect("does not end with a whole batch");
+      if (end->last && end->last->leader_epoch > guard.max_epoch()) return suspect("ends with an impossible leader epoch");
+      // A missing checkpoint reads as 0. A lower one is that of a gap which an earlier release has noted.
+      if (flushed_end > Offset{0} && log_end > flushed_end) {
+        TRY(guard.note_suspect(flushed_end));
+        return suspect(fmt::format("ends at offset {}, but was closed at offset {}", log_end, flushed_end));
+      }
+      if (log_end != flushed_end && flushed_end > Offset{0} && end->last) {
+        TRY(guard.note_short(options_.high_watermark_checkpoint,
+                             fmt::format("the log was closed at offset {}, but ends at {}", flushed_end, log_end)));
+        return suspect("has lost its end");
+      }
+    }
+    const Offset known_end = std::max({flushed_end, options_.high_watermark_checkpoint, options_.log_start_checkpoint});
+    if (log_end >= known_end) return {};
+    return guard.note_short(options_.high_watermark_checkpoint,
+                            fmt::format("the log had records up to offset {}, but ends at {}", known_end, log_end));
   }
 
   // The snapshot at the log end needs no fsync yet. Until a flush or a clean shutdown has synced it, every start
@@ -306,18 +365,6 @@ class Loader {
     return known_end;
   }
 
-  // A clean shutdown checkpoints the log end as the recovery point, unless an earlier recovery has found a gap that is
-  // still open. A missing checkpoint reads as 0, so there only an empty segment that was not compacted counts.
-  std::optional<Offset> find_remembered_gap(const LoadedLog& log) const {
-    const Offset point = options_.recovery_point_checkpoint;
-    const std::size_t index = floor_segment(log.segments, point);
-    if (index + 1 >= log.segments.size()) return std::nullopt;
-    const Segment& segment = *log.segments[index];
-    if (point == Offset{0} && (!segment.empty() || options_.config.cleanup_compact)) return std::nullopt;
-    const Result<Segment::End> end = segment.find_end();
-    return end && end->next_offset == point ? std::optional(point) : std::nullopt;
-  }
-
   Result<void> recover_unflushed(LoadedLog& log) {
     std::size_t first = floor_segment(log.segments, options_.recovery_point_checkpoint);
     if (first == log.segments.size()) first = 0;
@@ -329,10 +376,13 @@ class Loader {
       const ByteCount size = log.segments[i]->size();
       const ByteCount cut = TRY(recover(log, *log.segments[i], std::span(log.segments).subspan(i + 1)));
       if (options_.watch != nullptr) options_.watch->checked(size);
-      if (cut == ByteCount{0} && i + 1 < log.segments.size() && !report_.unflushed_gap) {
+      if (cut == ByteCount{0} && i + 1 < log.segments.size()) {
         const Offset end = TRY(log.segments[i]->find_end()).next_offset;
         const Offset next_base = log.segments[i + 1]->base_offset();
-        if (end >= options_.recovery_point_checkpoint && end < next_base) report_.unflushed_gap = end;
+        if (end >= options_.recovery_point_checkpoint && end < next_base) {
+          TRY(check_gap(end, next_base));
+          if (!report_.unflushed_gap) report_.unflushed_gap = end;
+        }
       }
       if (cut == ByteCount{0}) continue;
       if (i + 1 < log.segments.size()) {
@@ -347,13 +397,14 @@ class Loader {
   Result<void> find_log_end(LoadedLog& log) {
     std::optional<Segment::End> end;
     const Offset known_end = std::max(options_.recovery_point_checkpoint, options_.high_watermark_checkpoint);
-    if (log.segments.empty() && known_end > options_.log_start_checkpoint) {
+    if (log.segments.empty() && known_end > options_.log_start_checkpoint && options_.guard == nullptr) {
       environment_.logger->warn("{} had records up to offset {} according to the checkpoints, but has no segments. It "
                                 "starts again empty at offset {}. If you have a copy, stop the broker and put it back",
                                 directory_, known_end, options_.log_start_checkpoint);
     }
-    if (!log.segments.empty()) {
-      end = TRY(log.segments.back()->find_end());
+    if (!log.segments.empty()) end = TRY(log.segments.back()->find_end());
+    if (options_.guard != nullptr) TRY(guard_end(log, end));
+    if (end) {
       const bool starts_wrong = end->valid_end == FilePosition{0} && !log.segments.back()->empty();
       if (starts_wrong || end->next_offset < log.segments.back()->base_offset()) {
         // Torn from its first byte on, or batches of another segment: no other segment could start here, and nothing could

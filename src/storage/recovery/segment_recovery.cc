@@ -4,6 +4,7 @@
 
 #include "record/walk.h"
 #include "storage/directory_files.h"
+#include "storage/health/load_guard.h"
 #include "storage/segment/forward_reader.h"
 #include "storage/recovery/log_loader.h"
 #include "storage/segment/segment_file_name.h"
@@ -52,6 +53,10 @@ class SegmentRecovery {
       : context_(context), segment_(segment), state_(context.options.producer.expiration_ms) {}
 
   Result<ByteCount> run(const SegmentList& segments) {
+    if (const LoadGuard* guard = context_.options.guard) {
+      const bool is_last = !segments.empty() && segments.back().get() == &segment_;
+      verifier_.emplace(guard->rules(is_last), segment_.base_offset(), Offset{INT64_MAX});
+    }
     context_.snapshots.start_over();
     spare_newest_snapshot();
     TRY(resume_unsaved_producers(segments));
@@ -171,6 +176,9 @@ class SegmentRecovery {
   // Checks one entry and takes it into indexes, epochs and producer state. Nothing is noted of an entry that is refused.
   Result<void> take(BytesView bytes, FilePosition position) {
     const record::EntryInfo entry = TRY(record::check_entry(bytes));
+    if (verifier_) {
+      if (const auto fault = verifier_->check_header(to_batch_info(entry, position))) return Error{Errc::corrupt, fault->cause};
+    }
     // The offset lies outside of the checksum.
     const std::int64_t relative = (entry.last_offset - segment_.base_offset()).value;
     if (relative > INT32_MAX && TRY(overflows(entry, position))) {
@@ -212,6 +220,7 @@ class SegmentRecovery {
   ProducerState state_;
   Offset next_offset_ = segment_.base_offset();
   std::optional<Offset> spared_snapshot_;
+  std::optional<BatchVerifier> verifier_;  // only with a guard
 };
 
 }  // namespace
