@@ -78,8 +78,12 @@ class DiskFaultTest : public testing::Test {
     cluster_.wait_for_metadata();
   }
   protocol::ErrorCode accept_loss(int node) {
-    const protocol::AlterReplicaLogDirsRequest request{.dirs = {{std::string(kAcceptLossPath), {{orders_.topic, {0}}}}}};
-    return cluster_.call<protocol::AlterReplicaLogDirsResponse>(node, request)->results.at(0).partitions.at(0).error_code;
+    const protocol::AlterReplicaLogDirsRequest request{
+        .dirs = {{std::string(kAcceptLossPath), {{orders_.topic, {0}}}}}};
+    return cluster_.call<protocol::AlterReplicaLogDirsResponse>(node, request)
+        ->results.at(0)
+        .partitions.at(0)
+        .error_code;
   }
 
   RepairStatus repairs(int node) { return cluster_.broker(node).partitions().healer()->status(); }
@@ -89,7 +93,8 @@ class DiskFaultTest : public testing::Test {
     Values values;
     for (int attempt = 0; attempt < 600; ++attempt) {
       const int leader = cluster_.leader(orders_);
-      const auto fetched = leader == kNoLeader ? std::nullopt : std::optional(cluster_.fetch(leader, orders_, from, isolation));
+      const auto fetched =
+          leader == kNoLeader ? std::nullopt : std::optional(cluster_.fetch(leader, orders_, from, isolation));
       if (!fetched || fetched->error != protocol::ErrorCode::NONE) {
         cluster_.run_for({100});
         continue;

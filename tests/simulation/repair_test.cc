@@ -304,7 +304,8 @@ class ProducerRepairTest : public DiskFaultTest {
     options.producer_epoch = 0;
     options.base_sequence = sequence;
     const ByteVector batch = make_batch({value}, cluster_.scheduler().now(), options);
-    return cluster_.call<protocol::ProduceResponse>(cluster_.leader(orders_), produce_request(orders_, batch), kProduceVersion)
+    return cluster_
+        .call<protocol::ProduceResponse>(cluster_.leader(orders_), produce_request(orders_, batch), kProduceVersion)
         ->responses.at(0)
         .partition_responses.at(0);
   }

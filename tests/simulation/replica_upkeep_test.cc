@@ -17,7 +17,8 @@ const ClusterOptions kBusyUpkeep{.settings = {{"log.initial.task.delay.ms", "0"}
 
 class CompactedRepairTest : public DiskFaultTest {
  protected:
-  CompactedRepairTest() : DiskFaultTest({{"cleanup.policy", "compact"}, {"delete.retention.ms", "5000"}}, kBusyUpkeep) {}
+  CompactedRepairTest()
+      : DiskFaultTest({{"cleanup.policy", "compact"}, {"delete.retention.ms", "5000"}}, kBusyUpkeep) {}
   void SetUp() override {}
 
   void put(const std::string& key, const std::optional<std::string>& value) {
@@ -95,7 +96,9 @@ class DeletionTest : public DiskFaultTest {
 
   protocol::DeleteRecordsResponse::Partition delete_records(std::int64_t offset) {
     const protocol::DeleteRecordsRequest request{.topics = {{orders_.topic, {{0, offset}}}}, .timeout_ms = 10'000};
-    return cluster_.call<protocol::DeleteRecordsResponse>(cluster_.leader(orders_), request)->topics.at(0).partitions.at(0);
+    return cluster_.call<protocol::DeleteRecordsResponse>(cluster_.leader(orders_), request)
+        ->topics.at(0)
+        .partitions.at(0);
   }
   void set_full(int node, bool is_full) {
     disk(node).set_space({.total = {100 * GiB}, .available = {is_full ? MiB : 50 * GiB}});
@@ -107,7 +110,8 @@ TEST_F(DeletionTest, AFollowerSavesTheLogStartBeforeTheDeletionIsAcknowledged) {
   ASSERT_EQ(delete_records(17).error_code, ErrorCode::NONE);
   for (const int node : {1, 2, 3}) cluster_.machine(node).crash(Crash::process);
   for (const int node : {2, 3}) {
-    EXPECT_EQ(storage::read_offset_checkpoint(disk(node), "/data/log-start-offset-checkpoint").value().at(orders_), Offset{17});
+    EXPECT_EQ(storage::read_offset_checkpoint(disk(node), "/data/log-start-offset-checkpoint").value().at(orders_),
+              Offset{17});
   }
 }
 

@@ -94,10 +94,14 @@ Result<void> ClusterMember::start(Broker::StartOptions options) {
 
 void ClusterMember::create_healer() {
   const Config& config = broker().config();
-  RepairContext context{config, broker().environment(), broker().logs(), network_,
+  RepairContext context{config,
+                        broker().environment(),
+                        broker().logs(),
+                        network_,
                         [this] { return observer_->image(); },
                         [&config](const metadata::Image& image, const std::string& topic) {
-                          return configs::make_log_config(config, image, image.config({metadata::ResourceType::topic, topic}));
+                          return configs::make_log_config(config, image,
+                                                          image.config({metadata::ResourceType::topic, topic}));
                         }};
   ReplicaHealer::Hooks hooks;
   hooks.post = [this](std::function<void(const metadata::Image&)> task) {
@@ -117,8 +121,8 @@ void ClusterMember::create_healer() {
   hooks.report_again = [this](Uuid topic_id, PartitionId partition) {
     control_loop_->post([this, topic_id, partition] { assigner_.repeat(topic_id, partition); });
   };
-  healer_ = std::make_unique<ReplicaHealer>(std::move(context), broker().partitions(), metadata_thread_, std::move(hooks),
-                                            directories_->clean_shutdown_epoch() >= 0);
+  healer_ = std::make_unique<ReplicaHealer>(std::move(context), broker().partitions(), metadata_thread_,
+                                            std::move(hooks), directories_->clean_shutdown_epoch() >= 0);
   broker().partitions().set_healer(healer_.get());
 }
 

@@ -77,19 +77,26 @@ bool fetch_from_held_replica(Broker& broker, Exchange& exchange, const protocol:
   if (topic.partitions.size() != 1) return false;
   const protocol::FetchRequest::Partition asked = topic.partitions.front();
   const auto known = broker.image()->topic(topic.topic_id);
-  const HeldReplica found = find_held_replica(broker, exchange, {known ? known->name : topic.topic, PartitionId{asked.partition}},
-                                              Operation::read, asked.current_leader_epoch);
+  const HeldReplica found =
+      find_held_replica(broker, exchange, {known ? known->name : topic.topic, PartitionId{asked.partition}},
+                        Operation::read, asked.current_leader_epoch);
   if (!found.log) return false;
-  respond_from_pool(broker, exchange, found, [asked, name = topic.topic, id = topic.topic_id](Exchange& waiting, const HeldReplica& held) {
-    protocol::FetchResponse response;
-    auto& into = response.responses.emplace_back(protocol::FetchResponse::Topic{name, id}).partitions.emplace_back();
-    into = {.partition_index = asked.partition, .error_code = held.error, .high_watermark = -1, .records = protocol::Records()};
-    ByteVector batches;
-    if (held.error == ErrorCode::NONE && !read_held_log(*held.log, Offset{asked.fetch_offset}, batches, into)) {
-      into.error_code = ErrorCode::KAFKA_STORAGE_ERROR;
-    }
-    waiting.answer(response);
-  });
+  respond_from_pool(
+      broker, exchange, found,
+      [asked, name = topic.topic, id = topic.topic_id](Exchange& waiting, const HeldReplica& held) {
+        protocol::FetchResponse response;
+        auto& into =
+            response.responses.emplace_back(protocol::FetchResponse::Topic{name, id}).partitions.emplace_back();
+        into = {.partition_index = asked.partition,
+                .error_code = held.error,
+                .high_watermark = -1,
+                .records = protocol::Records()};
+        ByteVector batches;
+        if (held.error == ErrorCode::NONE && !read_held_log(*held.log, Offset{asked.fetch_offset}, batches, into)) {
+          into.error_code = ErrorCode::KAFKA_STORAGE_ERROR;
+        }
+        waiting.answer(response);
+      });
   return true;
 }
 

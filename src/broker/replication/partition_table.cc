@@ -83,7 +83,8 @@ void PartitionTable::follow(const metadata::Image& before, const std::shared_ptr
         // add() has already reported a log that was missing under the previous image for the same reason.
         const TopicPartition name{topic->name, partition_id};
         const bool was_ours = is_known && holds_replica(old->second, this_node_);
-        if (was_ours && !logs_.is_loading(name) && !is_held(name) && !logs_.find(name) && !failed_creations_.contains(name)) {
+        if (was_ours && !logs_.is_loading(name) && !is_held(name) && !logs_.find(name) &&
+            !failed_creations_.contains(name)) {
           const std::optional<std::string> why = why_no_log(state);
           if (why && why == why_no_log(old->second)) continue;
         }

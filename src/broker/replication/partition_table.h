@@ -1,6 +1,7 @@
 // broker/replication/partition_table.h — every partition this broker holds; follows the Image.
 //
-// Threads: lookups are safe for all and do not contend with each other; apply_image() comes from the controller's thread.
+// Threads: lookups are safe for all and do not contend with each other; apply_image() comes from the controller's
+// thread.
 #pragma once
 
 #include <atomic>
@@ -35,13 +36,14 @@ class PartitionTable {
   PartitionTable(NodeId this_node, storage::LogManager& logs, ConfigOf config_of, Logger& logger);
   // A cluster member replaces a lost log by an empty one if the partition has other replicas.
   enum class Deployment : std::uint8_t { single_node, cluster_member };
-  PartitionTable(NodeId this_node, storage::LogManager& logs, ConfigOf config_of, Logger& logger, Deployment deployment);
+  PartitionTable(NodeId this_node, storage::LogManager& logs, ConfigOf config_of, Logger& logger,
+                 Deployment deployment);
 
-  // The image of the start. What it knows has a log already: where none is found, and a log directory is missing, none is made
-  // in its place, and the partition is not served.
+  // The image of the start. What it knows has a log already: where none is found, and a log directory is missing, none
+  // is made in its place, and the partition is not served.
   void begin_with(const std::shared_ptr<const metadata::Image>& image);
-  // Makes logs for new partitions, applies leadership, updates configs, deletes logs of removed topics. A partition whose
-  // log is still loading comes into the table with log_loaded().
+  // Makes logs for new partitions, applies leadership, updates configs, deletes logs of removed topics. A partition
+  // whose log is still loading comes into the table with log_loaded().
   void apply_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after);
   // The log of the partition has been opened, or never will be, or its creation is due to be tried again.
   void log_loaded(const TopicPartition& partition, const metadata::Image& image);

@@ -1,4 +1,5 @@
-// Verifies consecutive batches of a segment: their checksums, and the offsets and leader epochs that no checksum covers.
+// Verifies consecutive batches of a segment: their checksums, and the offsets and leader epochs that no checksum
+// covers.
 //
 // Reads and the scrubber use it to notice a fault. segment_survey.h then finds its extent, and rejects whatever this
 // class rejects. Thread safety: one thread.

@@ -18,7 +18,8 @@ bool needs_verification(const ReadOptions& options, const ReadResult& result, Of
 
 Result<std::optional<BatchFault>> verify_read(const ReadOptions& options, const LogRead& read, SequenceRules rules) {
   const FileRange& range = read.result.range;
-  if (range.size == ByteCount{0}) return BatchVerifier(rules, options.from, visible_end_of(options, read.result)).finish();
+  if (range.size == ByteCount{0})
+    return BatchVerifier(rules, options.from, visible_end_of(options, read.result)).finish();
 
   const SegmentList& segments = *read.search.list;
   const Segment& segment = *segments[read.segment_index];

@@ -68,7 +68,8 @@ Result<void> HeldLog::prepare() {
   surveys_.clear();
   TRY(finish_splice(fs_, directory_));
   RecoveryReport report;
-  TRY(clean_up_unfinished(fs_, directory_, TRY(fs_.list(directory_)), report));
+  const std::vector<io::DirectoryEntry> found = TRY(fs_.list(directory_));
+  TRY(clean_up_unfinished(fs_, directory_, found, report));
   std::set<Offset> segments;
   for (const io::DirectoryEntry& entry : TRY(fs_.list(directory_))) {
     const SegmentFileName name = parse_segment_file_name(entry.name);
@@ -122,8 +123,9 @@ Result<const SegmentSurvey*> HeldLog::survey(Offset base) {
   const std::optional<Offset> next_base = following == segments_->end() ? std::nullopt : std::optional(*following);
   const Offset cleanable_end = config_.cleanup_compact ? *segments_->rbegin() : Offset{0};
   const OpenSegment segment = TRY(open_segment(base));
-  SegmentSurvey found = TRY(survey_segment(*segment.file, segment.size, base, next_base,
-                                           {std::max(state.sparse_below, cleanable_end), std::min(max_epoch_, own_max_epoch_)}));
+  SegmentSurvey found =
+      TRY(survey_segment(*segment.file, segment.size, base, next_base,
+                         {std::max(state.sparse_below, cleanable_end), std::min(max_epoch_, own_max_epoch_)}));
   if (next_base) {
     const FilePosition end{segment.size.value};
     const bool ends_with_hole = !found.holes.empty() && found.holes.back().from == found.end_offset;
@@ -233,7 +235,8 @@ Result<HeldLog::Read> HeldLog::read(Offset from) {
   const MutexLock lock(files_mu_);
   TRY(prepare());
   auto first = segments_->upper_bound(from);
-  if (first == segments_->begin()) return Read{.hole_end = first == segments_->end() ? std::nullopt : std::optional(*first)};
+  if (first == segments_->begin())
+    return Read{.hole_end = first == segments_->end() ? std::nullopt : std::optional(*first)};
   for (const Offset base : std::vector(std::prev(first), segments_->end())) {
     const SegmentSurvey& found = *TRY(survey(base));
     const auto run = std::ranges::upper_bound(found.runs, from, {}, &TrustedRun::end_offset);
@@ -289,7 +292,8 @@ Result<void> HeldLog::begin_replacement(Offset log_start) {
   const MutexLock lock(files_mu_);
   TRY(prepare());
   TRY(update_health([](ReplicaHealth&) {}));
-  staged_ = Staged{TRY(LogSplice::begin(fs_, directory_, log_start, config_.segment_bytes)), std::nullopt, true, log_start};
+  staged_ =
+      Staged{TRY(LogSplice::begin(fs_, directory_, log_start, config_.segment_bytes)), std::nullopt, true, log_start};
   return {};
 }
 
@@ -330,7 +334,8 @@ Result<void> HeldLog::install(std::set<Offset> replaced, std::optional<Offset> o
   if (outdated_from == Offset{0}) outdated.emplace_back(kLeaderEpochCheckpoint);
   for (const io::DirectoryEntry& entry : TRY(fs_.list(directory_))) {
     const SegmentFileName name = parse_segment_file_name(entry.name);
-    if (outdated_from && name.offset > outdated_from && name.kind != SegmentFileKind::log) outdated.push_back(entry.name);
+    if (outdated_from && name.offset > outdated_from && name.kind != SegmentFileKind::log)
+      outdated.push_back(entry.name);
   }
   if (outdated_from) {
     const MutexLock lock(mu_);
@@ -356,7 +361,10 @@ Result<void> HeldLog::cut(const Hole& hole) {
   forget_cleaning_from_(hole.segment);
   LogSplice splice = TRY(LogSplice::begin(fs_, directory_, hole.segment, config_.segment_bytes));
   const std::set<Offset> replaced(segments_->lower_bound(hole.segment), segments_->end());
-  if (replaced.contains(hole.segment)) TRY(splice.copy(*TRY(open_segment(hole.segment)).file, FilePosition{0}, hole.start));
+  if (replaced.contains(hole.segment)) {
+    const OpenSegment old = TRY(open_segment(hole.segment));
+    TRY(splice.copy(*old.file, FilePosition{0}, hole.start));
+  }
   staged_ = Staged{std::move(splice), std::nullopt, false, hole.from};
   return install(replaced, hole.segment);
 }

@@ -1,8 +1,9 @@
 // The files of a replica whose log is closed for repair: finds its holes, fills them, and serves its intact batches to
 // other replicas. Design: docs/contributing/internals/repair.md.
 //
-// Thread safety: safe for all threads. One thread changes the log, and others may read it meanwhile. Every method except
-// health() and the accessors may wait for the disk. All fail with Errc::closed after abandon(), and with io or no_space.
+// Thread safety: safe for all threads. One thread changes the log, and others may read it meanwhile. Every method
+// except health() and the accessors may wait for the disk. All fail with Errc::closed after abandon(), and with io or
+// no_space.
 #pragma once
 
 #include <atomic>

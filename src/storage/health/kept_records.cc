@@ -16,7 +16,8 @@ Result<ByteCount> size_of_tree(io::FileSystem& fs, const io::Path& path) {
   if (!TRY(fs.exists(path))) return size;
   for (const io::DirectoryEntry& entry : TRY(fs.list(path))) {
     const io::Path child = io::join(path, entry.name);
-    size += entry.kind == io::DirectoryEntry::Kind::directory ? TRY(size_of_tree(fs, child)) : TRY(fs.status(child)).size;
+    size +=
+        entry.kind == io::DirectoryEntry::Kind::directory ? TRY(size_of_tree(fs, child)) : TRY(fs.status(child)).size;
   }
   return size;
 }

@@ -30,7 +30,11 @@ struct ReplicaFacts {
 class LoadGuard {
  public:
   LoadGuard(io::FileSystem& fs, io::Path directory, ReplicaFacts facts, bool is_compacted, ReplicaHealth health)
-      : fs_(fs), directory_(std::move(directory)), facts_(facts), is_compacted_(is_compacted), health_(std::move(health)) {}
+      : fs_(fs),
+        directory_(std::move(directory)),
+        facts_(facts),
+        is_compacted_(is_compacted),
+        health_(std::move(health)) {}
 
   const ReplicaHealth& health() const { return health_; }
   // False if the disk was too full for the health file.

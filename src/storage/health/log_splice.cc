@@ -102,7 +102,8 @@ Result<void> finish_splice(io::FileSystem& fs, const io::Path& directory) {
   if (!TRY(fs.exists(install))) return {};
   TRY(fs.sync_directory(directory));
   for (const io::DirectoryEntry& entry : TRY(fs.list(install))) {
-    if (entry.name.ends_with(kLogSuffix)) TRY(fs.rename(io::join(install, entry.name), io::join(directory, entry.name)));
+    if (entry.name.ends_with(kLogSuffix))
+      TRY(fs.rename(io::join(install, entry.name), io::join(directory, entry.name)));
   }
   TRY(fs.sync_directory(directory));
   TRY(fs.sync_directory(install));

@@ -78,10 +78,10 @@ Result<void> write_replica_health(io::FileSystem& fs, const io::Path& partition_
     TRY(fs.remove_file(path));
     return fs.sync_directory(partition_directory);
   }
-  const std::string text = fmt::format(
-      "version=1\nsuspect.offsets={}\nstale={}\nshort={}\ncommitted.end={}\nsparse.below={}\ncause={}\n",
-      fmt::join(health.suspect_offsets, ","), health.is_stale, health.is_short, health.committed_end,
-      health.sparse_below, escape_java_property_value(health.cause));
+  const std::string text =
+      fmt::format("version=1\nsuspect.offsets={}\nstale={}\nshort={}\ncommitted.end={}\nsparse.below={}\ncause={}\n",
+                  fmt::join(health.suspect_offsets, ","), health.is_stale, health.is_short, health.committed_end,
+                  health.sparse_below, escape_java_property_value(health.cause));
   return io::write_file_atomically(fs, path, as_bytes(text));
 }
 

@@ -24,8 +24,8 @@ class SegmentScrub {
     bool is_done = false;
     std::optional<BatchFault> fault;
   };
-  // Reads about `budget` bytes. If an index turns out to be wrong, it asks the log to rebuild it. A segment that the log
-  // has replaced, truncated or deleted meanwhile is done, and has no fault.
+  // Reads about `budget` bytes. If an index turns out to be wrong, it asks the log to rebuild it. A segment that the
+  // log has replaced, truncated or deleted meanwhile is done, and has no fault.
   Progress check(PartitionLog& log, ByteCount budget);
 
  private:

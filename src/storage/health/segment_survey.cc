@@ -149,8 +149,8 @@ Result<SegmentSurvey> survey_readable_runs(const ByteSource& file, const std::ve
 
 }  // namespace
 
-Result<SegmentSurvey> survey_segment(const ByteSource& file, ByteCount size, Offset base, std::optional<Offset> next_base,
-                                     SequenceRules rules) {
+Result<SegmentSurvey> survey_segment(const ByteSource& file, ByteCount size, Offset base,
+                                     std::optional<Offset> next_base, SequenceRules rules) {
   const std::vector<ReadableRun> runs = TRY(find_readable(file, FilePosition{0}, FilePosition{size.value}, base));
   SurveyBuilder strict(size, base, next_base, rules);
   SegmentSurvey survey = TRY(survey_readable_runs(file, runs, strict));
@@ -161,7 +161,8 @@ Result<SegmentSurvey> survey_segment(const ByteSource& file, ByteCount size, Off
   return survey_readable_runs(file, runs, lenient);
 }
 
-std::shared_ptr<const ByteSource> with_unreadable_blocks_zeroed(std::shared_ptr<const ByteSource> file, ByteCount size) {
+std::shared_ptr<const ByteSource> with_unreadable_blocks_zeroed(std::shared_ptr<const ByteSource> file,
+                                                                ByteCount size) {
   return std::make_shared<ZeroingSource>(std::move(file), size);
 }
 

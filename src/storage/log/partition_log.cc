@@ -29,7 +29,6 @@ struct PartitionLog::Impl : LogParts {
   using LogParts::LogParts;
   std::unique_ptr<const RecoveryReport> report;  // null if the load found nothing
 };
-};
 
 PartitionLog::PartitionLog() = default;
 PartitionLog::~PartitionLog() = default;

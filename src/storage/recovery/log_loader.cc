@@ -7,11 +7,11 @@
 #include <span>
 
 #include "storage/checkpoint_file.h"
-#include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
 #include "storage/full_disk.h"
 #include "storage/health/load_guard.h"
 #include "storage/index/index_builder.h"
+#include "storage/recovery/damaged_files.h"
 #include "storage/recovery/orphaned_aborts.h"
 #include "storage/segment/readable_batches.h"
 #include "storage/segment/resuming_scan.h"
@@ -45,12 +45,23 @@ Inventory take_inventory(const std::vector<io::DirectoryEntry>& entries) {
     if (!parsed.offset || parsed.state != SegmentFileState::current) continue;
     const Offset offset = *parsed.offset;
     switch (parsed.kind) {
-      case SegmentFileKind::log: inventory.logs[offset]; break;
-      case SegmentFileKind::offset_index: companions[offset].offset_index = true; break;
-      case SegmentFileKind::time_index: companions[offset].time_index = true; break;
-      case SegmentFileKind::txn_index: companions[offset].txn_index = true; break;
-      case SegmentFileKind::snapshot: inventory.snapshots.push_back(offset); break;
-      case SegmentFileKind::other: break;
+      case SegmentFileKind::log:
+        inventory.logs[offset];
+        break;
+      case SegmentFileKind::offset_index:
+        companions[offset].offset_index = true;
+        break;
+      case SegmentFileKind::time_index:
+        companions[offset].time_index = true;
+        break;
+      case SegmentFileKind::txn_index:
+        companions[offset].txn_index = true;
+        break;
+      case SegmentFileKind::snapshot:
+        inventory.snapshots.push_back(offset);
+        break;
+      case SegmentFileKind::other:
+        break;
     }
     if (parsed.kind != SegmentFileKind::log && parsed.kind != SegmentFileKind::snapshot) {
       index_files.emplace_back(offset, entry.name);
@@ -98,7 +109,12 @@ class Loader {
                   ProducerState(options_.producer.expiration_ms),
                   ProducerSnapshots(fs_, *environment_.logger, directory_, inventory.snapshots),
                   std::move(epochs),
-                  {}, {}, {}, {}, {}, false};
+                  {},
+                  {},
+                  {},
+                  {},
+                  {},
+                  false};
     log.epochs.defer_writes();
     log.directory_is_new = directory_is_new_;
     if (inventory.partition_metadata) log.topic_id = TRY(topic_id());
@@ -139,10 +155,11 @@ class Loader {
 
   // `later` are the segments that go when this one is cut.
   Result<ByteCount> recover(LoadedLog& log, Segment& segment, std::span<const std::shared_ptr<Segment>> later) {
-    RecoveryContext context{environment_, options_, log.snapshots, log.epochs, report_, [&](const FoundCut& cut) -> Result<void> {
-                              if (options_.guard != nullptr) TRY(guard_cut(log, cut, later));
-                              return keep_what_a_cut_takes(environment_, directory_, report_, cut, later);
-                            }};
+    RecoveryContext context{
+        environment_, options_, log.snapshots, log.epochs, report_, [&](const FoundCut& cut) -> Result<void> {
+          if (options_.guard != nullptr) TRY(guard_cut(log, cut, later));
+          return keep_what_a_cut_takes(environment_, directory_, report_, cut, later);
+        }};
     context.unsaved_producers = &unsaved_producers_;
     if (may_defer_sync(log, segment)) context.unsynced_snapshot = &log.unsynced_snapshot;
     Result<ByteCount> cut = recover_segment(context, segment, log.segments);
@@ -154,10 +171,11 @@ class Loader {
   Result<void> guard_cut(const LoadedLog& log, const FoundCut& cut, std::span<const std::shared_ptr<Segment>> later) {
     const std::shared_ptr<io::File> file = TRY(cut.segment.file());
     const bool is_last = later.empty() && !log.segments.empty() && log.segments.back().get() == &cut.segment;
-    std::string cause = fmt::format("{} is corrupt at offset {}, byte {}: {}",
-                                    segment_file_name(cut.segment.base_offset(), kLogSuffix), cut.next_offset, cut.at,
-                                    cut.reason);
-    if (!is_last || !TRY(find_readable(*file, cut.at, cut.end, cut.segment.base_offset(), Survey::first_batch_only)).empty()) {
+    std::string cause =
+        fmt::format("{} is corrupt at offset {}, byte {}: {}", segment_file_name(cut.segment.base_offset(), kLogSuffix),
+                    cut.next_offset, cut.at, cut.reason);
+    if (!is_last ||
+        !TRY(find_readable(*file, cut.at, cut.end, cut.segment.base_offset(), Survey::first_batch_only)).empty()) {
       return options_.guard->suspect(cut.segment.base_offset(), std::move(cause));
     }
     return options_.guard->note_short(options_.high_watermark_checkpoint, std::move(cause));
@@ -175,11 +193,13 @@ class Loader {
     if (end && clean()) {
       const Segment& last = *log.segments.back();
       const auto suspect = [&](std::string_view what) {
-        return guard.suspect(last.base_offset(), fmt::format("{} {}", segment_file_name(last.base_offset(), kLogSuffix), what));
+        return guard.suspect(last.base_offset(),
+                             fmt::format("{} {}", segment_file_name(last.base_offset(), kLogSuffix), what));
       };
       if (const std::optional<EpochEntry> latest = log.epochs.latest()) guard.limit_epoch(latest->epoch);
       if (end->valid_end < FilePosition{last.size().value}) return suspect("does not end with a whole batch");
-      if (end->last && end->last->leader_epoch > guard.max_epoch()) return suspect("ends with an impossible leader epoch");
+      if (end->last && end->last->leader_epoch > guard.max_epoch())
+        return suspect("ends with an impossible leader epoch");
       // A missing checkpoint reads as 0. A lower one is that of a gap which an earlier release has noted.
       if (flushed_end > Offset{0} && log_end > flushed_end) {
         TRY(guard.note_suspect(flushed_end));
@@ -225,8 +245,11 @@ class Loader {
     Result<LeaderEpochCache> epochs = LeaderEpochCache::open(fs_, path);
     if (!epochs && (epochs.error().code == Errc::corrupt || epochs.error().code == Errc::limit)) {
       const std::string kept = TRY(keep_aside(fs_, directory_, kLeaderEpochCheckpoint));
-      note({.file = kLeaderEpochCheckpoint, .finding = RecoveryFinding::unreadable, .action = RecoveryAction::rebuilt,
-            .why = epochs.error().what, .kept_as = kept});
+      note({.file = kLeaderEpochCheckpoint,
+            .finding = RecoveryFinding::unreadable,
+            .action = RecoveryAction::rebuilt,
+            .why = epochs.error().what,
+            .kept_as = kept});
       TRY(fs_.open(path, io::OpenMode::create));
       epochs = LeaderEpochCache::open(fs_, path);
     }
@@ -234,14 +257,13 @@ class Loader {
     return epochs;
   }
 
-  // A file without an entry is right only where no batch has an epoch. Where it cannot be, every batch is asked: followers
-  // that truncate by these entries would otherwise cut too much.
+  // A file without an entry is right only where no batch has an epoch. Where it cannot be, every batch is asked:
+  // followers that truncate by these entries would otherwise cut too much.
   Result<void> restore_epochs(LoadedLog& log, bool there) {
     const auto first = std::ranges::find_if(log.segments, [](const auto& segment) { return !segment->empty(); });
     if (first == log.segments.end()) return {};
-    const Result<std::optional<BatchInfo>> batch = (*first)->find_batch((*first)->base_offset(), log.segments.back() == *first
-                                                                            ? log.active_end
-                                                                            : FilePosition{(*first)->size().value});
+    const Result<std::optional<BatchInfo>> batch = (*first)->find_batch(
+        (*first)->base_offset(), log.segments.back() == *first ? log.active_end : FilePosition{(*first)->size().value});
     if (!batch && batch.error().code != Errc::corrupt) return batch.error();
     if (!batch || !*batch || (*batch)->magic < 2 || (*batch)->leader_epoch < 0) return {};
     const std::optional<EpochEntry> earliest = log.epochs.earliest();
@@ -269,8 +291,11 @@ class Loader {
     Result<std::optional<Uuid>> id = read_partition_metadata(fs_, directory_);
     if (id || id.error().code != Errc::corrupt) return id;
     const std::string kept = TRY(keep_aside(fs_, directory_, kPartitionMetadata));
-    note({.file = kPartitionMetadata, .finding = RecoveryFinding::unreadable, .action = RecoveryAction::rebuilt,
-          .why = id.error().what, .kept_as = kept});
+    note({.file = kPartitionMetadata,
+          .finding = RecoveryFinding::unreadable,
+          .action = RecoveryAction::rebuilt,
+          .why = id.error().what,
+          .kept_as = kept});
     return std::optional<Uuid>();
   }
 
@@ -282,7 +307,8 @@ class Loader {
                           options_.config.index_interval_bytes, options_.config.segment_index_bytes));
     const ByteVector content = builder.time_index(IndexBuilder::Closing::yes);
     if (!content.empty()) {
-      note({.file = segment_file_name(segment.base_offset(), kTimeIndexSuffix), .finding = RecoveryFinding::missing,
+      note({.file = segment_file_name(segment.base_offset(), kTimeIndexSuffix),
+            .finding = RecoveryFinding::missing,
             .action = RecoveryAction::rebuilt});
     }
     TRY(found_room(io::write_file_atomically(fs_, segment.path_of(kTimeIndexSuffix), content)));
@@ -322,7 +348,8 @@ class Loader {
       if (!companions.time_index && is_trusted) TRY(make_time_index(*segment));
       // What is recovered anyway gets its index then, after the segments before it were found good.
       if (!companions.offset_index && is_trusted) {
-        note({.file = segment_file_name(base, kOffsetIndexSuffix), .finding = RecoveryFinding::missing,
+        note({.file = segment_file_name(base, kOffsetIndexSuffix),
+              .finding = RecoveryFinding::missing,
               .action = RecoveryAction::rebuilt});
         TRY(recover(log, *segment, {}));
       }
@@ -398,17 +425,18 @@ class Loader {
     std::optional<Segment::End> end;
     const Offset known_end = std::max(options_.recovery_point_checkpoint, options_.high_watermark_checkpoint);
     if (log.segments.empty() && known_end > options_.log_start_checkpoint && options_.guard == nullptr) {
-      environment_.logger->warn("{} had records up to offset {} according to the checkpoints, but has no segments. It "
-                                "starts again empty at offset {}. If you have a copy, stop the broker and put it back",
-                                directory_, known_end, options_.log_start_checkpoint);
+      environment_.logger->warn(
+          "{} had records up to offset {} according to the checkpoints, but has no segments. It "
+          "starts again empty at offset {}. If you have a copy, stop the broker and put it back",
+          directory_, known_end, options_.log_start_checkpoint);
     }
     if (!log.segments.empty()) end = TRY(log.segments.back()->find_end());
     if (options_.guard != nullptr) TRY(guard_end(log, end));
     if (end) {
       const bool starts_wrong = end->valid_end == FilePosition{0} && !log.segments.back()->empty();
       if (starts_wrong || end->next_offset < log.segments.back()->base_offset()) {
-        // Torn from its first byte on, or batches of another segment: no other segment could start here, and nothing could
-        // be appended behind them.
+        // Torn from its first byte on, or batches of another segment: no other segment could start here, and nothing
+        // could be appended behind them.
         TRY(recover(log, *log.segments.back(), {}));
         end = TRY(log.segments.back()->find_end());
       }
@@ -480,15 +508,16 @@ class Loader {
   const OpenOptions& options_;
   RecoveryReport& report_;
   bool directory_is_new_ = false;
-  bool epochs_lost_ = false;   // or wrong: to be read from the batches
+  bool epochs_lost_ = false;  // or wrong: to be read from the batches
   bool epochs_wrong_ = false;
   std::optional<ProducerState> unsaved_producers_;  // see RecoveryContext
-  std::optional<Offset> overflowed_;  // the base of a segment that must be split
+  std::optional<Offset> overflowed_;                // the base of a segment that must be split
 };
 
 }  // namespace
 
-void note(const LogEnvironment& environment, const io::Path& directory, RecoveryReport& report, RecoveryVerdict verdict) {
+void note(const LogEnvironment& environment, const io::Path& directory, RecoveryReport& report,
+          RecoveryVerdict verdict) {
   environment.logger->warn("{}: {}", directory, describe(verdict));
   report.verdicts.push_back(std::move(verdict));
 }

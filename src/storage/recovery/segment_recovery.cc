@@ -5,10 +5,10 @@
 #include "record/walk.h"
 #include "storage/directory_files.h"
 #include "storage/health/load_guard.h"
-#include "storage/segment/forward_reader.h"
 #include "storage/recovery/log_loader.h"
-#include "storage/segment/segment_file_name.h"
 #include "storage/recovery/segment_split.h"
+#include "storage/segment/forward_reader.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
 namespace {
@@ -173,11 +173,13 @@ class SegmentRecovery {
     *context_.unsaved_producers = std::move(state_);
   }
 
-  // Checks one entry and takes it into indexes, epochs and producer state. Nothing is noted of an entry that is refused.
+  // Checks one entry and takes it into indexes, epochs and producer state. Nothing is noted of an entry that is
+  // refused.
   Result<void> take(BytesView bytes, FilePosition position) {
     const record::EntryInfo entry = TRY(record::check_entry(bytes));
     if (verifier_) {
-      if (const auto fault = verifier_->check_header(to_batch_info(entry, position))) return Error{Errc::corrupt, fault->cause};
+      if (const auto fault = verifier_->check_header(to_batch_info(entry, position)))
+        return Error{Errc::corrupt, fault->cause};
     }
     // The offset lies outside of the checksum.
     const std::int64_t relative = (entry.last_offset - segment_.base_offset()).value;
@@ -212,7 +214,8 @@ class SegmentRecovery {
 
   Result<bool> overflows(const record::EntryInfo& entry, FilePosition position) {
     const std::shared_ptr<io::File> log = TRY(segment_.file());
-    return needs_split(*log, FilePosition{segment_.size().value}, segment_.base_offset(), next_offset_, position, entry);
+    return needs_split(*log, FilePosition{segment_.size().value}, segment_.base_offset(), next_offset_, position,
+                       entry);
   }
 
   RecoveryContext& context_;

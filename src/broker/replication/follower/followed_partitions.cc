@@ -115,7 +115,8 @@ void FollowedPartitions::check_logs(MonotonicNs now) {
 
 // The leader acknowledges a DeleteRecords request once every follower has reported the new log start.
 void FollowedPartitions::save_log_starts() {
-  if (const Result<void> saved = context_.logs.write_checkpoints(); !saved && saved.error().code == Errc::no_space) return;
+  if (const Result<void> saved = context_.logs.write_checkpoints(); !saved && saved.error().code == Errc::no_space)
+    return;
   has_unsaved_log_starts_ = false;
   for (auto& [key, follower] : followers_) {
     if (!follower.log || !follower.log->has_unsaved_log_start()) continue;

@@ -16,7 +16,8 @@ namespace {
 // When the log last got a record.
 TimestampMs time_of_last_append(const storage::PartitionLog& log) {
   const std::shared_ptr<const storage::SegmentList> segments = log.segment_list();
-  const auto last = std::find_if(segments->rbegin(), segments->rend(), [](const auto& segment) { return !segment->empty(); });
+  const auto last =
+      std::find_if(segments->rbegin(), segments->rend(), [](const auto& segment) { return !segment->empty(); });
   const Result<TimestampMs> time = last == segments->rend() ? TimestampMs{1} : (*last)->file_time();
   return time ? *time : TimestampMs{1};
 }
@@ -61,10 +62,12 @@ Result<ByteCount> FollowerLog::append(BytesView records, Offset leader_high_wate
   const Result<void> changed =
       partition_->change_as_follower(leader_epoch_, [&](storage::PartitionLog& log) -> Result<void> {
         const bool was_empty = log.log_start_offset() == log.log_end_offset();
-        Result<void> written = checked.accepted.batches.empty() ? Result<void>() : write(log, checked, leader_high_watermark);
+        Result<void> written =
+            checked.accepted.batches.empty() ? Result<void>() : write(log, checked, leader_high_watermark);
         if (!written && written.error().code != Errc::no_space) return written;
         if (!written) log.integrity().notify(storage::LogIntegrity::Event::append_found_no_space);
-        if (was_empty || log.log_end_offset() >= leader_high_watermark) log.integrity().set_complete_at(context_.clock.now());
+        if (was_empty || log.log_end_offset() >= leader_high_watermark)
+          log.integrity().set_complete_at(context_.clock.now());
         // Deleting records is how a full follower gets space again.
         TRY(follow_log_start(log, std::min(leader_log_start, log.set_high_watermark(leader_high_watermark))));
         return written;
@@ -100,7 +103,8 @@ Result<void> FollowerLog::allow_compacted(storage::PartitionLog& log, const Chec
   bool lacks_records = false;
   for (const storage::BatchToAppend& batch : checked.accepted.batches) {
     if (batch.info.magic == 2 && batch.info.base_offset > expected) gap_end = batch.info.base_offset;
-    lacks_records = lacks_records || (batch.info.magic == 2 && batch.header.record_count <= batch.header.last_offset_delta);
+    lacks_records =
+        lacks_records || (batch.info.magic == 2 && batch.header.record_count <= batch.header.last_offset_delta);
     expected = next(batch.info.last_offset);
   }
   storage::LogIntegrity& integrity = log.integrity();
@@ -117,7 +121,8 @@ Result<void> FollowerLog::allow_compacted(storage::PartitionLog& log, const Chec
                                     config.cleanup_compact ? std::max(gap_end, leader_high_watermark) : gap_end);
 }
 
-Result<void> FollowerLog::write(storage::PartitionLog& log, const CheckedRecords& checked, Offset leader_high_watermark) {
+Result<void> FollowerLog::write(storage::PartitionLog& log, const CheckedRecords& checked,
+                                Offset leader_high_watermark) {
   // The last free space is kept for the metadata log and the coordinators, as on a leader.
   if (log.is_short_of_space() && !metadata::is_internal_topic(log.partition().topic)) {
     return Error{Errc::no_space, fmt::format("the disk of {} is nearly full", io::parent_of(log.directory()))};
@@ -191,11 +196,12 @@ Result<void> FollowerLog::truncate(storage::PartitionLog& log, Offset offset, st
 std::string FollowerLog::keep_committed(const storage::PartitionLog& log, Offset offset) const {
   const std::shared_ptr<const storage::SegmentList> segments = log.segment_list();
   if (context_.fs == nullptr || segments->empty()) return {};
-  const storage::Segment& first = *(*segments)[storage::floor_segment(*segments, std::max(offset, segments->front()->base_offset()))];
+  const storage::Segment& first =
+      *(*segments)[storage::floor_segment(*segments, std::max(offset, segments->front()->base_offset()))];
   const Result<std::optional<storage::BatchInfo>> batch = first.find_readable_batch(offset, first.valid_end());
   const FilePosition position = !batch ? FilePosition{0} : *batch ? (*batch)->position : first.valid_end();
-  const std::string why = fmt::format("Broker {} led in epoch {} without the committed records from offset {} on.", leader_,
-                                      leader_epoch_, offset);
+  const std::string why = fmt::format("Broker {} led in epoch {} without the committed records from offset {} on.",
+                                      leader_, leader_epoch_, offset);
   return ". " + storage::keep_removed_records(*context_.fs, log.directory(), {first.base_offset(), position}, why);
 }
 

@@ -35,8 +35,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   // for a value that we still have. So it is used only if compaction has done the same on both sides.
   void try_identical_range(std::size_t index) {
     if (index == step_.peers.replicas.size()) {
-      return refill_log(step_, [self = shared_from_this()](RepairStep step) {
-        self->step_ = std::move(step);
+      return refill_log(step_, [self = shared_from_this()](const RepairStep& step) {
+        self->step_.peers.silence = step.peers.silence;
         self->step_.has_heard_all() ? self->merge() : self->wait();
       });
     }
@@ -48,7 +48,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
       const bool is_same = copied.bytes == hole_.size() || (!copied.is_compacted && hole_.from >= never_cleaned_from);
       if (copied.end == CopiedRange::End::diverged) return cut();
       if (copied.end != CopiedRange::End::complete || !is_same) {
-        const bool is_beyond_leader = step_.peers.replicas[index].is_leader && copied.end == CopiedRange::End::lacking &&
+        const bool is_beyond_leader = step_.peers.replicas[index].is_leader &&
+                                      copied.end == CopiedRange::End::lacking &&
                                       copied.reached >= step_.peers.replicas[index].tip.end;
         return is_beyond_leader ? cut() : try_identical_range(index + 1);
       }
@@ -65,7 +66,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
  private:
   bool begin() {
     cursor_ = std::clamp(checkpoints_.log_start, hole_.from, to_);
-    min_base_ = hole_.segment == hole_.from && hole_.from == cursor_ && hole_.end == FilePosition{0} ? Offset{0} : hole_.from;
+    min_base_ =
+        hole_.segment == hole_.from && hole_.from == cursor_ && hole_.end == FilePosition{0} ? Offset{0} : hole_.from;
     last_gap_end_ = cursor_ > hole_.from ? cursor_ : Offset{0};
     epoch_ = hole_.epoch_before;
     next_ = Offset{INT64_MAX};
@@ -77,7 +79,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     return result.has_value();
   }
 
-  // An offset and a leader epoch identify a batch. Any other batch is ours only if it is committed or the leader has it.
+  // An offset and a leader epoch identify a batch. Any other batch is ours only if it is committed or the leader has
+  // it.
   CopyRange range_for(const PeerReplica& peer) const {
     const auto belongs = [this, peer](const storage::BatchInfo& batch) {
       const auto after = std::ranges::upper_bound(epochs_, batch.base_offset, {}, &storage::EpochEntry::start_offset);
@@ -186,13 +189,15 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   void commit(bool is_identical) {
     RepairOutcome outcome{.bytes = bytes_};
     if (!sources_.empty()) {
-      outcome.text = fmt::format("copied offsets {} to {} from broker {}", hole_.from, to_.value - 1, fmt::join(sources_, " and "));
+      outcome.text = fmt::format("copied offsets {} to {} from broker {}", hole_.from, to_.value - 1,
+                                 fmt::join(sources_, " and "));
     }
     if (lost_from_ && !(step_.is_compacted && hole_.size() == ByteCount{0})) {
       outcome.kind = RepairOutcome::Kind::lost;
       outcome.text = fmt::format("no replica has all of the offsets {} to {}, so consumers will skip the missing ones",
                                  *lost_from_, lost_to_.value - 1);
-      if (hole_.size() > ByteCount{0}) outcome.text += ". " + keep({hole_.segment, FilePosition{0}, hole_.segment}, outcome.text);
+      if (hole_.size() > ByteCount{0})
+        outcome.text += ". " + keep({hole_.segment, FilePosition{0}, hole_.segment}, outcome.text);
     }
     if (succeeds(step_.log->commit({.last_gap_end = last_gap_end_, .is_identical = is_identical}))) {
       step_.done(std::move(outcome));

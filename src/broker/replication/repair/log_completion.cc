@@ -33,7 +33,8 @@ void copy_to_end(const StepPtr& step, const PeerReplica& peer, CopyRange range, 
   copy_range(step->client, peer, step->log, std::move(range),
              [step, then = std::move(then)](const Result<CopiedRange>& copied) {
                if (!copied) return step->done(copied.error());
-               if (copied->end == CopiedRange::End::complete || step_goes_on(*step, step->log->discard())) then(*copied);
+               if (copied->end == CopiedRange::End::complete || step_goes_on(*step, step->log->discard()))
+                 then(*copied);
              });
 }
 
@@ -45,13 +46,15 @@ void replace_log(const StepPtr& step, const PeerReplica& peer, OldLog old, After
   copy_to_end(step, peer, {.from = peer.log_start}, [step, peer, old, then = std::move(then)](CopiedRange copied) {
     if (copied.end != CopiedRange::End::complete) return then(copied);
     const auto keep_old = [&]() -> Result<void> {
-      const std::string why = fmt::format("A repair replaced the log by that of broker {}, which differs from it.", peer.id);
+      const std::string why =
+          fmt::format("A repair replaced the log by that of broker {}, which differs from it.", peer.id);
       copied.problem = ". " + storage::keep_removed_records(step->fs, step->log->directory(), {Offset{0}}, why);
       return {};
     };
     if (old == OldLog::may_have_more && !step_goes_on(*step, step->log->with_files(keep_old))) return;
     // The leader has gone on meanwhile, and may have counted on records that only the old log had.
-    if (!step_goes_on(*step, step->log->commit({.last_gap_end = copied.last_gap_end, .is_short = peer.is_leader}))) return;
+    if (!step_goes_on(*step, step->log->commit({.last_gap_end = copied.last_gap_end, .is_short = peer.is_leader})))
+      return;
     step->log->advance_log_start(peer.log_start);
     then(copied);
   });
@@ -61,7 +64,8 @@ RepairOutcome replacement_outcome(const PeerReplica& peer, const CopiedRange& co
   return {.text = fmt::format("copied the whole log from broker {}{}", peer.id, copied.problem), .bytes = copied.bytes};
 }
 
-void refill_from(const StepPtr& step, storage::LogTip tip, std::size_t index, const std::function<void(RepairStep)>& otherwise) {
+void refill_from(const StepPtr& step, storage::LogTip tip, std::size_t index,
+                 const std::function<void(const RepairStep&)>& otherwise) {
   const std::vector<PeerReplica>& peers = step->peers.replicas;
   // A follower's uncommitted records may be about to be replaced.
   const auto is_usable = [&](const PeerReplica& peer) {
@@ -80,13 +84,14 @@ void refill_from(const StepPtr& step, storage::LogTip tip, std::size_t index, co
 
 class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
  public:
-  LogCompletion(RepairStep step, storage::LogTip tip) : step_(std::make_shared<RepairStep>(std::move(step))), tip_(tip) {}
+  LogCompletion(RepairStep step, storage::LogTip tip)
+      : step_(std::make_shared<RepairStep>(std::move(step))), tip_(tip) {}
 
   void start() {
     if (!step_->has_heard_all()) {
-      return step_->done(RepairOutcome{
-          RepairOutcome::Kind::must_wait,
-          fmt::format("the log ends at offset {}, another replica may have more, and {}", tip_.end, step_->peers.silence)});
+      return step_->done(RepairOutcome{RepairOutcome::Kind::must_wait,
+                                       fmt::format("the log ends at offset {}, another replica may have more, and {}",
+                                                   tip_.end, step_->peers.silence)});
     }
     const std::vector<PeerReplica>& peers = step_->peers.replicas;
     committed_end_ = std::max(step_->log->health().committed_end, step_->log->checkpoints().high_watermark);
@@ -112,7 +117,8 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
   void on_common_batch(const Result<PeerBatches>& read) {
     if (best_.tip.end < tip_.end) return replace(OldLog::may_have_more);
     if (!read || read->valid.batches.empty()) {
-      return wait(fmt::format("broker {} has a better log, but offset {} cannot be read there", best_.id, tip_.end.value - 1));
+      return wait(
+          fmt::format("broker {} has a better log, but offset {} cannot be read there", best_.id, tip_.end.value - 1));
     }
     const storage::BatchInfo& batch = read->valid.batches.front().info;
     if (next(batch.last_offset) != tip_.end || batch.leader_epoch != tip_.epoch) {
@@ -162,7 +168,7 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
 
 }  // namespace
 
-void refill_log(RepairStep step, const std::function<void(RepairStep)>& otherwise) {
+void refill_log(RepairStep step, const std::function<void(const RepairStep&)>& otherwise) {
   const Result<storage::LogTip> tip = step.log->tip();
   if (!tip) return step.done(tip.error());
   refill_from(std::make_shared<RepairStep>(std::move(step)), *tip, 0, otherwise);

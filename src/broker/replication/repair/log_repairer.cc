@@ -85,7 +85,8 @@ void LogRepairer::end_round(const TopicPartition& partition, Next next) {
   }
   job.failures = std::min(job.failures + 1, 10);
   const DurationMs pause = std::min(DurationMs{10 << job.failures}, kMaxRepairPause);
-  job.timer = loop_->schedule(context_.environment.clock->monotonic() + to_ns(pause), [this, partition] { enqueue(partition); });
+  job.timer = loop_->schedule(context_.environment.clock->monotonic() + to_ns(pause),
+                              [this, partition] { enqueue(partition); });
 }
 
 // --- one round ---
@@ -206,7 +207,8 @@ void LogRepairer::report_problem(const Round& round, ReplicaCondition condition,
   Logger& logger = *context_.environment.logger;
   const TopicPartition& name = round.partition;
   if (is_led_by_other(round.state, context_.config.node_id)) {
-    return logger.warn("{}: this replica cannot be repaired yet: {}. The broker keeps trying", name.to_string(), problem);
+    return logger.warn("{}: this replica cannot be repaired yet: {}. The broker keeps trying", name.to_string(),
+                       problem);
   }
   logger.error(
       "{} is offline, and no record is deleted: {}. The broker keeps trying. To go on with the best log that can be "

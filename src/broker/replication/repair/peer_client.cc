@@ -43,7 +43,8 @@ Result<PeerBatches> peer_batches_in(protocol::Reply<protocol::FetchResponse> rep
     return Error{Errc::io, "its response does not have the partition"};
   }
   const protocol::FetchResponse::Partition& partition = response.responses.front().partitions.front();
-  PeerBatches read{.next = next(from), .high_watermark = Offset{partition.high_watermark}, .frame = std::move(reply.frame)};
+  PeerBatches read{
+      .next = next(from), .high_watermark = Offset{partition.high_watermark}, .frame = std::move(reply.frame)};
   if (partition.error_code == ErrorCode::CORRUPT_MESSAGE) {
     // A held replica names the end of its hole in this field.
     read.next = std::max(read.next, Offset{partition.last_stable_offset});
@@ -82,7 +83,8 @@ void PeerClient::survey(const metadata::Image& image, const TopicPartition& part
       continue;
     }
     ++gathering->waiting;
-    probe({id, *address, partition, image.topic(partition.topic)->id, LeaderEpoch{state.leader_epoch}, state.leader == id},
+    probe({id, *address, partition, image.topic(partition.topic)->id, LeaderEpoch{state.leader_epoch},
+           state.leader == id},
           [gathering, count_down, id](Result<PeerReplica> peer) {
             if (peer) {
               gathering->survey.replicas.push_back(std::move(*peer));
@@ -124,7 +126,8 @@ void PeerClient::probe(PeerReplica peer, std::function<void(Result<PeerReplica>)
 void PeerClient::list_offset(const PeerReplica& peer, std::int64_t timestamp,
                              std::function<void(Result<Offset>)> done) {
   protocol::ListOffsetsRequest request{.replica_id = kPeerDebuggingReplica};
-  request.topics.push_back({peer.partition.topic, {{peer.partition.partition.value, peer.leader_epoch.value, timestamp}}});
+  request.topics.push_back(
+      {peer.partition.topic, {{peer.partition.partition.value, peer.leader_epoch.value, timestamp}}});
   protocol::call<protocol::ListOffsetsResponse>(
       connection_to(peer), request, kPeerListOffsetsVersion, timeout(),
       [done = std::move(done)](const Result<protocol::Reply<protocol::ListOffsetsResponse>>& reply) {

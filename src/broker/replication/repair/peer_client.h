@@ -36,7 +36,9 @@ struct PeerSurvey {
   std::vector<PeerReplica> replicas;  // those that responded, the leader first
   std::string silence;                // why one did not; empty if all did
 
-  const PeerReplica* leader() const { return !replicas.empty() && replicas.front().is_leader ? replicas.data() : nullptr; }
+  const PeerReplica* leader() const {
+    return !replicas.empty() && replicas.front().is_leader ? replicas.data() : nullptr;
+  }
 };
 
 struct PeerBatches {

@@ -26,7 +26,8 @@ class RangeCopy : public std::enable_shared_from_this<RangeCopy> {
     if (copied_.reached >= range_.to) return finish(End::complete);
     if (copied_.reached >= peer_.tip.end) return finish(lacks_until(Offset{INT64_MAX}));
     if (copied_.reached < peer_.log_start) return finish(lacks_until(peer_.log_start));
-    client_.read(peer_, copied_.reached, [self = shared_from_this()](const Result<PeerBatches>& read) { self->on_read(read); });
+    client_.read(peer_, copied_.reached,
+                 [self = shared_from_this()](const Result<PeerBatches>& read) { self->on_read(read); });
   }
 
  private:
@@ -59,7 +60,8 @@ class RangeCopy : public std::enable_shared_from_this<RangeCopy> {
       if (base >= range_.to) return End::complete;
     }
     if (range_.belongs && !range_.belongs(info)) return lacks_until(next(info.last_offset));
-    const bool epoch_fits = info.magic < 2 || (info.leader_epoch >= copied_.last_epoch && info.leader_epoch <= range_.max_epoch);
+    const bool epoch_fits =
+        info.magic < 2 || (info.leader_epoch >= copied_.last_epoch && info.leader_epoch <= range_.max_epoch);
     if (base < range_.min_base || info.last_offset >= range_.to || !epoch_fits) return End::diverged;
     if (info.magic == 2 && batch.header.record_count <= batch.header.last_offset_delta) copied_.is_compacted = true;
     range_.min_base = copied_.reached = next(info.last_offset);

@@ -11,7 +11,8 @@
 
 namespace cordwood::broker {
 
-// A Fetch with this replica id is served by any replica, up to its log end. Kafka uses it for moves between directories.
+// A Fetch with this replica id is served by any replica, up to its log end. Kafka uses it for moves between
+// directories.
 inline constexpr std::int32_t kRepairingFetcher = -3;
 // AlterReplicaLogDirs with this path is the operator's permission to go on without the replicas that do not respond.
 inline constexpr std::string_view kAcceptLossPath = "cordwood:accept-loss";

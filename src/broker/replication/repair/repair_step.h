@@ -45,7 +45,7 @@ void fill_hole(RepairStep step, const storage::Hole& hole);
 Result<RepairOutcome> cut_at_hole(io::FileSystem& fs, storage::HeldLog& log, const storage::Hole& hole);
 // Replaces the whole log by that of the leader or, without one, of a replica that is at least as long. It calls
 // `otherwise` if there is none that can be read to its end.
-void refill_log(RepairStep step, const std::function<void(RepairStep)>& otherwise);
+void refill_log(RepairStep step, const std::function<void(const RepairStep&)>& otherwise);
 // Makes a short log as good as the best one of all replicas, and then declares it complete.
 void complete_log(RepairStep step);
 

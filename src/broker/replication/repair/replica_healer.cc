@@ -175,7 +175,9 @@ void ReplicaHealer::report_again(const TopicPartition& partition, Entry& entry, 
 void ReplicaHealer::watch(storage::PartitionLog& log) {
   // The log owns the function, so it may point to the log.
   log.integrity().watch([this, &log](storage::LogIntegrity::Event event) {
-    hooks_.post([this, partition = log.partition(), event](const metadata::Image& image) { on_event(partition, event, image); });
+    hooks_.post([this, partition = log.partition(), event](const metadata::Image& image) {
+      on_event(partition, event, image);
+    });
   });
 }
 

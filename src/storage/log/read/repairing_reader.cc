@@ -29,7 +29,8 @@ Result<ReadResult> RepairingReader::read_replica(const ReadOptions& options, Loo
   const auto read_once = [&]() -> Result<ReadResult> {
     LogRead read;
     ReadResult result = TRY(read_and_verify(options, trace, read));
-    if (!needs_verification(options, result, read.skipped_to ? Offset{INT64_MAX} : integrity.fresh_from())) return result;
+    if (!needs_verification(options, result, read.skipped_to ? Offset{INT64_MAX} : integrity.fresh_from()))
+      return result;
     const SegmentList& list = *read.search.list;
     const std::optional<EpochEntry> latest = missing_files_.epochs().latest();
     fault = TRY(verify_read(options, read,

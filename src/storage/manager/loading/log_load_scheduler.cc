@@ -79,7 +79,8 @@ Result<void> LogLoadScheduler::scan() {
   deps_.pending.assign(jobs_);
   for (std::size_t i = 0; callbacks_.replicated_epoch && i < deps_.directories.size(); ++i) {
     if (deps_.directories.is_offline(i)) continue;
-    if (const Result<void> marked = mark_restored_replicas(i); !marked) deps_.directories.mark_offline(i, marked.error());
+    if (const Result<void> marked = mark_restored_replicas(i); !marked)
+      deps_.directories.mark_offline(i, marked.error());
   }
   for (const TopicPartition& partition : found.stale_checkpoints) deps_.checkpoints.mark_stale(partition);
   deps_.checkpoints.enable();
@@ -239,8 +240,8 @@ Result<RegisteredLog> LogLoadScheduler::open_replica(PendingLog& pending, OpenOp
     entry.log->integrity().set_health({.sparse_below = health.sparse_below});
     return entry;
   }
-  LoadGuard guard(*env_.fs, pending.path(), {*epoch, deps_.held->cleaned_below(pending)}, options.config.cleanup_compact,
-                  health);
+  LoadGuard guard(*env_.fs, pending.path(), {*epoch, deps_.held->cleaned_below(pending)},
+                  options.config.cleanup_compact, health);
   options.guard = &guard;
   Result<RegisteredLog> entry =
       health.needs_repair() ? Error{Errc::corrupt, health.cause} : open_pending_log(env_, pending, options);
