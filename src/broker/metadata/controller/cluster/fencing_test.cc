@@ -188,6 +188,15 @@ TEST(Failover, AnUncleanElectionNeedsTheSettingAndIsLogged) {
   EXPECT_EQ(cluster.last.warnings.size(), 1U);
 }
 
+TEST(Failover, NoEligibleReplicaWaitsForAnotherAfterTheLastLeaderWasWiped) {
+  PaperCluster cluster;
+  cluster.create({1, 2, 3}, {{"min.insync.replicas", "3"}});
+  for (int id : {1, 2, 3}) cluster.fence(id);
+  cluster.restart(3, Restart::wiped);
+  cluster.restart(2, Restart::clean);
+  EXPECT_EQ(cluster.summary(), "leader 2 isr [2] elr [1]");
+}
+
 TEST(ClusterRestart, EachPartitionWaitsForItsLeaderOrElseAnInSyncReplica) {
   const std::vector<std::pair<Restart, const char*>> cases = {{Restart::clean, "leader 2 isr [2]"},
                                                               {Restart::unclean, "leader 2 isr [2] recovering"},

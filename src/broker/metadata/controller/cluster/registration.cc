@@ -110,12 +110,16 @@ void forget_last_known_replica(Draft& draft, const TopicState& topic, PartitionI
   const std::vector<NodeId> others = without(partition.replicas, emptied);
   if (!contains(partition.last_known_elr, emptied) || others.empty()) return;
   std::vector<NodeId> candidates = without(partition.last_known_elr, emptied);
-  if (candidates.empty()) candidates = others.size() == 1 ? others : partition.eligible_leader_replicas;
+  if (candidates.empty()) {
+    candidates = others.size() == 1 ? others : partition.eligible_leader_replicas;
+    // With several, the other eligible replicas would wait for the first, as after decide_cluster_restart().
+    if (candidates.size() > 1) candidates.resize(1);
+  }
   if (candidates.empty()) {
     draft.warn(fmt::format(
         "{0}-{1} stays offline: its last leader, broker {2}, has lost its directory, and it is not known which other "
-        "replica has the most records. Make that replica the first one with kafka-reassign-partitions, then run "
-        "kafka-leader-election --election-type unclean --topic {0} --partition {1}",
+        "replica has the most records. To keep the best of their logs, run "
+        "cordwood recover-partition --topic {0} --partition {1}",
         topic.name, index, emptied));
   }
   PartitionChangeRecord record = empty_change(topic, index);
