@@ -56,6 +56,7 @@ Result<std::unique_ptr<ClusterMember>> ClusterMember::open(Broker& broker, proto
   options.metadata_directory_id = self.directories_->metadata_directory_id();
   options.executor = &self.metadata_thread_;
   options.on_fatal = [&self](const Error& why) { self.fail(why); };
+  options.skip_producer_ids = [&self] { self.allocate_producer_ids([](const auto& /*block*/) {}); };
   // After the listeners, so that the heartbeat which this may trigger reports the new offset.
   options.on_published = [&self] {
     self.control_loop_->post([&self, image = self.observer_->image()] {
@@ -98,7 +99,7 @@ void ClusterMember::take_directories() {
   if (has_failed_) return;
   if (const Result<void> taken = directories_->take(); !taken) return fail(taken.error());
   disk_state_ = DiskState::locked;
-  observer_->start();
+  observer_->start(broker_epoch_);
 }
 
 void ClusterMember::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
@@ -237,7 +238,9 @@ Result<void> ClusterMember::shut_down() {
       broker().logs().release_directories();
       break;
     case DiskState::locked:
-      logs_closed = directories_->release_unused(broker_epoch_);
+      // The right controller knows the broker by its previous epoch.
+      logs_closed = directories_->release_unused(
+          observer_->has_found_older_controller() ? directories_->clean_shutdown_epoch() : broker_epoch_.load());
       break;
     case DiskState::loading:
       broker().logs().abandon();
