@@ -402,6 +402,7 @@ TEST(Backup, ComesBackAsItWas) {
   ASSERT_EQ(run_command(restore_command, {"/backup", "/back"}, fs).code, 0);
   std::map<std::string, std::string> after;
   for (const auto& [path, content] : files_below(fs, "/back")) after["/data" + path.substr(5)] = content;
+  EXPECT_EQ(after.erase("/data/.cordwood_restored"), 1U) << "without metadata, it may be a member's";
   EXPECT_EQ(after, before);
 }
 

@@ -42,6 +42,7 @@ std::string to_text(const BackupManifest& manifest) {
   head.number("cordwood_backup", kManifestVersion).text("cluster_id", manifest.cluster_id);
   head.number("created_ms", manifest.created.value).number("log_dirs", manifest.log_dirs).boolean("clean", manifest.clean);
   head.number("files", static_cast<std::int64_t>(manifest.files.size()));
+  if (manifest.running) head.boolean("running", *manifest.running);
   head.end();
   for (const BackupFile& file : manifest.files) {
     JsonLine line(out);
@@ -76,6 +77,8 @@ Result<BackupManifest> parse_manifest(std::string_view text) {
       manifest.cluster_id = text_of(line, "cluster_id").value_or("");
       manifest.created = {whole_number(line, "created_ms").value_or(0)};
       manifest.clean = clean->get_bool();
+      const boost::json::value* running = line.if_contains("running");
+      if (running != nullptr && running->is_bool()) manifest.running = running->get_bool();
       wanted = *count;
       continue;
     }

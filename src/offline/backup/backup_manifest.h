@@ -37,6 +37,7 @@ struct BackupManifest {
   int log_dirs = 1;
   bool clean = false;  // of directories that were stopped cleanly
   std::vector<BackupFile> files;
+  std::optional<bool> running = {};  // whether a broker was using the directories; absent in older backups
   bool operator==(const BackupManifest&) const = default;
 };
 

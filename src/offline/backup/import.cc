@@ -14,6 +14,8 @@
 #include "offline/file_modes.h"
 #include "offline/opened_logs.h"
 #include "offline/preflight_gate.h"
+#include "offline/replica/membership.h"
+#include "offline/replica/replica_faults.h"
 #include "datadir/rendering.h"
 #include "offline/backup/orphaned_transactions.h"
 #include "offline/backup/topic_takeover.h"
@@ -214,6 +216,20 @@ Result<void> keep_log_start(io::FileSystem& fs, const Imported& source, storage:
   return log.advance_log_start(start->second);
 }
 
+void warn_of_replicas(Session& session, const std::vector<Imported>& sources) {
+  std::map<io::Path, std::vector<TopicPartition>> by_log_dir;
+  std::vector<std::string> warnings;
+  for (const Imported& source : sources) {
+    by_log_dir[source.log_dir].push_back(source.partition);
+    if (auto warning = describe_marked_replica(session.files, source.from)) warnings.push_back(*std::move(warning));
+  }
+  for (const auto& [log_dir, partitions] : by_log_dir) {
+    const Membership membership = Membership::of(session.files, {&log_dir, 1});
+    for (std::string& warning : describe_copy_of_replicas(membership, partitions)) warnings.push_back(std::move(warning));
+  }
+  for (const std::string& warning : warnings) session.err.print("cordwood import: {}\n", warning);
+}
+
 Result<int> import_directories(const Options& options, Session& session) {
   if (options.words().size() < 2) return Error{Errc::invalid, "no partition directory was given"};
   io::FileSystem& fs = session.files;
@@ -223,11 +239,18 @@ Result<int> import_directories(const Options& options, Session& session) {
                                 "DIR,METADATA. If the directory is new, run `cordwood storage format` first"};
   }
   if (data.in_use()) return Error{Errc::locked, fmt::format("{} is in use by another process. Stop the broker first", data.log_dirs.front().path)};
+  if (const Membership membership = Membership::of(fs, data.paths()); membership.is_member()) {
+    return Error{Errc::invalid, fmt::format("{} belongs to broker {} of a cluster, and only its controller can add topics. To "
+                                            "bring back a lost replica, run `cordwood restore BACKUP DIR TOPIC`. To add a topic, "
+                                            "import it into a single node and copy its records with a client",
+                                            data.log_dirs.front().path, membership.node_id)};
+  }
   TRY(require_safe_metadata_change(session, data));
   const auto sources = TRY(import_sources(fs, data, {options.words().begin() + 1, options.words().end()}));
   std::vector<io::Path> source_dirs;
   for (const Imported& source : sources) source_dirs.push_back(source.from);
   TRY(require_complete_partitions(session, source_dirs));
+  warn_of_replicas(session, sources);
   const io::Path& log_dir = data.first_partition_dir();
   const OwnRetention retention = options.has("keep-all") ? OwnRetention::drop : OwnRetention::carry_over;
   OpenedLogs::Wish wish;

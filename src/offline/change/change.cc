@@ -19,6 +19,7 @@
 #include "offline/change/change_running.h"
 #include "datadir/data_directory.h"
 #include "offline/opened_logs.h"
+#include "offline/replica/member_logs.h"
 #include "storage/check/partition_check.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/cleaner/cleaner_checkpoints.h"
@@ -46,7 +47,20 @@ constexpr cli::OptionSpec kChangeOptions[] = {
     {.name = "json", .help = "print one JSON object per line"},
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
+constexpr cli::OptionSpec kRetainOptions[] = {
+    {.name = "allow-replica", .help = "delete records in the directory of a cluster member, whose topic settings may be out of date"},
+    {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings", .letter = 'c'},
+    {.name = "inspector", .argument = "URL", .help = "act on a running Cordwood broker through its inspector; the "
+                                                     "broker logs this URL at startup", .letter = 'i'},
+    {.name = "token", .argument = "TOKEN", .help = "access token, if the inspector requires one"},
+    {.name = "token-file", .argument = "FILE", .help = "file with that token, such as the broker's inspector.token"},
+    {.name = "ca-file", .argument = "FILE", .help = "PEM file with the CA to trust, if the inspector uses https"},
+    {.name = "dry-run", .help = "show what would change without changing anything", .letter = 'n'},
+    {.name = "json", .help = "print one JSON object per line"},
+    {.name = "help", .help = "show this help", .letter = 'h'},
+};
 constexpr cli::OptionSpec kCompactOptions[] = {
+    {.name = "allow-replica", .help = "delete records in the directory of a cluster member, whose topic settings may be out of date"},
     {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings", .letter = 'c'},
     {.name = "force", .help = "compact even if the dirty ratio is below min.cleanable.dirty.ratio", .letter = 'f'},
     {.name = "inspector", .argument = "URL", .help = "act on a running Cordwood broker through its inspector; the "
@@ -64,11 +78,12 @@ constexpr cli::Positional kChangePositionals[] = {
     {.name = "TOPIC", .help = "topic name, prefix followed by *, or TOPIC:PARTITION (default: all topics)", .required = false, .repeatable = true},
 };
 constexpr cli::Grammar kChangeGrammar{.habit = cli::Habit::own, .options = kChangeOptions, .positionals = kChangePositionals};
+constexpr cli::Grammar kRetainGrammar{.habit = cli::Habit::own, .options = kRetainOptions, .positionals = kChangePositionals};
 constexpr cli::Grammar kCompactGrammar{.habit = cli::Habit::own, .options = kCompactOptions, .positionals = kChangePositionals};
 
 struct Changing : ChangeReport {
   const DataDirectory& data;
-  OpenedLogs& logs;
+  const storage::LogEnvironment& environment;
   bool force = false;
   bool has_broker_settings = false;
   std::int64_t& untouched;  // partitions of which nothing is told, since nothing is due
@@ -137,7 +152,7 @@ Result<void> retain_log(const Changing& c, storage::PartitionLog& log, const Par
 
 Result<void> compact_log(const Changing& c, storage::PartitionLog& log, const PartitionOnDisk& on_disk) {
   TRY(expect_known_partition(c.data, on_disk));
-  const storage::LogEnvironment& environment = c.logs.environment();
+  const storage::LogEnvironment& environment = c.environment;
   std::vector<io::Path> directories;
   for (const LogDirOnDisk& log_dir : c.data.log_dirs) directories.push_back(log_dir.path);
   storage::CleanerCheckpoints checkpoints(*environment.fs, *environment.logger, directories);
@@ -161,7 +176,7 @@ Result<void> compact_log(const Changing& c, storage::PartitionLog& log, const Pa
     return {};
   };
   const storage::PassResult pass = TRY(storage::clean_log(log, environment, verdict, map, settings));
-  const auto is_live = [&](const TopicPartition& partition) { return c.logs.manager().find(partition) != nullptr; };
+  const auto is_live = [&](const TopicPartition& partition) { return c.data.image->partition(partition) != nullptr; };
   TRY(checkpoints.set(on_disk.log_dir, log.partition(), pass.end, is_live));
   TRY(log.remove_retired_files());
   const storage::PassStatistics& s = pass.statistics;
@@ -217,6 +232,80 @@ Result<void> remove_indexes(io::FileSystem& fs, const std::vector<const Partitio
 
 using ChangeLog = Result<void> (*)(const Changing&, storage::PartitionLog&, const PartitionOnDisk&);
 
+using Partitions = std::vector<const PartitionOnDisk*>;
+
+bool deletes_records(std::string_view command) { return command == "retain" || command == "compact"; }
+
+// Once the broker leads, the other replicas delete what it has deleted.
+Result<void> require_leave_to_delete(const Options& options, Session& session, std::string_view command, NodeId node_id) {
+  const std::string risk = fmt::format("the directory belongs to broker {} of a cluster. Its copy of the topic settings may "
+                                       "be out of date, and records that it deletes can be lost on all replicas", node_id);
+  if (!options.has("allow-replica") && !options.has("dry-run")) {
+    return Error{Errc::invalid, fmt::format("{}. Use `cordwood {} --inspector http://HOST:PORT` on the running broker, or "
+                                            "pass --allow-replica if the settings have not changed", risk, command)};
+  }
+  session.err.print("cordwood {}: {}\n", command, risk);
+  return {};
+}
+
+// Returns the exit code.
+int change_each(Session& session, std::string_view command, const Partitions& partitions,
+                const std::function<Result<void>(const PartitionOnDisk&)>& change) {
+  int code = 0;
+  for (const PartitionOnDisk* partition : partitions) {
+    if (session.interrupted) break;
+    if (const Result<void> changed = change(*partition); !changed) {
+      session.err.print("cordwood {}: {}: {}\n", command, partition->partition.to_string(), changed.error().message());
+      code = 1;
+    }
+  }
+  return code;
+}
+
+void print_log_warnings(Session& session, std::string_view command, const std::vector<std::string>& lines) {
+  for (const std::string& line : lines) {
+    // That is what reindex is for.
+    if (command == "reindex" && line.ends_with("missing: rebuilt")) continue;
+    session.err.print("cordwood {}: {}\n", command, line);
+  }
+}
+
+using ChangeOpenLog = std::function<Result<void>(const storage::LogEnvironment&, storage::PartitionLog&, const PartitionOnDisk&)>;
+
+Result<int> change_single_node(Session& session, std::string_view command, const DataDirectory& data,
+                               const Partitions& partitions, const ChangeOpenLog& change) {
+  OpenedLogs::Wish wish;
+  if (command == "reindex") {
+    if (!data.in_use()) TRY(expect_no_holes(session, partitions));
+    wish.before_load = [&](storage::LogManager&, const storage::LogEnvironment&) { return remove_indexes(session.files, partitions); };
+  }
+  const auto logs = TRY(OpenedLogs::open(session.files, session, data, std::move(wish)));
+  const int code = change_each(session, command, partitions, [&](const PartitionOnDisk& partition) -> Result<void> {
+    const auto log = TRY(logs->find(partition.partition));
+    return change(logs->environment(), *log, partition);
+  });
+  print_log_warnings(session, command, logs->complaints());
+  TRY(logs->close());
+  return code;
+}
+
+Result<int> change_member(Session& session, std::string_view command, const DataDirectory& data, const Membership& membership,
+                          const Partitions& partitions, const ChangeOpenLog& change) {
+  SessionClock clock(session.clock);
+  MemoryLogger logger;
+  const storage::LogEnvironment environment{.fs = &session.files, .clock = &clock, .random = &session.random, .logger = &logger};
+  MemberLogs logs = TRY(MemberLogs::open(environment, data, membership));
+  const int code = change_each(session, command, partitions, [&](const PartitionOnDisk& partition) {
+    MemberLogs::Change steps;
+    if (command == "reindex") steps.before_open = [&] { return remove_indexes(session.files, {&partition}); };
+    steps.apply = [&](storage::PartitionLog& log) { return change(environment, log, partition); };
+    return logs.change(partition, steps);
+  });
+  print_log_warnings(session, command, warnings_in(logger));
+  TRY(logs.close());
+  return code;
+}
+
 Result<int> change_directory(const Options& options, Session& outer, std::string_view command, ChangeLog change) {
   const auto config = options.value("config");
   if (!config) return Error{Errc::invalid, config.error().message};
@@ -233,8 +322,10 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
   if (std::ranges::any_of(partitions, [](const PartitionOnDisk* p) { return p->partition.topic == kClusterMetadata; })) {
     return Error{Errc::invalid, "this command cannot change the metadata log, which the controller manages"};
   }
+  const Membership membership = Membership::of(files, data.paths(), data.config);
+  if (membership.is_member() && deletes_records(command)) TRY(require_leave_to_delete(options, session, command, membership.node_id));
   // Settings that nobody knows would be taken for the defaults, and records would go that were to stay.
-  if (!data.has_metadata && (command == "retain" || command == "compact")) {
+  if (!data.has_metadata && deletes_records(command)) {
     return Error{Errc::invalid, "no metadata log was found, so the topics' settings are unknown. If it is in a "
                                 "separate directory, pass both: DIR,METADATA"};
   }
@@ -243,33 +334,18 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
                       "their defaults, such as min.compaction.lag.ms=0\n");
     session.err.flush();
   }
-  if (command == "reindex" && !data.in_use()) TRY(expect_no_holes(session, partitions));
-  OpenedLogs::Wish wish;
-  if (command == "reindex") wish.before_load = [&](storage::LogManager&, const storage::LogEnvironment&) { return remove_indexes(files, partitions); };
-  auto opened = OpenedLogs::open(files, session, data, std::move(wish));
-  if (!opened && opened.error().code == Errc::locked) {
-    return Error{Errc::locked, fmt::format("{}; to act on a running Cordwood broker, use `cordwood {} --inspector http://HOST:PORT`",
-                                           opened.error().message(), command)};
-  }
-  const auto logs = TRY(std::move(opened));
   std::int64_t untouched = 0;
-  const Changing changing{{session, command, options.has("json")}, data, *logs, options.has("force"), options.has("config"), untouched, dry};
-  int code = 0;
-  for (const PartitionOnDisk* partition : partitions) {
-    if (session.interrupted) break;
-    const auto log = logs->find(partition->partition);
-    Result<void> changed = log ? change(changing, **log, *partition) : Result<void>(log.error());
-    if (!changed) {
-      session.err.print("cordwood {}: {}: {}\n", command, partition->partition.to_string(), changed.error().message());
-      code = 1;
-    }
+  const ChangeOpenLog change_log = [&](const storage::LogEnvironment& environment, storage::PartitionLog& log, const PartitionOnDisk& partition) {
+    const Changing changing{{session, command, options.has("json")}, data, environment, options.has("force"), options.has("config"), untouched, dry};
+    return change(changing, log, partition);
+  };
+  const Result<int> code = membership.is_member() ? change_member(session, command, data, membership, partitions, change_log)
+                                                  : change_single_node(session, command, data, partitions, change_log);
+  if (!code && code.error().code == Errc::locked) {
+    return Error{Errc::locked, fmt::format("{}; to act on a running Cordwood broker, use `cordwood {} --inspector http://HOST:PORT`",
+                                           code.error().message(), command)};
   }
-  for (const std::string& line : logs->complaints()) {
-    // That is what reindex is for.
-    if (command == "reindex" && line.ends_with("missing: rebuilt")) continue;
-    session.err.print("cordwood {}: {}\n", command, line);
-  }
-  TRY(logs->close());
+  if (!code) return code;
   report_untouched(session, command, untouched, "Run `cordwood explain retention`");
   if (dry) session.err.print("cordwood {}: nothing was changed (--dry-run)\n", command);
   return code;
@@ -321,7 +397,8 @@ int run_reindex(const cli::Command& self, const cli::Words& words, Session& sess
 
 constexpr std::string_view kChangeDetails =
     "To change a directory, stop its broker first. The command locks the directory and opens the logs as a broker "
-    "does, so it runs recovery after an unclean shutdown.\n"
+    "does, so it runs recovery after an unclean shutdown. On a cluster member it opens only the chosen logs, and skips "
+    "those that are corrupt, short or restored.\n"
     "To act on a running Cordwood broker, use --inspector. The broker must have been started with "
     "cordwood.inspector.actions=true or without any settings. This does not work with Apache Kafka.";
 
@@ -331,7 +408,7 @@ extern const cli::Command roll_command{.name = "roll", .kafka_name = {}, .summar
                                        .details = kChangeDetails, .grammar = &kChangeGrammar, .run = run_roll};
 extern const cli::Command retain_command{.name = "retain", .kafka_name = {}, .summary =
     "delete the segments that retention allows, without waiting for the broker's next check",
-                                         .details = kChangeDetails, .grammar = &kChangeGrammar, .run = run_retain};
+                                         .details = kChangeDetails, .grammar = &kRetainGrammar, .run = run_retain};
 extern const cli::Command compact_command{.name = "compact", .kafka_name = {}, .summary = "compact logs now, without waiting for the log cleaner",
                                           .details = kChangeDetails, .grammar = &kCompactGrammar, .run = run_compact};
 extern const cli::Command reindex_command{.name = "reindex", .kafka_name = {}, .summary = "rebuild offset and time indexes",

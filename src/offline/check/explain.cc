@@ -13,6 +13,8 @@
 #include "datadir/broker_directories.h"
 #include "datadir/data_directory.h"
 #include "offline/opened_logs.h"
+#include "offline/replica/membership.h"
+#include "offline/replica/replica_faults.h"
 #include "datadir/rendering.h"
 #include "offline/check/retention_summary.h"
 #include "offline/check/start_forecast.h"
@@ -396,6 +398,14 @@ Result<int> explain_directory(const Options& options, Session& outer) {
     session.err.print("cordwood explain: default settings may differ on the broker. {}\n", settings_advice("compact"));
   }
   if (data.in_use()) session.err.print("cordwood explain: a broker is using the directory, so the result may already be out of date\n");
+  if (const Membership membership = Membership::of(session.files, data.paths(), data.config); membership.is_member()) {
+    session.err.print("cordwood explain: the directory belongs to broker {} of a cluster, so its topic settings may be out of "
+                      "date. The broker copies corrupt or missing records from the other replicas\n", membership.node_id);
+    for (const PartitionOnDisk* partition : partitions) {
+      const auto warning = describe_marked_replica(session.files, partition->directory);
+      if (warning) session.err.print("cordwood explain: {}\n", *warning);
+    }
+  }
   const Explaining explaining{session, data, clock.now(), options.has("json")};
   if (what == "start") {
     TRY(explain_start(explaining, *config, partitions));

@@ -20,7 +20,6 @@ namespace {
 using storage::RecoveryFinding;
 using storage::segment_file_name;
 
-constexpr ByteCount kWholeFile{INT64_MAX};
 constexpr std::string_view kTemporary = ".tmp";
 constexpr std::string_view kHalfDone = "half-done";
 constexpr std::size_t kCopyPiece = 1 * MiB;

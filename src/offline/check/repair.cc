@@ -2,11 +2,14 @@
 //
 // Exit code 0: nothing is damaged, or all is mended and nothing lost. 1: mended, and something could not be read. 2: something
 // could not be mended or looked at. With --dry-run the code that it would have.
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <atomic>
 #include <charconv>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "base/parallel.h"
 #include "command/command.h"
@@ -21,6 +24,8 @@
 #include "datadir/rendering.h"
 #include "datadir/session_clock.h"
 #include "offline/progress.h"
+#include "offline/replica/membership.h"
+#include "offline/replica/replica_faults.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/segment/segment_file_name.h"
@@ -33,6 +38,7 @@ using cli::Session;
 using storage::segment_file_name;
 
 constexpr cli::OptionSpec kRepairOptions[] = {
+    {.name = "accept-loss", .help = "on a cluster member, give up corrupt and missing records because no other replica has them"},
     {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings", .letter = 'c'},
     {.name = "deep", .help = "also parse every record, and drop batches that have a valid checksum but invalid records"},
     {.name = "dry-run", .help = "show what would change without changing anything", .letter = 'n'},
@@ -53,6 +59,7 @@ struct Place {
   io::Path log_dir;
   bool is_whole = false;  // the directory itself was named
   std::vector<io::Path> partitions;
+  Membership membership = {};
 };
 
 struct CheckpointState {
@@ -127,11 +134,14 @@ class Repair {
       for (const io::Path& path : named_paths(fs_, word)) TRY(add_place(path));
     }
     if (places_.empty()) return Error{Errc::invalid, "no directory was given"};
-    if (!output) {
-      std::vector<io::Path> log_dirs;
-      for (const Place& place : places_) log_dirs.push_back(place.log_dir);
-      TRY(require_safe_change(session_, "repair", log_dirs, config_));
-    }
+    std::vector<io::Path> log_dirs;
+    for (const Place& place : places_) log_dirs.push_back(place.log_dir);
+    if (!output) TRY(require_safe_change(session_, "repair", log_dirs, config_));
+    broker::Config settings;
+    // mend() reports a file that cannot be used.
+    if (auto read = config_ ? read_log_settings(fs_, *config_) : Result<broker::Config>(settings)) settings = *std::move(read);
+    const std::map<io::Path, Membership> memberships = memberships_of(fs_, log_dirs, settings);
+    for (Place& place : places_) place.membership = memberships.at(place.log_dir);
     if (output && !is_dry_) TRY(copy_to(*output));
     makes_copy_ = output.has_value();
     for (const Place& place : places_) TRY(mend(place));
@@ -257,6 +267,10 @@ class Repair {
       TRY(look_at_meta_properties(place.log_dir));
       for (const char* name : kCheckpoints) checkpoints[name] = TRY(read_checkpoint(io::join(place.log_dir, name)));
     }
+    // The metadata log may be in another directory of the member.
+    if (place.membership.is_member() && place.membership.image) data.image = place.membership.image;
+    replica_checkpoints_ = Checkpoints::read(fs_, place.log_dir);
+    const bool had_lost = std::exchange(has_lost_, false);
     ByteCount total;
     for (const io::Path& partition : place.partitions) total += TRY(size_below(partition, Inside::partition, storage::kLogSuffix));
     Progress progress(session_, "check", total);
@@ -267,7 +281,8 @@ class Repair {
     }
     progress.clear();
     for (auto& [name, state] : checkpoints) TRY(mend_checkpoint(place, name, state));
-    if (has_lost_ && is_log_dir && is_member_directory(fs_, place.log_dir, data.config)) TRY(note_loss_in_cluster(place));
+    if (has_lost_ && is_log_dir && place.membership.is_member()) TRY(note_loss_in_cluster(place));
+    has_lost_ = has_lost_ || had_lost;
     if (quarantine_root_) {
       const auto report = TRY(fs_.open(io::join(*quarantine_root_, kReport), io::OpenMode::truncate));
       TRY(report->write_at(FilePosition{0}, as_bytes(report_)));
@@ -277,11 +292,7 @@ class Repair {
     return {};
   }
 
-  // A follower does not notice records that are missing before its log end, so it would rejoin the ISR without them.
   Result<void> note_loss_in_cluster(const Place& place) {
-    session_.err.print("cordwood repair: {} belongs to a cluster. If another broker leads a partition that loses records "
-                       "here, move that partition's directory away before you start this broker. The broker then "
-                       "copies all of it from the leader\n", place.log_dir);
     // Without its epoch, the controller stops counting on this broker to have every committed record (KIP-966).
     if (is_dry_ || !TRY(storage::read_clean_shutdown(fs_, place.log_dir))) return {};
     return storage::write_clean_shutdown(fs_, place.log_dir, {});
@@ -315,10 +326,12 @@ class Repair {
   // What a damaged checkpoint says of partitions that are there, where it can be; and of mended ones no more than they hold.
   Result<void> mend_checkpoint(const Place& place, const std::string& name, CheckpointState& state) {
     if (!state.mistake.empty()) {
+      TRY(mark_replicas_below(place, name, state));
       std::erase_if(state.offsets, [&](const auto& entry) {
         const auto end = log_ends_.find(entry.first);
         // Of partitions that were not named nothing is known that speaks against their lines.
-        return end == log_ends_.end() ? place.is_whole : entry.second > end->second;
+        // On a member, the line of a missing partition is the evidence that its log is lost.
+        return end == log_ends_.end() ? place.is_whole && !place.membership.is_member() : entry.second > end->second;
       });
       const std::string why = state.mistake;
       tell(place.log_dir, fmt::format("{}: {}: rewritten with {} that could be read", name, why, counted(static_cast<std::int64_t>(state.offsets.size()), "entry", "entries")),
@@ -331,6 +344,56 @@ class Repair {
     const std::optional<io::Path> kept = TRY(quarantine(place, ""));
     if (kept) TRY(copy_file(fs_, path, io::join(*kept, name), ByteCount{INT64_MAX}));
     return storage::write_offset_checkpoint(fs_, path, state.offsets);
+  }
+
+  // The line of a corrupt checkpoint is no proof, but it must not vanish without a trace either.
+  Result<void> mark_replicas_below(const Place& place, const std::string& name, const CheckpointState& state) {
+    if (is_dry_ || (name != storage::kRecoveryPointCheckpoint && name != storage::kReplicationCheckpoint)) return {};
+    for (const io::Path& directory : place.partitions) {
+      const TopicPartition partition = storage::parse_partition_directory(io::file_name(directory))->partition;
+      const auto line = state.offsets.find(partition);
+      const auto end = log_ends_.find(partition);
+      if (line == state.offsets.end() || end == log_ends_.end() || line->second <= end->second) continue;
+      if (!place.membership.has_other_replicas(partition)) continue;
+      TRY(storage::add_replica_faults(fs_, directory, {.is_short = true, .cause = fmt::format("the corrupt {} had offset {}", name, line->second)}));
+    }
+    return {};
+  }
+
+  // --- a replica ---
+
+  // Returns whether the partition is left to the broker. Only the files that can be rebuilt from intact records are not.
+  Result<bool> leave_to_broker(const PartitionRepair& plan, const storage::ReplicaHealth& faults, storage::ReplicaHealth health) {
+    health.add(faults);
+    if (health.is_intact() && !plan.salvage.changes_logs() && !plan.loses_something()) return false;
+    report_findings(plan);
+    ++left_to_broker_;
+    if (health.is_intact()) {
+      tell(plan.directory, "no committed record is known to be missing; the broker recovers the log at its next start",
+           [](JsonLine& line) { line.text("action", "skip"); });
+      return true;
+    }
+    if (!is_dry_ && !faults.is_intact()) TRY(storage::add_replica_faults(fs_, plan.directory, faults));
+    tell(plan.directory,
+         fmt::format("{} in {}: {}. No record is changed. At its next start the broker will copy the missing records from the other replicas",
+                     is_dry_ ? "would be recorded" : "recorded", storage::kReplicaHealthFile, describe_health(health)),
+         [&](JsonLine& line) {
+           line.text("action", "mark").raw("suspect_offsets", fmt::format("[{}]", fmt::join(health.suspect_offsets, ",")));
+           line.boolean("short", health.is_short).number("committed_end", health.committed_end.value);
+         });
+    has_marked_ = true;
+    return true;
+  }
+
+  // The broker must not take the gaps for new faults. It still compares its log with the other replicas before it leads.
+  Result<void> record_accepted_loss(const Place& place, const PartitionRepair& plan) {
+    const Offset log_end = log_ends_.at(plan.partition);
+    const bool is_replicated = place.membership.has_other_replicas(plan.partition);
+    tell(plan.directory, fmt::format("{}: gaps below offset {} are accepted", storage::kReplicaHealthFile, log_end),
+         [&](JsonLine& line) { line.text("action", "accept").number("sparse_below", log_end.value); });
+    if (is_dry_) return {};
+    return storage::write_replica_health(fs_, plan.directory, {.is_short = is_replicated, .sparse_below = log_end,
+                                                               .cause = "a loss was accepted with `cordwood repair`"});
   }
 
   // --- a partition ---
@@ -355,12 +418,35 @@ class Repair {
       context.recovery_point = std::max(context.recovery_point, reached->second);
     }
     context.gapless_from = gapless_from(data, partition);
+    storage::ReplicaHealth health;
+    if (place.membership.is_member()) health = TRY(storage::read_replica_health(fs_, directory));
+    if (context.gapless_from) context.gapless_from = std::max(*context.gapless_from, health.sparse_below);
     const PartitionRepair plan = TRY(plan_with_progress(directory, partition, context, progress));
     ++looked_at_;
     log_ends_[partition] = plan.is_needed() ? plan.salvage.log_end : plan.check.log_end;
-    if (!plan.is_needed() || TRY(was_only_killed(place, plan))) return {};
+    if (place.membership.has_other_replicas(partition)) {
+      const storage::ReplicaHealth faults = find_replica_faults(fs_, directory, partition, plan.check, replica_checkpoints_, health.sparse_below);
+      progress.clear();
+      if (!options_.has("accept-loss") && TRY(leave_to_broker(plan, faults, health))) {
+        log_ends_[partition] = plan.check.log_end;
+        return {};
+      }
+      // If the repair is interrupted, the broker must still know that the log is incomplete.
+      if (!is_dry_ && !faults.is_intact()) TRY(storage::add_replica_faults(fs_, directory, faults));
+      health.add(faults);
+    }
+    if (!plan.is_needed() || TRY(was_only_killed(place, plan))) {
+      if (health.is_intact() || !options_.has("accept-loss")) return {};
+      has_lost_ = has_lost_ || health.needs_repair() || health.committed_end > plan.check.log_end;
+      ++mended_;
+      return record_accepted_loss(place, plan);
+    }
     progress.clear();
     report_findings(plan);
+    if (partition.topic == kClusterMetadata && place.membership.is_member()) {
+      return Error{Errc::unsupported, "the metadata log cannot be repaired. It is only a copy, which the broker fetches "
+                                      "from its controller again"};
+    }
     if (partition.topic == kClusterMetadata) {
       return Error{Errc::unsupported,
                    "the metadata log cannot be repaired, because no broker can replay it with a gap. Restore it from "
@@ -375,6 +461,7 @@ class Repair {
           "; the partition was not repaired. Its data is still in place or in the quarantine directory"};
     }
     ++mended_;
+    if (place.membership.is_member() && (plan.loses_something() || !health.is_intact())) TRY(record_accepted_loss(place, plan));
     // None of them may tell of offsets that the log has not any more.
     for (const char* name : {storage::kRecoveryPointCheckpoint, storage::kReplicationCheckpoint, storage::kCleanerCheckpoint}) {
       const auto checkpoint = checkpoints.find(name);
@@ -589,14 +676,19 @@ class Repair {
   void say_in_the_end() {
     std::string text = counted(looked_at_, "partition") + ": ";
     if (mended_ + mended_checkpoints_ == 0) {
-      text += has_failed_ ? "nothing was repaired" : "no corruption found";
+      text += has_failed_ || left_to_broker_ > 0 ? "nothing was repaired" : "no corruption found";
     } else {
       std::string what = mended_ > 0 ? fmt::format("{}", mended_) : std::string();
       if (mended_checkpoints_ > 0) what += (what.empty() ? "" : " and ") + counted(mended_checkpoints_, "checkpoint file");
       text += fmt::format("{} {}; {}", what, is_dry_ ? "would be repaired" : "repaired", has_lost_ ? "unreadable data is lost (see above)" : "no data is lost");
     }
+    if (left_to_broker_ > 0) text += fmt::format("; {} left to the broker", counted(left_to_broker_, "replica is", "replicas are"));
     if (has_failed_) text += "; some problems remain (see the errors)";
     session_.out.print("{}\n", text);
+    if (has_marked_) {
+      session_.err.print("cordwood repair: start the broker. If it then reports that no replica has the records, stop it "
+                         "and run `cordwood repair --accept-loss`\n");
+    }
     if (is_dry_) session_.err.print("cordwood repair: nothing was changed (--dry-run)\n");
   }
 
@@ -615,6 +707,9 @@ class Repair {
   std::int64_t looked_at_ = 0;
   std::int64_t mended_ = 0;  // partitions
   std::int64_t mended_checkpoints_ = 0;
+  std::int64_t left_to_broker_ = 0;  // partitions
+  Checkpoints replica_checkpoints_;  // of the place that is being mended, as they were found
+  bool has_marked_ = false;
   bool has_lost_ = false;
   bool has_failed_ = false;
 };
@@ -634,6 +729,9 @@ const cli::Command repair_command{
                "Every readable batch keeps its bytes and offsets, and unreadable data leaves a gap. Indexes, "
                "producer snapshots, leader epochs and checkpoints are updated to match. The original files are saved "
                "next to the log directory, in DIR.quarantine/000001/. With --output, a copy is repaired instead.\n"
+               "On a cluster member, a partition with other replicas keeps all its bytes. Its faults are recorded, and "
+               "the broker copies the records from those replicas at its next start. Use --accept-loss only if none "
+               "of them has the records.\n"
                "The exit code is 0 if nothing was corrupt or no data was lost, 1 if the repair lost data, and 2 if "
                "something could not be repaired or checked.",
     .grammar = &kRepairGrammar,

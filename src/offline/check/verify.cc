@@ -5,6 +5,8 @@
 
 #include <algorithm>
 #include <atomic>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "base/cpus.h"
@@ -19,6 +21,8 @@
 #include "offline/check/start_forecast.h"
 #include "offline/check/trial_start.h"
 #include "offline/progress.h"
+#include "offline/replica/membership.h"
+#include "offline/replica/replica_faults.h"
 #include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
@@ -45,6 +49,8 @@ struct VerifyTask {
   std::string only_file;  // empty: all
   storage::CheckContext context;
   std::shared_ptr<const Checkpoints> checkpoints = nullptr;  // of its log directory
+  bool has_other_replicas = false;
+  storage::ReplicaHealth health = {};
 };
 
 struct VerifyOutcome {
@@ -58,7 +64,8 @@ struct DirectoryFacts {
   std::shared_ptr<const Checkpoints> checkpoints;
 };
 
-std::string json_of(const io::Path& directory, const CheckFinding& finding) {
+// `next_start` is the name of what the next start does.
+std::string json_of(const io::Path& directory, const CheckFinding& finding, std::string_view next_start) {
   std::string text = "{\"directory\":";
   append_json_string(text, directory);
   text += ",\"file\":";
@@ -68,7 +75,7 @@ std::string json_of(const io::Path& directory, const CheckFinding& finding) {
   if (finding.position) text += fmt::format(",\"position\":\"{}\",\"bytes\":\"{}\"", *finding.position, finding.bytes);
   if (finding.first_offset) text += fmt::format(",\"first_offset\":\"{}\"", *finding.first_offset);
   if (finding.end_offset) text += fmt::format(",\"end_offset\":\"{}\"", *finding.end_offset);
-  text += fmt::format(",\"at_next_start\":\"{}\",\"why\":", storage::next_start_action(finding));
+  text += fmt::format(",\"at_next_start\":\"{}\",\"why\":", next_start);
   append_json_string(text, finding.why);
   text += ",\"kafka\":";
   append_json_string(text, finding.kafka);
@@ -82,7 +89,7 @@ bool is_file_of_a_log_dir(std::string_view name) { return std::ranges::find(kFil
 
 bool is_file_of_a_log(std::string_view name) {
   return storage::parse_segment_file_name(name).kind != storage::SegmentFileKind::other || name == storage::kPartitionMetadata ||
-         name == storage::kLeaderEpochCheckpoint;
+         name == storage::kLeaderEpochCheckpoint || name == storage::kReplicaHealthFile;
 }
 
 class Verify {
@@ -113,8 +120,12 @@ class Verify {
       session_.out.print("{}, {}, {}: {}\n", counted(static_cast<std::int64_t>(tasks_.size()), "partition"), counted(batches_, "batch", "batches"),
                          human_size(ByteCount{bytes_}), outcome);
     }
-    const std::int64_t missing = std::ssize(forecast_.missing_partitions);
-    if (damages_ > missing && !is_json_) session_.err.print("cordwood verify: run `cordwood repair --dry-run` to see "
+    const std::int64_t missing = missing_without_replicas_;
+    if (replica_damages_ > 0 && !is_json_) {
+      session_.err.print("cordwood verify: other brokers have replicas. Run `cordwood repair` on the stopped broker: it "
+                         "changes no record, and the broker copies the missing ones at its next start\n");
+    }
+    if (damages_ > missing + replica_damages_ && !is_json_) session_.err.print("cordwood verify: run `cordwood repair --dry-run` to see "
                                                             "what a repair would keep\n");
     if (missing > 0 && !is_json_) {
       session_.err.print("cordwood verify: repair cannot recover a missing partition. Restore it from a backup "
@@ -134,13 +145,69 @@ class Verify {
     }
     forecast_ = forecast_start(session_, log_dirs_, settings);
     for (const auto& finding : forecast_.findings) found(finding);
-    for (const MissingRecords& missing : forecast_.missing_partitions) found(missing.log_dir, missing.finding);
+    std::vector<io::Path> log_dirs;
+    for (const std::vector<io::Path>& list : log_dirs_) log_dirs.insert(log_dirs.end(), list.begin(), list.end());
+    const std::set<io::Path> whole_log_dirs(log_dirs.begin(), log_dirs.end());
+    for (const VerifyTask& task : tasks_) log_dirs.emplace_back(io::parent_of(task.directory));
+    const std::map<io::Path, Membership> memberships = memberships_of(session_.files, log_dirs, settings);
+    for (const MissingRecords& missing : forecast_.missing_partitions) {
+      const auto name = storage::parse_partition_directory(missing.finding.file);
+      const auto owner = memberships.find(missing.log_dir);
+      if (name && owner != memberships.end() && owner->second.has_other_replicas(name->partition)) {
+        found_in_replica(missing.log_dir, missing.finding);
+      } else {
+        ++missing_without_replicas_;
+        found(missing.log_dir, missing.finding);
+      }
+    }
+    for (const io::Path& log_dir : whole_log_dirs) {
+      if (memberships.at(log_dir).is_member()) look_for_restore_mark(log_dir);
+    }
     for (VerifyTask& task : tasks_) {
       const auto name = storage::parse_partition_directory(io::file_name(task.directory));
-      if (!name || !forecast_.gapless_logs.contains(task.directory)) continue;
-      task.context.gapless_from = task.checkpoints->cleaned_to(name->partition);
+      if (!name) continue;
+      const Membership& membership = memberships.at(io::Path(io::parent_of(task.directory)));
+      task.has_other_replicas = membership.has_other_replicas(name->partition);
+      const auto health = storage::read_replica_health(session_.files, task.directory);
+      if (!health) fail(task.directory, health.error());
+      if (health) task.health = *health;
+      if (!forecast_.gapless_logs.contains(task.directory)) continue;
+      task.context.gapless_from = std::max(task.checkpoints->cleaned_to(name->partition), task.health.sparse_below);
     }
     return {};
+  }
+
+  void look_for_restore_mark(const io::Path& log_dir) {
+    const io::Path path = io::join(log_dir, storage::kRestoredFile);
+    if (const Result<bool> exists = session_.files.exists(path); !exists || !*exists) return;
+    found({broker::preflight::Impact::note, "restored", path, fmt::format("{} was restored from a backup", log_dir),
+           "At the next start, its replicas catch up with the others before they lead."});
+  }
+
+  // Reports the replica's recorded state, and faults for which no file has a finding.
+  void look_at_health(const VerifyTask& task, const storage::PartitionCheck& check, bool has_record_findings) {
+    const auto name = storage::parse_partition_directory(io::file_name(task.directory));
+    if (!name || (!task.only_file.empty() && task.only_file != storage::kReplicaHealthFile)) return;
+    if (task.has_other_replicas && !has_record_findings && !task.context.is_in_use && task.health.is_intact()) {
+      const storage::ReplicaHealth faults =
+          find_replica_faults(session_.files, task.directory, name->partition, check, *task.checkpoints, task.health.sparse_below);
+      if (!faults.is_intact()) {
+        found_in_replica(io::Path(io::parent_of(task.directory)),
+                         {.file = name->partition.to_string(), .finding = storage::RecoveryFinding::missing, .why = faults.cause});
+      }
+    }
+    if (task.health.is_intact()) return;
+    const bool lacks_records = task.health.needs_repair() || task.health.committed_end > check.log_end;
+    if (lacks_records) {
+      ++damages_;
+      ++replica_damages_;
+    }
+    const io::Path path = io::join(task.directory, storage::kReplicaHealthFile);
+    const broker::preflight::Finding finding{
+        lacks_records ? broker::preflight::Impact::warning : broker::preflight::Impact::note, "replica_health", path,
+        fmt::format("{}: {} ({})", path, describe_health(task.health), task.health.cause),
+        "The broker compares this log with the other replicas, and copies what it lacks."};
+    session_.out.write(is_json_ ? finding_as_json(finding, lacks_records) : finding_as_text(finding));
   }
 
   // Reports what the files of a log cannot show by themselves: missing segments and open transactions.
@@ -150,6 +217,11 @@ class Verify {
     if (!is_current || task.context.is_in_use || !task.only_file.empty()) return;
     const MayHaveGaps may_have_gaps{!forecast_.gapless_logs.contains(task.directory)};
     for (const auto& finding : find_missing_segments(name->partition, check, *task.checkpoints, may_have_gaps)) {
+      if (finding.end_offset && *finding.end_offset <= task.health.sparse_below && *finding.end_offset <= check.log_end) continue;
+      if (task.has_other_replicas) {
+        found_in_replica(io::Path(io::parent_of(task.directory)), finding);
+        continue;
+      }
       found(io::Path(io::parent_of(task.directory)), finding);
     }
     const auto known = forecast_.open_transactions.find(task.directory);
@@ -316,13 +388,19 @@ class Verify {
     const storage::PartitionCheck& check = *outcome.check;
     batches_ += check.batches;
     bytes_ += check.bytes.value;
+    const std::int64_t replica_damages_before = replica_damages_;
     const std::string_view stem = before_first_dot(task.only_file);
     for (const CheckFinding& finding : check.findings) {
       if (task.only_file.empty() || (task.only_file.ends_with(storage::kLogSuffix) ? before_first_dot(finding.file) == stem : finding.file == task.only_file)) {
-        found(task.directory, finding);
+        if (task.has_other_replicas && concerns_records(finding)) {
+          found_in_replica(task.directory, finding);
+        } else {
+          found(task.directory, finding);
+        }
       }
     }
     look_at_whole_log(task, check);
+    look_at_health(task, check, replica_damages_ > replica_damages_before);
     if (!is_json_) return;
     std::string line = "{\"directory\":";
     append_json_string(line, task.directory);
@@ -333,9 +411,23 @@ class Verify {
   void found(const io::Path& directory, const CheckFinding& finding) {
     if (finding.weight == CheckFinding::Weight::damage) ++damages_;
     if (is_json_) {
-      session_.out.write(json_of(directory, finding));
+      session_.out.write(json_of(directory, finding, storage::next_start_action(finding)));
     } else {
       session_.out.print("{}/{}\n", directory, storage::describe(finding));
+    }
+  }
+
+  // What a single node does about lost records, and what its operator should do, does not apply to a replica.
+  void found_in_replica(const io::Path& directory, CheckFinding finding) {
+    if (finding.weight == CheckFinding::Weight::damage) {
+      ++damages_;
+      ++replica_damages_;
+    }
+    finding.why.resize(std::min(finding.why.size(), finding.why.find("; restore ")));
+    if (is_json_) {
+      session_.out.write(json_of(directory, finding, "replicated"));
+    } else {
+      session_.out.print("{}/{}; the partition has other replicas\n", directory, storage::describe(finding, storage::Describe::finding));
     }
   }
 
@@ -349,6 +441,8 @@ class Verify {
   std::int64_t batches_ = 0;
   std::int64_t bytes_ = 0;
   std::int64_t damages_ = 0;
+  std::int64_t replica_damages_ = 0;  // those of damages_ that other replicas can repair
+  std::int64_t missing_without_replicas_ = 0;
   bool could_not_look_ = false;
   std::vector<std::vector<io::Path>> log_dirs_;  // the log directories of each argument
   bool has_zookeeper_directory_ = false;

@@ -11,6 +11,7 @@
 #include "datadir/record_walk.h"
 #include "datadir/rendering.h"
 #include "offline/query/segment_extract.h"
+#include "offline/replica/membership.h"
 #include "datadir/transaction_outcomes.h"
 #include "record/record_walk.h"
 
@@ -316,6 +317,13 @@ Result<int> find_records(const Options& options, Session& session) {
   const FindWish wish = TRY(find_wish(options, session));
   if (wish.limit && *wish.limit <= 0) return 0;
   const ChosenPartitions chosen = TRY(open_chosen(session, "find", options.words()));
+  if (wish.as_segment) {
+    std::vector<TopicPartition> copied;
+    for (const PartitionOnDisk* partition : chosen.partitions) copied.push_back(partition->partition);
+    for (const std::string& warning : describe_copy_of_replicas(Membership::of(session.files, chosen.data.paths()), copied)) {
+      session.err.print("cordwood find: {}\n", warning);
+    }
+  }
   PiecePlan plan(session.files, chosen.partitions, wish.filter.offsets);
   Progress progress(session, "find", plan.total());
   FindOutput output(wish, session, progress);
