@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/metadata/features.h"
+#include "broker/metadata/log/quorum_state.h"
 #include "broker/metadata/log/snapshot.h"
 #include "datadir/data_directory.h"
 #include "io/faulty_file_system.h"
@@ -61,6 +62,7 @@ class Tools : public testing::Test {
 
   void assign(const std::vector<std::int32_t>& replicas, const std::vector<std::int32_t>& isr, int voter = 100) {
     metadata::PartitionRecord partition;
+    partition.partition_id = 0;
     partition.topic_id = *storage::read_partition_metadata(fs_, kLog).value();
     partition.replicas = replicas;
     partition.isr = isr;
@@ -265,6 +267,15 @@ TEST_F(Tools, RecognizeAMemberByTheMetadataInItsOtherDirectory) {
   fs_.rename(io::join("/data", kMetadataPartition), io::join("/other", kMetadataPartition)).value();
   flip(22);
   succeed(repair_command, {"/data,/other"});
+  EXPECT_THAT(health().suspect_offsets, ElementsAre(Offset{22}));
+}
+
+TEST_F(Tools, RecognizeAMemberWhoseMetadataIsUnreadable) {
+  const io::Path directory = io::join("/data", kMetadataPartition);
+  put_file(fs_, io::join(directory, metadata::snapshot_file_name({Offset{10}, 1})), "corrupt");
+  metadata::write_quorum_state(fs_, directory, {.leader = NodeId{100}, .leader_epoch = 1}).value();
+  flip(22);
+  succeed(repair_command, {kLog});
   EXPECT_THAT(health().suspect_offsets, ElementsAre(Offset{22}));
 }
 
