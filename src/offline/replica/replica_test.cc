@@ -49,9 +49,9 @@ const io::Path kLog = "/data/g-size-0";
 constexpr Offset kEnd{89};
 
 // Broker 1 under controller 100, stopped cleanly. Its log has segments at 0, 22, 44, 65 and 85.
-class Tools : public testing::Test {
+class MemberTools : public testing::Test {
  protected:
-  Tools() {
+  MemberTools() {
     load_golden(fs_, "rolled-size");
     storage::write_clean_shutdown(fs_, "/data", {7}).value();
     for (const char* name : {storage::kRecoveryPointCheckpoint, storage::kReplicationCheckpoint}) {
@@ -120,7 +120,7 @@ class Tools : public testing::Test {
   ManualClock clock_;
 };
 
-TEST_F(Tools, DeleteFromAMemberOnlyIfTheUserInsists) {
+TEST_F(MemberTools, DeleteFromAMemberOnlyIfTheUserInsists) {
   const auto before = files_without_marks();
   for (const cli::Command* command : {&retain_command, &compact_command}) {
     const CommandRun rejected = run(*command, {"/data"});
@@ -136,7 +136,7 @@ TEST_F(Tools, DeleteFromAMemberOnlyIfTheUserInsists) {
   EXPECT_EQ(storage::read_clean_shutdown(fs_, "/data").value()->broker_epoch, 7);
 }
 
-TEST_F(Tools, KeepTheCheckpointEntriesOfAMissingPartition) {
+TEST_F(MemberTools, KeepTheCheckpointEntriesOfAMissingPartition) {
   for (const bool has_metadata : {true, false}) {
     if (!has_metadata) fs_.remove_directory_tree(io::join("/data", kMetadataPartition)).value();
     const storage::OffsetsByPartition entries{{kPartition, kEnd}, {kLostPartition, Offset{20}}};
@@ -148,7 +148,7 @@ TEST_F(Tools, KeepTheCheckpointEntriesOfAMissingPartition) {
   }
 }
 
-TEST_F(Tools, NeverMakeAMembersCrashLookClean) {
+TEST_F(MemberTools, NeverMakeAMembersCrashLookClean) {
   storage::remove_clean_shutdown(fs_, "/data").value();
   set_checkpoint(storage::kRecoveryPointCheckpoint, {{kPartition, Offset{22}}});
   put_file(fs_, file(85), read(file(85)) + "torn");
@@ -161,7 +161,7 @@ TEST_F(Tools, NeverMakeAMembersCrashLookClean) {
 
 enum class Fault { flipped_byte, missing_segment, orphaned_indexes, missing_head, missing_tail, no_logs, cut_segment };
 
-class FaultyReplica : public Tools, public testing::WithParamInterface<Fault> {
+class FaultyReplica : public MemberTools, public testing::WithParamInterface<Fault> {
  protected:
   // Returns the faults that a tool must record.
   storage::ReplicaHealth inject() {
@@ -234,7 +234,7 @@ INSTANTIATE_TEST_SUITE_P(Faults, FaultyReplica,
                          testing::Values(Fault::flipped_byte, Fault::missing_segment, Fault::orphaned_indexes,
                                          Fault::missing_head, Fault::missing_tail, Fault::no_logs, Fault::cut_segment));
 
-TEST_F(Tools, CountOnlyTheHighWatermarkAsCommitted) {
+TEST_F(MemberTools, CountOnlyTheHighWatermarkAsCommitted) {
   set_checkpoint(storage::kReplicationCheckpoint, {{kPartition, Offset{70}}});
   remove_segment(85);
   succeed(repair_command, {kLog});
@@ -242,7 +242,7 @@ TEST_F(Tools, CountOnlyTheHighWatermarkAsCommitted) {
   EXPECT_EQ(health().committed_end, Offset{70});
 }
 
-TEST_F(Tools, RepairAMembersOnlyReplicaAsOnASingleNode) {
+TEST_F(MemberTools, RepairAMembersOnlyReplicaAsOnASingleNode) {
   assign({1}, {1});
   flip(22);
   EXPECT_THAT(run(roll_command, {"/data"}).err, HasSubstr("Run `cordwood repair` first"));
@@ -251,14 +251,14 @@ TEST_F(Tools, RepairAMembersOnlyReplicaAsOnASingleNode) {
   EXPECT_EQ(health().sparse_below, kEnd);
 }
 
-TEST_F(Tools, RebuildTheIndexOfAnIntactReplica) {
+TEST_F(MemberTools, RebuildTheIndexOfAnIntactReplica) {
   fs_.remove_file(file(22, ".timeindex")).value();
   succeed(repair_command, {"/data"});
   EXPECT_TRUE(fs_.exists(file(22, ".timeindex")).value());
   EXPECT_FALSE(fs_.exists(io::join(kLog, storage::kReplicaHealthFile)).value());
 }
 
-TEST_F(Tools, RecognizeAMemberByTheMetadataInItsOtherDirectory) {
+TEST_F(MemberTools, RecognizeAMemberByTheMetadataInItsOtherDirectory) {
   storage::MetaProperties meta = *storage::read_meta_properties(fs_, "/data").value();
   SeededRandom random(2);
   meta.directory_id = Uuid::random(random);
@@ -270,7 +270,7 @@ TEST_F(Tools, RecognizeAMemberByTheMetadataInItsOtherDirectory) {
   EXPECT_THAT(health().suspect_offsets, ElementsAre(Offset{22}));
 }
 
-TEST_F(Tools, RecognizeAMemberWhoseMetadataIsUnreadable) {
+TEST_F(MemberTools, RecognizeAMemberWhoseMetadataIsUnreadable) {
   const io::Path directory = io::join("/data", kMetadataPartition);
   put_file(fs_, io::join(directory, metadata::snapshot_file_name({Offset{10}, 1})), "corrupt");
   metadata::write_quorum_state(fs_, directory, {.leader = NodeId{100}, .leader_epoch = 1}).value();
@@ -279,7 +279,7 @@ TEST_F(Tools, RecognizeAMemberWhoseMetadataIsUnreadable) {
   EXPECT_THAT(health().suspect_offsets, ElementsAre(Offset{22}));
 }
 
-TEST_F(Tools, WarnWhenTheyCopyAReplica) {
+TEST_F(MemberTools, WarnWhenTheyCopyAReplica) {
   assign({1, 2, 3}, {2, 3});
   constexpr const char* kWarning = "broker 1 was not in the ISR of g-size-0";
   EXPECT_THAT(succeed(backup_command, {"/data", "/saved"}).err, HasSubstr(kWarning));
@@ -290,7 +290,7 @@ TEST_F(Tools, WarnWhenTheyCopyAReplica) {
   EXPECT_THAT(succeed(import_command, {"/data", "/saved/0/g-size-0"}).err, HasSubstr(kWarning));
 }
 
-TEST_F(Tools, MarkARestoredMember) {
+TEST_F(MemberTools, MarkARestoredMember) {
   succeed(backup_command, {"/data", "/saved"});
   EXPECT_THAT(succeed(restore_command, {"/saved", "/back"}).err, HasSubstr("catches up with the other replicas"));
   EXPECT_TRUE(fs_.exists(io::join("/back", storage::kRestoredFile)).value());
@@ -300,7 +300,7 @@ TEST_F(Tools, MarkARestoredMember) {
   EXPECT_EQ(open_data_directory(fs_, "/back").value().image->partition(kPartition)->leader_epoch, 4);
 }
 
-TEST_F(Tools, RestoreALostReplicaIntoAMember) {
+TEST_F(MemberTools, RestoreALostReplicaIntoAMember) {
   set_checkpoint(storage::kLogStartCheckpoint, {{kPartition, Offset{3}}});
   succeed(backup_command, {"/data", "/saved"});
   EXPECT_THAT(run(restore_command, {"/saved", "/data", "g-size"}).err, HasSubstr("because the broker has it"));
@@ -318,7 +318,7 @@ TEST_F(Tools, RestoreALostReplicaIntoAMember) {
   EXPECT_EQ(checkpoint(storage::kLogStartCheckpoint).at(kPartition), Offset{3});
 }
 
-TEST_F(Tools, RestoreNoReplicaOfADeletedTopic) {
+TEST_F(MemberTools, RestoreNoReplicaOfADeletedTopic) {
   succeed(backup_command, {"/data", "/saved"});
   SeededRandom random(2);
   storage::write_partition_metadata(fs_, kLog, Uuid::random(random)).value();
@@ -330,7 +330,7 @@ TEST_F(Tools, RestoreNoReplicaOfADeletedTopic) {
   EXPECT_FALSE(fs_.exists(kLog).value());
 }
 
-TEST_F(Tools, CopyACheckpointThatIsReplacedDuringTheBackup) {
+TEST_F(MemberTools, CopyACheckpointThatIsReplacedDuringTheBackup) {
   const auto lock = fs_.lock("/data/.lock").value();
   io::FaultyFileSystem watched(fs_);
   std::atomic<bool> is_replaced = false;
@@ -351,7 +351,7 @@ TEST_F(Tools, CopyACheckpointThatIsReplacedDuringTheBackup) {
   EXPECT_EQ(checkpoint(storage::kRecoveryPointCheckpoint, "/back").at(kPartition), kEnd);
 }
 
-TEST_F(Tools, RestoreTheEvidenceThatAStoppedBrokersLogIsShort) {
+TEST_F(MemberTools, RestoreTheEvidenceThatAStoppedBrokersLogIsShort) {
   storage::remove_clean_shutdown(fs_, "/data").value();
   remove_segment(85);
   succeed(backup_command, {"/data", "/saved"});
@@ -359,7 +359,7 @@ TEST_F(Tools, RestoreTheEvidenceThatAStoppedBrokersLogIsShort) {
   EXPECT_EQ(checkpoint(storage::kReplicationCheckpoint, "/back").at(kPartition), kEnd);
 }
 
-TEST_F(Tools, SkipFurtherAheadAtEachRestoreOfASingleNode) {
+TEST_F(MemberTools, SkipFurtherAheadAtEachRestoreOfASingleNode) {
   assign({1}, {1}, 1);
   succeed(backup_command, {"/data", "/saved"});
   const auto counters_after = [&](const std::vector<std::string>& words) {
@@ -380,7 +380,7 @@ TEST_F(Tools, SkipFurtherAheadAtEachRestoreOfASingleNode) {
   EXPECT_GE(second.second, first.second + 3'600'000);
 }
 
-TEST_F(Tools, CopyAClustersControllerLastAndRestoreAllNodesOrNone) {
+TEST_F(MemberTools, CopyAClustersControllerLastAndRestoreAllNodesOrNone) {
   for (const auto& [path, content] : files_below(fs_, "/data")) {
     put_file(fs_, "/c/broker-1" + path.substr(5), content);
     if (path.contains(kMetadataPartition)) put_file(fs_, "/c/controller" + path.substr(5), content);
