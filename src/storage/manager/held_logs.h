@@ -10,9 +10,9 @@
 #include <optional>
 #include <utility>
 
-#include "storage/health/held_log.h"
 #include "storage/manager/log_provisioner.h"
 #include "storage/manager/producer_settings.h"
+#include "storage/repair/held_log.h"
 
 namespace cordwood::storage {
 

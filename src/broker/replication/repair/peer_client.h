@@ -14,7 +14,7 @@
 #include "broker/config.h"
 #include "broker/metadata/image.h"
 #include "protocol/client_connection.h"
-#include "storage/health/held_log.h"
+#include "storage/repair/held_log.h"
 
 namespace cordwood::broker {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "broker/replication/repair/peer_client.h"
-#include "storage/health/held_log.h"
+#include "storage/repair/held_log.h"
 
 namespace cordwood::broker {
 

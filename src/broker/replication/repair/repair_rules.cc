@@ -28,7 +28,7 @@ bool is_recorded_as_lost(const metadata::PartitionState& state, NodeId node) {
 
 bool counts_as_complete(const metadata::PartitionState& state, NodeId node) {
   return state.leader == node || is_in_isr(state, node) || lists_replica(state.eligible_leader_replicas, node) ||
-         (!state.leader && lists_replica(state.last_known_elr, node));
+         (!state.leader && !state.last_known_elr.empty() && state.last_known_elr.front() == node);
 }
 
 bool is_last_resort(const metadata::PartitionState& state, NodeId node) {

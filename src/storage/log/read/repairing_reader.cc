@@ -4,10 +4,10 @@
 
 #include <utility>
 
-#include "storage/health/checked_reads.h"
 #include "storage/health/log_integrity.h"
 #include "storage/index/lookup_trace.h"
 #include "storage/log/read/time_lookup.h"
+#include "storage/repair/checked_reads.h"
 #include "storage/segment/open_files.h"
 
 namespace cordwood::storage {

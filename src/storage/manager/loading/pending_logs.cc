@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "storage/health/held_log.h"
+#include "storage/repair/held_log.h"
 
 namespace cordwood::storage {
 

@@ -18,10 +18,10 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "storage/health/segment_scrub.h"
 #include "storage/manager/log_directories.h"
 #include "storage/manager/log_registry.h"
 #include "storage/manager/maintenance/background_tasks.h"
+#include "storage/repair/segment_scrub.h"
 
 namespace cordwood::storage {
 

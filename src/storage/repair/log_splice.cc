@@ -1,4 +1,4 @@
-#include "storage/health/log_splice.h"
+#include "storage/repair/log_splice.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "storage/health/held_log.h"
+#include "storage/repair/held_log.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "storage/health/checked_reads.h"
+#include "storage/repair/checked_reads.h"
 
 #include <algorithm>
 

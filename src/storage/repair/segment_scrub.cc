@@ -1,4 +1,4 @@
-#include "storage/health/segment_scrub.h"
+#include "storage/repair/segment_scrub.h"
 
 #include <algorithm>
 #include <cstddef>

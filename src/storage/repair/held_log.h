@@ -20,9 +20,9 @@
 #include "base/mutex.h"
 #include "storage/checkpoint_file.h"
 #include "storage/health/load_guard.h"
-#include "storage/health/log_splice.h"
 #include "storage/health/segment_survey.h"
 #include "storage/log_config.h"
+#include "storage/repair/log_splice.h"
 
 namespace cordwood::storage {
 
