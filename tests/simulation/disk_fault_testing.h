@@ -62,9 +62,12 @@ class DiskFaultTest : public testing::Test {
   void stop_all() {
     for (const int node : {3, 2, 1}) cluster_.stop(node);
   }
+  // The same for the last known leader: its session ends last.
   void kill_all() {
-    for (const int node : {3, 2, 1}) cluster_.machine(node).crash();
-    cluster_.run_for({1});
+    for (const int node : {3, 2}) cluster_.machine(node).crash();
+    cluster_.run_for({2'100});
+    cluster_.machine(1).crash();
+    cluster_.wait_until([&] { return cluster_.leader(orders_) == kNoLeader; });
   }
   void start_all() {
     for (const int node : {1, 2, 3}) cluster_.start(node);

@@ -115,8 +115,10 @@ TEST_F(RepairTest, ReplicasThatAreAllCorruptInDifferentPlacesRepairEachOther) {
 TEST_F(RepairTest, AFlippedLastBatchIsFoundWithoutACheckpoint) {
   written_.emplace_back("v18");
   cluster_.produce(orders_, {written_.back()});
-  kill_all();
-  flip(1, 18);
+  cluster_.machine(1).crash();
+  for (const int node : {2, 3}) cluster_.machine(node).crash();
+  cluster_.run_for({1});
+  for (const int node : {1, 2}) flip(node, 18);
   start_all();
   expect_healed();
 }
@@ -218,7 +220,10 @@ TEST_F(RepairTest, ACrashAtAnyWriteOfARepairLosesNothing) {
       return request;
     }());
     const auto has_crashed = [&] { return cluster_.machine(3).state() == MachineState::stopped; };
-    cluster_.wait_until([&] { return has_crashed() || (repairs(3).repairs > before && repairs(3).replicas.empty()); });
+    cluster_.wait_until([&] {
+      return has_crashed() ||
+             (cluster_.machine(3).broker() != nullptr && repairs(3).repairs > before && repairs(3).replicas.empty());
+    });
     const bool was_last = !has_crashed();
     cluster_.machine(3).crash();
     cluster_.run_for({1});

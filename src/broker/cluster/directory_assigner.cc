@@ -70,7 +70,9 @@ void DirectoryAssigner::on_image(std::shared_ptr<const metadata::Image> image, P
 
 void DirectoryAssigner::repeat(Uuid topic_id, PartitionId partition) {
   if (!is_supported() || !withheld_.contains({topic_id, partition})) return;
-  pending_[{topic_id, partition}].directory = kLostDirectory;
+  Pending& pending = pending_[{topic_id, partition}];
+  pending.directory = kLostDirectory;
+  pending.is_repeat = true;
   send();
 }
 
@@ -114,7 +116,11 @@ void DirectoryAssigner::compare(const metadata::TopicState& topic, const metadat
       if (old != before->partitions.end() && !state.leader && is_recorded_as_lost(old->second, us) &&
           !is_recorded_as_lost(state, us) && counts_as_complete(state, us)) {
         const std::optional<Uuid> actual = actual_directory(topic, id, kLostDirectory);
-        if (actual) pending_[{topic.id, id}].directory = *actual;
+        if (actual) {
+          Pending& pending = pending_[{topic.id, id}];
+          pending.directory = *actual;
+          pending.is_repeat = true;
+        }
       }
     }
     compare(topic, id, state);
@@ -161,8 +167,9 @@ void DirectoryAssigner::send() {
     return;
   }
   Assignments sent;
-  for (const auto& [replica, pending] : pending_) {
+  for (auto& [replica, pending] : pending_) {
     if (sent.size() == kMaxAssignmentsPerRequest) break;
+    pending.is_repeat = false;
     sent.emplace(replica, pending.directory);
   }
   AssignReplicasToDirsRequest request;
@@ -196,7 +203,7 @@ void DirectoryAssigner::on_reported(const Assignments& accepted, const std::opti
   for (const auto& [replica, directory] : accepted) {
     const auto pending = pending_.find(replica);
     // Otherwise the log has moved on while the request was outstanding.
-    if (pending == pending_.end() || pending->second.directory != directory) continue;
+    if (pending == pending_.end() || pending->second.directory != directory || pending->second.is_repeat) continue;
     const std::vector<std::function<void()>> waiters = std::move(pending->second.waiters);
     pending_.erase(pending);
     for (const std::function<void()>& done : waiters) done();

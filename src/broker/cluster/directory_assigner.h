@@ -46,6 +46,7 @@ class DirectoryAssigner {
   struct Pending {
     Uuid directory;
     std::vector<std::function<void()>> waiters;
+    bool is_repeat = false;  // a request that is already outstanding does not count
   };
 
   bool is_supported() const;

@@ -88,6 +88,9 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
       : step_(std::make_shared<RepairStep>(std::move(step))), tip_(tip) {}
 
   void start() {
+    for (const PeerReplica& peer : step_->peers.replicas) {
+      if (peer.has_corrupt_tip) step_->peers.silence = fmt::format("the last batch of broker {} is corrupt", peer.id);
+    }
     if (!step_->has_heard_all()) {
       return step_->done(RepairOutcome{RepairOutcome::Kind::must_wait,
                                        fmt::format("the log ends at offset {}, another replica may have more, and {}",

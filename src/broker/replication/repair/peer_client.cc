@@ -106,8 +106,8 @@ void PeerClient::probe(PeerReplica peer, std::function<void(Result<PeerReplica>)
     found->high_watermark = read->high_watermark;
     if (!read->valid.batches.empty()) {
       found->tip.epoch = read->valid.batches.front().info.leader_epoch;
-    } else if (found->log_start < found->tip.end && !found->is_leader) {
-      return done(Error{Errc::corrupt, "its last batch is corrupt"});
+    } else {
+      found->has_corrupt_tip = found->log_start < found->tip.end;
     }
     done(*found);
   };

@@ -30,6 +30,7 @@ struct PeerReplica {
   Offset log_start;
   Offset high_watermark;
   storage::LogTip tip;
+  bool has_corrupt_tip = false;  // its epoch is then unknown
 };
 
 struct PeerSurvey {
