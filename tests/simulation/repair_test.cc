@@ -297,6 +297,16 @@ TEST_F(RepairTest, AFollowerKeepsTheCommittedRecordsThatItMustTruncate) {
   EXPECT_TRUE(as_text(report).contains("offsets 20 to 21"));
 }
 
+TEST_F(RepairTest, ACorruptTimestampDoesNotMakeASegmentExpire) {
+  stop_all();
+  open(1, file(0))->write_at({30}, ByteVector(5 * kBatchBytes - 30)).value();
+  cluster_.machine(1).config().scrub_bytes_per_second = {0};
+  start_all();
+  cluster_.run_for({60'000});
+  EXPECT_EQ(repairs(1).repairs, 1u);
+  expect_healed();
+}
+
 // --- producers ---
 
 class ProducerRepairTest : public DiskFaultTest {

@@ -80,6 +80,19 @@ TEST_F(CompactedRepairTest, ACorruptBatchOfACleanedSegmentIsRepaired) {
   EXPECT_EQ(read_all().back(), expected.back());
 }
 
+TEST_F(CompactedRepairTest, AShortenedSegmentIsNotTakenForACompactedOne) {
+  for (int i = 0; i < 18; ++i) {
+    written_.push_back(fmt::format("{:02}", i));
+    put(std::string(1, static_cast<char>('a' + i)), written_.back());
+    cluster_.run_for({10});
+  }
+  stop_all();
+  open(1, file(5))->truncate({3 * kBatchBytes}).value();
+  for (const int node : {1, 2, 3}) cluster_.machine(node).config().log_initial_task_delay_ms = {600'000};
+  start_all();
+  EXPECT_EQ(read_all(), written_);
+}
+
 TEST_F(CompactedRepairTest, CompactionIsNotTakenForAFaultAfterAKill) {
   churn();
   kill_all();

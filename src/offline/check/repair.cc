@@ -444,9 +444,12 @@ class Repair {
     tell(plan.directory, fmt::format("{}: gaps below offset {} are accepted", storage::kReplicaHealthFile, log_end),
          [&](JsonLine& line) { line.text("action", "accept").number("sparse_below", log_end.value); });
     if (is_dry_) return {};
-    return storage::write_replica_health(
-        fs_, plan.directory,
-        {.is_short = is_replicated, .sparse_below = log_end, .cause = "a loss was accepted with `cordwood repair`"});
+    // The broker prefers the log of another replica that turns out to be whole.
+    return storage::write_replica_health(fs_, plan.directory,
+                                         {.is_stale = is_replicated,
+                                          .is_short = is_replicated,
+                                          .sparse_below = log_end,
+                                          .cause = "a loss was accepted with `cordwood repair`"});
   }
 
   // --- a partition ---
@@ -492,7 +495,7 @@ class Repair {
     }
     if (!plan.is_needed() || TRY(was_only_killed(place, plan))) {
       if (health.is_intact() || !options_.has("accept-loss")) return {};
-      has_lost_ = has_lost_ || health.needs_repair() || health.committed_end > plan.check.log_end;
+      has_lost_ = has_lost_ || !health.suspect_offsets.empty() || health.committed_end > plan.check.log_end;
       ++mended_;
       return record_accepted_loss(place, plan);
     }

@@ -134,7 +134,7 @@ std::string describe_health(const storage::ReplicaHealth& health) {
                                 health.suspect_offsets.size() == 1 ? "segment with offset" : "segments with offsets",
                                 fmt::join(health.suspect_offsets, ", ")));
   }
-  if (health.is_stale) parts.emplace_back("the log may lack tombstones or transaction markers");
+  if (health.is_stale) parts.emplace_back("the whole log must be copied again if another replica is complete");
   if (health.is_short) {
     parts.push_back(health.committed_end > Offset{0}
                         ? fmt::format("the log may be short, and offsets below {} were committed", health.committed_end)

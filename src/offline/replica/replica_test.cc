@@ -222,7 +222,8 @@ TEST_P(FaultyReplica, KeepsItsGapsOnceTheLossIsAccepted) {
   succeed(repair_command, {"/data"});
   const CommandRun accepted = run(repair_command, {"/data", "--accept-loss"});
   EXPECT_EQ(accepted.code, 1) << accepted.out << accepted.err;
-  const storage::ReplicaHealth expected{.is_short = true, .sparse_below = kEnd, .cause = health().cause};
+  const storage::ReplicaHealth expected{
+      .is_stale = true, .is_short = true, .sparse_below = kEnd, .cause = health().cause};
   EXPECT_EQ(health(), expected);
   EXPECT_EQ(storage::read_clean_shutdown(fs_, "/data").value()->broker_epoch, -1);
   succeed(verify_command, {"/data"});

@@ -22,8 +22,9 @@ namespace cordwood::storage {
 
 // What the load needs to know about a partition that has other replicas.
 struct ReplicaFacts {
-  LeaderEpoch leader_epoch;  // in the metadata; no batch can have a higher one
+  LeaderEpoch leader_epoch;  // in the metadata
   Offset cleaned_below{0};   // the cleaner's checkpoint
+  bool follows_repair = false;
 };
 
 // Every method that returns a Result fails with Errc::corrupt if the load must stop, and with io.
@@ -37,12 +38,18 @@ class LoadGuard {
         health_(std::move(health)) {}
 
   const ReplicaHealth& health() const { return health_; }
+  bool follows_repair() const { return facts_.follows_repair; }
   // False if the disk was too full for the health file.
   bool is_saved() const { return is_saved_; }
 
-  // No batch of the log should have a higher epoch.
-  std::int32_t max_epoch() const { return facts_.leader_epoch.value; }
-  void limit_epoch(LeaderEpoch epoch) { facts_.leader_epoch = std::min(facts_.leader_epoch, epoch); }
+  // No batch should have a higher epoch. The epoch file counts too, because a controller may come from a backup.
+  std::int32_t max_epoch() const { return complete_epoch_.value_or(facts_.leader_epoch).value; }
+  // The last entry of the epoch file. After a clean shutdown that file is complete.
+  void note_latest_epoch(LeaderEpoch epoch, bool is_complete) {
+    facts_.leader_epoch = std::max(facts_.leader_epoch, epoch);
+    if (is_complete) complete_epoch_ = epoch;
+  }
+  std::optional<LeaderEpoch> complete_epoch() const { return complete_epoch_; }
 
   // Looks for the remains of segments whose .log is missing. `entries` is the listing from before any clean-up.
   // `first_epoch_start` is from the leader epoch file.
@@ -68,6 +75,7 @@ class LoadGuard {
   ReplicaFacts facts_;
   const bool is_compacted_;
   ReplicaHealth health_;
+  std::optional<LeaderEpoch> complete_epoch_;
   bool is_saved_ = true;
 };
 

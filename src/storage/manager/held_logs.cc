@@ -55,7 +55,7 @@ void HeldLogs::on_opened(const RegisteredLog& entry) const {
 }
 
 std::shared_ptr<HeldLog> HeldLogs::make_held(const PendingLog& pending, ReplicaHealth health, bool is_saved,
-                                             std::int32_t max_epoch) const {
+                                             std::optional<LeaderEpoch> max_epoch) const {
   const auto or_zero = [](std::optional<Offset> entry) { return std::max(entry.value_or(Offset{0}), Offset{0}); };
   const auto forget_cleaning = [&cleaner = parts_.cleaner, partition = pending.partition,
                                 directory = pending.directory](Offset from) {
@@ -73,7 +73,7 @@ std::shared_ptr<HeldLog> HeldLogs::make_held(const PendingLog& pending, ReplicaH
 }
 
 void HeldLogs::hold_unopened(PendingLog& pending, const LoadGuard& guard) {
-  std::shared_ptr<HeldLog> held = make_held(pending, guard.health(), guard.is_saved(), guard.max_epoch());
+  std::shared_ptr<HeldLog> held = make_held(pending, guard.health(), guard.is_saved(), guard.complete_epoch());
   const PendingLogPtr replacement = pending_like(pending, held->checkpoints());
   replacement->held = std::move(held);
   parts_.pending.put(replacement);
@@ -107,7 +107,8 @@ std::shared_ptr<HeldLog> HeldLogs::hold(const TopicPartition& partition) {
     const bool is_saved = env_.fs->create_directories(pending->path()).has_value() &&
                           write_replica_health(*env_.fs, pending->path(), health).has_value() &&
                           (is_present || env_.fs->sync_directory(pending->log_dir).has_value());
-    held = pending->held = make_held(*pending, std::move(health), is_saved, latest ? latest->epoch.value : INT32_MAX);
+    held = pending->held =
+        make_held(*pending, std::move(health), is_saved, latest ? std::optional(latest->epoch) : std::nullopt);
     parts_.pending.put(pending);
     parts_.registry.take(partition);
     log.close_abruptly();
@@ -130,8 +131,9 @@ Result<void> HeldLogs::open(HeldLog& held, const LogConfig& config, std::optiona
   OpenOptions options{.config = config, .producer = producers_.current(), .watch = &watch};
   std::optional<LoadGuard> guard;
   if (leader_epoch) {
-    options.guard = &guard.emplace(*env_.fs, held.directory(), ReplicaFacts{*leader_epoch, cleaned_below(*pending)},
-                                   config.cleanup_compact, held.health());
+    options.guard =
+        &guard.emplace(*env_.fs, held.directory(), ReplicaFacts{*leader_epoch, cleaned_below(*pending), true},
+                       config.cleanup_compact, held.health());
   }
   const Result<RegisteredLog> entry = open_pending_log(env_, *pending, options);
   if (!entry && guard && guard->health().needs_repair()) {

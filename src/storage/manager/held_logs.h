@@ -5,7 +5,6 @@
 // Event loops may call find().
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -44,7 +43,7 @@ class HeldLogs {
 
  private:
   std::shared_ptr<HeldLog> make_held(const PendingLog& pending, ReplicaHealth health, bool is_saved,
-                                     std::int32_t max_epoch) const;
+                                     std::optional<LeaderEpoch> max_epoch) const;
   Result<void> open(HeldLog& held, const LogConfig& config, std::optional<LeaderEpoch> leader_epoch);
 
   const LogEnvironment env_;

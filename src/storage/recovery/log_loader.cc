@@ -120,6 +120,8 @@ class Loader {
     if (inventory.partition_metadata) log.topic_id = TRY(topic_id());
 
     if (options_.guard != nullptr) {
+      if (const std::optional<EpochEntry> last = log.epochs.latest())
+        options_.guard->note_latest_epoch(last->epoch, clean());
       const std::optional<EpochEntry> first = log.epochs.earliest();
       TRY(options_.guard->check_files(found, options_.log_start_checkpoint,
                                       first ? std::optional(first->start_offset) : std::nullopt));
@@ -151,7 +153,13 @@ class Loader {
     return std::vector<io::DirectoryEntry>();
   }
 
-  void note(RecoveryVerdict verdict) { storage::note(environment_, directory_, report_, std::move(verdict)); }
+  void note(RecoveryVerdict verdict) {
+    // A repair leaves its new segments without indexes.
+    const bool is_expected = options_.guard != nullptr && options_.guard->follows_repair() &&
+                             verdict.finding == RecoveryFinding::missing && verdict.action == RecoveryAction::rebuilt;
+    if (is_expected) return report_.verdicts.push_back(std::move(verdict));
+    storage::note(environment_, directory_, report_, std::move(verdict));
+  }
 
   // `later` are the segments that go when this one is cut.
   Result<ByteCount> recover(LoadedLog& log, Segment& segment, std::span<const std::shared_ptr<Segment>> later) {
@@ -196,7 +204,6 @@ class Loader {
         return guard.suspect(last.base_offset(),
                              fmt::format("{} {}", segment_file_name(last.base_offset(), kLogSuffix), what));
       };
-      if (const std::optional<EpochEntry> latest = log.epochs.latest()) guard.limit_epoch(latest->epoch);
       if (end->valid_end < FilePosition{last.size().value}) return suspect("does not end with a whole batch");
       if (end->last && end->last->leader_epoch > guard.max_epoch())
         return suspect("ends with an impossible leader epoch");

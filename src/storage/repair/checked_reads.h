@@ -13,6 +13,7 @@ namespace cordwood::storage {
 bool needs_verification(const ReadOptions& options, const ReadResult& result, Offset fresh_from);
 
 // May wait for the disk. Errors: io.
-Result<std::optional<BatchFault>> verify_read(const ReadOptions& options, const LogRead& read, SequenceRules rules);
+Result<std::optional<BatchFault>> verify_read(io::FileSystem& fs, const ReadOptions& options, const LogRead& read,
+                                              SequenceRules rules);
 
 }  // namespace cordwood::storage

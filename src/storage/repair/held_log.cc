@@ -41,9 +41,9 @@ HeldLog::Checkpoints HeldLog::checkpoints() const {
 void HeldLog::configure(const LogConfig& config, LeaderEpoch leader_epoch) {
   const MutexLock lock(files_mu_);
   // A higher epoch changes no survey: every batch on the disk was written before the log was closed.
-  if (config.cleanup_compact != config_.cleanup_compact || leader_epoch.value < max_epoch_) surveys_.clear();
+  if (config.cleanup_compact != config_.cleanup_compact) surveys_.clear();
   config_ = config;
-  max_epoch_ = leader_epoch.value;
+  max_epoch_ = std::max(max_epoch_, leader_epoch.value);
 }
 
 void HeldLog::abandon() {
@@ -75,6 +75,9 @@ Result<void> HeldLog::prepare() {
     const SegmentFileName name = parse_segment_file_name(entry.name);
     if (name.kind == SegmentFileKind::log && name.offset) segments.insert(*name.offset);
   }
+  const Result<std::vector<EpochEntry>> known =
+      read_epoch_checkpoint(fs_, io::join(directory_, kLeaderEpochCheckpoint));
+  if (known && !known->empty()) max_epoch_ = std::max(max_epoch_, known->back().epoch.value);
   segments_ = std::move(segments);
   return {};
 }
@@ -123,9 +126,9 @@ Result<const SegmentSurvey*> HeldLog::survey(Offset base) {
   const std::optional<Offset> next_base = following == segments_->end() ? std::nullopt : std::optional(*following);
   const Offset cleanable_end = config_.cleanup_compact ? *segments_->rbegin() : Offset{0};
   const OpenSegment segment = TRY(open_segment(base));
-  SegmentSurvey found =
-      TRY(survey_segment(*segment.file, segment.size, base, next_base,
-                         {std::max(state.sparse_below, cleanable_end), std::min(max_epoch_, own_max_epoch_)}));
+  SegmentSurvey found = TRY(survey_segment(
+      *segment.file, segment.size, base, next_base,
+      {std::max(state.sparse_below, cleanable_end), own_max_epoch_ ? own_max_epoch_->value : max_epoch_}));
   if (next_base) {
     const FilePosition end{segment.size.value};
     const bool ends_with_hole = !found.holes.empty() && found.holes.back().from == found.end_offset;
@@ -301,6 +304,7 @@ Result<void> HeldLog::stage(std::span<const BatchToAppend> batches) {
   const MutexLock lock(files_mu_);
   TRY(prepare());
   if (!staged_) return Error{Errc::not_found, fmt::format("a file of {} was removed during its repair", directory_)};
+  if (!batches.empty()) max_epoch_ = std::max(max_epoch_, batches.back().info.leader_epoch);
   return staged_->splice.append(batches);
 }
 
@@ -341,7 +345,7 @@ Result<void> HeldLog::install(std::set<Offset> replaced, std::optional<Offset> o
     const MutexLock lock(mu_);
     checkpoints_.recovery_point = std::min(checkpoints_.recovery_point, staged_->from);
   }
-  own_max_epoch_ = INT32_MAX;
+  own_max_epoch_.reset();
   segments_.reset();
   return std::exchange(staged_, std::nullopt)->splice.commit(std::move(replaced), std::move(outdated));
 }

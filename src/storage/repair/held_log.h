@@ -47,7 +47,7 @@ class HeldLog {
     ReplicaHealth health;
     bool is_health_saved = false;
     Checkpoints checkpoints;
-    std::int32_t max_epoch = INT32_MAX;  // of the batches that the log has now, if that is known
+    std::optional<LeaderEpoch> max_epoch;  // of the batches that the log has now, if that is known
     // Must durably lower the cleaner's checkpoint. Otherwise records that were never compacted would count as clean.
     std::function<void(Offset)> forget_cleaning_from;
   };
@@ -140,8 +140,9 @@ class HeldLog {
 
   Mutex files_mu_;  // held across I/O, and taken before mu_
   LogConfig config_ GUARDED_BY(files_mu_);
-  std::int32_t max_epoch_ GUARDED_BY(files_mu_) = INT32_MAX;  // from the metadata
-  std::int32_t own_max_epoch_ GUARDED_BY(files_mu_);
+  std::optional<LeaderEpoch> own_max_epoch_ GUARDED_BY(files_mu_);  // until the first change
+  // The highest of the metadata, the epoch file and the batches that were copied.
+  std::int32_t max_epoch_ GUARDED_BY(files_mu_) = -1;
   std::optional<std::set<Offset>> segments_ GUARDED_BY(files_mu_);  // absent until the directory is listed
   std::map<Offset, SegmentSurvey> surveys_ GUARDED_BY(files_mu_);
   std::optional<Staged> staged_ GUARDED_BY(files_mu_);

@@ -1,5 +1,7 @@
 #include "storage/repair/segment_scrub.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <utility>
@@ -22,6 +24,17 @@ class UncachedSource final : public ByteSource {
  private:
   const io::File& file_;
 };
+
+std::optional<BatchFault> check_active_segment(const Segment& segment) {
+  const Result<std::shared_ptr<io::File>> file = segment.file();
+  if (!file) return std::nullopt;
+  const FilePosition end = segment.valid_end();
+  FilePosition position{0};
+  BatchVerifier verifier({.sparse_below = Offset{INT64_MAX}}, segment.base_offset(), Offset{INT64_MAX});
+  const Result<std::optional<BatchFault>> fault = verifier.verify(**file, position, end, end);
+  // A follower may have truncated the segment meanwhile.
+  return fault && segment.valid_end() >= end ? *fault : std::nullopt;
+}
 
 }  // namespace
 
@@ -82,6 +95,15 @@ bool SegmentScrub::indexes_fit() {
   return !offset_index_->fault() && !time_index_->fault();
 }
 
+// In a compacted log, only an index can show that a segment was longer.
+std::optional<BatchFault> SegmentScrub::find_lost_end() const {
+  const std::optional<Offset> indexed =
+      std::max(offset_index_ ? offset_index_->offset_after_last_batch() : std::nullopt,
+               time_index_ ? time_index_->offset_after_last_batch() : std::nullopt);
+  if (!indexed || *indexed >= end_offset_) return std::nullopt;
+  return BatchFault{*indexed, fmt::format("its index has offset {}, but its batches end earlier", *indexed)};
+}
+
 SegmentScrub::Progress SegmentScrub::check(PartitionLog& log, ByteCount budget) {
   const std::shared_ptr<Segment> segment = segment_.lock();
   if (!segment || !is_unchanged(log)) return {.is_done = true};
@@ -91,7 +113,9 @@ SegmentScrub::Progress SegmentScrub::check(PartitionLog& log, ByteCount budget) 
   if (!progress.is_done || !is_unchanged(log)) return progress;
   if (checked) {
     progress.fault = *checked;
-    if (!progress.fault && !indexes_fit()) log.suspect_indexes(*segment);
+    if (progress.fault || indexes_fit()) return progress;
+    if (log.integrity().is_watched()) progress.fault = find_lost_end();
+    if (!progress.fault) log.suspect_indexes(*segment);
   } else if (checked.error().code == Errc::not_found) {
     // The log may be renaming the file. If it is really gone, it still is at the second look.
     const Result<bool> exists = fs_.exists(segment->path_of(kLogSuffix));
@@ -100,6 +124,27 @@ SegmentScrub::Progress SegmentScrub::check(PartitionLog& log, ByteCount budget) 
     progress.fault = {base_offset_, checked.error().message()};
   }
   return progress;
+}
+
+bool check_suspect_segments(io::FileSystem& fs, PartitionLog& log) {
+  LogIntegrity& integrity = log.integrity();
+  if (!integrity.is_watched()) return false;
+  const std::shared_ptr<const SegmentList> segments = log.segment_list();
+  for (const std::shared_ptr<Segment>& segment : *segments) {
+    if (!segment->index_is_suspect() || integrity.needs_repair()) continue;
+    std::optional<BatchFault> fault;
+    if (segment == segments->back()) {
+      fault = check_active_segment(*segment);
+    } else if (const auto scrub = SegmentScrub::begin(fs, log, segment->base_offset());
+               scrub && scrub->base_offset() == segment->base_offset()) {
+      fault = scrub->check(log, segment->size()).fault;
+    }
+    if (fault) {
+      integrity.report_corruption(fault->suspect,
+                                  segment_file_name(segment->base_offset(), kLogSuffix) + ": " + fault->cause);
+    }
+  }
+  return integrity.needs_repair();
 }
 
 }  // namespace cordwood::storage

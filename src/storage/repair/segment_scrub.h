@@ -32,6 +32,7 @@ class SegmentScrub {
   bool is_unchanged(const PartitionLog& log) const;
   Result<std::optional<BatchFault>> verify(const Segment& segment, ByteCount budget);
   bool indexes_fit();
+  std::optional<BatchFault> find_lost_end() const;
 
   io::FileSystem& fs_;
   const std::weak_ptr<Segment> segment_;
@@ -44,5 +45,10 @@ class SegmentScrub {
   std::optional<OffsetIndexFollower> offset_index_;
   std::optional<TimeIndexFollower> time_index_;
 };
+
+// A batch header and an index that disagree are taken for a wrong index, but the batch may be corrupt instead. Call
+// this before an index is rebuilt or a segment's timestamp is acted on. If the log is watched, it verifies each segment
+// with a suspect index, and reports a fault to the log. Returns whether the log needs repair.
+bool check_suspect_segments(io::FileSystem& fs, PartitionLog& log);
 
 }  // namespace cordwood::storage

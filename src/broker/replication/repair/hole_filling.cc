@@ -170,7 +170,9 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
       give_up({RepairOutcome::Kind::needs_operator,
                fmt::format("no replica has offset {}, which may belong to a transaction. Restore the segment from a "
                            "backup, or stop this broker and run `cordwood repair --accept-loss` on its log directory",
-                           cursor_)});
+                           cursor_),
+               {},
+               true});
     }
     return is_risky && !*is_risky;
   }

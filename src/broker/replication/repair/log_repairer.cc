@@ -182,7 +182,8 @@ void LogRepairer::on_outcome(const Round& round, const Result<RepairOutcome>& ou
   }
   if (outcome->kind == RepairOutcome::Kind::must_wait || outcome->kind == RepairOutcome::Kind::needs_operator) {
     const bool must_wait = outcome->kind == RepairOutcome::Kind::must_wait;
-    report_problem(round, must_wait ? ReplicaCondition::waiting : ReplicaCondition::needs_operator, outcome->text);
+    report_problem(round, must_wait ? ReplicaCondition::waiting : ReplicaCondition::needs_operator, outcome->text,
+                   outcome->names_remedy);
     return end_round(round.partition, Next::after_pause);
   }
   const bool has_lost = outcome->kind == RepairOutcome::Kind::lost;
@@ -197,7 +198,8 @@ void LogRepairer::on_outcome(const Round& round, const Result<RepairOutcome>& ou
   end_round(round.partition, Next::again);
 }
 
-void LogRepairer::report_problem(const Round& round, ReplicaCondition condition, const std::string& problem) {
+void LogRepairer::report_problem(const Round& round, ReplicaCondition condition, const std::string& problem,
+                                 bool names_remedy) {
   board_.set_progress(round.partition, condition, problem);
   Job& job = jobs_.at(round.partition);
   const MonotonicNs now = context_.environment.clock->monotonic();
@@ -210,6 +212,7 @@ void LogRepairer::report_problem(const Round& round, ReplicaCondition condition,
     return logger.warn("{}: this replica cannot be repaired yet: {}. The broker keeps trying", name.to_string(),
                        problem);
   }
+  if (names_remedy) return logger.error("{} is offline, and no record is deleted: {}", name.to_string(), problem);
   logger.error(
       "{} is offline, and no record is deleted: {}. The broker keeps trying. To go on with the best log that can be "
       "reached, run `cordwood recover-partition --bootstrap-server HOST:PORT --topic {} --partition {}`",

@@ -63,7 +63,8 @@ class LogRepairer {
   void ask_peers(const Round& round, std::function<void(RepairStep)> step);
   Result<void> release(const Round& round, std::optional<LeaderEpoch> guard_epoch);
   void on_outcome(const Round& round, const Result<RepairOutcome>& outcome);
-  void report_problem(const Round& round, ReplicaCondition condition, const std::string& problem);
+  void report_problem(const Round& round, ReplicaCondition condition, const std::string& problem,
+                      bool names_remedy = false);
   enum class Next : std::uint8_t { again, after_pause, done };
   void end_round(const TopicPartition& partition, Next next);
 

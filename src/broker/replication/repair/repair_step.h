@@ -22,8 +22,9 @@ struct RepairOutcome {
     needs_operator,  // All have responded.
   };
   Kind kind = Kind::repaired;
-  std::string text;  // what was done, or why nothing was; empty if there is nothing to report
-  ByteCount bytes;   // that were copied
+  std::string text;           // what was done, or why nothing was; empty if there is nothing to report
+  ByteCount bytes;            // that were copied
+  bool names_remedy = false;  // the text says what to do, and the operator's command would not help
 };
 
 struct RepairStep {

@@ -33,7 +33,7 @@ Result<ReadResult> RepairingReader::read_replica(const ReadOptions& options, Loo
       return result;
     const SegmentList& list = *read.search.list;
     const std::optional<EpochEntry> latest = missing_files_.epochs().latest();
-    fault = TRY(verify_read(options, read,
+    fault = TRY(verify_read(context_.fs(), options, read,
                             sequence_rules(list, context_.config(), integrity.sparse_below(),
                                            latest ? std::optional(latest->epoch) : std::nullopt)));
     return result;
@@ -43,7 +43,8 @@ Result<ReadResult> RepairingReader::read_replica(const ReadOptions& options, Loo
     fault.reset();
     Result<ReadResult> result = missing_files_.retry(read_once);
     const bool is_unreadable = !result && !is_shortage(result.error()) &&
-                               (result.error().code == Errc::corrupt || result.error().code == Errc::io);
+                               (result.error().code == Errc::corrupt || result.error().code == Errc::io ||
+                                result.error().code == Errc::unsupported);
     if (is_unreadable) fault = {options.from, result.error().message()};
     if (!fault && !integrity.needs_repair()) return result;
   }
