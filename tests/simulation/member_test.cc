@@ -140,6 +140,29 @@ TEST(MemberStart, ALateRegistrationOfAKilledProcessDoesNotEndTheStart) {
   EXPECT_EQ(cluster.journal().count("registered with the controller"), 3U);
 }
 
+TEST(MemberStart, ALateRegistrationDoesNotEndTheStartAfterTheLogsHaveLoadedEither) {
+  TestCluster cluster({.brokers = 1});
+  const TopicPartition partition = cluster.create_topic("t", {{1}});
+  cluster.stop(1);
+  cluster.run_for({10'000});
+  std::optional<BrokerRegistrationRequest> late;
+  bool is_held = true;
+  cluster.links().intercept([&](Message& message) {
+    if (!late && message.is_request<BrokerRegistrationRequest>()) {
+      late = message.decode_body<BrokerRegistrationRequest>();
+    }
+    return is_held && message.is_request<protocol::BrokerHeartbeatRequest>() ? Fate::hold : Fate::deliver;
+  });
+  cluster.machine(1).start();
+  cluster.wait_until([&] { return cluster.replica(1, partition) != nullptr; });
+  late->incarnation_id = Uuid{1, 1};
+  ASSERT_EQ(cluster.call<protocol::BrokerRegistrationResponse>(kControllerId, *late)->error_code, ErrorCode::NONE);
+  cluster.run_for({100});
+  is_held = false;
+  cluster.wait_until([&] { return cluster.machine(1).has_become_ready(); });
+  cluster.produce(partition, {"a"});
+}
+
 TEST(MemberStart, AnUnsupportedFeatureLevelChangesNothing) {
   TestCluster cluster({.brokers = 1});
   cluster.stop(1);

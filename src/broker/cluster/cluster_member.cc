@@ -113,8 +113,14 @@ void ClusterMember::on_image(const metadata::Image& before, const std::shared_pt
     if (const Result<void> recovered = recover(after); !recovered) fail(recovered.error());
     return;
   }
-  // From here on, the leaderships of our node id belong to a process with other logs.
-  if (!is_ours && registration != after->brokers.end() && registration->second.epoch > broker_epoch_) {
+  // From here on, the leaderships of our node id belong to a process with other logs. Until the start has ended, a
+  // fenced registration may still be our predecessor's.
+  const auto has_started = [this] {
+    const MutexLock lock(mu_);
+    return start_outcome_.has_value();
+  };
+  if (!is_ours && registration != after->brokers.end() && registration->second.epoch > broker_epoch_ &&
+      (!registration->second.fenced || has_started())) {
     return fail({Errc::invalid, fmt::format("another broker has registered with node.id={} while this one was out of "
                                             "touch with the controller. Give each broker its own node.id",
                                             us)});
