@@ -154,7 +154,10 @@ TEST(MemberStart, ALateRegistrationDoesNotEndTheStartAfterTheLogsHaveLoadedEithe
     return is_held && message.is_request<protocol::BrokerHeartbeatRequest>() ? Fate::hold : Fate::deliver;
   });
   cluster.machine(1).start();
-  cluster.wait_until([&] { return cluster.replica(1, partition) != nullptr; });
+  cluster.wait_until([&] {
+    const auto* broker = cluster.machine(1).broker();
+    return broker != nullptr && broker->partitions().find(partition) != nullptr;
+  });
   late->incarnation_id = Uuid{1, 1};
   ASSERT_EQ(cluster.call<protocol::BrokerRegistrationResponse>(kControllerId, *late)->error_code, ErrorCode::NONE);
   cluster.run_for({100});
