@@ -230,6 +230,9 @@ class Copier(Client):
             "group.protocol": protocol,
             "isolation.level": "read_committed",
             "auto.offset.reset": "earliest",
+            # A KIP-848 member of librdkafka can ignore a revocation, also one from Kafka's coordinator. The group then
+            # stalls for this long, which must be less than the test waits.
+            "max.poll.interval.ms": 60000,
             **({"session.timeout.ms": 2000, "heartbeat.interval.ms": 100} if protocol == "classic" else {}),
         }
         self.batch = []
