@@ -155,7 +155,7 @@ TEST(MemberStart, ALateRegistrationDoesNotEndTheStartAfterTheLogsHaveLoadedEithe
   });
   cluster.machine(1).start();
   cluster.wait_until([&] {
-    const auto* broker = cluster.machine(1).broker();
+    Broker* broker = cluster.machine(1).broker();
     return broker != nullptr && broker->partitions().find(partition) != nullptr;
   });
   late->incarnation_id = Uuid{1, 1};
