@@ -1,11 +1,13 @@
 """Notices when the coordinator of a group or of a transactional id leaves a cluster."""
 
+import contextlib
 import threading
 import time
 
 from schema_wire import Connection
 
 GROUP_KEY, TRANSACTION_KEY = 0, 1
+GROUP_ID_NOT_FOUND = 69
 POLL_SECONDS = 0.2
 RESPONSE_TIMEOUT_SECONDS = 2
 
@@ -19,13 +21,24 @@ class CoordinatorWatch:
     def __init__(self, bootstrap_servers, group_id, transactional_id):
         self.keys = {GROUP_KEY: group_id, TRANSACTION_KEY: transactional_id}
         self.last_departure = float("-inf")
-        for address in bootstrap_servers.split(","):
-            host, port = address.rsplit(":", 1)
-            threading.Thread(target=self.watch, args=[(host, int(port))], daemon=True).start()
+        addresses = [address.rsplit(":", 1) for address in bootstrap_servers.split(",")]
+        self.brokers = [(host, int(port)) for host, port in addresses]
+        for broker in self.brokers:
+            threading.Thread(target=self.watch, args=[broker], daemon=True).start()
 
     def has_left_since(self, moment):
         """`moment` is a value of time.monotonic()."""
         return self.last_departure >= moment
+
+    def has_classic_group(self):
+        """Waits until a coordinator says whether the group exists and uses the classic protocol."""
+        while True:
+            for host, port in self.brokers:
+                with contextlib.suppress(OSError), Connection(port, RESPONSE_TIMEOUT_SECONDS, host=host) as connection:
+                    [group] = connection.call("DescribeGroups", 6, groups=[self.keys[GROUP_KEY]])["groups"]
+                    if group["error_code"] in (0, GROUP_ID_NOT_FOUND):
+                        return group["error_code"] == 0
+            time.sleep(POLL_SECONDS)
 
     def find_coordinators(self, broker):
         """Maps each key type to the (host, port) that `broker` names. Leaves out those that have no coordinator."""

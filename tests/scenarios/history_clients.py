@@ -259,6 +259,9 @@ class Copier(Client):
             if message.error():
                 self.note_error("poll", message.error())
                 if self.is_in_cluster and message.error().code() == KafkaError._FATAL:
+                    # As in Kafka, an expelled KIP-848 member gets this error once the group has become a classic one.
+                    if "group id does not exist" in message.error().str() and self.coordinators.has_classic_group():
+                        return Outcome.UNKNOWN
                     raise KafkaException(message.error())  # This consumer would never receive another record.
             else:
                 self.batch.append(message)
