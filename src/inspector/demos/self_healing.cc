@@ -112,7 +112,7 @@ class SelfHealing {
     }));
     const broker::FinishedRepair repair = view_.repair_status().latest.front();
     return show("The batch is copied", fmt::format("broker {} fetches the batch from another replica", kFaultyBroker),
-                fmt::format("The broker transfers the missing range instead of the whole log. It verifies the {} "
+                fmt::format("The broker copies only the corrupt range, not the whole log. It verifies the {} "
                             "bytes, writes a new segment beside the old one, and swaps the two once the new one is "
                             "durable. Then it opens the log again.",
                             repair.bytes.value),
