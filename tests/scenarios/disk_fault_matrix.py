@@ -35,6 +35,7 @@ CLUSTER_SETTINGS: Settings = {
     "replica.fetch.backoff.ms": 1000,
     "replica.high.watermark.checkpoint.interval.ms": 1000,
     "log.flush.offset.checkpoint.interval.ms": 1000,
+    "log.flush.start.offset.checkpoint.interval.ms": 1000,
     "log.initial.task.delay.ms": 0,
     "transaction.state.log.num.partitions": 1,
 }

@@ -390,10 +390,14 @@ def test_an_aborted_record_does_not_return_with_a_replica_that_missed_the_marker
     producer = transaction(replicas, b"user", b"aborted")
     replicas.stop(2)
     producer.abort_transaction(harness.TIMEOUT_SECONDS)
-    compact_until(replicas, lambda: all(keys(replicas.directory(broker)) == {b"kept", b"other"} for broker in (1, 3)))
     producer.begin_transaction()
     producer.produce("t", b"committed", b"later", partition=0)
     producer.commit_transaction(harness.TIMEOUT_SECONDS)
+
+    def has_lost_the_marker(broker):
+        return not any(batch.is_abort() for batch in markers(replicas.directory(broker)))
+
+    compact_until(replicas, lambda: has_lost_the_marker(1) and has_lost_the_marker(3))
     replicas.start(2)
     replicas.elect(2)
     replicas.wait_for(lambda: b"committed" in replicas.read(), "the second transaction")
@@ -466,10 +470,10 @@ def test_delete_records_frees_space_on_a_full_follower(start_cluster, mount):
 # --- the scrubber on a single node ---
 
 
-def fill_topic(broker, name, value=b"old"):
+def fill_topic(broker, name, value=b"old", count=18):
     with Client(broker) as client:
         wire.create_topic(client, name, 1, {"internal.segment.bytes": 5 * (len(value) + 72)})
-        for _ in range(18):
+        for _ in range(count):
             client.append(name, wire.batch([(None, value)], now_ms()))
 
 
@@ -492,8 +496,9 @@ def test_the_scrubber_reports_corruption_and_changes_no_record(start_broker, tmp
 @pytest.mark.long
 def test_the_scrubber_resumes_after_a_restart(start_broker, tmp_path):
     broker = start_broker()
-    for name, value in (("a", b"old"), ("large", bytes(900_000)), ("z", b"old")):
-        fill_topic(broker, name, value)
+    fill_topic(broker, "a")
+    fill_topic(broker, "large", bytes(30_000), 450)
+    fill_topic(broker, "z")
     broker.stop()
     for name in "az":
         disk_faults.flip(tmp_path / f"data/{name}-0", 7)
