@@ -313,6 +313,32 @@ def test_a_new_follower_does_not_copy_the_leaders_hole(start_cluster):
     replicas.assert_healed(numbers(0, 18))
 
 
+@pytest.mark.long
+def test_a_repair_needs_the_right_to_read_the_topic(start_cluster, cordwood):
+    def allow(operation):
+        rule = ["--allow-principal", "User:ANONYMOUS", "--operation", operation, "--topic", "t"]
+        cordwood("acls", "--bootstrap-server", replicas.cluster.bootstrap_servers, "--add", *rule)
+
+    replicas = start_cluster(
+        {
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "allow.everyone.if.no.acl.found": "true",
+            "inter.broker.listener.name": "PLAINTEXT",
+        }
+    )
+    replicas.create([1, 2, 3], FIVE_BATCHES)
+    replicas.write(numbers(0, 18))
+    allow("Describe")
+    replicas.cluster.stop()
+    disk_faults.flip(replicas.directory(1), 7)
+    replicas.start()
+    denial = "t-0: this replica cannot be repaired yet: .*TOPIC_AUTHORIZATION_FAILED"
+    replicas.wait_for(lambda: re.search(denial, replicas.cluster.log), "the denial")
+    allow("Read")
+    replicas.wait_for_line("t-0: copied offsets 7 to 7")
+    replicas.assert_healed(numbers(0, 18))
+
+
 def transaction(replicas, key, value):
     """Returns a producer whose open transaction has one record."""
     producer = Producer(
