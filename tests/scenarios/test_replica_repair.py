@@ -379,7 +379,44 @@ def test_a_marker_that_no_replica_has_waits_for_repair_with_accept_loss(start_cl
     replicas.assert_healed(numbers(0, 10))
 
 
+@pytest.mark.long
+def test_accepting_a_loss_gives_up_nothing_that_another_replica_has(filled, cordwood):
+    filled.cluster.stop()
+    disk_faults.flip(filled.directory(1), 7)
+    disk_faults.shorten(filled.directory(1), 16)
+    assert "offset 7 is lost" in cordwood("repair", "--accept-loss", "c/broker-1", check=False).stdout
+    filled.start()
+    filled.assert_healed(numbers(0, 18))
+
+
 # --- compaction and deletion ---
+
+
+@pytest.mark.long
+def test_retention_does_not_trust_the_timestamps_of_corrupt_batches(start_cluster):
+    replicas = start_cluster({"log.retention.check.interval.ms": 200, "cordwood.scrub.bytes.per.second": 0})
+    replicas.create([1, 2, 3], FIVE_BATCHES)
+    replicas.write(numbers(0, 6))
+    replicas.cluster.stop()
+    disk_faults.zero(replicas.directory(1), 0, 325)
+    replicas.start()
+    # Nothing else reads the segment.
+    replicas.wait_for(lambda: re.search("t-0: copied offsets|t-0 now starts at", replicas.cluster.log), "retention")
+    replicas.assert_healed(numbers(0, 6))
+
+
+@pytest.mark.long
+def test_a_shortened_segment_of_a_compacted_log_is_not_taken_for_compaction(start_cluster):
+    replicas = start_cluster()
+    replicas.create([1, 2, 3], {**FIVE_BATCHES, "cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0.01})
+    for value in numbers(0, 18):
+        replicas.put(value, value)
+    cleaned = replicas.data / "broker-1/cleaner-offset-checkpoint"
+    replicas.wait_for(lambda: cleaned.exists() and "t 0 15" in cleaned.read_text(), "the compaction")
+    replicas.cluster.stop()
+    disk_faults.shorten(replicas.directory(1), 8)
+    replicas.start()
+    replicas.assert_healed(numbers(0, 18))
 
 
 def compact_until(replicas, condition):
