@@ -15,6 +15,8 @@ namespace {
 constexpr std::uint64_t kParts = 4;
 constexpr std::uint64_t kShortSeedsPerPart = 50;
 constexpr std::uint64_t kLongSeedsPerPart = 2'500;
+constexpr std::uint64_t kShortDiskSeedsPerPart = 10;
+constexpr std::uint64_t kLongDiskSeedsPerPart = 1'250;
 constexpr int kMaxReportedFailures = 5;
 
 // Runs the seeds from `first` to `last` inclusive.
@@ -68,6 +70,28 @@ TEST_P(RandomFaults, KeepEveryInvariant) {
 
 INSTANTIATE_TEST_SUITE_P(Part, RandomFaults, testing::Range<std::uint64_t>(0, kParts));
 
+class RandomDiskFaults : public testing::TestWithParam<std::uint64_t> {};
+
+TEST_P(RandomDiskFaults, LoseNoRecord) {
+  Coverage coverage;
+  const std::uint64_t first = kFirstDiskSeed + GetParam() * kShortDiskSeedsPerPart;
+  run_seeds(first, first + kShortDiskSeedsPerPart - 1, coverage);
+  for (const char* event : {"flipped bits", "shortened segments", "missing segments", "copied ranges", "tombstones"}) {
+    EXPECT_GT(coverage[event], 0) << event;
+  }
+  if (std::getenv("CORDWOOD_LONG") == nullptr) return;
+  const std::uint64_t first_long = kFirstDiskSeed + kFirstLongSeed + GetParam() * kLongDiskSeedsPerPart;
+  run_seeds(first_long, first_long + kLongDiskSeedsPerPart - 1, coverage);
+  for (const char* event :
+       {"zeroed blocks", "missing directories", "unreadable blocks", "damaged checkpoints",
+        "damaged indexes and snapshots", "faults in a second replica", "stale backups", "full disks", "read errors",
+        "write errors", "copied logs", "offline tools", "operator commands"}) {
+    EXPECT_GT(coverage[event], 0) << event;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Part, RandomDiskFaults, testing::Range<std::uint64_t>(0, kParts));
+
 TEST(Simulation, ChosenSeeds) {
   const char* chosen = std::getenv("CORDWOOD_SIMULATION_SEEDS");
   if (chosen == nullptr) GTEST_SKIP() << "set CORDWOOD_SIMULATION_SEEDS to a seed, or to a range such as 1000-1999";
@@ -80,6 +104,7 @@ TEST(Simulation, TheSameSeedGivesTheSameHistory) {
   const std::uint64_t first = run_seed(3).digest;
   EXPECT_NE(run_seed(4).digest, first);
   EXPECT_EQ(run_seed(3).digest, first);
+  EXPECT_EQ(run_seed(kFirstDiskSeed + 1).digest, run_seed(kFirstDiskSeed + 1).digest);
 }
 
 // The first violation among the seeds that RandomFaults passes without the bug.
