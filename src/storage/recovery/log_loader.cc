@@ -205,9 +205,11 @@ class Loader {
         TRY(guard.note_suspect(flushed_end));
         return suspect(fmt::format("ends at offset {}, but was closed at offset {}", log_end, flushed_end));
       }
-      if (log_end != flushed_end && flushed_end > Offset{0} && end->last) {
+      // The indexes of the last segment describe the lost batches, even if it is empty now.
+      const Offset closed_at = std::max(flushed_end, options_.high_watermark_checkpoint);
+      if (log_end < closed_at) {
         TRY(guard.note_short(options_.high_watermark_checkpoint,
-                             fmt::format("the log was closed at offset {}, but ends at {}", flushed_end, log_end)));
+                             fmt::format("the log was closed at offset {}, but ends at {}", closed_at, log_end)));
         return suspect("has lost its end");
       }
     }
