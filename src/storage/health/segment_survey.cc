@@ -68,6 +68,15 @@ class SurveyBuilder {
     return batch.magic < 2 || (batch.leader_epoch >= epoch_ && batch.leader_epoch <= rules_.max_epoch);
   }
 
+  // No neighbour can confirm a batch between two corrupt ranges, or between one and the end of the log, but it may be
+  // the last copy. A fault that reaches into its offset changes the highest bytes first, which is easy to see.
+  bool stands_alone(const BatchInfo& batch, const BatchInfo* following) const {
+    const bool has_successor = following != nullptr ? following->position == batch.end()
+                                                    : next_base_ && batch.end() == FilePosition{survey_.size.value};
+    const ByteCount corrupt_bytes = batch.position - hole_.start - hole_.doubtful_bytes;
+    return !has_successor && (batch.base_offset - survey_.end_offset).value <= corrupt_bytes.value;
+  }
+
   void judge(const BatchInfo& batch, const BatchInfo* following) {
     const bool is_contradicted = std::exchange(contradicts_next_, false);
     const bool is_possible = is_in_range(batch) && has_possible_epoch(batch);
@@ -83,7 +92,7 @@ class SurveyBuilder {
       if (following->position == batch.end() && following->base_offset > next(batch.last_offset)) ++clean_gaps_;
     }
     if (is_possible && !is_contradicted && !contradicts_next_ &&
-        (continues || may_follow_gap || successor == next(batch.last_offset))) {
+        (continues || may_follow_gap || successor == next(batch.last_offset) || stands_alone(batch, following))) {
       return trust(batch);
     }
     hole_.doubtful_bytes += batch.size;
