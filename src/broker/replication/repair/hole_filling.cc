@@ -115,7 +115,10 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   // Asks the peers from `index` on for the batch at the cursor.
   void fill_from(std::size_t index) {
     if (cursor_ >= to_) return commit(false);
-    if (index == 0) next_ = Offset{INT64_MAX};
+    if (index == 0) {
+      next_ = Offset{INT64_MAX};
+      is_gap_compacted_ = false;
+    }
     if (index == step_.peers.replicas.size()) return pass_gap();
     copy_from(index, range_for(step_.peers.replicas[index]), [this, index](const CopiedRange& copied) {
       if (copied.end == CopiedRange::End::diverged) return cut();
@@ -124,6 +127,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
         return fill_from(0);
       }
       if (copied.end == CopiedRange::End::lacking) next_ = std::min(next_, copied.next);
+      is_gap_compacted_ = is_gap_compacted_ || (step_.is_compacted && copied.is_compacted);
       fill_from(index + 1);
     });
   }
@@ -147,6 +151,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     }
     if (leader != nullptr && cursor_ >= leader->tip.end) return cut();
     if (!step_.has_heard_all()) return wait();
+    if (is_gap_compacted_) return skip_to(std::min(next_, to_));
     if (next_ == Offset{INT64_MAX} && cursor_ >= committed_end) return cut();
     if (!may_accept_gap()) return;
     if (!lost_from_) lost_from_ = cursor_;
@@ -230,6 +235,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   Offset lost_to_;
   int gaps_ = 0;
   bool has_failed_peer_ = false;
+  bool is_gap_compacted_ = false;  // a peer whose log is intact at the cursor has nothing there
 };
 
 }  // namespace

@@ -54,8 +54,8 @@ class RangeCopy : public std::enable_shared_from_this<RangeCopy> {
     // The header of a compressed legacy batch has only its last offset.
     const Offset base = info.magic < 2 && info.last_offset < range_.to ? copied_.reached : info.base_offset;
     if (base > copied_.reached) {
-      if (!range_.allows_gaps) return lacks_until(base);
       copied_.is_compacted = true;
+      if (!range_.allows_gaps) return lacks_until(base);
       copied_.reached = copied_.last_gap_end = std::min(base, range_.to);
       if (base >= range_.to) return End::complete;
     }
