@@ -83,6 +83,7 @@ bool DiskFaults::is_damaged(NodeId node, const TopicPartition& partition) {
     return true;
   }
   damaged_.erase({node, partition});
+  has_wrong_offset_.erase({node, partition});
   return false;
 }
 
@@ -124,6 +125,9 @@ bool DiskFaults::may_destroy(const Target& target, const StoredSegment& segment,
   std::ranges::copy_if(segment.batches, std::back_inserter(batches),
                        [&](const StoredBatch& batch) { return batch.position < to && batch.end() > from; });
   if (batches.empty()) return false;
+  if (is_damaged(target.node, target.partition) && has_wrong_offset_.contains({target.node, target.partition})) {
+    return false;
+  }
   const std::shared_ptr<Partition> replica = world_.replica(target.node, target.partition);
   if (replica != nullptr && batches.back().next_offset > replica->log()->integrity().fresh_from()) return false;
   return !is_any_peer_damaged(target) || have_copies(target, batches);
@@ -198,8 +202,9 @@ bool DiskFaults::flip_bit(const Target& target) {
   std::int64_t byte = world_.between(kMagicByte, std::ssize(batch.bytes) - 1);
   if (!target.is_running && world_.one_in(2)) byte = world_.between(0, kMagicByte - 2);
   const auto lowest_offset_byte = static_cast<std::int64_t>(record::kBatchLength) - 1;
-  if (world_.is_compacted(target.partition) && (byte == lowest_offset_byte || byte == lowest_offset_byte - 1)) {
-    return false;
+  if (byte == lowest_offset_byte || byte == lowest_offset_byte - 1) {
+    if (world_.is_compacted(target.partition) || is_damaged(target.node, target.partition)) return false;
+    has_wrong_offset_.emplace(target.node, target.partition);
   }
   const std::int64_t bit = world_.between(0, 7);
   note(target, "flipped bits",
