@@ -125,6 +125,7 @@ class Loader {
       const std::optional<EpochEntry> first = log.epochs.earliest();
       TRY(options_.guard->check_files(found, options_.log_start_checkpoint,
                                       first ? std::optional(first->start_offset) : std::nullopt));
+      TRY(guard_epochs(log));
     }
     TRY(open_segments(log, inventory));
     if (!clean()) {
@@ -134,7 +135,10 @@ class Loader {
     }
     TRY(find_log_end(log));
     // A log without a record has no epoch to lose.
-    if (epochs_lost_ && options_.log_start_checkpoint < log.log_end) TRY(restore_epochs(log, inventory.epochs));
+    if (epochs_lost_ && options_.log_start_checkpoint < log.log_end) {
+      TRY(restore_epochs(log, inventory.epochs));
+      if (options_.guard != nullptr) TRY(guard_epochs(log));
+    }
     TRY(log.epochs.truncate_from_end(log.log_end));
     log.log_start = std::max(options_.log_start_checkpoint, log.segments.front()->base_offset());
     // As in Kafka's LogLoader, only the checkpointed start counts here, not the first segment. A tiered log starts
@@ -191,6 +195,19 @@ class Loader {
 
   Result<void> check_gap(Offset from, Offset to) {
     return options_.guard != nullptr ? options_.guard->check_gap(from, to) : Result<void>();
+  }
+
+  // An epoch file that was rebuilt from a corrupt batch may name an epoch that no leader knows. The replica could then
+  // never follow. The file is rebuilt after the repair.
+  Result<void> guard_epochs(const LoadedLog& log) {
+    for (const EpochEntry& entry : log.epochs.entries()) {
+      if (entry.epoch.value <= options_.guard->max_epoch()) continue;
+      TRY(options_.guard->note_suspect(entry.start_offset));
+      TRY(fs_.remove_file(io::join(directory_, kLeaderEpochCheckpoint)));
+      return options_.guard->suspect(entry.start_offset, fmt::format("offset {} has the impossible leader epoch {}",
+                                                                     entry.start_offset, entry.epoch));
+    }
+    return {};
   }
 
   // Compares the end of a replica's log with what the checkpoints and the epoch file say about it.
