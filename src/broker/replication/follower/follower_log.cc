@@ -117,8 +117,12 @@ Result<void> FollowerLog::allow_compacted(storage::PartitionLog& log, const Chec
   }
   if (gap_end <= integrity.sparse_below()) return {};
   // One write covers all that the leader can have compacted so far.
-  return integrity.allow_gaps_below(*context_.fs, log.directory(),
-                                    config.cleanup_compact ? std::max(gap_end, leader_high_watermark) : gap_end);
+  Result<void> allowed = integrity.allow_gaps_below(
+      *context_.fs, log.directory(), config.cleanup_compact ? std::max(gap_end, leader_high_watermark) : gap_end);
+  if (allowed || allowed.error().code != Errc::not_found) return allowed;
+  // The log looks for its files only after an append, and none can succeed.
+  integrity.report_corruption(log.log_start_offset(), "its directory was removed");
+  return Error{Errc::closed, "its directory was removed"};
 }
 
 Result<void> FollowerLog::write(storage::PartitionLog& log, const CheckedRecords& checked,
