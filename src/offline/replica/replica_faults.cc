@@ -38,6 +38,7 @@ class FaultSearch {
   storage::ReplicaHealth run(std::optional<Offset> first_epoch_start) {
     for (const storage::CheckFinding& finding : check_.findings) {
       if (concerns_records(finding)) add_finding(finding);
+      if (finding.file == storage::kLeaderEpochCheckpoint) add_unknown_epoch(finding);
     }
     add_shortened_segments();
     add_missing_head(first_epoch_start);
@@ -69,6 +70,14 @@ class FaultSearch {
       if (base >= check_.log_end) add_short(std::move(cause));
     } else if (following->base > needed_from_) {
       add_suspect(std::max(base, needed_from_), std::move(cause));
+    }
+  }
+
+  // No checksum covers a batch's leader epoch, so the batch may be wrong and the file right.
+  void add_unknown_epoch(const storage::CheckFinding& finding) {
+    if (finding.finding != storage::RecoveryFinding::wrong_entries || !finding.why.contains("no such entry")) return;
+    for (const storage::CheckedSegment& segment : check_.checked) {
+      add_suspect(segment.base, storage::describe(finding, storage::Describe::finding));
     }
   }
 
