@@ -33,12 +33,18 @@ Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entri
   if (start < *segments.begin() && health_.sparse_below < *segments.begin() && !was_being_deleted) {
     return suspect(start, fmt::format("the segment that held offset {} is missing", start));
   }
+  // A compacted segment is the last one if those after it are lost. Its gaps are no fault.
+  const Offset closed_below = std::max(facts_.cleaned_below, indexes.empty() ? Offset{0} : indexes.rbegin()->first);
+  if (is_compacted_ && closed_below > std::max(*segments.rbegin(), health_.sparse_below)) {
+    TRY(save({.sparse_below = closed_below}));
+  }
   for (const auto& [base, file] : indexes) {
     if (segments.contains(base) || changing.contains(base)) continue;
     std::string cause = fmt::format("{} has no .log file", file);
     if (base > *segments.rbegin()) return note_short(Offset{0}, std::move(cause));
     const Offset following = *segments.upper_bound(base);
-    if (base >= *segments.begin() && following > log_start_checkpoint) return suspect(base, std::move(cause));
+    const bool is_in_log = base >= *segments.begin() || (start < following && !was_being_deleted);
+    if (is_in_log && following > log_start_checkpoint) return suspect(base, std::move(cause));
   }
   return {};
 }

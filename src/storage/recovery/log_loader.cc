@@ -125,7 +125,6 @@ class Loader {
       const std::optional<EpochEntry> first = log.epochs.earliest();
       TRY(options_.guard->check_files(found, options_.log_start_checkpoint,
                                       first ? std::optional(first->start_offset) : std::nullopt));
-      TRY(guard_epochs(log));
     }
     TRY(open_segments(log, inventory));
     if (!clean()) {
@@ -197,8 +196,8 @@ class Loader {
     return options_.guard != nullptr ? options_.guard->check_gap(from, to) : Result<void>();
   }
 
-  // An epoch file that was rebuilt from a corrupt batch may name an epoch that no leader knows. The replica could then
-  // never follow. The file is rebuilt after the repair.
+  // Epochs that were rebuilt from a corrupt batch may include one that no leader knows. The replica could then never
+  // follow. They are rebuilt after the repair.
   Result<void> guard_epochs(const LoadedLog& log) {
     for (const EpochEntry& entry : log.epochs.entries()) {
       if (entry.epoch.value <= options_.guard->max_epoch()) continue;

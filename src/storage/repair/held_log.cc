@@ -12,6 +12,36 @@
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
+namespace {
+
+// The paths of the indexes from `from` to `to`, exclusive, whose segment is missing. They show a loss even in a range
+// where gaps are no fault.
+std::vector<io::Path> lone_indexes(io::FileSystem& fs, const io::Path& directory, Offset from, Offset to) {
+  std::vector<io::Path> paths;
+  const Result<std::vector<io::DirectoryEntry>> entries = fs.list(directory);
+  if (!entries) return paths;
+  for (const io::DirectoryEntry& entry : *entries) {
+    const SegmentFileName name = parse_segment_file_name(entry.name);
+    const bool is_index = name.kind == SegmentFileKind::offset_index || name.kind == SegmentFileKind::time_index;
+    if (!is_index || !name.offset || *name.offset < from || *name.offset >= to) continue;
+    const std::string log = segment_file_name(*name.offset, kLogSuffix);
+    if (std::ranges::find(*entries, log, &io::DirectoryEntry::name) != entries->end()) continue;
+    paths.push_back(io::join(directory, entry.name));
+  }
+  return paths;
+}
+
+// The epoch file may have been rebuilt from a corrupt batch in the hole. Without the file, the next load rebuilds it.
+Result<void> forget_impossible_epochs(io::FileSystem& fs, const io::Path& directory, const Hole& hole) {
+  const io::Path path = io::join(directory, kLeaderEpochCheckpoint);
+  const Result<std::vector<EpochEntry>> entries = read_epoch_checkpoint(fs, path);
+  const auto is_impossible = [&](const EpochEntry& entry) {
+    return entry.start_offset >= hole.from && entry.start_offset < hole.to && entry.epoch.value > hole.epoch_after;
+  };
+  return entries && std::ranges::any_of(*entries, is_impossible) ? fs.remove_file(path) : Result<void>();
+}
+
+}  // namespace
 
 HeldLog::HeldLog(io::FileSystem& fs, Options options)
     : fs_(fs),
@@ -124,7 +154,8 @@ Result<const SegmentSurvey*> HeldLog::survey(Offset base) {
   const ReplicaHealth state = health();
   const auto following = segments_->upper_bound(base);
   const std::optional<Offset> next_base = following == segments_->end() ? std::nullopt : std::optional(*following);
-  const Offset cleanable_end = config_.cleanup_compact ? *segments_->rbegin() : Offset{0};
+  const Offset cleanable_end =
+      config_.cleanup_compact ? std::max(*segments_->rbegin(), checkpoints().cleaned_below) : Offset{0};
   const OpenSegment segment = TRY(open_segment(base));
   SegmentSurvey found = TRY(survey_segment(
       *segment.file, segment.size, base, next_base,
@@ -134,8 +165,8 @@ Result<const SegmentSurvey*> HeldLog::survey(Offset base) {
     const bool ends_with_hole = !found.holes.empty() && found.holes.back().from == found.end_offset;
     // Compaction could have left this gap, but there is evidence of a missing file.
     const auto suspect = state.suspect_offsets.lower_bound(found.end_offset);
-    if (!ends_with_hole && suspect != state.suspect_offsets.end() && *suspect < *next_base &&
-        *next_base > state.sparse_below && config_.cleanup_compact) {
+    if (!ends_with_hole && suspect != state.suspect_offsets.end() && *suspect < *next_base && config_.cleanup_compact &&
+        (*next_base > state.sparse_below || !lone_indexes(fs_, directory_, found.end_offset, *next_base).empty())) {
       found.holes.push_back({.segment = base,
                              .start = end,
                              .end = end,
@@ -155,7 +186,8 @@ std::optional<Hole> HeldLog::missing_start() {
   if (state.suspect_offsets.empty() || segments_->empty()) return std::nullopt;
   const Offset from = std::max(*state.suspect_offsets.begin(), checkpoints().log_start);
   const Offset first_base = *segments_->begin();
-  if (from >= first_base || first_base <= state.sparse_below) return std::nullopt;
+  if (from >= first_base) return std::nullopt;
+  if (first_base <= state.sparse_below && lone_indexes(fs_, directory_, from, first_base).empty()) return std::nullopt;
   return Hole{.segment = from, .from = from, .to = first_base};
 }
 
@@ -322,7 +354,13 @@ Result<void> HeldLog::commit(const Change& change) {
   }
   if (!change.is_identical) forget_cleaning_from_(replaces_all ? Offset{0} : from);
   if (change.is_short) TRY(update_health([](ReplicaHealth& health) { health.is_short = true; }));
+  if (staged_->hole) TRY(forget_impossible_epochs(fs_, directory_, *staged_->hole));
+  // A hole at the end of a segment reaches up to the next one.
+  const auto following = segments_->upper_bound(from);
+  const bool reaches_next_segment = !replaces_all && following != segments_->end();
+  const Offset filled_to = !reaches_next_segment ? from : staged_->hole ? staged_->hole->to.value_or(from) : *following;
   TRY(install(std::move(replaced), replaces_all ? std::optional(Offset{0}) : std::nullopt));
+  for (const io::Path& index : lone_indexes(fs_, directory_, from, filled_to)) TRY(fs_.remove_file(index));
   // A crash before this leaves gaps that are checked with the other replicas once more.
   return update_health([&](ReplicaHealth& health) {
     health.sparse_below = std::max(health.sparse_below, change.last_gap_end);
@@ -361,7 +399,11 @@ Result<void> HeldLog::cut(const Hole& hole) {
   const MutexLock lock(files_mu_);
   TRY(prepare());
   const Offset committed_end = checkpoints().high_watermark;
-  TRY(update_health([&](ReplicaHealth& health) { health.add({.is_short = true, .committed_end = committed_end}); }));
+  // The segment becomes the last one, and keeps the gaps that compaction has left in it.
+  const bool may_have_gaps = config_.cleanup_compact && segments_->upper_bound(hole.segment) != segments_->end();
+  const ReplicaHealth faults{
+      .is_short = true, .committed_end = committed_end, .sparse_below = may_have_gaps ? hole.from : Offset{0}};
+  TRY(update_health([&](ReplicaHealth& health) { health.add(faults); }));
   forget_cleaning_from_(hole.segment);
   LogSplice splice = TRY(LogSplice::begin(fs_, directory_, hole.segment, config_.segment_bytes));
   const std::set<Offset> replaced(segments_->lower_bound(hole.segment), segments_->end());
