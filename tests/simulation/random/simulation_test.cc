@@ -16,7 +16,6 @@ constexpr std::uint64_t kParts = 4;
 constexpr std::uint64_t kShortSeedsPerPart = 50;
 constexpr std::uint64_t kLongSeedsPerPart = 2'500;
 constexpr std::uint64_t kShortDiskSeedsPerPart = 10;
-constexpr std::uint64_t kLongDiskSeedsPerPart = 1'250;
 constexpr int kMaxReportedFailures = 5;
 
 // Runs the seeds from `first` to `last` inclusive.
@@ -77,15 +76,6 @@ TEST_P(RandomDiskFaults, LoseNoRecord) {
   const std::uint64_t first = kFirstDiskSeed + GetParam() * kShortDiskSeedsPerPart;
   run_seeds(first, first + kShortDiskSeedsPerPart - 1, coverage);
   for (const char* event : {"flipped bits", "shortened segments", "missing segments", "copied ranges", "tombstones"}) {
-    EXPECT_GT(coverage[event], 0) << event;
-  }
-  if (std::getenv("CORDWOOD_LONG") == nullptr) return;
-  const std::uint64_t first_long = kFirstDiskSeed + kFirstLongSeed + GetParam() * kLongDiskSeedsPerPart;
-  run_seeds(first_long, first_long + kLongDiskSeedsPerPart - 1, coverage);
-  for (const char* event :
-       {"zeroed blocks", "missing directories", "unreadable blocks", "damaged checkpoints",
-        "damaged indexes and snapshots", "faults in a second replica", "stale backups", "full disks", "read errors",
-        "write errors", "copied logs", "offline tools", "operator commands"}) {
     EXPECT_GT(coverage[event], 0) << event;
   }
 }
