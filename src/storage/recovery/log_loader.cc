@@ -134,7 +134,10 @@ class Loader {
     }
     TRY(find_log_end(log));
     // A log without a record has no epoch to lose.
-    if (epochs_lost_ && options_.log_start_checkpoint < log.log_end) TRY(restore_epochs(log, inventory.epochs));
+    if (epochs_lost_ && options_.log_start_checkpoint < log.log_end) {
+      TRY(restore_epochs(log, inventory.epochs));
+      if (options_.guard != nullptr) TRY(guard_epochs(log));
+    }
     TRY(log.epochs.truncate_from_end(log.log_end));
     log.log_start = std::max(options_.log_start_checkpoint, log.segments.front()->base_offset());
     // As in Kafka's LogLoader, only the checkpointed start counts here, not the first segment. A tiered log starts
@@ -193,6 +196,19 @@ class Loader {
     return options_.guard != nullptr ? options_.guard->check_gap(from, to) : Result<void>();
   }
 
+  // Epochs that were rebuilt from a corrupt batch may include one that no leader knows. The replica could then never
+  // follow. They are rebuilt after the repair.
+  Result<void> guard_epochs(const LoadedLog& log) {
+    for (const EpochEntry& entry : log.epochs.entries()) {
+      if (entry.epoch.value <= options_.guard->max_epoch()) continue;
+      TRY(options_.guard->note_suspect(entry.start_offset));
+      TRY(fs_.remove_file(io::join(directory_, kLeaderEpochCheckpoint)));
+      return options_.guard->suspect(entry.start_offset, fmt::format("offset {} has the impossible leader epoch {}",
+                                                                     entry.start_offset, entry.epoch));
+    }
+    return {};
+  }
+
   // Compares the end of a replica's log with what the checkpoints and the epoch file say about it.
   Result<void> guard_end(const LoadedLog& log, const std::optional<Segment::End>& end) {
     LoadGuard& guard = *options_.guard;
@@ -212,9 +228,11 @@ class Loader {
         TRY(guard.note_suspect(flushed_end));
         return suspect(fmt::format("ends at offset {}, but was closed at offset {}", log_end, flushed_end));
       }
-      if (log_end != flushed_end && flushed_end > Offset{0} && end->last) {
+      // The indexes of the last segment describe the lost batches, even if it is empty now.
+      const Offset closed_at = std::max(flushed_end, options_.high_watermark_checkpoint);
+      if (log_end < closed_at) {
         TRY(guard.note_short(options_.high_watermark_checkpoint,
-                             fmt::format("the log was closed at offset {}, but ends at {}", flushed_end, log_end)));
+                             fmt::format("the log was closed at offset {}, but ends at {}", closed_at, log_end)));
         return suspect("has lost its end");
       }
     }
