@@ -14,8 +14,8 @@ ONE_FILE_PER_API = "broker/handlers"
 # Folders in layers, lowest first. A folder may include those of its own layer and of lower ones.
 LAYERS = [
     [
-        {"storage/index", "storage/segment", "storage/producer", "storage/recovery"},
-        {"storage/log"},
+        {"storage/index", "storage/segment", "storage/producer", "storage/recovery", "storage/health"},
+        {"storage/log", "storage/repair"},
         {"storage/cleaner", "storage/check"},
         {"storage/manager"},
     ],

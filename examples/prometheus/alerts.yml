@@ -80,6 +80,53 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot replicate {{ $value }} partitions. Check the broker's log."
 
+      - alert: CordwoodReplicaNeedsOperator
+        expr: cordwood_replicas{state=~"needs_operator|corrupt"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} replicas on {{ $labels.instance }} cannot be repaired from others. Check its log."
+
+      - alert: CordwoodRepairStuck
+        # The sum keeps the alert pending while a replica changes between these states.
+        expr: sum without (state) (cordwood_replicas{state=~"repairing|waiting|catching_up"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} replicas on {{ $labels.instance }} are not intact yet. See the Cluster page."
+
+      - alert: CordwoodReplicaDiskFull
+        expr: cordwood_replicas{state="disk_full"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} replicas on {{ $labels.instance }} cannot append because their disk is full."
+
+      - alert: CordwoodRecordsLost
+        # The second part catches what happened before the first scrape.
+        expr: |
+          increase(cordwood_replica_losses_total[1h]) > 0
+          or (cordwood_replica_losses_total > 0 and cordwood_uptime_seconds < 3600)
+        labels: {severity: critical}
+        annotations:
+          summary: "A repair on {{ $labels.instance }} gave up records that no replica could supply. Check its log."
+
+      - alert: CordwoodReplicaRepaired
+        expr: |
+          increase(cordwood_replica_repairs_total[1h]) > 0
+          or (cordwood_replica_repairs_total > 0 and cordwood_uptime_seconds < 3600)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} repaired a replica. Check its disk, unless it crashed or was restored."
+
+      - alert: CordwoodScrubOverdue
+        expr: |
+          time() - cordwood_scrub_last_pass_timestamp_seconds > 30 * 86400
+          and cordwood_uptime_seconds > 30 * 86400 and cordwood_scrub_limit_bytes_per_second > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has finished no scrub for 30 days. Raise cordwood.scrub.bytes.per.second."
+
       - alert: CordwoodControllerUnreachable
         expr: cordwood_controller_reachable == 0 or cordwood_broker_fenced == 1
         for: 2m

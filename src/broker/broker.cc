@@ -46,6 +46,7 @@ storage::LogManagerOptions log_manager_options(const Config& config) {
   options.retention_check_interval = config.log_retention_check_interval_ms;
   options.initial_task_delay = config.log_initial_task_delay_ms;
   options.min_free = config.min_free_bytes;
+  options.scrub_bytes_per_second = config.scrub_bytes_per_second;
   options.producer.expiration_ms = config.producer_id_expiration_ms;
   options.cleaner = configs::make_cleaner_options(config, metadata::Image{});
   return options;

@@ -189,6 +189,7 @@ struct Config {
   // The value of KAFKA_OPTS. Its -D options can name the JAAS file and the URLs that OAUTHBEARER may use.
   std::string java_options;
   DurationMs authentication_timeout_ms{30'000};  // cordwood.authentication.timeout.ms
+  ByteCount scrub_bytes_per_second{4 * MiB};     // cordwood.scrub.bytes.per.second
 
   // From "key=value" pairs in order, later ones winning. Bad values: Errc::invalid with Kafka's text. A key that only
   // resembles one of Kafka's: Errc::invalid naming both. Keys that nobody knows and keys without effect: one warning

@@ -8,6 +8,7 @@
 #include "base/types.h"
 #include "broker/config.h"
 #include "broker/replication_health.h"
+#include "storage/manager/maintenance/log_scrubber.h"
 
 namespace cordwood::broker {
 namespace {
@@ -69,6 +70,7 @@ std::vector<TopicTotals> topic_totals(const View& view) {
       if (partition.leader) --topics.back().problems;
     }
   }
+  const storage::ScrubStatus scrubbing = view.scrub_status();
   for (const auto& partition : view.partitions()) {
     const auto found = index_by_name.find(partition->name().topic);
     if (found == index_by_name.end()) continue;
@@ -79,7 +81,8 @@ std::vector<TopicTotals> topic_totals(const View& view) {
     topic.records_in += traffic.records_in;
     topic.bytes_in += traffic.bytes_in;
     topic.bytes_out += traffic.bytes_out;
-    if (is_available(view, *image, *partition) && !has_lost_records(*log)) --topic.problems;
+    const bool is_corrupt = has_lost_records(*log) || scrubbing.corrupt_logs.contains(partition->name());
+    if (is_available(view, *image, *partition) && !is_corrupt) --topic.problems;
   }
   topics.push_back({.name = std::string(kClusterMetadata), .topic_id = kMetadataTopicId, .partitions = 1});
   add_log_to_totals(*view.metadata_log(), topics.back());

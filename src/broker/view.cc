@@ -13,10 +13,12 @@
 #include "broker/metadata/observer/metadata_observer.h"
 #include "broker/replication/follower/replica_fetchers.h"
 #include "broker/replication/leader/isr_manager.h"
+#include "broker/replication/repair/replica_healer.h"
 #include "broker/share_fetch/manager.h"
 #include "broker/share_state/coordinator.h"
 #include "broker/share_state/state_shard.h"
 #include "broker/transactions/coordinator.h"
+#include "storage/manager/maintenance/log_scrubber.h"
 
 namespace cordwood::broker {
 namespace {
@@ -138,6 +140,13 @@ QuorumStatus View::quorum() const {
   auto [leader, address, problem] = observer->active_controller().status();
   return {leader, std::move(address), source.epoch(), std::move(problem), observer->applied_offset(), observer->applied_timestamp()};
 }
+
+RepairStatus View::repair_status() const {
+  const ReplicaHealer* const healer = broker_.partitions().healer();
+  return healer != nullptr ? healer->status() : RepairStatus();
+}
+
+storage::ScrubStatus View::scrub_status() const { return broker_.logs().scrubber().status(); }
 
 std::optional<storage::CleanerStatus> View::cleaner_status(const TopicPartition& partition) const {
   return broker_.logs().cleaner().status(partition);

@@ -28,11 +28,15 @@
 namespace cordwood::metrics {
 class Registry;
 }
+namespace cordwood::storage {
+struct ScrubStatus;
+}
 
 namespace cordwood::broker {
 
 class Broker;
 struct Config;
+struct RepairStatus;
 namespace groups::consumer {
 class Group;
 }
@@ -172,6 +176,10 @@ class View {
   FollowerTotals follower_totals() const;
   std::vector<FollowerStatus> followers() const;  // sorted by partition
   QuorumStatus quorum() const;
+
+  // Internal: these two types are not installed. A single node has no repairs.
+  RepairStatus repair_status() const;
+  storage::ScrubStatus scrub_status() const;
 
   // What the cleaner says of a log, and up to where it is clean.
   std::optional<storage::CleanerStatus> cleaner_status(const TopicPartition& partition) const;

@@ -29,6 +29,7 @@ extern const Command man_command;
 extern const Command metadata_quorum_command;
 extern const Command producer_perf_test_command;
 extern const Command reassign_partitions_command;
+extern const Command recover_partition_command;
 extern const Command replica_verification_command;
 extern const Command share_consumer_perf_test_command;
 extern const Command share_groups_command;
@@ -63,6 +64,7 @@ std::span<const Command* const> commands() {
       &metadata_quorum_command,
       &producer_perf_test_command,
       &reassign_partitions_command,
+      &recover_partition_command,
       &replica_verification_command,
       &share_consumer_perf_test_command,
       &share_groups_command,

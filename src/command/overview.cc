@@ -19,8 +19,8 @@ constexpr std::pair<std::string_view, std::string_view> kCommandGroups[] = {
     {"Manage topics and groups",
      "topics configs consumer-groups share-groups streams-groups groups transactions delete-records"},
     {"Manage a cluster",
-     "cluster features log-dirs reassign-partitions leader-election metadata-quorum broker-api-versions "
-     "replica-verification client-metrics"},
+     "cluster features log-dirs reassign-partitions leader-election recover-partition metadata-quorum "
+     "broker-api-versions replica-verification client-metrics"},
     {"Control access", "acls delegation-tokens"},
     {"Examine data on disk", "inspect explain find du stat dump-log diff verify"},
     {"Back up and repair data", "backup restore import repair storage"},

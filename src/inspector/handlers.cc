@@ -9,6 +9,7 @@
 #include "base/text/strings.h"
 #include "broker/metadata/topic_name.h"
 #include "inspector/cluster/cluster_view.h"
+#include "inspector/cluster/integrity_view.h"
 #include "inspector/cluster/replication_view.h"
 #include "inspector/group_view.h"
 #include "inspector/paging.h"
@@ -111,6 +112,11 @@ Result<api::Replication> SourceHandlers::replication(const api::ReplicationQuery
   return view_replication(source_, cluster_.peers, {query.topic, PartitionId{static_cast<std::int32_t>(query.partition)}}, clock_);
 }
 
+Result<api::Integrity> SourceHandlers::integrity(const api::IntegrityQuery& query) {
+  const Page page = TRY(page_of(query.from, query.limit));
+  return view_integrity(source_, cluster_.peers, page);
+}
+
 Result<api::Done> SourceHandlers::control_broker(const api::ControlBrokerQuery& query, const api::BrokerControl& body) {
   if (cluster_.peers.cluster != nullptr && !cluster_.can_control) return refused();
   return request_broker_action(cluster_.peers, query.broker, body.action);
@@ -163,6 +169,8 @@ Result<api::Partition> SourceHandlers::partition(const api::PartitionQuery& quer
   const PartitionAt at = TRY(find(query.topic, query.partition));
   api::Partition partition = TRY(view_partition(at, query, {*maps_, *checks_}, clock_.now()));
   if (at.log) partition.open_transactions = view_open_transactions_in(source_, *at.log);
+  if (cluster_.peers.own != nullptr) partition.integrity = view_replica_integrity(*cluster_.peers.own, at.partition);
+  if (!at.is_live) partition.integrity = view_saved_integrity(source_, at.partition);
   return partition;
 }
 
@@ -340,6 +348,8 @@ Result<api::Done> SourceHandlers::reset_offsets(const api::ResetOffsetsQuery& qu
 
 Result<api::Done> SourceHandlers::maintain(const api::MaintainQuery& query, const api::Maintenance& body) {
   if (actions_ == nullptr) return refused();
+  // For a log that is held or loading, this error says why.
+  if (const Result<PartitionAt> at = find(query.topic, query.partition); !at && at.error().code == Errc::closed) return at.error();
   return actions_->maintain(query, body);
 }
 

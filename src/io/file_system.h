@@ -72,6 +72,11 @@ class File : public ByteSource {
   virtual Result<std::unique_ptr<MappedFile>> map(ByteCount size) = 0;
   virtual Result<void> close() = 0;
   virtual const Path& path() const = 0;
+  // Like read_at(), but does not leave bytes in the page cache that were not there. It turns off this descriptor's
+  // read-ahead.
+  virtual Result<std::size_t> read_without_caching(FilePosition position, MutableBytesView into) const {
+    return read_at(position, into);
+  }
 
   // Hints of the writer, for speed (docs/contributing/decisions/0014-write-hints.md). They change neither content nor length,
   // promise nothing and cannot fail.

@@ -118,6 +118,16 @@ Result<std::size_t> PosixFile::read_at_if_cached(FilePosition position, MutableB
   return into.size();
 }
 
+Result<std::size_t> PosixFile::read_without_caching(FilePosition position, MutableBytesView into) const {
+  const ByteCount size{std::ssize(into)};
+  // Pages that were read ahead would later pass for those of a consumer.
+  ::posix_fadvise(fd_.get(), 0, 0, POSIX_FADV_RANDOM);
+  const bool was_cached = is_cached(position, size);
+  Result<std::size_t> read = read_at(position, into);
+  if (!was_cached) ::posix_fadvise(fd_.get(), position.value, size.value, POSIX_FADV_DONTNEED);
+  return read;
+}
+
 // Reading is the only way to load a range that waits for it, reports errors and works on every file system.
 Result<void> PosixFile::prefetch(FilePosition position, ByteCount size) const {
   if (is_cached(position, size)) return {};

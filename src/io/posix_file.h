@@ -44,6 +44,7 @@ class PosixFile final : public File {
   Result<std::size_t> read_at(FilePosition position, MutableBytesView into) const override;
   bool is_cached(FilePosition position, ByteCount size) const override;
   Result<std::size_t> read_at_if_cached(FilePosition position, MutableBytesView into) const override;
+  Result<std::size_t> read_without_caching(FilePosition position, MutableBytesView into) const override;
   Result<void> prefetch(FilePosition position, ByteCount size) const override;
   Result<void> write_at(FilePosition position, BytesView bytes) override;
   Result<void> write_at(FilePosition position, std::span<const BytesView> pieces) override;

@@ -334,8 +334,9 @@ void Connection::cold_bytes_are_there(Result<ByteVector> bytes) {
 std::optional<std::int16_t> Connection::pipelined_api() const {
   if (awaited_.empty() || login_ || awaited_.size() >= kMaxPipelinedRequests) return std::nullopt;
   const std::optional<std::int16_t> api = awaited_.front().pipelined_api;
+  // A response that waits for its turn counts too: its client has not seen it yet.
   const auto allows_it = [&](const Awaited& request) {
-    return request.answer ? !std::holds_alternative<Refusal>(*request.answer) : request.pipelined_api == api;
+    return request.pipelined_api == api && !(request.answer && std::holds_alternative<Refusal>(*request.answer));
   };
   return api && std::ranges::all_of(awaited_, allows_it) ? api : std::nullopt;
 }

@@ -261,6 +261,25 @@ TEST(Connection, PipelinesRequestsOfOneApiAndRespondsInOrder) {
   EXPECT_EQ(as_text(held.take().frame->bytes()), "bb3");
 }
 
+TEST(Connection, ARequestThatDoesNotAllowPipeliningHoldsTheNextUntilItsResponseHasLeft) {
+  HeldRequests held;
+  Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
+  auto client = s.connect();
+  s.send(client, in_one_go({"aa1", "aa2", "aa3"}));
+  s.run();
+  auto first = held.take();
+  first.responder.allow_pipelining(kKeyOfAa);
+  s.run();
+  held.take().responder.send(payload_of("two"));
+  s.run();
+  EXPECT_EQ(held.count(), 0u);
+  first.responder.send(payload_of("one"));
+  s.run();
+  EXPECT_EQ(s.received(client), text_of(in_one_go({"one", "two"})));
+  ASSERT_EQ(held.count(), 1u);
+  EXPECT_EQ(as_text(held.take().frame->bytes()), "aa3");
+}
+
 TEST(Connection, LimitsThePipelinedRequests) {
   HeldRequests held;
   Stepped s([&](protocol::Request request) {

@@ -13,6 +13,7 @@
 #include "base/metrics/registry.h"
 #include "base/metrics/text_writer.h"
 #include "node/coordinator_metrics.h"
+#include "node/integrity/integrity_metrics.h"
 #include "node/replication_metrics.h"
 #include "node/storage_metrics.h"
 
@@ -191,6 +192,7 @@ std::string broker_metrics_text(const broker::View& view, std::span<const Direct
   text.sample(R"(of="partitions")", partitions_left_out);
   text.sample(R"(of="topics")", topics_left_out);
   write_replication_metrics(text, view, clock.now());
+  write_integrity_metrics(text, view);
   write_coordinator_metrics(text, view, clock.now());
   view.metrics_registry().write(text);
   return text.take();

@@ -28,6 +28,7 @@ Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io:
   if (!to.empty()) target = TRY(fs.open(to, io::OpenMode::create_new));
   TRY(set_mode(to, mode));
   CopiedFile copied;
+  if (size == kWholeFile) size = TRY(source->size());
   ByteVector window(static_cast<std::size_t>(std::min(size, kCopyWindow).value));
   while (copied.size < size) {
     const auto wanted = static_cast<std::size_t>(std::min(size - copied.size, kCopyWindow).value);
@@ -65,7 +66,9 @@ Error undo(io::FileSystem& fs, const std::vector<io::Path>& made, const Error& w
                                          "again", why.message(), path)};
     }
   }
-  return Error{why.code, why.message() + "; the partial copy was deleted"};
+  constexpr std::string_view kDeleted = "; the partial copy was deleted";
+  // The copy of a cluster is undone in two steps.
+  return why.message().ends_with(kDeleted) ? why : Error{why.code, why.message() + std::string(kDeleted)};
 }
 
 Result<void> on_all_cores(std::size_t count, const std::function<Result<void>(std::size_t)>& work) {

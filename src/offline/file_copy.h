@@ -18,6 +18,9 @@ struct CopiedFile {
   std::uint32_t crc = 0;  // CRC-32C
 };
 
+// As the size for copy_file(): the file is read to its end.
+inline constexpr ByteCount kWholeFile{INT64_MAX};
+
 // Copies the first `size` bytes, or as many as there are, and answers how many and their checksum. With an empty `to`
 // it only reads. Durable when it returns, but for the name. Errors: exists; io, no_space. The copy has the source's
 // mode before its first byte is written.

@@ -31,6 +31,12 @@ Result<void> expect_formatted_log_dirs(io::FileSystem& fs, const DataDirectory& 
   return {};
 }
 
+Result<std::unique_ptr<io::FileLock>> lock_log_directory(io::FileSystem& fs, const io::Path& log_dir) {
+  Result<std::unique_ptr<io::FileLock>> lock = fs.lock(io::join(log_dir, storage::kLockFile));
+  if (lock || lock.error().code != Errc::locked) return lock;
+  return Error{Errc::locked, fmt::format("log directory {} is in use by another process", log_dir)};
+}
+
 Result<std::unique_ptr<OpenedLogs>> OpenedLogs::open(io::FileSystem& fs, cli::Session& session, const DataDirectory& data,
                                                      Wish wish) {
   TRY(expect_formatted_log_dirs(fs, data));
@@ -47,6 +53,7 @@ Result<std::unique_ptr<OpenedLogs>> OpenedLogs::open(io::FileSystem& fs, cli::Se
   options.min_free = ByteCount{0};
   opened->manager_ = TRY(storage::LogManager::open(opened->environment_, std::move(options)));
   if (wish.before_load) TRY(wish.before_load(*opened->manager_, opened->environment_));
+  opened->remember_checkpoints();
   storage::LogManager::LoadCallbacks callbacks;
   callbacks.config_of = [&data](const std::string& topic) {
     storage::LogConfig config = data.config_of(topic);
@@ -57,6 +64,16 @@ Result<std::unique_ptr<OpenedLogs>> OpenedLogs::open(io::FileSystem& fs, cli::Se
   callbacks.stop_requested = [&session] { return session.interrupted.load(); };
   TRY(opened->manager_->load(std::move(callbacks)));
   return opened;
+}
+
+void OpenedLogs::remember_checkpoints() {
+  for (const storage::LogDirectory& directory : manager_->directories()) {
+    for (const char* name : {storage::kLogStartCheckpoint, storage::kRecoveryPointCheckpoint, storage::kReplicationCheckpoint}) {
+      const io::Path path = io::join(directory.path, name);
+      // Loading the logs reports a file that cannot be read.
+      if (auto offsets = storage::read_offset_checkpoint(*environment_.fs, path)) checkpoints_[path] = *std::move(offsets);
+    }
+  }
 }
 
 OpenedLogs::~OpenedLogs() {
@@ -71,9 +88,11 @@ Result<std::shared_ptr<storage::PartitionLog>> OpenedLogs::find(const TopicParti
   return log;
 }
 
-std::vector<std::string> OpenedLogs::complaints() const {
+std::vector<std::string> OpenedLogs::complaints() const { return warnings_in(logger_); }
+
+std::vector<std::string> warnings_in(const MemoryLogger& logger) {
   std::vector<std::string> complaints;
-  for (const std::string& line : logger_.lines()) {
+  for (const std::string& line : logger.lines()) {
     const bool matters = line.starts_with("WARN") || line.starts_with("ERROR");
     if (matters && std::ranges::find(complaints, line) == complaints.end()) complaints.push_back(line);
   }
@@ -91,8 +110,21 @@ Result<void> OpenedLogs::close() {
   for (const storage::LogDirectory& directory : directories) {
     if (epoch_of(directory) != epoch) epoch = -1;
   }
+  // These entries are the only evidence that a lost log had records.
+  for (auto& [path, offsets] : checkpoints_) {
+    std::erase_if(offsets, [&](const auto& entry) {
+      const bool is_deleted = data_.has_metadata && data_.image->partition(entry.first) == nullptr;
+      return is_deleted || entry.first.topic == kClusterMetadata || manager_->find(entry.first) != nullptr;
+    });
+  }
   const Result<void> closed = manager_->shut_down(epoch);
   manager_.reset();
+  for (auto& [path, missing] : checkpoints_) {
+    if (missing.empty()) continue;
+    storage::OffsetsByPartition offsets = TRY(storage::read_offset_checkpoint(*environment_.fs, path));
+    offsets.merge(missing);
+    TRY(storage::write_offset_checkpoint(*environment_.fs, path, offsets));
+  }
   return closed;
 }
 

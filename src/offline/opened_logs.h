@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "io/file_system.h"
 #include "datadir/data_directory.h"
 #include "datadir/session_clock.h"
+#include "storage/checkpoint_file.h"
 #include "storage/manager/log_manager.h"
 
 namespace cordwood::offline {
@@ -21,6 +23,13 @@ namespace cordwood::offline {
 // Fails unless each of `data.log_dirs` is a whole log directory with a usable meta.properties.
 Result<void> expect_formatted_log_dirs(io::FileSystem& fs, const DataDirectory& data);
 
+// Takes the directory's .lock. Fails with Errc::locked if a broker is using it.
+Result<std::unique_ptr<io::FileLock>> lock_log_directory(io::FileSystem& fs, const io::Path& log_dir);
+
+// Returns the distinct WARN and ERROR lines.
+std::vector<std::string> warnings_in(const MemoryLogger& logger);
+
+// On the directories of a cluster member, use it only to read. MemberLogs changes those.
 class OpenedLogs {
  public:
   struct Wish {
@@ -41,17 +50,20 @@ class OpenedLogs {
   Result<std::shared_ptr<storage::PartitionLog>> find(const TopicPartition& partition);
   // What was logged at WARN and ERROR, once each.
   std::vector<std::string> complaints() const;
-  // A clean stop. Errors: io.
+  // A clean stop. The checkpoints keep their entries for partitions whose directories are missing. Errors: io.
   Result<void> close();
 
  private:
   OpenedLogs(cli::Session& session, const DataDirectory& data) : clock_(session.clock), data_(data) {}
+
+  void remember_checkpoints();
 
   SessionClock clock_;
   const DataDirectory& data_;
   MemoryLogger logger_;
   storage::LogEnvironment environment_;
   std::unique_ptr<storage::LogManager> manager_;
+  std::map<io::Path, storage::OffsetsByPartition> checkpoints_;  // by file, as they were before the logs were opened
 };
 
 }  // namespace cordwood::offline

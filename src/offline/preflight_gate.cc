@@ -42,10 +42,6 @@ Result<void> require_safe_metadata_change(cli::Session& session, const DataDirec
                          broker::preflight::Impact::stops_broker);
 }
 
-bool is_member_directory(io::FileSystem& fs, const io::Path& log_dir, const broker::Config& settings) {
-  return broker::preflight::examine(fs, config_for_directories(fs, {&log_dir, 1}, settings)).is_member_directory;
-}
-
 Result<void> require_complete_partitions(cli::Session& session, std::span<const io::Path> partition_dirs,
                                          std::span<const io::Path> related_dirs) {
   namespace preflight = broker::preflight;

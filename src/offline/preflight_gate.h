@@ -27,9 +27,6 @@ Result<void> require_safe_change(cli::Session& session, std::string_view command
 // For tools that also write to the metadata log. Rejects every directory that the broker rejects.
 Result<void> require_safe_metadata_change(cli::Session& session, const DataDirectory& data);
 
-// Returns whether the metadata log in `log_dir`, or the one that `settings` names, shows it to be a cluster member's.
-bool is_member_directory(io::FileSystem& fs, const io::Path& log_dir, const broker::Config& settings);
-
 // For tools that copy partitions into another cluster. Rejects partitions of tiered topics, because the copy would
 // lack their remote records. The evidence comes from the log directory that holds each partition, and from
 // `related_dirs`: other directories of the same broker, such as the one with the metadata log.

@@ -402,7 +402,11 @@ TEST(Backup, ComesBackAsItWas) {
   ASSERT_EQ(run_command(restore_command, {"/backup", "/back"}, fs).code, 0);
   std::map<std::string, std::string> after;
   for (const auto& [path, content] : files_below(fs, "/back")) after["/data" + path.substr(5)] = content;
-  EXPECT_EQ(after, before);
+  // Without metadata, it may be the backup of a cluster member.
+  auto expected = before;
+  expected["/data/.cordwood_restored"] = "";
+  expected["/data/.kafka_cleanshutdown"] = R"({"version":0,"brokerEpoch":-1})";
+  EXPECT_EQ(after, expected);
 }
 
 TEST(Backup, VerifyFindsEveryKindOfDamage) {

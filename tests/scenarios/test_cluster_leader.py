@@ -86,3 +86,29 @@ def test_both_products_respond_alike(tmp_path):
     assert first["duplicate"]["error_code"] == REQUEST_TIMED_OUT
     differences = [f"{name}: {first[name]} != {second[name]}" for name in first if first[name] != second[name]]
     assert not differences, "Cordwood leads on the left:\n" + "\n".join(differences)
+
+
+def test_idempotent_batches_overlap_only_without_a_kafka_replica(tmp_path):
+    batches = [wire.batch([(None, b"v")], producer_id=5000, producer_epoch=0, base_sequence=n) for n in range(3)]
+
+    def log_end(topic):
+        return list_offset(observer, topic, -1, DEBUGGER)["offset"]
+
+    def send_all(connection, topic, first_end):
+        requests = [{**wire.produce_request(topic, 0, batch, acks=-1), "timeout_ms": 600_000} for batch in batches]
+        connection.send("Produce", 7, *requests)
+        cluster.wait_for(lambda: log_end(topic) >= first_end, f"the batches of {topic}")
+
+    with Cluster(tmp_path, [CORDWOOD, CORDWOOD, KAFKA], settings=PATIENT) as cluster:
+        cluster.create_topic("ours", replicas=[1, 2])
+        cluster.create_topic("mixed", replicas=[1, 2, 3])
+        with cluster.connect(1) as observer, cluster.connect(1) as to_ours, cluster.connect(1) as to_mixed:
+            cluster.wait_for(lambda: all(wire.is_served(observer, name, 0) for name in ("ours", "mixed")), "the leader")
+            cluster.brokers[2].pause()
+            send_all(to_mixed, "mixed", 1)
+            send_all(to_ours, "ours", 3)
+            mixed_end = log_end("mixed")
+            cluster.brokers[2].resume()
+            assert mixed_end == 1
+            for connection in (to_ours, to_mixed):
+                assert [wire.produce_result(connection.receive()) for _ in batches] == [(0, 0), (0, 1), (0, 2)]

@@ -1,5 +1,6 @@
 """`cordwood --brokers N` and cordwood.Cluster: several brokers and their controller in one process."""
 
+import contextlib
 import re
 import shutil
 import socket
@@ -138,6 +139,32 @@ def test_writes_are_rejected_below_the_minimum_isr(start_cluster):
     assert code == 19  # NOT_ENOUGH_REPLICAS
     with pytest.raises(ValueError, match="the ids are 1 to 3"):
         cluster.stop_broker(4)
+
+
+def test_brokers_replicate_over_loopback_whatever_they_advertise(tmp_path, wait_until):
+    """Broker 2 advertises the next port, so both are bound here and refuse connections."""
+    with contextlib.ExitStack() as stack:
+
+        def reserve_two_ports():
+            first, second = (stack.enter_context(socket.socket()) for _ in range(2))
+            first.bind(("127.0.0.1", 0))
+            with contextlib.suppress(OSError, OverflowError):
+                second.bind(("127.0.0.1", first.getsockname()[1] + 1))
+                return first.getsockname()[1]
+            return None
+
+        port = wait_until(reserve_two_ports, "two free ports")
+        settings = [f"advertised.listeners=PLAINTEXT://127.0.0.1:{port}", "min.insync.replicas=2"]
+        arguments = ["--brokers", "2", "--port", "0", "--log-format", "json", "--topic", "orders", *NO_INSPECTOR]
+        cluster = stack.enter_context(BrokerProcess(tmp_path, *arguments, *(f"--override={s}" for s in settings)))
+        codes = []
+        for broker in cluster.ready["brokers"]:
+            with wire.Connection(int(broker["address"].rpartition(":")[2])) as connection:
+                advertised = connection.call("Metadata", 1, topics=[])["brokers"]
+                assert sorted(entry["port"] for entry in advertised) == [port, port + 1]
+                codes.append(wire.produce(connection, "orders", 0, wire.batch([(None, b"v")]), acks=-1)[0])
+        assert sorted(codes) == [0, 6]  # NOT_LEADER_OR_FOLLOWER
+        cluster.stop()
 
 
 def test_a_failed_start_of_one_broker_gives_the_reason(start_cluster):

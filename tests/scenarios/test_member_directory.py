@@ -44,10 +44,13 @@ def test_reading_tools_work_and_change_nothing(data, cordwood, fingerprint):
 
 def test_a_single_node_and_import_reject_it(data, stopped_member, cordwood, fingerprint):
     before = fingerprint(data)
-    for arguments in (["--data-dir", data, *NO_INSPECTOR], ["import", data, stopped_member / "orders-0"]):
+    for arguments, message in (
+        (["--data-dir", data, *NO_INSPECTOR], "node 1 cannot run it alone"),
+        (["import", data, stopped_member / "orders-0"], "run `cordwood restore BACKUP DIR TOPIC`"),
+    ):
         done = cordwood(*arguments, check=False)
         assert done.returncode != 0
-        assert "node 1 cannot run it alone" in done.stderr
+        assert message in done.stderr
     assert fingerprint(data) == before
 
 
@@ -58,7 +61,6 @@ def test_a_repair_that_loses_records_withdraws_the_clean_shutdown_epoch(data, co
     segment.write_bytes(segment.read_bytes().replace(b"second", b"broken"))
     repaired = cordwood("repair", data, check=False)
     assert repaired.returncode == 1
-    assert "copies all of it from the leader" in repaired.stderr
     assert clean_shutdown_epoch(data) == -1
 
 
@@ -69,7 +71,7 @@ def test_tools_on_the_whole_cluster_name_the_folder_of_a_broker(stopped_member, 
         assert f"pass the folder of a broker, such as {stopped_member}" in done.stderr
 
 
-def test_a_tool_keeps_the_clean_shutdown_epoch_only_if_all_directories_have_it(tmp_path, cordwood):
+def test_a_tool_keeps_the_clean_shutdown_epoch_and_invents_none(tmp_path, cordwood):
     arguments = ["--brokers", "1", "--override", "log.dirs=a,b", "--topic", "orders:2", "--log-format", "json"]
     with BrokerProcess(tmp_path, *arguments, *NO_INSPECTOR) as cluster:
         cluster.stop()
@@ -78,4 +80,4 @@ def test_a_tool_keeps_the_clean_shutdown_epoch_only_if_all_directories_have_it(t
     assert clean_shutdown_epoch(first) == clean_shutdown_epoch(second) >= 0
     (second / ".kafka_cleanshutdown").unlink()
     cordwood("roll", f"{first},{second}", "orders")
-    assert clean_shutdown_epoch(first) == clean_shutdown_epoch(second) == -1
+    assert not (second / ".kafka_cleanshutdown").exists()

@@ -67,8 +67,9 @@ def test_the_page_lists_exactly_the_metrics_of_a_broker(start_broker):
     assert {name: kind for name, (kind, _) in served.items()} == expected
     labels = {name: labels for name, (_, labels) in served.items() if labels is not None}
     assert labels == {name: DOCUMENTED[name][1] for name in labels}
-    # These need a throttle, 30 seconds of history, or a file system with a fixed number of inodes.
-    assert all(re.search("throttle|growth|until_full|inodes", name) for name in served.keys() - labels.keys())
+    # These need a throttle, 30 seconds of history, a file system with a fixed number of inodes, or a faulty replica.
+    may_be_empty = "throttle|growth|until_full|inodes|replica_state"
+    assert all(re.search(may_be_empty, name) for name in served.keys() - labels.keys())
 
 
 def test_the_page_lists_exactly_the_metrics_of_a_secured_broker(start_broker, tmp_path):
@@ -113,6 +114,14 @@ def test_expressions_name_only_real_metrics_and_labels(text):
 
 def test_the_page_lists_the_rules():
     assert re.findall(r"^\| `(Cordwood\w+)`", OPERATIONS, re.MULTILINE) == re.findall(r"alert: (\w+)", RULES)
+
+
+def test_every_replica_state_is_documented_and_has_an_alert(start_broker):
+    served = set(re.findall(r'^cordwood_replicas\{state="(\w+)"\} 0$', scrape(start_broker(settings=INSPECTOR)), re.M))
+    table = PAGE.partition("\n| State | Meaning |\n")[2].partition("\n\n")[0]
+    assert served == set(re.findall(r"^\| `(\w+)` \|", table, re.MULTILINE))
+    selected = "|".join(re.findall(r'cordwood_replicas\{state=~?"([\w|]+)"', RULES))
+    assert set(selected.split("|")) == served - {"intact"}
 
 
 def test_storage_metrics_describe_every_directory(start_broker, tmp_path):

@@ -344,10 +344,14 @@ def test_offsets_of_topics_that_were_not_restored_are_named_and_can_be_deleted(m
     assert "create news with 2 partitions" in warning
 
     new = start_broker("new")
+    with Client(new) as client:
+        assert client.committed("readers", "news", 1) == -1
+    new.stop()
+    cordwood("import", "new", "old/news-0", "old/news-1")
+    new = start_broker("new")
     groups = ["consumer-groups", "--bootstrap-server", f"127.0.0.1:{new.port}", "--group", "readers"]
     with Client(new) as client:
         assert client.committed("readers", "news", 1) == 7
-        wire.create_topic(client, "news", 2)
     cordwood(*groups, "--delete-offsets", "--topic", "news")
     described = cordwood(*groups, "--describe").stdout
     assert "mail" in described and "news" not in described

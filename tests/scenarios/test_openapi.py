@@ -128,7 +128,7 @@ def use_broker(start_broker, cordwood):
     with group_types_scene.play(broker):
         api.call("reset_offsets", {"topic": "orders", "to": "earliest"}, group="billing")
         assert read_groups(api) == 3
-    for name in ("about", "storage", "topics", "openapi", "metrics", "ready", "live"):
+    for name in ("about", "storage", "integrity", "topics", "openapi", "metrics", "ready", "live"):
         api.call(name)
     for demo in api.call("demos")["rows"]:
         api.call("demo", name=demo["name"])

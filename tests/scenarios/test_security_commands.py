@@ -94,6 +94,7 @@ CASES = [
     Case(PRODUCE, TWO_RECORDS_SENT, CLUSTER),
     Case(f"{PRODUCE} --transactional-id x", TWO_RECORDS_SENT, "TransactionalIdAuthorizationException"),
     Case("reassign-partitions --list", "No partition reassignments", CLUSTER),
+    Case("recover-partition --topic t --partition 0", "has a leader", None),
     Case("share-consumer-perf-test --topic t --group p --num-records 1 --timeout 60000", r"time.ms\n\d{4}-", GROUP),
     Case("share-groups --reset-offsets --to-earliest --topic t --group r --execute", r"r +t +0 +0", "authorization"),
     Case("streams-groups --list", "^$", None),
@@ -608,7 +609,8 @@ def comparable(code, stdout, stderr):
 def test_output_equals_that_of_kafkas_tools(secured_kafka, tmp_path):
     broker = secured_kafka
     # Kafka's e2e-latency starts with its consumer and ours with the admin client, so they log different clients.
-    cases = [case for case in CASES if case.command != "e2e-latency"]
+    # Kafka has no recover-partition.
+    cases = [case for case in CASES if case.command not in ("e2e-latency", "recover-partition")]
     bad_logins = [broker.words(case.line, broker.login(secret=password())) for case in cases]
     runs = [*bad_logins]
     runs += [broker.words(case.line, broker.login("viewer")) for case in cases if case.denied]

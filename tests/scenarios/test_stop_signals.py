@@ -1,4 +1,4 @@
-"""A repeated stop signal is the same request, and only a later one ends the process at once."""
+"""A stop signal ends waiting requests. A repeat is the same request, and a later one ends the process at once."""
 
 import contextlib
 import fcntl
@@ -11,9 +11,11 @@ from pathlib import Path
 
 import harness
 import pytest
+import wire
 from broker_process import TIMEOUT, BrokerProcess, environment
 
 BROKER = ["--data-dir", "data", "--port", "0", "--override", "cordwood.inspector.listener="]
+NOT_COORDINATOR = 16
 
 
 def fill(pipe):
@@ -83,3 +85,37 @@ def test_two_signals_at_once_stop_the_broker_cleanly(tmp_path):
             broker.process.send_signal(number)
         assert broker.wait_for_exit() == 0, broker.output()
     assert (tmp_path / "data/.kafka_cleanshutdown").exists()
+
+
+def test_a_stop_responds_to_the_requests_that_wait_for_other_members(start_broker, wait_until):
+    broker = start_broker()
+    timeouts = {"session_timeout_ms": 600_000, "rebalance_timeout_ms": 600_000}
+    join = {**timeouts, "protocol_type": "test", "protocols": [{"name": "range"}]}
+    with contextlib.ExitStack() as stack:
+        leader, joining, syncing = (stack.enter_context(wire.Connection(broker.port)) for _ in range(3))
+
+        def describe(group):
+            return leader.call("DescribeGroups", 0, groups=[group])["groups"][0]
+
+        def add_waiting_member(group, connection):
+            """Returns the id of the group's first member, which has not joined again."""
+            wait_until(lambda: wire.find_coordinator(leader, group) == describe(group)["error_code"] == 0, "the group")
+            first = leader.call("JoinGroup", 3, join, group_id=group)
+            connection.send("JoinGroup", 3, {**join, "group_id": group})
+            wait_until(lambda: len(describe(group)["members"]) == 2, "the second member")
+            return first["member_id"]
+
+        add_waiting_member("joins", joining)
+        leader.call("JoinGroup", 3, join, group_id="syncs", member_id=add_waiting_member("syncs", syncing))
+        joined = syncing.receive()
+        sync = {"group_id": "syncs", "generation_id": joined["generation_id"], "member_id": joined["member_id"]}
+        # Of two SyncGroup requests of one member, the later one displaces the other, and then waits for the leader.
+        twins = [syncing, stack.enter_context(wire.Connection(broker.port))]
+        for connection in twins:
+            connection.send("SyncGroup", 2, sync)
+        wait_until(lambda: any(connection.has_response() for connection in twins), "the displaced SyncGroup")
+        (waiting,) = (connection for connection in twins if not connection.has_response())
+
+        assert broker.stop() == 0
+        assert joining.receive()["error_code"] == NOT_COORDINATOR
+        assert waiting.receive()["error_code"] == NOT_COORDINATOR

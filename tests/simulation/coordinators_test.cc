@@ -6,7 +6,10 @@
 #include <vector>
 
 #include "broker/broker.h"
+#include "broker/groups/coordinator.h"
+#include "broker/groups/record_codec.h"
 #include "broker/handlers/transactional_requests_testing.h"
+#include "broker/view.h"
 #include "cluster_testing.h"
 #include "protocol/messages/add_offsets_to_txn.h"
 #include "protocol/messages/consumer_group_describe.h"
@@ -20,6 +23,7 @@
 #include "protocol/messages/offset_fetch.h"
 #include "protocol/messages/sync_group.h"
 #include "protocol/messages/txn_offset_commit.h"
+#include "record/builder.h"
 
 namespace cordwood::broker::simulation::coordinators_test {
 namespace {
@@ -73,6 +77,11 @@ class CoordinatorsTest : public testing::Test {
       cluster.run_for({50});
     }
     return fetch_offset(node);
+  }
+  void delete_topic(int node) {
+    const DeleteTopicsRequest deletion{.topic_names = {"t"}, .timeout_ms = 5'000};
+    ASSERT_EQ(cluster.call<DeleteTopicsResponse>(node, deletion, 5)->responses.at(0).error_code, ErrorCode::NONE);
+    cluster.wait_for_metadata();
   }
 
   bool are_fetches_held = false;
@@ -186,6 +195,55 @@ TEST_F(CoordinatorsTest, ATopicDeletionDoesNotMakeTheMetadataThreadWaitForFollow
   are_fetches_held = false;
   cluster.wait_until_in_sync(offsets);
   EXPECT_EQ(fetch_offset(1), "-1");
+}
+
+TEST_F(CoordinatorsTest, OffsetsOfADeletedTopicAreHiddenWhileTheirTombstonesCannotBeWritten) {
+  ASSERT_EQ(result_of(send_commit(1, 5)), ErrorCode::NONE);
+  for (const int node : {3, 2}) cluster.stop(node);
+  ASSERT_EQ(fetch_offset_when_loaded(1), "5");
+  const Offset end = cluster.log(1, offsets).log_end_offset();
+  delete_topic(1);
+  EXPECT_EQ(fetch_offset(1), "-1");
+  cluster.create_topic("t", {{1}});
+  EXPECT_EQ(fetch_offset(1), "-1");
+  const OffsetFetchRequest all{.group_id = "g", .topics = std::nullopt};
+  EXPECT_THAT(cluster.call<OffsetFetchResponse>(1, all, 7)->topics, IsEmpty());
+  EXPECT_TRUE(cluster.broker(1).groups().view("g")->offsets.empty());
+  EXPECT_TRUE(cluster.broker(1).groups().view_committed(topic).empty());
+  ASSERT_EQ(cluster.log(1, offsets).log_end_offset(), end);
+
+  // Only the stored topic id survives the restart.
+  cluster.stop(1);
+  for (const int node : {1, 2, 3}) cluster.start(node);
+  cluster.wait_until_in_sync(offsets);
+  const int coordinator = cluster.leader(offsets);
+  EXPECT_EQ(fetch_offset_when_loaded(coordinator), "-1");
+  ASSERT_EQ(result_of(send_commit(coordinator, 2)), ErrorCode::NONE);
+  cluster.run_for({20'000});
+  EXPECT_EQ(fetch_offset(coordinator), "2");
+}
+
+TEST_F(CoordinatorsTest, AnOffsetWithoutATopicIdIsDeletedOnceTheCoordinatorCanWrite) {
+  const groups::EncodedRecord commit = groups::encode_offset(
+      {"g", topic, groups::OffsetCommitValue{.offset = 5, .commit_timestamp = cluster.scheduler().now().value}}, 3);
+  record::BatchBuilder builder{record::BatchOptions{}};
+  builder.add(cluster.scheduler().now(), BytesView(commit.key), BytesView(*commit.value));
+  const ByteVector batch = builder.build();
+  const auto written = cluster.send<ProduceResponse>(1, produce_request(offsets, batch, Acks::all, {30'000}),
+                                                     kProduceVersion, &cluster.connect("__admin_client"));
+  ASSERT_EQ(error_of(written), ErrorCode::NONE);
+  cluster.wait_until_in_sync(offsets);
+  for (const int node : {1, 3}) cluster.stop(node);
+  ASSERT_EQ(fetch_offset_when_loaded(2), "5");
+  delete_topic(2);
+  cluster.create_topic("t", {{2}});
+  EXPECT_EQ(fetch_offset(2), "-1");
+
+  for (const int node : {1, 3}) cluster.start(node);
+  cluster.wait_until_in_sync(offsets);
+  cluster.run_for({10'000});
+  fail_over_from(2);
+  EXPECT_EQ(fetch_offset_when_loaded(cluster.leader(offsets)), "-1");
 }
 
 JoinGroupRequest classic_join(const std::string& instance_id) {

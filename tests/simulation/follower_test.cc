@@ -112,9 +112,6 @@ TEST_F(FollowerTest, AWipedLastLeaderDoesNotEmptyTheOtherReplicas) {
   for (const int node : {1, 2, 3}) cluster_.start(node);
   cluster_.run_for({30'000});
   EXPECT_EQ(cluster_.log(2, orders_).log_end_offset(), Offset{3});
-  EXPECT_EQ(cluster_.replica(1, orders_), nullptr);
-  ASSERT_EQ(cluster_.leader(orders_), kNoLeader);
-  elect_unclean(2);
   expect_equal_replicas();
   EXPECT_EQ(cluster_.consume(orders_), (Values{"a", "b", "c"}));
 }

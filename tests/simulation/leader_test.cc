@@ -5,9 +5,12 @@
 #include <vector>
 
 #include "broker/broker.h"
+#include "broker/replication/leader/forgotten_batches.h"
 #include "broker/replication/leader/isr_manager.h"
 #include "cluster_testing.h"
 #include "protocol/messages/alter_partition.h"
+#include "protocol/messages/api_versions.h"
+#include "protocol/messages/broker_registration.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/describe_producers.h"
 #include "protocol/messages/incremental_alter_configs.h"
@@ -43,13 +46,33 @@ class LeaderTest : public testing::Test {
 
   Pending<ProduceResponse> send_idempotent(std::int32_t sequence, DurationMs timeout,
                                            SimulatedClient* client = nullptr) {
+    return send_idempotent_to(orders_, sequence, timeout, client);
+  }
+  Pending<ProduceResponse> send_idempotent_to(const TopicPartition& partition, std::int32_t sequence,
+                                              DurationMs timeout, SimulatedClient* client) {
     record::BatchOptions options;
     options.producer_id = 4000;
     options.producer_epoch = 0;
     options.base_sequence = sequence;
     const ByteVector batch = make_batch({std::to_string(sequence)}, cluster_.scheduler().now(), options);
-    return cluster_.send<ProduceResponse>(1, produce_request(orders_, batch, Acks::all, timeout), kProduceVersion,
+    return cluster_.send<ProduceResponse>(1, produce_request(partition, batch, Acks::all, timeout), kProduceVersion,
                                           client);
+  }
+
+  // Restarts a follower, which then registers as a Kafka broker does.
+  void swap_for_kafka(int node) {
+    cluster_.stop(node);
+    cluster_.links().intercept([node](Message& message) {
+      if (message.from == NodeId{node} && message.is_request<protocol::BrokerRegistrationRequest>()) {
+        auto request = message.decode_body<protocol::BrokerRegistrationRequest>();
+        std::erase_if(request.features, [](const auto& feature) { return feature.name == kBatchSearchFeature; });
+        message.replace_body(request);
+      }
+      return Fate::deliver;
+    });
+    cluster_.start(node);
+    cluster_.wait_until_in_sync(orders_);
+    cluster_.wait_for_metadata();
   }
 
   FetchRequest follower_fetch(std::int32_t replica, std::int64_t offset) {
@@ -180,6 +203,65 @@ TEST_F(LeaderTest, PipelinedWritesWaitTogetherAndTheirRetriesAreRecognizedAfterA
   }
   EXPECT_EQ(error_of(send_idempotent(9, {30'000})), ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
   EXPECT_EQ(cluster_.log(1, orders_).log_end_offset(), Offset{6});
+}
+
+TEST_F(LeaderTest, WithAKafkaReplicaAProducerHasOneUnacknowledgedBatch) {
+  swap_for_kafka(3);
+  cut_off(2);
+  SimulatedClient& client = cluster_.connect();
+  std::vector<Pending<ProduceResponse>> writes;
+  // The first three arrive together and could be joined. The others arrive during the wait.
+  for (std::int32_t sequence = 0; sequence < 5; ++sequence) {
+    writes.push_back(send_idempotent(sequence, {30'000}, &client));
+    if (sequence >= 2) cluster_.run_for({20});
+  }
+  EXPECT_EQ(cluster_.log(1, orders_).log_end_offset(), Offset{2});
+
+  SimulatedClient& plain = cluster_.connect();
+  for (int i = 0; i < 3; ++i) {
+    writes.push_back(cluster_.send_produce(1, orders_, {"not idempotent"}, Acks::all, {30'000}, &plain));
+    cluster_.run_for({20});
+  }
+  EXPECT_EQ(cluster_.log(1, orders_).log_end_offset(), Offset{5});
+  cluster_.heal();
+  for (const auto& write : writes) EXPECT_EQ(error_of(write), ErrorCode::NONE);
+}
+
+TEST_F(LeaderTest, OnlyThePartitionsOfAKafkaReplicaDoNotOverlap) {
+  const TopicPartition ours = cluster_.create_topic("ours", {{1, 2}});
+  const TopicPartition mixed = cluster_.create_topic("mixed", {{1, 3}});
+  swap_for_kafka(3);
+  cluster_.wait_until_in_sync(mixed);
+  cut_off(2);
+  SimulatedClient& client = cluster_.connect();
+  std::vector<Pending<ProduceResponse>> writes;
+  for (const TopicPartition& partition : {ours, mixed}) {
+    for (const std::int32_t sequence : {0, 1}) {
+      writes.push_back(send_idempotent_to(partition, sequence, {30'000}, &client));
+      cluster_.run_for({100});
+    }
+  }
+  EXPECT_EQ(cluster_.log(1, ours).log_end_offset(), Offset{2});
+  // The first batch is committed, but its response waits for those before it.
+  EXPECT_EQ(cluster_.log(1, mixed).high_watermark(), Offset{1});
+  EXPECT_EQ(cluster_.log(1, mixed).log_end_offset(), Offset{1});
+  cluster_.heal();
+  for (const auto& write : writes) EXPECT_EQ(error_of(write), ErrorCode::NONE);
+}
+
+TEST_F(LeaderTest, AReplicaWithoutARegistrationIsNotKnownToFindBatches) {
+  metadata::Image image = *cluster_.image();
+  EXPECT_TRUE(all_replicas_find_forgotten_batches(image, orders_));
+  EXPECT_FALSE(all_replicas_find_forgotten_batches(image, {"unknown", PartitionId{0}}));
+  image.brokers.erase(NodeId{3});
+  EXPECT_FALSE(all_replicas_find_forgotten_batches(image, orders_));
+}
+
+TEST_F(LeaderTest, ClientsDoNotSeeTheFeatureOfTheBatchSearch) {
+  const protocol::ApiVersionsRequest request{.client_software_name = "test", .client_software_version = "1"};
+  const auto response = cluster_.call<protocol::ApiVersionsResponse>(1, request, 4);
+  ASSERT_FALSE(response->supported_features.empty());
+  for (const auto& feature : response->supported_features) EXPECT_NE(feature.name, kBatchSearchFeature);
 }
 
 TEST_F(LeaderTest, BatchesAfterARejectedOneGetItsErrorInsteadOfASequenceError) {

@@ -279,6 +279,45 @@ TEST_F(ObserverTest, AQuorumThatLostCommittedRecordsIsFatal) {
   EXPECT_THAT(topics_on_disk(), ElementsAre("a", "b"));
 }
 
+TEST_F(ObserverTest, AQuorumThatLostAppliedRecordsIsFatalAfterARestartToo) {
+  const Offset before = quorum_.end();
+  quorum_.commit({topic("b")});
+  start();
+  stop();
+  quorum_.high_watermark = before;
+  quorum_.elect(2);
+  start();
+  EXPECT_THAT(fatal_, HasSubstr("the controller is older than this broker"));
+  EXPECT_THAT(topics_on_disk(), ElementsAre("a", "b"));
+}
+
+TEST_F(ObserverTest, ALocalRecordInPlaceOfTheRegistrationIsFatalInsteadOfAHang) {
+  const auto registration = [&] { return RegisterBrokerRecord{.broker_id = 9, .broker_epoch = quorum_.end().value}; };
+  quorum_.commit({registration()});
+  quorum_.commit({topic("b")});
+  start();
+  stop();
+  ASSERT_TRUE(disk_->remove_file(io::join(kLogDirectory, "applied-position")));
+  quorum_.batches.pop_back();
+  const RegisterBrokerRecord second = registration();
+  quorum_.commit({second});
+  open();
+  observer_->start(second.broker_epoch);
+  run_for(1'000);
+  EXPECT_THAT(fatal_, HasSubstr("where the local metadata log has another record"));
+}
+
+TEST_F(ObserverTest, ASnapshotDoesNotHideThatProducerIdsWentBack) {
+  quorum_.commit({ProducerIdsRecord{9, 1, 1000}});
+  start();
+  stop();
+  quorum_.commit({topic("b")});
+  make_leader_snapshot({"a", "b"});
+  start();
+  EXPECT_THAT(fatal_, HasSubstr("knows the producer id 999"));
+  EXPECT_THAT(published_, IsEmpty());
+}
+
 TEST_F(ObserverTest, ALogFromALaterEpochThanTheQuorumsIsFatal) {
   quorum_.elect(1);
   start();

@@ -26,10 +26,11 @@ const ends = {
     'the failover lost cleo (acks=1)',
     'broker 1: high watermark 4 → 5',
   ],
+  self_healing: ['anna, bert, cleo, dora, emil', "identical to the leader's", 'No record was lost'],
 };
 
 const demos = (await ask('/api/v1/demos'))?.rows ?? [];
-expect('there are eleven demos', demos.length === 11, String(demos.length));
+expect('there are twelve demos', demos.length === 12, String(demos.length));
 for (const name of Object.keys(ends))
   expect(
     `${name} is there`,

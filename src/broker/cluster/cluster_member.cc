@@ -5,11 +5,13 @@
 #include <utility>
 
 #include "broker/configs/cluster_settings.h"
+#include "broker/configs/topic_configs.h"
 #include "broker/metadata/observer/metadata_observer.h"
 #include "broker/metadata/observer/remote_controller_channel.h"
 #include "broker/replication/follower/replica_fetchers.h"
 #include "broker/replication/leader/isr_manager.h"
 #include "broker/replication/leader/replication_quotas.h"
+#include "broker/replication/repair/replica_healer.h"
 #include "broker/security/security.h"
 #include "broker/security/tls/listener_tls.h"
 #include "protocol/messages/allocate_producer_ids.h"
@@ -56,6 +58,7 @@ Result<std::unique_ptr<ClusterMember>> ClusterMember::open(Broker& broker, proto
   options.metadata_directory_id = self.directories_->metadata_directory_id();
   options.executor = &self.metadata_thread_;
   options.on_fatal = [&self](const Error& why) { self.fail(why); };
+  options.skip_producer_ids = [&self] { self.allocate_producer_ids([](const auto& /*block*/) {}); };
   // After the listeners, so that the heartbeat which this may trigger reports the new offset.
   options.on_published = [&self] {
     self.control_loop_->post([&self, image = self.observer_->image()] {
@@ -74,6 +77,7 @@ Result<void> ClusterMember::start(Broker::StartOptions options) {
   options_ = std::move(options);
   isr_manager_ = std::make_unique<IsrManager>(broker());
   fetchers_ = TRY(ReplicaFetchers::start(broker()));
+  create_healer();
   session_ = std::make_unique<ControllerSession>(
       broker(), *directories_, incarnation_,
       ControllerSession::Callbacks{.applied_offset = [this] { return observer_->applied_offset(); },
@@ -89,6 +93,40 @@ Result<void> ClusterMember::start(Broker::StartOptions options) {
   return {};
 }
 
+void ClusterMember::create_healer() {
+  const Config& config = broker().config();
+  RepairContext context{config,
+                        broker().environment(),
+                        broker().logs(),
+                        network_,
+                        [this] { return observer_->image(); },
+                        [&config](const metadata::Image& image, const std::string& topic) {
+                          return configs::make_log_config(config, image,
+                                                          image.config({metadata::ResourceType::topic, topic}));
+                        }};
+  ReplicaHealer::Hooks hooks;
+  hooks.post = [this](std::function<void(const metadata::Image&)> task) {
+    observer_->run_between_changes([this, task = std::move(task)](const metadata::Image& image) {
+      if (!has_failed_ && !is_stopping_) task(image);
+    });
+  };
+  hooks.on_changed = [this](const TopicPartition& partition, const metadata::Image& image) {
+    offer_log_to_coordinators(partition, image);
+    // Thousands of replicas may change at once, and the report costs as much as they are many.
+    if (std::exchange(is_replication_update_due_, true)) return;
+    observer_->run_between_changes([this](const metadata::Image&) {
+      is_replication_update_due_ = false;
+      if (!has_failed_ && !is_stopping_) update_replication(observer_->image());
+    });
+  };
+  hooks.report_again = [this](Uuid topic_id, PartitionId partition) {
+    control_loop_->post([this, topic_id, partition] { assigner_.repeat(topic_id, partition); });
+  };
+  healer_ = std::make_unique<ReplicaHealer>(std::move(context), broker().partitions(), metadata_thread_,
+                                            std::move(hooks), directories_->clean_shutdown_epoch() >= 0);
+  broker().partitions().set_healer(healer_.get());
+}
+
 void ClusterMember::on_registered(std::int64_t broker_epoch) {
   const bool is_first = broker_epoch_.exchange(broker_epoch) < 0;
   if (is_first) metadata_thread_.post([this] { take_directories(); });
@@ -98,7 +136,7 @@ void ClusterMember::take_directories() {
   if (has_failed_) return;
   if (const Result<void> taken = directories_->take(); !taken) return fail(taken.error());
   disk_state_ = DiskState::locked;
-  observer_->start();
+  observer_->start(broker_epoch_);
 }
 
 void ClusterMember::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
@@ -147,6 +185,11 @@ Result<void> ClusterMember::recover(const std::shared_ptr<const metadata::Image>
   storage::LogManager::LoadCallbacks callbacks = load_callbacks(image, options_);
   callbacks.stop_requested = [this] { return is_stopping_.load(); };
   callbacks.loaded_late = [this](const TopicPartition& partition) { log_loaded_late(partition); };
+  callbacks.replicated_epoch = [image](const TopicPartition& partition) -> std::optional<LeaderEpoch> {
+    const metadata::PartitionState* state = image->partition(partition);
+    if (state == nullptr || state->replicas.size() == 1) return std::nullopt;
+    return LeaderEpoch{state->leader_epoch};
+  };
   disk_state_ = DiskState::loading;
   TRY(broker().logs().load(std::move(callbacks)));
   disk_state_ = DiskState::loaded;
@@ -175,9 +218,9 @@ void ClusterMember::log_loaded_late(const TopicPartition& partition) {
   observer_->run_between_changes([this, partition](const metadata::Image& image) {
     if (has_failed_) return;
     broker().partitions().log_loaded(partition, image);
-    isr_manager_->on_image(observer_->image());
     offer_log_to_coordinators(partition, image);
     notice_failed_directories();
+    update_replication(observer_->image());
     control_loop_->post([this, partition] { assigner_.check(partition); });
     unfence_when_recovered();
   });
@@ -229,6 +272,7 @@ void ClusterMember::hand_over(std::function<void()> done) {
 void ClusterMember::stop() {
   if (is_stopping_.exchange(true)) return;
   metadata_thread_.stop();
+  if (healer_) healer_->stop();
   if (fetchers_) fetchers_->stop();
   if (isr_manager_) isr_manager_->stop();
   if (control_loop_) control_loop_->stop();
@@ -243,7 +287,9 @@ Result<void> ClusterMember::shut_down() {
       broker().logs().release_directories();
       break;
     case DiskState::locked:
-      logs_closed = directories_->release_unused(broker_epoch_);
+      // The right controller knows the broker by its previous epoch.
+      logs_closed = directories_->release_unused(
+          observer_->has_found_older_controller() ? directories_->clean_shutdown_epoch() : broker_epoch_.load());
       break;
     case DiskState::loading:
       broker().logs().abandon();

@@ -35,6 +35,7 @@ namespace cordwood::broker {
 namespace metadata {
 class MetadataObserver;
 }
+class ReplicaHealer;
 
 class ClusterMember final : public Role {
  public:
@@ -75,6 +76,7 @@ class ClusterMember final : public Role {
   void on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after);
   Result<void> recover(const std::shared_ptr<const metadata::Image>& image);
   void update_replication(const std::shared_ptr<const metadata::Image>& image);
+  void create_healer();
   void log_loaded_late(const TopicPartition& partition);
   void unfence_when_recovered();
   // Returns false if the start had already ended.
@@ -91,6 +93,7 @@ class ClusterMember final : public Role {
   std::unique_ptr<IsrManager> isr_manager_;
   std::unique_ptr<ReplicaFetchers> fetchers_;
   std::unique_ptr<ControllerSession> session_;
+  std::unique_ptr<ReplicaHealer> healer_;
   DirectoryAssigner assigner_;
   std::atomic<std::int64_t> broker_epoch_ = -1;
   std::atomic<bool> is_stopping_ = false;
@@ -101,6 +104,7 @@ class ClusterMember final : public Role {
   preflight::ClusterWatch cluster_watch_;
   DiskState disk_state_ = DiskState::untouched;
   bool is_recovered_ = false;
+  bool is_replication_update_due_ = false;
 
   Mutex mu_;
   std::optional<Result<void>> start_outcome_ GUARDED_BY(mu_);

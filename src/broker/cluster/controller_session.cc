@@ -12,6 +12,7 @@
 #include "broker/lifecycle/role.h"
 #include "broker/metadata/controller_channel.h"
 #include "broker/metadata/features.h"
+#include "broker/replication/leader/forgotten_batches.h"
 #include "broker/security/node_errors.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/broker_heartbeat.h"
@@ -159,6 +160,7 @@ void ControllerSession::send(const Membership::Registration& registration) {
   for (const metadata::SupportedFeature& feature : metadata::supported_features()) {
     request.features.push_back({std::string(feature.name), feature.min, feature.max});
   }
+  request.features.push_back({std::string(kBatchSearchFeature), 0, 1});
   request.rack = config.rack;
   request.log_dirs = directories_.online_directory_ids();
   request.previous_broker_epoch = registration.previous_broker_epoch;

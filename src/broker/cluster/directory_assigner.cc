@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
 #include "broker/broker.h"
 #include "broker/metadata/controller_channel.h"
 #include "broker/metadata/features.h"
+#include "broker/replication/repair/repair_rules.h"
 #include "protocol/messages/assign_replicas_to_dirs.h"
 
 namespace cordwood::broker {
@@ -51,10 +53,26 @@ void DirectoryAssigner::on_image(std::shared_ptr<const metadata::Image> image, P
   const bool was_supported = is_supported();
   const std::shared_ptr<const metadata::Image> before = std::exchange(image_, std::move(image));
   const PartitionTable::Withheld withheld_before = std::exchange(withheld_, std::move(withheld));
-  if (!was_supported || withheld_ != withheld_before) return check_all();
-  for (const auto& [id, topic] : image_->topics_by_id) {
-    if (const auto old = before->topic(id); old != topic) compare(*topic, old.get());
+  if (!was_supported) return check_all();
+  std::vector<Replica> changed;
+  std::ranges::set_symmetric_difference(withheld_, withheld_before, std::back_inserter(changed));
+  for (const auto& [topic_id, id] : changed) {
+    const auto topic = image_->topic(topic_id);
+    if (topic && topic->partitions.contains(id)) compare(*topic, id, topic->partitions.at(id));
   }
+  if (image_ != before) {
+    for (const auto& [id, topic] : image_->topics_by_id) {
+      if (const auto old = before->topic(id); old != topic) compare(*topic, old.get());
+    }
+  }
+  send();
+}
+
+void DirectoryAssigner::repeat(Uuid topic_id, PartitionId partition) {
+  if (!is_supported() || !withheld_.contains({topic_id, partition})) return;
+  Pending& pending = pending_[{topic_id, partition}];
+  pending.directory = kLostDirectory;
+  pending.is_repeat = true;
   send();
 }
 
@@ -93,6 +111,17 @@ void DirectoryAssigner::compare(const metadata::TopicState& topic, const metadat
           old->second.directories == state.directories) {
         continue;
       }
+      // The election inside an assignment judges by the directories from before it, so a second one is needed.
+      const NodeId us = broker_.config().node_id;
+      if (old != before->partitions.end() && !state.leader && is_recorded_as_lost(old->second, us) &&
+          !is_recorded_as_lost(state, us) && counts_as_complete(state, us)) {
+        const std::optional<Uuid> actual = actual_directory(topic, id, kLostDirectory);
+        if (actual) {
+          Pending& pending = pending_[{topic.id, id}];
+          pending.directory = *actual;
+          pending.is_repeat = true;
+        }
+      }
     }
     compare(topic, id, state);
   }
@@ -114,8 +143,8 @@ std::optional<Uuid> DirectoryAssigner::actual_directory(const metadata::TopicSta
   const TopicPartition name{topic.name, id};
   const std::vector<storage::LogDirectory>& directories = broker_.logs().directories();
   const std::shared_ptr<Partition> partition = broker_.partitions().find(topic.id, id);
+  if (withheld_.contains({topic.id, id})) return kLostDirectory;
   if (!partition) {
-    if (withheld_.contains({topic.id, id})) return kLostDirectory;
     // The log may be in a failed directory. Without a report, the controller treats the replica as online.
     const bool any_offline = std::ranges::any_of(directories, [](const auto& one) { return one.offline.has_value(); });
     const bool is_lost = any_offline && recorded.is_reserved() && !broker_.logs().is_loading(name);
@@ -138,8 +167,9 @@ void DirectoryAssigner::send() {
     return;
   }
   Assignments sent;
-  for (const auto& [replica, pending] : pending_) {
+  for (auto& [replica, pending] : pending_) {
     if (sent.size() == kMaxAssignmentsPerRequest) break;
+    pending.is_repeat = false;
     sent.emplace(replica, pending.directory);
   }
   AssignReplicasToDirsRequest request;
@@ -173,7 +203,7 @@ void DirectoryAssigner::on_reported(const Assignments& accepted, const std::opti
   for (const auto& [replica, directory] : accepted) {
     const auto pending = pending_.find(replica);
     // Otherwise the log has moved on while the request was outstanding.
-    if (pending == pending_.end() || pending->second.directory != directory) continue;
+    if (pending == pending_.end() || pending->second.directory != directory || pending->second.is_repeat) continue;
     const std::vector<std::function<void()>> waiters = std::move(pending->second.waiters);
     pending_.erase(pending);
     for (const std::function<void()>& done : waiters) done();

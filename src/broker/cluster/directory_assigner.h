@@ -31,6 +31,8 @@ class DirectoryAssigner {
   void on_image(std::shared_ptr<const metadata::Image> image, PartitionTable::Withheld withheld);
   // Compares one partition again, because its log was opened or a move of it has ended.
   void check(const TopicPartition& partition);
+  // Sends the replica's report once more, although the controller has recorded it.
+  void repeat(Uuid topic_id, PartitionId partition);
   // Compares all partitions again, because a directory has failed.
   void check_all();
   // Reports that the log is about to move to `directory`. `done` runs when the controller has recorded that.
@@ -44,6 +46,7 @@ class DirectoryAssigner {
   struct Pending {
     Uuid directory;
     std::vector<std::function<void()>> waiters;
+    bool is_repeat = false;  // a request that is already outstanding does not count
   };
 
   bool is_supported() const;

@@ -78,6 +78,7 @@ constexpr Binding kBindings[] = {
     {"log.flush.scheduler.interval.ms", assign<&Config::log_flush_scheduler_interval_ms>},
     {"log.retention.check.interval.ms", assign<&Config::log_retention_check_interval_ms>},
     {"log.initial.task.delay.ms", assign<&Config::log_initial_task_delay_ms>},
+    {"cordwood.scrub.bytes.per.second", assign<&Config::scrub_bytes_per_second>},
     {"cordwood.min.free.bytes", assign<&Config::min_free_bytes>},
     {"cordwood.inspector.listener", assign<&Config::inspector_listener>},
     {"cordwood.inspector.token", assign<&Config::inspector_token>},

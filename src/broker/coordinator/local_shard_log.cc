@@ -49,7 +49,8 @@ ByteCount LocalShardLog::max_batch_size() const {
 
 Result<Offset> LocalShardLog::replay(Replayable& target) {
   Result<Offset> end = read_into(target);
-  if (!end && is_leader()) {
+  // A closed log is being repaired, or its failure has been logged.
+  if (!end && is_leader() && end.error().code != Errc::closed) {
     broker_.logger().error("{} of {} cannot be loaded and are unavailable: {}. Run `cordwood verify {}` for details",
                            contents_, name(), end.error().message(), partition_->log()->directory());
   }

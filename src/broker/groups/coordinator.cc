@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <future>
+#include <map>
 #include <set>
 #include <span>
 #include <utility>
@@ -94,30 +95,55 @@ GroupCleanup expiry_cleanup(const Broker& broker, std::shared_ptr<std::atomic<st
   };
 }
 
-void delete_offsets_of_topics(GroupShard& groups, const std::vector<StoreRecord>& tombstones, ShardOperation& operation,
-                              Logger& logger, const std::string& shard) {
+constexpr coordinator::TimerName kDeletionRetryTimer{.key = "", .member = "offsets of deleted topics"};
+constexpr DurationMs kDeletionRetryBackoff{5'000};
+
+// The image is read under the shard's lock, so it is at least as new as that of any commit in the shard.
+std::vector<StoreRecord> missed_deletions(Broker& broker, const GroupShard& groups, const DeletedTopics& deleted) {
+  return decide_missed_topic_deletions(groups.store, deleted, *broker.image());
+}
+
+// Writes the tombstones, and tries again until the write succeeds or the shard is unloaded.
+void delete_offsets_of_topics(Broker& broker, GroupShard& groups, const std::vector<StoreRecord>& tombstones,
+                              const std::shared_ptr<const DeletedTopics>& deleted, ShardOperation& operation) {
   operation.allow_several_batches();
   groups.write_tombstones(tombstones, operation);
+  operation.when_done([&broker, &groups, deleted](ErrorCode error, ShardOperation& later) {
+    if (error == ErrorCode::NONE) return;
+    const MonotonicNs deadline = broker.clock().monotonic() + to_ns(kDeletionRetryBackoff);
+    later.set_timer(kDeletionRetryTimer, deadline, [&broker, &groups, deleted](ShardOperation& retry) {
+      delete_offsets_of_topics(broker, groups, missed_deletions(broker, groups, *deleted), deleted, retry);
+    });
+  });
+}
+
+void warn_if_offsets_stay(Logger& logger, const std::string& shard, ShardOperation& operation) {
   operation.when_done([&logger, shard](ErrorCode error, ShardOperation&) {
     if (error == ErrorCode::NONE) return;
     logger.warn("removing the offsets of deleted topics from {} failed with {}", shard, protocol::name_of(error));
   });
 }
 
-GroupCleanup topic_deletion_cleanup(Logger& logger, std::set<std::string> topics,
-                                    std::shared_ptr<const metadata::Image> image) {
-  return [&logger, topics = std::move(topics), image = std::move(image)](GroupShard& groups, ShardOperation& operation,
-                                                                         const std::string& shard) {
-    delete_offsets_of_topics(groups, decide_topic_deletion(groups.store, topics, *image), operation, logger, shard);
+// `topics` are those that `image` has just deleted, with their ids.
+GroupCleanup topic_deletion_cleanup(Broker& broker, std::map<std::string, Uuid> topics,
+                                    std::shared_ptr<const metadata::Image> image,
+                                    std::shared_ptr<const DeletedTopics> deleted) {
+  std::set<std::string> names;
+  for (const auto& [name, id] : topics) names.insert(name);
+  return [&broker, topics = std::move(topics), names = std::move(names), image = std::move(image),
+          deleted = std::move(deleted)](GroupShard& groups, ShardOperation& operation, const std::string& shard) {
+    // If the write fails, only the id tells these offsets from those of a new topic of the same name.
+    groups.store.assume_topic_ids(topics);
+    delete_offsets_of_topics(broker, groups, decide_topic_deletion(groups.store, names, *image), deleted, operation);
+    warn_if_offsets_stay(broker.logger(), shard, operation);
   };
 }
 
-// The image is read under the shard's lock, so it is at least as new as that of any commit in the shard.
 GroupCleanup missed_deletion_cleanup(Broker& broker, std::shared_ptr<const DeletedTopics> deleted) {
   return
       [&broker, deleted = std::move(deleted)](GroupShard& groups, ShardOperation& operation, const std::string& shard) {
-        delete_offsets_of_topics(groups, decide_missed_topic_deletions(groups.store, *deleted, *broker.image()),
-                                 operation, broker.logger(), shard);
+        delete_offsets_of_topics(broker, groups, missed_deletions(broker, groups, *deleted), deleted, operation);
+        warn_if_offsets_stay(broker.logger(), shard, operation);
       };
 }
 
@@ -182,7 +208,7 @@ void schedule_offset_expiry(Broker& broker, const std::shared_ptr<GroupRuntime>&
     if (!shards || shards->is_stopped()) return;
     const GroupCleanup expiry = expiry_cleanup(broker, std::make_shared<std::atomic<std::size_t>>());
     for (const auto& shard : shards->active_shards()) {
-      if (broker.is_cluster_member()) start_cleanup(*shard, missed_deletion_cleanup(broker, deleted));
+      start_cleanup(*shard, missed_deletion_cleanup(broker, deleted));
       start_cleanup(*shard, expiry);
     }
     schedule_offset_expiry(broker, shards, deleted);
@@ -217,6 +243,16 @@ void visit_all_groups(const GroupRuntime& shards,
     };
     for (bool has_more = true; has_more;) has_more = shard->read<GroupShard>(visit_some);
   }
+}
+
+std::optional<GroupView> view_with_current_offsets(const GroupStore& store, const std::string& id,
+                                                   WithMembers with_members, const metadata::Image& image) {
+  std::optional<GroupView> view = view_group(store, id, with_members);
+  if (!view) return view;
+  std::erase_if(view->offsets, [&](const auto& shown) {
+    return is_outdated(*store.offsets().find(id, shown.partition), image.topic(shown.partition.topic).get());
+  });
+  return view;
 }
 
 }  // namespace
@@ -255,6 +291,7 @@ Result<void> Coordinator::start() {
 
 void Coordinator::stop() {
   shards_->stop();
+  shards_->run_on_all([](GroupShard& groups, ShardOperation& operation) { groups.stop_waiting(operation); });
 }
 
 void Coordinator::partition_loaded(const metadata::Image& image) {
@@ -281,17 +318,17 @@ std::vector<std::shared_ptr<coordinator::Shard>> Coordinator::follow_leadership(
 
 void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
   raisable_features_.on_image(before, *after);
-  std::set<std::string> deleted_topics;
+  std::map<std::string, Uuid> deleted_topics;
   std::set<Uuid> deleted_ids;
   for (const auto& [name, topic] : before.topics) {
     const auto now = after->topics.find(name);
     if (now != after->topics.end() && now->second->id == topic->id) continue;
-    deleted_topics.insert(name);
+    deleted_topics.emplace(name, topic->id);
     deleted_ids.insert(topic->id);
-    if (broker_.is_cluster_member()) deleted_topics_->add(name, topic->id);
+    deleted_topics_->add(name, topic->id);
   }
   const bool has_deletions = !deleted_topics.empty();
-  const GroupCleanup cleanup = topic_deletion_cleanup(broker_.logger(), std::move(deleted_topics), after);
+  const GroupCleanup cleanup = topic_deletion_cleanup(broker_, std::move(deleted_topics), after, deleted_topics_);
   if (broker_.is_cluster_member()) {
     // The writes wait for followers, which may need this broker's next image, so the metadata thread must not wait.
     // A new shard is left out: its previous coordinator may have accepted commits for a new topic of the same name.
@@ -495,9 +532,10 @@ protocol::DescribeGroupsResponse Coordinator::describe(const protocol::DescribeG
 }
 
 std::vector<GroupView> Coordinator::view_all() const {
+  const auto image = broker_.image();
   std::vector<GroupView> views;
   visit_all_groups(*shards_, [&](const GroupStore& store, const std::string& id) {
-    views.push_back(*view_group(store, id, WithMembers::no));
+    views.push_back(*view_with_current_offsets(store, id, WithMembers::no, *image));
   });
   return views;
 }
@@ -505,14 +543,17 @@ std::vector<GroupView> Coordinator::view_all() const {
 std::optional<GroupView> Coordinator::view(const std::string& id) const {
   const GroupRuntime::Route route = shards_->find(id);
   if (!route.shard) return std::nullopt;
+  const auto image = broker_.image();
   return route.shard->read<GroupShard>(
-      [&](const GroupShard& groups) { return view_group(groups.store, id, WithMembers::yes); });
+      [&](const GroupShard& groups) { return view_with_current_offsets(groups.store, id, WithMembers::yes, *image); });
 }
 
 std::vector<CommittedView> Coordinator::view_committed(const TopicPartition& partition) const {
+  const auto topic = broker_.image()->topic(partition.topic);
   std::vector<CommittedView> committed;
   visit_all_groups(*shards_, [&](const GroupStore& store, const std::string& id) {
-    if (const CommittedOffset* offset = store.offsets().find(id, partition)) {
+    const CommittedOffset* offset = store.offsets().find(id, partition);
+    if (offset != nullptr && !is_outdated(*offset, topic.get())) {
       committed.push_back({id, offset->offset, offset->committed_at});
     }
   });

@@ -60,7 +60,7 @@ class Coordinator {
   // These four methods may wait for the disk. In a cluster they never wait for a replay or for another broker.
   // Loads every group from the partitions of __consumer_offsets that are here. Errors: io.
   Result<void> start();
-  // Disables the timers and appends the records that are still queued.
+  // Disables the timers and appends the records that are still queued. Requests that wait then get NOT_COORDINATOR.
   void stop();
   // Starts to load the groups of a partition whose log has finished recovering. On the controller's thread, as on_image().
   void partition_loaded(const metadata::Image& image);
@@ -125,7 +125,7 @@ class Coordinator {
   Broker& broker_;
   RaisableFeatures raisable_features_;
   std::shared_ptr<GroupEnvironment> environment_;
-  std::shared_ptr<DeletedTopics> deleted_topics_;  // used only by a cluster member
+  std::shared_ptr<DeletedTopics> deleted_topics_;
   std::shared_ptr<GroupRuntime> shards_;  // the expiry timer holds it weakly
 };
 

@@ -3,11 +3,13 @@
 
 #include <gtest/gtest.h>
 
+#include <cerrno>
 #include <future>
 #include <thread>
 
 #include "broker/broker_testing.h"
 #include "protocol/messages/create_partitions.h"
+#include "protocol/messages/delete_topics.h"
 #include "protocol/messages/find_coordinator.h"
 
 namespace cordwood::broker::groups::coordinator_test {
@@ -394,6 +396,23 @@ TEST_F(CoordinatorTest, AddedPartitionsOfTheOffsetsTopicMoveNoGroup) {
   EXPECT_EQ(commit(1, one.member_id, 43), ErrorCode::NONE);
   EXPECT_EQ(state(), "Stable");
   EXPECT_EQ(committed(), 43);
+}
+
+TEST_F(CoordinatorTest, ANewTopicDoesNotInheritOffsetsThatAFullDiskHasKept) {
+  ASSERT_EQ(commit(-1, "", 9), ErrorCode::NONE);
+  const auto log_end = [&] {
+    return broker->logs().find({"__consumer_offsets", broker->groups().partition_for("g")})->log_end_offset();
+  };
+  const Offset end = log_end();
+  // The first write is the metadata record, and the second is the tombstone.
+  broker.faults().arm({.counted = io::FileCall::write, .fail_at = 2, .sys_errno = ENOSPC});
+  const DeleteTopicsRequest deletion{.topic_names = {"t"}, .timeout_ms = 1000};
+  ASSERT_EQ(broker.call<DeleteTopicsResponse>(deletion, 5)->responses.at(0).error_code, ErrorCode::NONE);
+  broker.create_topic("t", 3);
+  ASSERT_EQ(log_end(), end);
+  EXPECT_EQ(committed(), -1);
+  broker.restart();
+  EXPECT_EQ(committed(), -1);
 }
 
 TEST_F(CoordinatorTest, GroupsAndOffsetsSurviveCompaction) {

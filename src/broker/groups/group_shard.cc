@@ -69,6 +69,10 @@ bool GroupShard::rejects_unserved_group(const std::string& id) {
 }
 
 void GroupShard::on_unloaded(Operation& operation) {
+  stop_waiting(operation);
+}
+
+void GroupShard::stop_waiting(Operation& operation) {
   for (auto& [id, group] : store.groups()) fail_waiting_members(group, ErrorCode::NOT_COORDINATOR, operation);
 }
 
@@ -131,7 +135,6 @@ ErrorCode GroupShard::commit_offsets(const OffsetCommit& commit, Operation& oper
   if (rejects_unserved_group(commit.group_id)) return ErrorCode::GROUP_ID_NOT_FOUND;
   if (const ErrorCode error = check_committer(store, commit); error != ErrorCode::NONE) return error;
   if (!commit.is_transactional) classic.keep_alive(commit.group_id, commit.member_id, operation);
-  store.set_metadata_version(commit.metadata_version);
   operation.write_all(store, commit.records);
   if (environment_->offset_commits != nullptr) environment_->offset_commits->add(0, commit.records.size());
   return ErrorCode::NONE;

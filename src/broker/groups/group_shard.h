@@ -76,6 +76,8 @@ class GroupShard final : public coordinator::StateMachine {
   void on_loaded(Operation& operation) override;
   void on_unloaded(Operation& operation) override;
   void on_rolled_back(const std::string& group_id, protocol::ErrorCode error, Operation& operation) override;
+  // Responds with NOT_COORDINATOR to every JoinGroup and SyncGroup that waits for other members.
+  void stop_waiting(Operation& operation);
 
   // `done` is called once, through this operation or through a later one.
   void join(const protocol::JoinGroupRequest& request, const Caller& caller, JoinDone done, Operation& operation);

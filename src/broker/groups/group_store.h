@@ -65,8 +65,11 @@ class GroupStore final : public coordinator::Replayable {
     return record.group;
   }
   static std::string_view key_of(const StoreRecord& record);
-  // Offset commits are written in the newest version that every Kafka with this metadata.version can read.
+  // Offset commits are written in version 4. After this call with a level below 4.1-IV0 they are written in version 3,
+  // as Kafka 4.0 writes them. The broker never calls it, because version 3 has no topic id.
   void set_metadata_version(std::int16_t metadata_version);
+  // See OffsetStore::assume_topic_ids().
+  void assume_topic_ids(const std::map<std::string, Uuid>& ids) { offsets_.assume_topic_ids(ids); }
 
   // Fails with Errc::corrupt or Errc::unsupported if the record cannot be decoded; the replay can continue.
   Result<void> replay(BytesView key, std::optional<BytesView> value, coordinator::Journal& journal) override;
@@ -141,7 +144,7 @@ class GroupStore final : public coordinator::Replayable {
   coordinator::UncommittedChanges<Inverse> uncommitted_;
   bool hides_uncommitted_ = false;
   std::vector<Group> undone_groups_;
-  std::int16_t offset_value_version_ = 3;
+  std::int16_t offset_value_version_ = 4;
 };
 
 }  // namespace cordwood::broker::groups

@@ -33,8 +33,7 @@ struct ForeignRecord {
 };
 using GroupRecord = std::variant<OffsetRecord, GroupRecordOf, ForeignRecord>;
 
-// `offset_value_version`: 4 from metadata.version 26 (4.1-IV0) on, 3 below, so that every Kafka that the directory may be
-// handed to can read it; 1 is taken by itself when the value has an expire timestamp.
+// `offset_value_version` is 4, or 3 to leave out the topic id. A value with an expire timestamp gets version 1.
 struct EncodedRecord {
   ByteVector key;
   std::optional<ByteVector> value;

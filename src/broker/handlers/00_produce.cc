@@ -32,6 +32,7 @@
 #include "broker/handlers/scratch.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replication/delayed_operation.h"
+#include "broker/replication/leader/forgotten_batches.h"
 #include "broker/replication/partition.h"
 #include "broker/request_meter.h"
 #include "broker/security/quotas/client_quotas.h"
@@ -131,11 +132,10 @@ class ProduceCall final : public StagedProduce {
     return std::ranges::any_of(staged_, [](const Staged& staged) { return staged.validated.header.producer_id >= 0; });
   }
 
-  // A cluster member finds retries in the log, so it may have several unacknowledged batches of a producer.
   // The request after a throttled one must wait for the pause.
   bool may_be_joined() const override {
     if (exchange_.min_pause().value > 0) return false;
-    return (broker_.is_cluster_member() && request_.acks == -1) || !is_idempotent();
+    return request_.acks == -1 ? may_overlap() : !is_idempotent();
   }
 
   RequestMeter* meter() const override { return exchange_.meter().get(); }
@@ -148,6 +148,17 @@ class ProduceCall final : public StagedProduce {
   }
 
  private:
+  // Whether a producer may have further unacknowledged batches in the logs of this request. See forgotten_batches.h.
+  bool may_overlap() const {
+    if (!is_idempotent()) return true;
+    if (!broker_.is_cluster_member()) return false;
+    const std::shared_ptr<const metadata::Image> image = broker_.image();
+    return std::ranges::all_of(staged_, [&image](const Staged& staged) {
+      return staged.validated.header.producer_id < 0 ||
+             all_replicas_find_forgotten_batches(*image, staged.partition->name());
+    });
+  }
+
   bool has_entries_left() const { return next_entry_ < scratch_.entries.size(); }
   // Decompressed batches can be much larger than their frame, so they are written before more are validated.
   bool holds_too_much() const { return rebuilt_bytes_ >= ProduceTurns::kMaxStagedBytes; }
@@ -169,7 +180,8 @@ class ProduceCall final : public StagedProduce {
     if (merged_) take_merged();
     if (waits_.empty()) return respond_to_produce(exchange_, request_.acks, scratch_, failed_);
     respond_after_waits(broker_, std::move(exchange_),
-                        {request_.acks, DurationMs{request_.timeout_ms}, std::move(lease_), failed_, std::move(waits_)});
+                        {request_.acks, DurationMs{request_.timeout_ms}, std::move(lease_), failed_, std::move(waits_),
+                         may_overlap()});
   }
 
   // With its place in the answer.

@@ -19,8 +19,10 @@
 #include "broker/handlers/fetch_followers.h"
 #include "broker/handlers/fetch_reading.h"
 #include "broker/handlers/fetch_wait.h"
+#include "broker/handlers/held_replica_requests.h"
 #include "broker/handlers/scratch.h"
 #include "broker/replication/fetch_session.h"
+#include "broker/replication/repair/repair_rules.h"
 #include "broker/request_meter.h"
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/security/security.h"
@@ -98,7 +100,7 @@ std::optional<IdleFollower> idle_follower_of(const Broker& broker, const FetchPa
 
 // The choice of a read replica depends on the followers' positions, which wake nobody.
 std::optional<IdleConsumer> idle_consumer_of(const FetchReader& reader) {
-  if (reader.is_follower() || reader.is_denied || !reader.rack.empty()) return std::nullopt;
+  if (reader.is_follower() || reader.is_denied || reader.is_repairing || !reader.rack.empty()) return std::nullopt;
   return IdleConsumer{.read_committed = reader.read_committed, .needs_leader = reader.needs_leader()};
 }
 
@@ -121,6 +123,7 @@ void handle_fetch(Broker& broker, Exchange exchange) {
     if (!exchange.decode(request)) return;
     params.reader.replica_id =
         exchange.version() >= kReplicaStateFrom ? request.replica_state.replica_id : request.replica_id;
+    if (broker.is_cluster_member() && fetch_from_held_replica(broker, exchange, request, params.reader.replica_id)) return;
     params.reader.read_committed = request.isolation_level == 1;
     params.reader.by_topic_id = exchange.version() >= kFetchByIdFrom;
     if (params.reader.is_follower() &&
@@ -137,6 +140,7 @@ void handle_fetch(Broker& broker, Exchange exchange) {
         std::clamp<std::int64_t>(request.max_bytes, 0, std::max<std::int64_t>(0, broker.config().fetch_max_bytes.value));
     if (exchange.meter()) apply_fetch_quotas(broker, exchange, params);
     params.min_bytes = std::min<std::int64_t>(request.min_bytes, params.max_bytes);
+    params.reader.is_repairing = params.reader.replica_id == kRepairingFetcher && broker.is_cluster_member();
     if (params.reader.is_follower()) {
       identify_follower(broker, request.replica_state.replica_epoch, params.reader);
     } else if (broker.is_cluster_member() && exchange.version() >= kFetchFromFollowerFrom) {

@@ -16,6 +16,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
+#include "broker/handlers/held_replica_requests.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/scratch.h"
 #include "broker/request_meter.h"
@@ -243,6 +244,7 @@ bool searches_a_log(const ListOffsetsRequest& request) {
 void handle_list_offsets(Broker& broker, Exchange exchange) {
   ListOffsetsRequest request;
   if (!exchange.decode(request)) return;
+  if (broker.is_cluster_member() && list_offsets_of_held_replica(broker, exchange, request)) return;
   if (!RequestWorker::is_current_thread() && searches_a_log(request)) {
     return run_on_worker(broker, std::move(exchange), handle_list_offsets);
   }

@@ -10,6 +10,7 @@
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/forwarding/advertised_apis.h"
 #include "broker/metadata/controller/node_descriptions.h"
+#include "broker/replication/leader/forgotten_batches.h"
 #include "broker/telemetry/client_metrics.h"
 #include "protocol/messages/api_versions.h"
 
@@ -39,6 +40,8 @@ void add_features(Broker& broker, std::int16_t version, ApiVersionsResponse& res
   auto us = image->brokers.find(broker.config().node_id);
   const std::map<std::string, metadata::FeatureRange> none;
   metadata::add_feature_levels(*image, us == image->brokers.end() ? none : us->second.features, version, response);
+  // It is meant for other brokers, and kafka-features would offer it as an upgrade.
+  std::erase_if(response.supported_features, [](const auto& feature) { return feature.name == kBatchSearchFeature; });
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/partition_lookup.h"
+#include "broker/replication/repair/replica_healer.h"
 #include "protocol/messages/alter_replica_log_dirs.h"
 
 namespace cordwood::broker {
@@ -30,6 +31,8 @@ bool names(Broker& broker, const std::string& path, const io::Path& directory) {
 }
 
 ErrorCode move(Broker& broker, const std::string& path, const TopicPartition& name) {
+  ReplicaHealer* const healer = broker.partitions().healer();
+  if (path == kAcceptLossPath && healer != nullptr && healer->accept_loss(name)) return ErrorCode::NONE;
   const std::vector<storage::LogDirectory> directories = broker.logs().directories();
   std::size_t index = 0;
   while (index < directories.size() && !names(broker, path, directories[index].path)) ++index;

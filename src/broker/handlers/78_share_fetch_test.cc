@@ -22,6 +22,7 @@
 #include "broker/share_state/coordinator.h"
 #include "broker/topic_creation.h"
 #include "protocol/messages/alter_client_quotas.h"
+#include "protocol/messages/create_partitions.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/incremental_alter_configs.h"
@@ -601,6 +602,46 @@ TEST(SessionCacheTest, OneConnectionCannotUseUpTheLimitsOfTheBroker) {
   EXPECT_EQ(open("other", 1, 1), ErrorCode::SHARE_SESSION_LIMIT_REACHED);
   EXPECT_EQ(open("large", 1, 1), ErrorCode::NONE) << "a member may replace its own session";
   EXPECT_EQ(open("small", 2, 1), ErrorCode::NONE);
+}
+
+TEST(SessionCacheTest, UnknownPartitionsDoNotLockOutOtherConsumers) {
+  TestBroker broker;
+  broker.create_topic("t", 2);
+  share_fetch::SessionCache& sessions = broker->share_partitions().sessions();
+  std::uint64_t last_connection = 0;
+  const auto open = [&](Uuid topic_id, std::size_t partition_count) {
+    std::vector<share_fetch::PartitionKey> keys;
+    while (keys.size() < partition_count) keys.push_back({topic_id, {static_cast<std::int32_t>(keys.size())}});
+    ++last_connection;
+    return sessions.admit({"g", std::to_string(last_connection), 0, last_connection, keys, {}}, nullptr).error;
+  };
+  constexpr std::size_t kAllowance = share_fetch::UnknownPartitions::kAllowance;
+  const Uuid unknown{1, 1};
+  for (int i = 0; i < 10; ++i) ASSERT_EQ(open(unknown, 100'000), ErrorCode::NONE);
+  ASSERT_EQ(open(unknown, 11 * kAllowance), ErrorCode::NONE);
+  EXPECT_EQ(open(unknown, kAllowance + 1), ErrorCode::SHARE_SESSION_LIMIT_REACHED);
+  EXPECT_EQ(sessions.existing_partition_count(), 0U);
+  EXPECT_EQ(open(broker.topic_id("t"), 2 + kAllowance), ErrorCode::NONE);
+  EXPECT_EQ(sessions.existing_partition_count(), 2U);
+  sessions.disconnected(11);
+  EXPECT_EQ(open(unknown, 11 * kAllowance + 1), ErrorCode::SHARE_SESSION_LIMIT_REACHED);
+  EXPECT_EQ(open(unknown, 11 * kAllowance), ErrorCode::NONE);
+}
+
+TEST_F(ShareFetchTest, APartitionCountsAgainstTheBudgetOnlyWhileItExists) {
+  const share_fetch::SessionCache& sessions = broker_->share_partitions().sessions();
+  produce(0);
+  EXPECT_EQ(fetch(a_, {0, 2}), "0: 0-2 x1; 2: UNKNOWN_TOPIC_OR_PARTITION");
+  EXPECT_EQ(sessions.existing_partition_count(), 1U);
+  const protocol::CreatePartitionsRequest growth{.topics = {{.name = "t", .count = 3, .assignments = std::nullopt}},
+                                                 .timeout_ms = 1000};
+  ASSERT_EQ(broker_.call<protocol::CreatePartitionsResponse>(growth, 3)->results.at(0).error_code, ErrorCode::NONE);
+  EXPECT_EQ(sessions.existing_partition_count(), 2U);
+  const protocol::DeleteTopicsRequest deletion{.topic_names = {"t"}, .timeout_ms = 1000};
+  broker_.call<protocol::DeleteTopicsResponse>(deletion, 5);
+  EXPECT_EQ(sessions.existing_partition_count(), 0U);
+  broker_.disconnect(a_.connection);
+  EXPECT_EQ(sessions.existing_partition_count(), 0U);
 }
 
 TEST(SessionTest, PartitionsCountAgainstOneBudget) {

@@ -29,9 +29,10 @@ struct FetchReader {
   std::int64_t broker_epoch = -1;
   bool has_stale_broker_epoch = false;
   bool may_join_isr = false;
+  bool is_repairing = false;  // another replica or the operator, who may read to the log end of any replica
 
   bool is_follower() const { return replica_id >= 0; }
-  bool needs_leader() const { return !may_read_follower && replica_id != kDebuggingFetcher; }
+  bool needs_leader() const { return !may_read_follower && !is_repairing && replica_id != kDebuggingFetcher; }
 };
 
 struct FetchParams {

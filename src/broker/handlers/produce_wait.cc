@@ -100,7 +100,7 @@ class DelayedProduce final : public DelayedOperation {
     if (running_ == 0 && (is_replicated || is_overdue_)) return true;
     if (broker_.is_cluster_member() && !std::exchange(has_deadline_, true)) {
       set_deadline(broker_.clock().monotonic() + to_ns(std::max(pending_.timeout, DurationMs{0})));
-      if (pending_.acks != 0 && exchange_.min_pause().value == 0) exchange_.allow_pipelining();
+      if (pending_.may_overlap && pending_.acks != 0 && exchange_.min_pause().value == 0) exchange_.allow_pipelining();
     }
     return false;
   }

@@ -5,7 +5,8 @@
 //   - With acks=all, the high watermark. The records stay in the log after a timeout or a loss of leadership.
 //   - The search for a batch that the producer state has forgotten (replication/leader/forgotten_batches.h).
 //
-// On a cluster member, the connection's next Produce request is handled meanwhile, so that the waits overlap.
+// On a cluster member, the connection's next Produce request is handled meanwhile, so that the waits overlap. After an
+// idempotent batch, that happens only if all replicas of its partition can find forgotten batches.
 #pragma once
 
 #include <cstddef>
@@ -40,6 +41,7 @@ struct PendingProduce {
   ProduceScratchLease scratch;                // has the response
   std::optional<protocol::ErrorCode> failed;  // of any partition
   std::vector<ProduceWait> waits;
+  bool may_overlap = true;  // with the connection's next Produce request
 };
 
 // Sends `scratch.response`. With acks=0 there is no response, and a failure closes the connection.

@@ -66,7 +66,11 @@ Result<void> Partition::apply(const metadata::PartitionState& state) {
     // The log is prepared first, because readers see the new role as soon as it is stored.
     if (will_lead) {
       // An epoch without records is on the disk as well: OffsetForLeaderEpoch must know where it began.
-      if (!continues_epoch) noted = log_->begin_leader_epoch(LeaderEpoch{role.leader_epoch});
+      // An epoch from a restored controller would erase the entries of records that the log still has.
+      const LeaderEpoch epoch{role.leader_epoch};
+      if (!continues_epoch && epoch >= log_->last_record_epoch().value_or(epoch)) {
+        noted = log_->begin_leader_epoch(epoch);
+      }
       role.leader_since_epoch = leads() ? role_.leader_since_epoch : role.leader_epoch;
       role.epoch_start_offset = continues_epoch ? role_.epoch_start_offset : log_->log_end_offset();
       role.has_followers = std::ranges::any_of(state.replicas, [this](NodeId id) { return id != this_node_; });

@@ -7,6 +7,8 @@
 #include <set>
 
 #include "broker/metadata/controller/broker_lifecycle.h"
+#include "broker/replication/repair/replica_healer.h"
+#include "storage/manager/held_logs.h"
 #include "storage/segment/open_files.h"
 
 namespace cordwood::broker {
@@ -24,22 +26,6 @@ std::optional<Uuid> assigned_directory(const metadata::PartitionState& state, No
   return {};
 }
 
-// Whether this broker has told the controller, in this or an earlier run, that it has lost the replica.
-bool is_reported_lost(const metadata::PartitionState& state, NodeId node) {
-  const auto index = static_cast<std::size_t>(std::ranges::find(state.replicas, node) - state.replicas.begin());
-  return index < state.directories.size() && state.directories[index] == kLostDirectory;
-}
-
-// Whether the partition only lacks a leader because another replica, which the controller will elect, is not running.
-bool awaits_other_replica(const metadata::PartitionState& state, NodeId node) {
-  if (state.leader) return false;
-  const auto is_other = [node](NodeId replica) { return replica != node; };
-  if (state.isr.empty() && state.eligible_leader_replicas.empty()) {
-    return !state.last_known_elr.empty() && is_other(state.last_known_elr.front());
-  }
-  return std::ranges::any_of(state.isr, is_other) || std::ranges::any_of(state.eligible_leader_replicas, is_other);
-}
-
 }  // namespace
 
 PartitionTable::PartitionTable(NodeId this_node, storage::LogManager& logs, ConfigOf config_of, Logger& logger)
@@ -52,6 +38,12 @@ PartitionTable::PartitionTable(NodeId this_node, storage::LogManager& logs, Conf
 void PartitionTable::begin_with(const std::shared_ptr<const metadata::Image>& image) {
   follow(metadata::Image{}, image, IsNew::no);
   warnings_.summarize();
+  if (healer() != nullptr) healer()->end_start();
+}
+
+const PartitionTable::Withheld& PartitionTable::withheld() const {
+  if (healer() != nullptr) withheld_ = healer()->lost();
+  return withheld_;
 }
 
 void PartitionTable::apply_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
@@ -75,7 +67,6 @@ void PartitionTable::follow(const metadata::Image& before, const std::shared_ptr
         const TopicPartition name{old->name, partition_id};
         set_loading(name, false);
         failed_creations_.erase(name);
-        withheld_.erase({id, partition_id});
         remove_log(name);
       }
     }
@@ -92,19 +83,16 @@ void PartitionTable::follow(const metadata::Image& before, const std::shared_ptr
         // add() has already reported a log that was missing under the previous image for the same reason.
         const TopicPartition name{topic->name, partition_id};
         const bool was_ours = is_known && holds_replica(old->second, this_node_);
-        if (was_ours && !logs_.is_loading(name) && !logs_.find(name) && !failed_creations_.contains(name)) {
+        if (was_ours && !logs_.is_loading(name) && !is_held(name) && !logs_.find(name) &&
+            !failed_creations_.contains(name)) {
           const std::optional<std::string> why = why_no_log(state);
           if (why && why == why_no_log(old->second)) continue;
-          if (withheld_.contains({id, partition_id}) && awaits_other_replica(old->second, this_node_) &&
-              !awaits_other_replica(state, this_node_) && !can_be_refilled(state)) {
-            warnings_.report_withheld_log(name);
-          }
         }
         add(*topic, partition_id, state, *after, was_ours ? IsNew::no : what_is_added);
         continue;
       }
       if (is_known && old->second == state) continue;
-      close_gap(*partition, state);
+      if (healer() != nullptr && !healer()->admit(partition->name(), id, state)) continue;
       if (Result<void> applied = partition->apply(state); !applied) {
         logger_.error("{}: {}", partition->name().to_string(), applied.error().message());
       }
@@ -125,12 +113,12 @@ std::optional<std::string> PartitionTable::why_no_log(const metadata::PartitionS
   }
   const std::optional<Uuid> named = assigned_directory(state, this_node_);
   if (offline.empty() && state.replicas.size() == 1 && deployment_ == Deployment::cluster_member &&
-      is_reported_lost(state, this_node_)) {
+      is_recorded_as_lost(state, this_node_)) {
     return "its log directory was lost, and it has no other replica";
   }
   if (!metadata::may_lie_elsewhere(named, ours, !offline.empty())) return std::nullopt;
   if (!offline.empty()) return fmt::format("it may be in {}, which is offline", offline);
-  if (deployment_ == Deployment::cluster_member && state.replicas.size() > 1) return std::nullopt;  // see withhold()
+  if (deployment_ == Deployment::cluster_member && state.replicas.size() > 1) return std::nullopt;
   return fmt::format("it is in the log directory with the id {}, which is not in log.dirs", named->to_string());
 }
 
@@ -138,44 +126,62 @@ bool PartitionTable::can_be_refilled(const metadata::PartitionState& state) cons
   return deployment_ == Deployment::cluster_member && state.leader && *state.leader != this_node_;
 }
 
-bool PartitionTable::withhold(const metadata::TopicState& topic, PartitionId id, const metadata::PartitionState& state) {
-  if (deployment_ != Deployment::cluster_member || state.replicas.size() == 1 || can_be_refilled(state)) {
-    withheld_.erase({topic.id, id});
-    return false;
-  }
-  if (withheld_.contains({topic.id, id})) return true;
-  // Without this evidence the broker never had the log: it was down when the partition was created, or crashed then.
+bool PartitionTable::is_held(const TopicPartition& partition) const {
+  return healer() != nullptr && logs_.held_logs().find(partition) != nullptr;
+}
+
+Result<std::shared_ptr<storage::PartitionLog>> PartitionTable::find_or_create_log(const metadata::TopicState& topic,
+                                                                                  PartitionId id,
+                                                                                  const metadata::Image& image,
+                                                                                  IsNew is_new) {
   const TopicPartition name{topic.name, id};
-  const std::optional<Uuid> named = assigned_directory(state, this_node_);
-  const std::vector<storage::LogDirectory>& directories = logs_.directories();
-  const bool has_lost_disk =
-      (named && std::ranges::find(directories, *named, &storage::LogDirectory::id) == directories.end()) ||
-      is_reported_lost(state, this_node_);
-  if (!has_lost_disk && !logs_.take_lost_log(name)) return false;
-  if (!awaits_other_replica(state, this_node_)) {
-    warnings_.report_withheld_log(name);
-  } else if (withheld_.empty()) {
-    // This is usual when a whole cluster starts, and needs no action.
-    logger_.info("this broker has lost logs, such as that of {}, and copies each as soon as another replica leads it",
-                 name.to_string());
+  const metadata::PartitionState& state = topic.partitions.at(id);
+  const storage::LogConfig config = config_of_(image, topic.name);
+  const std::optional<Uuid> directory = assigned_directory(state, this_node_);
+  if (healer() != nullptr && is_new == IsNew::no && !logs_.find(name)) {
+    if (const std::optional<storage::ReplicaHealth> faults = healer()->judge_missing_log(name, state)) {
+      return logs_.held_logs().create({name, topic.id, config, {}, directory}, *faults);
+    }
   }
-  withheld_.emplace(topic.id, id);
-  return true;
+  return logs_.get_or_create(name, topic.id, config, directory);
+}
+
+void PartitionTable::review(const TopicPartition& partition, const metadata::Image& image) {
+  const auto topic = image.topic(partition.topic);
+  const metadata::PartitionState* state = image.partition(partition);
+  if (state == nullptr || !holds_replica(*state, this_node_)) return;
+  if (find(partition)) {
+    healer()->admit(partition, topic->id, *state);
+  } else if (is_held(partition) || logs_.find(partition)) {
+    add(*topic, partition.partition, *state, image, IsNew::no);
+  }
+}
+
+void PartitionTable::withdraw(const TopicPartition& name) {
+  const std::shared_ptr<Partition> partition = find(name);
+  if (!partition) return;
+  {
+    std::unique_lock lock(mu_);
+    by_name_.erase({name.topic, name.partition});
+    by_id_.erase({partition->topic_id(), name.partition});
+  }
+  partition->retire();
+  withdrawals_.fetch_add(1, std::memory_order_release);
 }
 
 void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, const metadata::PartitionState& state,
                          const metadata::Image& image, IsNew is_new) {
   TopicPartition name{topic.name, id};
   if (logs_.is_loading(name)) return set_loading(name, true);
+  if (is_held(name) && !healer()->admit(name, topic.id, state)) return;
   if (const auto failed = failed_creations_.find(name); failed != failed_creations_.end()) is_new = failed->second;
   if (is_new == IsNew::no && !logs_.find(name)) {
     if (const std::optional<std::string> why = why_no_log(state)) {
       logger_.error("{} is not served because its log was not found: {}", name.to_string(), *why);
       return;
     }
-    if (withhold(topic, id, state)) return;
   }
-  auto log = logs_.get_or_create(name, topic.id, config_of_(image, topic.name), assigned_directory(state, this_node_));
+  auto log = find_or_create_log(topic, id, image, is_new);
   if (!log) {
     // Answered as not led by us, like a partition whose directory is offline.
     if (!failed_creations_.emplace(name, is_new).second) return;
@@ -184,14 +190,15 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
     return;
   }
   if (failed_creations_.erase(name) > 0) logger_.info("created the log of {}", name.to_string());
+  if (healer() != nullptr) {
+    // Settings that changed during a repair have not reached the log.
+    if (is_new == IsNew::no) (*log)->update_config(config_of_(image, topic.name));
+    if (!healer()->admit(name, topic.id, state)) return;
+  }
   const std::optional<storage::LogManager::LostLog> lost = logs_.take_lost_log(name);
   if (lost && is_new == IsNew::no && !can_be_refilled(state)) warnings_.report_lost_log(name, *lost);
   if (!can_be_refilled(state)) warnings_.check_open_transactions(**log);
   auto partition = std::make_shared<Partition>(name, topic.id, this_node_, *log);
-  if (const std::optional<Offset> gap = (*log)->recovery().unflushed_gap; gap && deployment_ == Deployment::cluster_member) {
-    gaps_[name] = *gap;
-  }
-  close_gap(*partition, state);
   if (Result<void> applied = partition->apply(state); !applied) {
     logger_.error("{}: {}", name.to_string(), applied.error().message());
   }
@@ -202,25 +209,7 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
   by_id_.emplace(ById{topic.id, id}, partition);
 }
 
-// Leader epochs do not reveal records that are missing in the middle of a log. Those after the gap are given up only
-// when there is a leader to fetch them from.
-void PartitionTable::close_gap(const Partition& partition, const metadata::PartitionState& state) {
-  if (gaps_.empty() || !state.leader) return;
-  const auto gap = gaps_.extract(partition.name());
-  if (!gap || !can_be_refilled(state)) return;
-  const storage::PartitionLog& log = *partition.log();
-  const Offset old_end = log.log_end_offset();
-  if (const Result<void> truncated = logs_.truncate_as_follower(partition.name(), gap.mapped()); !truncated) {
-    return logs_.mark_offline(io::Path(io::parent_of(log.directory())), truncated.error());
-  }
-  logger_.info(
-      "{}: truncated the log from offset {} to {} to follow broker {} in epoch {}: the unclean shutdown may have lost "
-      "the records after that offset",
-      partition.name().to_string(), old_end, log.log_end_offset(), *state.leader, state.leader_epoch);
-}
-
 void PartitionTable::remove(const std::shared_ptr<Partition>& partition) {
-  gaps_.erase(partition->name());
   {
     std::unique_lock lock(mu_);
     auto named = by_name_.find({partition->name().topic, partition->name().partition});
@@ -232,6 +221,7 @@ void PartitionTable::remove(const std::shared_ptr<Partition>& partition) {
 }
 
 void PartitionTable::remove_log(const TopicPartition& partition) {
+  if (healer() != nullptr) healer()->forget(partition);
   if (Result<void> removed = logs_.remove(partition); !removed) {
     logger_.error("cannot remove the log of {}: {}", partition.to_string(), removed.error().message());
   }

@@ -1,9 +1,11 @@
 // broker/replication/partition_table.h — every partition this broker holds; follows the Image.
 //
-// Threads: lookups are safe for all and do not contend with each other; apply_image() comes from the controller's thread.
+// Threads: lookups are safe for all and do not contend with each other; apply_image() comes from the controller's
+// thread.
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -25,20 +27,23 @@
 
 namespace cordwood::broker {
 
+class ReplicaHealer;
+
 class PartitionTable {
  public:
   // `config_of` gives a topic's log settings under an image (overrides over broker defaults).
   using ConfigOf = std::function<storage::LogConfig(const metadata::Image&, const std::string& topic)>;
   PartitionTable(NodeId this_node, storage::LogManager& logs, ConfigOf config_of, Logger& logger);
-  // A cluster member replaces a lost log by an empty one as soon as another broker leads the partition.
+  // A cluster member replaces a lost log by an empty one if the partition has other replicas.
   enum class Deployment : std::uint8_t { single_node, cluster_member };
-  PartitionTable(NodeId this_node, storage::LogManager& logs, ConfigOf config_of, Logger& logger, Deployment deployment);
+  PartitionTable(NodeId this_node, storage::LogManager& logs, ConfigOf config_of, Logger& logger,
+                 Deployment deployment);
 
-  // The image of the start. What it knows has a log already: where none is found, and a log directory is missing, none is made
-  // in its place, and the partition is not served.
+  // The image of the start. What it knows has a log already: where none is found, and a log directory is missing, none
+  // is made in its place, and the partition is not served.
   void begin_with(const std::shared_ptr<const metadata::Image>& image);
-  // Makes logs for new partitions, applies leadership, updates configs, deletes logs of removed topics. A partition whose
-  // log is still loading comes into the table with log_loaded().
+  // Makes logs for new partitions, applies leadership, updates configs, deletes logs of removed topics. A partition
+  // whose log is still loading comes into the table with log_loaded().
   void apply_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after);
   // The log of the partition has been opened, or never will be, or its creation is due to be tried again.
   void log_loaded(const TopicPartition& partition, const metadata::Image& image);
@@ -52,11 +57,19 @@ class PartitionTable {
   bool is_loading(std::string_view topic, PartitionId partition) const;
   std::size_t loading() const { return loading_count_.load(std::memory_order_acquire); }
 
-  // The partitions, by topic id, whose log this cluster member has lost while other replicas may have the records and
-  // none of them leads. They get no empty log: as a leader it would make the others truncate theirs.
-  // Call it on the thread of apply_image().
+  // The replicas, by topic id, that the controller must not elect. Call it on the thread of apply_image().
   using Withheld = std::set<std::pair<Uuid, PartitionId>>;
-  const Withheld& withheld() const { return withheld_; }
+  const Withheld& withheld() const;
+
+  // The rest is internal; see repair/replica_healer.h. A cluster member sets the healer before begin_with().
+  void set_healer(ReplicaHealer* healer) { healer_ = healer; }
+  ReplicaHealer* healer() const { return healer_; }  // null on a single node
+  // Asks the healer again whether the replica may be in the table.
+  void review(const TopicPartition& partition, const metadata::Image& image);
+  // Takes the replica out of the table, and leaves its log alone.
+  void withdraw(const TopicPartition& partition);
+  // How often that has happened. Safe for all threads.
+  std::uint64_t withdrawals() const { return withdrawals_.load(std::memory_order_acquire); }
 
  private:
   // Looked up without making a string first.
@@ -86,10 +99,9 @@ class PartitionTable {
   // Why a partition that is not new must not get an empty log; nothing when it may have one.
   std::optional<std::string> why_no_log(const metadata::PartitionState& state) const;
   bool can_be_refilled(const metadata::PartitionState& state) const;
-  // Returns whether a partition that is not new and has no log must stay without one, and keeps withheld_ up to date.
-  bool withhold(const metadata::TopicState& topic, PartitionId id, const metadata::PartitionState& state);
-  // Call this before `state` is applied.
-  void close_gap(const Partition& partition, const metadata::PartitionState& state);
+  bool is_held(const TopicPartition& partition) const;
+  Result<std::shared_ptr<storage::PartitionLog>> find_or_create_log(const metadata::TopicState& topic, PartitionId id,
+                                                                    const metadata::Image& image, IsNew is_new);
   void remove(const std::shared_ptr<Partition>& partition);
   void remove_log(const TopicPartition& partition);
   void set_loading(const TopicPartition& partition, bool loading);
@@ -104,8 +116,9 @@ class PartitionTable {
   // Used by the controller's thread only.
   PartitionWarnings warnings_{logger_};
   std::map<TopicPartition, IsNew> failed_creations_;
-  Withheld withheld_;
-  std::map<TopicPartition, Offset> gaps_;  // see RecoveryReport::unflushed_gap; until the partition has a leader
+  mutable Withheld withheld_;
+  std::atomic<ReplicaHealer*> healer_ = nullptr;
+  std::atomic<std::uint64_t> withdrawals_ = 0;
   mutable ReadMostlyMutex mu_;
   // Each key's text points into its Partition's name.
   std::unordered_map<ByName, std::shared_ptr<Partition>, Hash> by_name_;

@@ -78,6 +78,7 @@ void Manager::on_image(const metadata::Image& before, const metadata::Image& aft
   Parts* const parts = parts_.load();
   if (parts == nullptr) return;
   if (!groups::is_enabled(broker_, groups::GroupFeature::share)) return parts->sessions->clear();
+  parts->sessions->on_image(before, after);
   const std::vector<std::shared_ptr<GroupPartitions>> groups = parts->sessions->groups();
   const bool has_new_settings =
       !groups.empty() && (before.configs != after.configs || before.features != after.features);

@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/metadata/image.h"
+
 namespace cordwood::broker::share_fetch {
 namespace {
 
@@ -13,12 +15,30 @@ std::int32_t share_epoch_after(std::int32_t epoch) {
   return epoch == INT32_MAX ? 1 : epoch + 1;
 }
 
+// Sets is_unknown in `entries`, which are ascending by key. Returns the number of unknown partitions.
+std::size_t mark_unknown_partitions(std::span<SessionPartition> entries, const metadata::Image& image) {
+  std::size_t unknown = 0;
+  const PartitionKey* previous = nullptr;
+  std::shared_ptr<const metadata::TopicState> topic;
+  for (SessionPartition& entry : entries) {
+    if (previous == nullptr || previous->topic_id != entry.key.topic_id) topic = image.topic(entry.key.topic_id);
+    previous = &entry.key;
+    entry.is_unknown = !topic || !topic->partitions.contains(entry.key.partition);
+    if (entry.is_unknown) ++unknown;
+  }
+  return unknown;
+}
+
+std::size_t excess_over_allowance(std::size_t unknown) {
+  return unknown - std::min(unknown, UnknownPartitions::kAllowance);
+}
+
 }  // namespace
 
 bool SessionPartitionBudget::take(std::size_t count) {
   std::size_t used = used_.load();
   do {
-    if (count > limit_ - used) return false;
+    if (count > limit_ - std::min(used, limit_)) return false;
   } while (!used_.compare_exchange_weak(used, used + count));
   return true;
 }
@@ -46,7 +66,8 @@ ErrorCode Session::add(std::int32_t epoch, std::span<const PartitionKey> keys) {
   const auto repeated = std::ranges::unique(fresh, {}, &SessionPartition::key);
   if (is_first && !repeated.empty()) return ErrorCode::UNKNOWN_SERVER_ERROR;
   fresh.erase(repeated.begin(), repeated.end());
-  if (!take_from_budgets(fresh.size())) return ErrorCode::SHARE_SESSION_LIMIT_REACHED;
+  const std::size_t unknown = unknown_ == nullptr ? 0 : mark_unknown_partitions(fresh, *unknown_->current_image());
+  if (!take_from_budgets(fresh.size(), unknown)) return ErrorCode::SHARE_SESSION_LIMIT_REACHED;
   const auto middle = partitions_.insert(partitions_.end(), fresh.begin(), fresh.end());
   std::ranges::inplace_merge(partitions_, middle, {}, &SessionPartition::key);
   return ErrorCode::NONE;
@@ -55,8 +76,13 @@ ErrorCode Session::add(std::int32_t epoch, std::span<const PartitionKey> keys) {
 void Session::forget(std::span<const PartitionKey> keys) {
   std::vector<PartitionKey> sorted(keys.begin(), keys.end());
   std::ranges::sort(sorted);
-  give_back_to_budgets(std::erase_if(
-      partitions_, [&](const SessionPartition& entry) { return std::ranges::binary_search(sorted, entry.key); }));
+  std::size_t unknown = 0;
+  const std::size_t count = std::erase_if(partitions_, [&](const SessionPartition& entry) {
+    const bool is_forgotten = std::ranges::binary_search(sorted, entry.key);
+    if (is_forgotten && entry.is_unknown) ++unknown;
+    return is_forgotten;
+  });
+  give_back_to_budgets(count, unknown);
   // The budget counts entries, so unused capacity must not pile up.
   if (partitions_.size() < partitions_.capacity() / 2) partitions_.shrink_to_fit();
 }
@@ -66,16 +92,45 @@ SessionPartition* Session::find(const PartitionKey& key) {
   return at != partitions_.end() && at->key == key ? &*at : nullptr;
 }
 
-bool Session::take_from_budgets(std::size_t count) {
+bool Session::take_from_budgets(std::size_t count, std::size_t unknown) {
   if (connection_budget_ && !connection_budget_->take(count)) return false;
-  if (budget_.take(count)) return true;
+  const std::size_t excess = excess_over_allowance(unknown_count_ + unknown) - excess_over_allowance(unknown_count_);
+  if (budget_.take(count - unknown)) {
+    if (unknown == 0) return true;
+    if (unknown_->beyond_allowance.take(excess)) {
+      unknown_->count += unknown;
+      unknown_count_ += unknown;
+      return true;
+    }
+    budget_.give_back(count - unknown);
+  }
   if (connection_budget_) connection_budget_->give_back(count);
   return false;
 }
 
-void Session::give_back_to_budgets(std::size_t count) {
-  budget_.give_back(count);
+void Session::give_back_to_budgets(std::size_t count, std::size_t unknown) {
+  budget_.give_back(count - unknown);
   if (connection_budget_) connection_budget_->give_back(count);
+  if (unknown == 0) return;
+  unknown_->beyond_allowance.give_back(excess_over_allowance(unknown_count_) -
+                                       excess_over_allowance(unknown_count_ - unknown));
+  unknown_->count -= unknown;
+  unknown_count_ -= unknown;
+}
+
+void Session::recount(const metadata::Image& image) {
+  MutexLock lock(mu_);
+  if (unknown_ == nullptr || has_ended_) return;
+  const std::size_t before = std::exchange(unknown_count_, mark_unknown_partitions(partitions_, image));
+  if (unknown_count_ > before) {
+    unknown_->count += unknown_count_ - before;
+    unknown_->beyond_allowance.overdraw(excess_over_allowance(unknown_count_) - excess_over_allowance(before));
+    budget_.give_back(unknown_count_ - before);
+  } else {
+    budget_.overdraw(before - unknown_count_);
+    unknown_->beyond_allowance.give_back(excess_over_allowance(before) - excess_over_allowance(unknown_count_));
+    unknown_->count -= before - unknown_count_;
+  }
 }
 
 std::size_t Session::partition_count() const {
@@ -109,7 +164,7 @@ void Session::conclude(std::int32_t epoch, std::span<PartitionVerdict> verdicts)
 
 std::vector<SessionPartition> Session::end() {
   MutexLock lock(mu_);
-  if (!std::exchange(has_ended_, true)) give_back_to_budgets(partitions_.size());
+  if (!std::exchange(has_ended_, true)) give_back_to_budgets(partitions_.size(), unknown_count_);
   return std::exchange(partitions_, {});
 }
 

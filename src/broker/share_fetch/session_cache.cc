@@ -1,12 +1,22 @@
 #include "broker/share_fetch/session_cache.h"
 
+#include <algorithm>
 #include <atomic>
 #include <string>
 #include <utility>
 
+#include "broker/broker.h"
+#include "broker/metadata/image.h"
+
 namespace cordwood::broker::share_fetch {
 
 using protocol::ErrorCode;
+
+SessionCache::SessionCache(const GroupPartitions::Environment& environment, std::size_t max_sessions)
+    : environment_(environment),
+      max_sessions_(max_sessions),
+      unknown_{.current_image = [&broker = environment.broker] { return broker.image(); },
+               .beyond_allowance = SessionPartitionBudget(kMaxShareSessionPartitions)} {}
 
 SessionCache::Admission SessionCache::admit(const Request& request, std::vector<SessionPartition>* partitions) {
   if (request.epoch == kInitialShareEpoch) return open(request, partitions);
@@ -17,10 +27,10 @@ SessionCache::Admission SessionCache::admit(const Request& request, std::vector<
   }
   if (!session) return {ErrorCode::SHARE_SESSION_NOT_FOUND, nullptr};
   if (request.epoch != kFinalShareEpoch) {
-    const std::size_t used = budget_.used();
+    const std::size_t used = total_partition_count();
     const ErrorCode error = session->advance(request.epoch, request.added, request.forgotten, partitions);
     if (error != ErrorCode::NONE) return {error, nullptr};
-    if (budget_.used() != used) update_gauges();
+    if (total_partition_count() != used) update_gauges();
   }
   return {ErrorCode::NONE, std::move(session)};
 }
@@ -49,7 +59,7 @@ SessionCache::Admission SessionCache::open(const Request& request, std::vector<S
       connection.budget = std::make_shared<SessionPartitionBudget>(kMaxShareSessionPartitionsPerConnection);
     }
     session = std::make_shared<Session>(group->second.partitions, std::string(request.member_id), request.connection_id,
-                                        budget_, connection.budget);
+                                        budget_, connection.budget, &unknown_);
     group->second.sessions.emplace(session->member_id(), session);
     group->second.is_drop_due = false;
     ++session_count_;
@@ -163,8 +173,23 @@ void SessionCache::stop() {
   clear();
 }
 
+void SessionCache::on_image(const metadata::Image& before, const metadata::Image& after) {
+  const auto has_same_partitions = [](const auto& earlier, const auto& later) {
+    return earlier.first == later.first && earlier.second->partitions.size() == later.second->partitions.size();
+  };
+  if (std::ranges::equal(before.topics_by_id, after.topics_by_id, has_same_partitions)) return;
+  std::vector<std::shared_ptr<Session>> sessions;
+  {
+    MutexLock lock(mu_);
+    for (const auto& [group_id, group] : groups_) {
+      for (const auto& [member_id, session] : group.sessions) sessions.push_back(session);
+    }
+  }
+  for (const std::shared_ptr<Session>& session : sessions) session->recount(after);
+}
+
 bool SessionCache::has_more_partitions(std::string_view group_id, std::string_view member_id, std::size_t count) const {
-  if (budget_.used() <= count) return false;
+  if (total_partition_count() <= count) return false;
   std::shared_ptr<Session> session;
   {
     MutexLock lock(mu_);
@@ -221,7 +246,7 @@ bool SessionCache::remove_for_release(const std::shared_ptr<Session>& session) {
 void SessionCache::update_gauges() {
   MutexLock lock(mu_);
   environment_.metrics.sessions.set(0, static_cast<std::int64_t>(session_count_));
-  environment_.metrics.session_partitions.set(0, static_cast<std::int64_t>(budget_.used()));
+  environment_.metrics.session_partitions.set(0, static_cast<std::int64_t>(total_partition_count()));
 }
 
 }  // namespace cordwood::broker::share_fetch

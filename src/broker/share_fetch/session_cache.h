@@ -21,7 +21,8 @@
 
 namespace cordwood::broker::share_fetch {
 
-// Applies to all sessions together. An entry takes 40 bytes.
+// Applies to all sessions together: once to the partitions that exist, and once to the unknown ones beyond each
+// session's allowance. An entry takes 40 bytes.
 inline constexpr std::size_t kMaxShareSessionPartitions = 1'000'000;
 // These keep one connection from using up the broker's limits. A consumer needs one session per connection.
 inline constexpr std::size_t kMaxShareSessionsPerConnection = 100;
@@ -42,8 +43,7 @@ class SessionCache : public std::enable_shared_from_this<SessionCache> {
     std::shared_ptr<Session> session;  // null if there is an error
   };
 
-  SessionCache(const GroupPartitions::Environment& environment, std::size_t max_sessions)
-      : environment_(environment), max_sessions_(max_sessions) {}
+  SessionCache(const GroupPartitions::Environment& environment, std::size_t max_sessions);
 
   // Opens or continues a session; see Session::advance(). The initial epoch replaces the member's session and keeps
   // its records acquired. The final epoch changes nothing: call close() once the request's acknowledgements are done.
@@ -51,6 +51,10 @@ class SessionCache : public std::enable_shared_from_this<SessionCache> {
   // Does nothing if the session has ended already.
   void close(const std::shared_ptr<Session>& session);
   void disconnected(std::uint64_t connection_id);
+  // Calls Session::recount() if `after` has other partitions than `before`.
+  void on_image(const metadata::Image& before, const metadata::Image& after);
+  // Of all sessions together. Only these count against the budget for existing partitions.
+  std::size_t existing_partition_count() const { return budget_.used(); }
 
   // Drops all sessions and share partitions, and releases no records.
   void clear();
@@ -90,10 +94,12 @@ class SessionCache : public std::enable_shared_from_this<SessionCache> {
   void finish_release(const std::shared_ptr<GroupPartitions>& group, AfterRelease after) EXCLUDES(mu_);
   void drop_if_unused(const std::shared_ptr<GroupPartitions>& group) EXCLUDES(mu_);
   void update_gauges() EXCLUDES(mu_);
+  std::size_t total_partition_count() const { return budget_.used() + unknown_.count.load(); }
 
   const GroupPartitions::Environment environment_;
   const std::size_t max_sessions_;
   SessionPartitionBudget budget_{kMaxShareSessionPartitions};
+  UnknownPartitions unknown_;
 
   mutable Mutex mu_;
   std::map<std::string_view, Group> groups_ GUARDED_BY(mu_);

@@ -180,7 +180,7 @@ class Listener::Connection final : public WireEnd,
     if (unread_.empty() || !listener_->is_serving_ || loop().scheduler().monotonic() < muted_until_) return false;
     const Unread& next = unread_.front();
     const auto lets_it_pass = [&](const Awaited& awaited) {
-      return !awaited.close_reason && (awaited.is_done || awaited.pipelined_api == next.header.api_key);
+      return !awaited.close_reason && awaited.pipelined_api == next.header.api_key;
     };
     if (std::ranges::all_of(awaited_, lets_it_pass)) return true;
     return listener_->service_.joins && listener_->service_.joins(*peer_, next.frame);

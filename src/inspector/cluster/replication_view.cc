@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/replication_health.h"
+#include "inspector/cluster/integrity_view.h"
 
 namespace cordwood::inspector {
 namespace {
@@ -46,6 +47,7 @@ Offset add_log_offsets(const storage::PartitionLog& log, api::Replica& replica) 
 
 // Returns the replica's own high watermark.
 std::optional<Offset> add_own_report(const broker::View& view, const TopicPartition& name, api::Replica& replica) {
+  replica.integrity = view_replica_integrity(view, name);
   const auto partition = view.find(name);
   if (partition == nullptr) return std::nullopt;
   const Offset high_watermark = add_log_offsets(*partition->log(), replica);
@@ -120,8 +122,8 @@ std::optional<std::string> explain_limits(const Source& source, const Peers& pee
            "recorded.";
   }
   if (has_leader_report) {
-    return "A follower's offsets are those of its last fetch. Only the follower knows its fetcher's state and its "
-           "truncations.";
+    return "A follower's offsets are those of its last fetch. Only the follower knows its fetcher's state, its "
+           "truncations and its repairs.";
   }
   if (!state.leader) return "Without a leader, no broker knows the offsets of the other replicas.";
   return fmt::format("Only the leader knows the offsets of the other replicas. See the inspector of broker {}.",
@@ -150,6 +152,7 @@ Result<api::Replication> view_replication(Source& source, const Peers& peers, co
   for (api::Replica& replica : replication.replicas) {
     const NodeId node = node_of_replica(replica);
     if (node == placement.self && source.mode() == api::Mode::directory) {
+      replica.integrity = view_saved_integrity(source, partition);
       if (const auto log = source.log(partition)) {
         high_watermark = std::max(high_watermark, std::optional(add_log_offsets(*log, replica)));
       }

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "inspector/demos/stage.h"
+#include "storage/manager/held_logs.h"
 
 namespace cordwood::inspector::demos {
 namespace {
@@ -58,10 +59,14 @@ broker::metadata::PartitionState ClusterStage::state() {
   return *found;
 }
 
-broker::Partition& ClusterStage::replica(NodeId node) {
+broker::Broker& ClusterStage::broker_on(NodeId node) {
   broker::Broker* running = cluster_->machine(node).broker();
   CHECK(running != nullptr, "a demo never stops a broker");
-  const std::shared_ptr<broker::Partition> found = running->partitions().find(partition_);
+  return *running;
+}
+
+broker::Partition& ClusterStage::replica(NodeId node) {
+  const std::shared_ptr<broker::Partition> found = broker_on(node).partitions().find(partition_);
   CHECK(found != nullptr, "every broker of a demo has a replica");
   return *found;
 }
@@ -108,17 +113,34 @@ Result<Offset> ClusterStage::produce(NodeId node, std::string value, simulation:
 }
 
 Result<std::vector<std::string>> ClusterStage::consume(NodeId node) {
-  const simulation::SimulatedClient::Fetched fetched = TRY(connect().fetch(node, partition_, Offset{0}));
-  if (fetched.error == protocol::ErrorCode::NONE) return fetched.values();
-  return Error{Errc::invalid, fmt::format("demo {}: cannot fetch: {}", demo_.name, name_of(fetched.error))};
+  std::vector<std::string> values;
+  // One response has the records of one segment.
+  for (Offset next{0}; next < log(node).high_watermark();) {
+    const simulation::SimulatedClient::Fetched fetched = TRY(connect().fetch(node, partition_, next));
+    if (fetched.error != protocol::ErrorCode::NONE || fetched.next_offset <= next) {
+      return Error{Errc::invalid, fmt::format("demo {}: cannot fetch: {}", demo_.name, name_of(fetched.error))};
+    }
+    for (std::string& value : fetched.values()) values.push_back(std::move(value));
+    next = fetched.next_offset;
+  }
+  return values;
 }
 
-std::string ClusterStage::role_of(NodeId node) {
-  const broker::Partition::Leadership own = replica(node).leadership();
-  std::string role = fmt::format("{} in epoch {}", own.is_leader ? "leader" : "follower", own.leader_epoch);
+Result<api::DemoLog> ClusterStage::look_at_replica(NodeId node) {
+  io::FileSystem& disk = cluster_->machine(node).disk();
+  api::DemoLog seen;
+  std::string role = "closed for repair";
+  if (const std::shared_ptr<storage::HeldLog> held = broker_on(node).logs().held_logs().find(partition_)) {
+    seen = TRY(look_at_files(disk, held->directory(), partition_, held->checkpoints().high_watermark));
+  } else {
+    seen = TRY(look_at(disk, log(node), cluster_->scheduler().now()));
+    const broker::Partition::Leadership own = replica(node).leadership();
+    role = fmt::format("{} in epoch {}", own.is_leader ? "leader" : "follower", own.leader_epoch);
+  }
   if (cluster_->links().state(node, simulation::kController) != simulation::LinkState::up) role += ", cut off";
   if (std::ranges::count(state().isr, node) == 0) role += ", not in the ISR";
-  return role;
+  seen.replica = api::DemoReplica{node.value, std::move(role)};
+  return seen;
 }
 
 Result<void> ClusterStage::show(std::string title, std::string does, std::string says,
@@ -129,11 +151,7 @@ Result<void> ClusterStage::show(std::string title, std::string does, std::string
   step.does = std::move(does);
   step.says = std::move(says);
   step.clock_ms = now.value;
-  for (const NodeId node : cluster_->brokers()) {
-    api::DemoLog seen = TRY(look_at(cluster_->machine(node).disk(), log(node), now));
-    seen.replica = api::DemoReplica{node.value, role_of(node)};
-    step.logs.push_back(std::move(seen));
-  }
+  for (const NodeId node : cluster_->brokers()) step.logs.push_back(TRY(look_at_replica(node)));
   const broker::metadata::PartitionState current = state();
   const std::string source = "the partition's state on the controller";
   step.facts = {

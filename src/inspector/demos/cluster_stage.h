@@ -47,6 +47,7 @@ class ClusterStage {
   const TopicPartition& partition() const { return partition_; }
   // The partition as the controller sees it.
   broker::metadata::PartitionState state();
+  // The replica must not be held for repair.
   broker::Partition& replica(NodeId node);
   storage::PartitionLog& log(NodeId node) { return *replica(node).log(); }
 
@@ -71,7 +72,8 @@ class ClusterStage {
  private:
   ClusterStage(api::Demo demo, TopicPartition partition, std::unique_ptr<broker::simulation::SimulatedCluster> cluster);
   broker::simulation::SimulatedClient& connect();
-  std::string role_of(NodeId node);
+  broker::Broker& broker_on(NodeId node);
+  Result<api::DemoLog> look_at_replica(NodeId node);
 
   api::Demo demo_;
   TopicPartition partition_;

@@ -27,6 +27,7 @@ constexpr DemoScript kDemoScripts[] = {
     {"crash_and_recovery", demos::crash_and_recovery},
     {"a_transaction", demos::a_transaction},
     {"leader_failover", demos::leader_failover},
+    {"self_healing", demos::self_healing},
 };
 
 }  // namespace

@@ -19,5 +19,6 @@ Result<api::Demo> compaction();
 Result<api::Demo> crash_and_recovery();
 Result<api::Demo> a_transaction();
 Result<api::Demo> leader_failover();
+Result<api::Demo> self_healing();
 
 }  // namespace cordwood::inspector::demos

@@ -74,7 +74,13 @@ struct BatchesOfFile {
   std::int64_t whole_bytes = 0;
 };
 
-// Whole batches from the start on; the first that is none ends it.
+bool starts_with_intact_batch(BytesView bytes) {
+  if (bytes.size() < record::kHeaderSize) return false;
+  const auto view = record::BatchView::parse(bytes);
+  return view && view->crc_is_valid();
+}
+
+// Whole batches from the start on; the first that is none ends it. A wrong checksum is a torn tail unless an intact batch follows.
 Result<BatchesOfFile> read_batches(BytesView bytes, Offset base, const std::vector<storage::AbortedEntry>& aborted) {
   BatchesOfFile found;
   found.next = base;
@@ -82,9 +88,12 @@ Result<BatchesOfFile> read_batches(BytesView bytes, Offset base, const std::vect
   while (bytes.size() - at >= record::kHeaderSize) {
     const BytesView rest = bytes.subspan(at);
     const auto view = record::BatchView::parse(rest);
-    if (!view || !view->crc_is_valid()) break;
+    if (!view) break;
     const record::BatchHeader header = view->header();
+    const bool is_corrupt = !view->crc_is_valid();
+    if (is_corrupt && !starts_with_intact_batch(rest.subspan(static_cast<std::size_t>(header.total_size().value)))) break;
     api::DemoBatch& batch = found.batches.emplace_back();
+    batch.corrupt = is_corrupt;
     batch.position = static_cast<std::int64_t>(at);
     batch.size_bytes = header.total_size().value;
     batch.base = header.base_offset.value;

@@ -88,12 +88,17 @@ void TopicScan::move_ends(Source& source, api::MatchPage& page) {
   }
 }
 
-void TopicScan::warn_of_remote_partitions(Source& source, api::MatchPage& page) {
+void TopicScan::warn_of_skipped_partitions(Source& source, api::MatchPage& page) {
   const Placement here = source.placement();
   for (Position& position : positions_) {
     if (std::exchange(position.is_visited, true)) continue;
     const TopicPartition name{topic_, position.partition};
-    if (here.is_remote(name)) add_scan_warning(page, name, "skipped: " + here.where_to_look(name));
+    if (here.is_remote(name)) {
+      add_scan_warning(page, name, "skipped: " + here.where_to_look(name));
+    } else if (here.in_cluster && page.warnings.size() < kMaxScanWarnings && !source.bounds(name).log_end) {
+      const Result<PartitionAt> at = source.partition_files(name);
+      if (!at && at.error().code == Errc::closed) add_scan_warning(page, name, "skipped: " + at.error().message());
+    }
   }
 }
 
@@ -153,7 +158,7 @@ Result<api::MatchPage> TopicScan::advance(Source& source, const Clock& clock, st
   api::MatchPage page;
   if (kind_ == Kind::follow) {
     add_new_partitions(source, *shape);
-    warn_of_remote_partitions(source, page);
+    warn_of_skipped_partitions(source, page);
     move_ends(source, page);
     if (query_.matches_everything()) page.skipped_offsets = skip_backlog(static_cast<std::int64_t>(limit));
   }

@@ -53,7 +53,7 @@ class TopicScan {
   void add_new_partitions(Source& source, const TopicShape& shape);
   void move_ends(Source& source, api::MatchPage& page);
   // For a follow, which never reads a partition that does not grow here. Each partition is reported once.
-  void warn_of_remote_partitions(Source& source, api::MatchPage& page);
+  void warn_of_skipped_partitions(Source& source, api::MatchPage& page);
   // Moves the positions forward until at most `limit` offsets are left, and returns how many were skipped.
   std::int64_t skip_backlog(std::int64_t limit);
   // Returns the estimated response size of the matches that it added.

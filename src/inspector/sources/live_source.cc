@@ -8,10 +8,12 @@
 #include "broker/config.h"
 #include "broker/configs/listeners.h"
 #include "broker/configs/topic_configs.h"
+#include "broker/integrity/integrity_report.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replication_health.h"
 #include "broker/security/listener_settings.h"
 #include "inspector/cluster/coordinator_coverage.h"
+#include "inspector/cluster/integrity_view.h"
 #include "inspector/sources/group_facts.h"
 #include "inspector/sources/share_progress.h"
 #include "inspector/sources/settings_text.h"
@@ -59,6 +61,12 @@ template <class Item, class Name>
 void keep_one_of_each(std::vector<Item>& items, Name name) {
   std::ranges::stable_sort(items, {}, name);
   items.erase(std::ranges::unique(items, {}, name).begin(), items.end());
+}
+
+// Returns why the replica's log is closed, if that is for a repair.
+std::optional<std::string> why_held(const broker::View& view, const TopicPartition& name) {
+  const std::optional<broker::ReplicaReport> replica = broker::IntegrityReport(view).find(name);
+  return replica && broker::is_held(replica->state) ? std::optional(explain_replica(*replica)) : std::nullopt;
 }
 
 RateMeter::Counts counts_of(const broker::Partition& partition) {
@@ -209,6 +217,7 @@ Result<api::Topic> LiveSource::topic(const std::string& name) {
   topic.topic_id = state->id.to_string();
   topic.internal = has_internal_name(name);
   topic.settings = settings_of(view_.config(), *image, name);
+  const broker::IntegrityReport integrity(view_);
   for (const auto& [id, replicated] : state->partitions) {
     api::PartitionRow& row = topic.partitions.emplace_back();
     const TopicPartition partition_name{name, id};
@@ -221,6 +230,15 @@ Result<api::Topic> LiveSource::topic(const std::string& name) {
       row.state = api::PartitionState::remote;
       continue;
     }
+    const std::optional<broker::ReplicaReport> replica = integrity.find(partition_name);
+    if (replica && replica->state != broker::IntegrityState::intact) {
+      row.condition = shown_condition(*replica);
+      row.problem = explain_replica(*replica);
+      if (broker::is_held(replica->state)) {
+        row.state = api::PartitionState::held;
+        continue;
+      }
+    }
     if (partition == nullptr) {
       row.problem = row.state == api::PartitionState::loading ? "the log is still being recovered" : "this broker has no log for it";
       continue;
@@ -232,7 +250,9 @@ Result<api::Topic> LiveSource::topic(const std::string& name) {
     row.log_end = log.log_end_offset().value;
     row.size_bytes = log.size().value;
     row.segments = static_cast<std::int64_t>(log.segments().size());
-    if (broker::has_lost_records(log)) row.problem = "corrupt data was cut from the log at startup; the readable batches are saved under damaged/";
+    if (!row.condition && broker::has_lost_records(log)) {
+      row.problem = "corrupt data was cut from the log at startup; the readable batches are saved under damaged/";
+    }
     if (row.state == api::PartitionState::offline) row.problem = "its log directory has failed";
     if (const auto rate = rate_of(*partition)) {
       row.records_per_second = rate->records_per_second;
@@ -299,6 +319,8 @@ Result<PartitionAt> LiveSource::partition(const TopicPartition& name) {
     at.log_directory = io::Path(io::parent_of(at.directory));
     at.cleaned_to = view_.cleaned_to(name);
     at.cleaner = view_.cleaner_status(name);
+  } else if (const std::optional<std::string> why = why_held(view_, name)) {
+    return Error{Errc::closed, fmt::format("{}: {}", name.to_string(), *why)};
   } else {
     at.why_no_log = at.state == api::PartitionState::loading ? "the log is still being recovered" : "this broker has no log for it";
     return Error{at.state == api::PartitionState::loading ? Errc::closed : Errc::not_found,
@@ -336,6 +358,7 @@ Result<PartitionAt> LiveSource::partition_files(const TopicPartition& name) {
   const auto topic = view_.image()->topic(name.topic);
   PartitionAt at;
   at.log = log(name);
+  if (const auto why = at.log == nullptr ? why_held(view_, name) : std::nullopt) return Error{Errc::closed, *why};
   if (!topic || at.log == nullptr) return Error{Errc::not_found, "the partition is not online on this broker"};
   at.partition = name;
   at.topic_id = topic->id;

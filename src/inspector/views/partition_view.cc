@@ -18,6 +18,7 @@
 #include "datadir/rendering.h"
 #include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
+#include "storage/health/replica_health.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
 #include "storage/producer/producer_state.h"
@@ -114,6 +115,7 @@ std::string what_it_is(const PartitionAt& at, const NamedFile& file, api::FileKi
     case api::FileKind::damaged: return "Data that recovery removed from the log and saved.";
     case api::FileKind::other: break;
   }
+  if (file.name == storage::kReplicaHealthFile) return "The faults of this replica, and the gaps that no replica can fill.";
   if (storage::is_odd(file.parsed))
     return "This looks like a segment file, but its name is not valid, so the broker ignores it.";
   return "Not part of the log. The broker ignores this file.";

@@ -119,6 +119,12 @@ bool is_advertised(const broker::Config& config, const std::optional<std::string
   return name && std::ranges::count(advertised, *name, &broker::ListenerAddress::name) > 0;
 }
 
+void add_inter_broker_listener(broker::Config& member, const broker::ListenerAddress& listener) {
+  member.listeners.push_back(listener);
+  if (member.advertised_listeners) member.advertised_listeners->push_back(listener);
+  member.inter_broker_listener_name = listener.name;
+}
+
 // DescribeConfigs shows Config::given.
 void record_identity(broker::Config& config, const char* role) {
   for (const char* key : {"broker.id", "log.dir", "metadata.log.dir", "controller.quorum.voters"})
@@ -208,6 +214,15 @@ broker::Config member_config(broker::Config base, NodeId id, const broker::Contr
   return base;
 }
 
+void keep_inter_broker_traffic_local(broker::Config& member) {
+  if (is_advertised(member, named_inter_broker_listener(member))) return;
+  const broker::ListenerAddress& first = broker::configs::effective_advertised_listeners(member).front();
+  const bool is_loopback = first.host == "127.0.0.1" || first.host == "::1" || first.host == "localhost";
+  if (is_loopback && std::ranges::count(member.listeners, first) > 0) return;
+  add_inter_broker_listener(member,
+                            {.name = kInternalBrokerListener, .protocol = "PLAINTEXT", .host = "127.0.0.1", .port = 0});
+}
+
 Result<void> secure_inter_broker_traffic(broker::Config& member, const InternalLogin& login) {
   const std::optional<std::string> named = named_inter_broker_listener(member);
   if (is_advertised(member, named)) {
@@ -225,10 +240,7 @@ Result<void> secure_inter_broker_traffic(broker::Config& member, const InternalL
                              "or remove inter.broker.listener.name and security.inter.broker.protocol",
                              *named)};
   }
-  const broker::ListenerAddress internal = login.configure_listener(kInternalBrokerListener, member);
-  member.listeners.push_back(internal);
-  if (member.advertised_listeners) member.advertised_listeners->push_back(internal);
-  member.inter_broker_listener_name = internal.name;
+  add_inter_broker_listener(member, login.configure_listener(kInternalBrokerListener, member));
   login.make_super_user(member);
   return {};
 }

@@ -37,6 +37,11 @@ broker::Config controller_config(broker::Config base);
 broker::Config member_config(broker::Config base, NodeId id, const broker::ControllerAddress& controller,
                              const std::string& cluster_id);
 
+// Keeps the traffic between the brokers of a cluster without security settings on loopback, unless the settings name an
+// inter-broker listener. The brokers get a listener of their own if the first one is not advertised at its own loopback
+// address. `member` comes from member_config().
+void keep_inter_broker_traffic_local(broker::Config& member);
+
 // Secures the traffic between the brokers of a cluster with is_security_configured(). `member` comes from
 // member_config().
 //

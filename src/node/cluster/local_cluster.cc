@@ -41,10 +41,15 @@ Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(const storage::LogEnvir
   base = with_cluster_defaults(std::move(base), options.brokers);
   const std::optional<InternalLogin> login =
       is_security_configured(base) ? std::optional(InternalLogin::generate()) : std::nullopt;
+  const auto route_inter_broker_traffic = [&login](broker::Config& member) -> Result<void> {
+    if (login) return secure_inter_broker_traffic(member, *login);
+    keep_inter_broker_traffic_local(member);
+    return {};
+  };
   // A trial, because the real settings depend on the controller.
   for (std::int32_t id = 1; id <= options.brokers; ++id) {
     broker::Config config = member_config(base, NodeId{id}, {}, "");
-    if (login) TRY(secure_inter_broker_traffic(config, *login));
+    TRY(route_inter_broker_traffic(config));
     TRY(Node::bind(environment, std::move(config)));
   }
 
@@ -62,7 +67,7 @@ Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(const storage::LogEnvir
   };
   for (std::int32_t id = 1; id <= options.brokers; ++id) {
     broker::Config config = member_config(base, NodeId{id}, cluster->controller_->address(), cluster->cluster_id());
-    if (login) TRY(secure_inter_broker_traffic(config, *login));
+    TRY(route_inter_broker_traffic(config));
     cluster->controller_->connect_broker(config);
     cluster->members_.push_back(TRY(LocalMember::bind(environment, std::move(config), options.start, options.hooks)));
   }

@@ -1,28 +1,33 @@
 // backup DIR TO, backup --verify TO: log directories copied with a manifest, and checked. restore.cc puts them back.
 #include <fcntl.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <map>
 #include <mutex>
 #include <set>
+#include <utility>
 
 #include "broker/metadata/topic_name.h"
 #include "command/command.h"
 #include "command/help.h"
-#include "datadir/token_file_name.h"
-#include "offline/backup/backup_manifest.h"
 #include "datadir/data_directory.h"
-#include "offline/file_copy.h"
-#include "offline/file_modes.h"
 #include "datadir/named_paths.h"
 #include "datadir/record_walk.h"
 #include "datadir/rendering.h"
+#include "datadir/token_file_name.h"
+#include "offline/backup/backup_manifest.h"
+#include "offline/backup/cluster_backup.h"
+#include "offline/file_copy.h"
+#include "offline/file_modes.h"
 #include "offline/progress.h"
+#include "offline/replica/membership.h"
+#include "offline/replica/replica_faults.h"
+#include "storage/directory_files.h"
 #include "storage/index/offset_index.h"
 #include "storage/index/time_index.h"
 #include "storage/segment/batch_scan.h"
-#include "storage/directory_files.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
@@ -38,10 +43,13 @@ constexpr cli::OptionSpec kBackupOptions[] = {
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kBackupPositionals[] = {
-    {.name = "DIR", .help = "log directory, or a comma-separated list of one broker's directories"},
+    {.name = "DIR",
+     .help = "log directory, a comma-separated list of one broker's directories, or the data directory of "
+             "'cordwood --brokers N'"},
     {.name = "TO", .help = "directory for the backup; it must be empty or not exist", .required = false},
 };
-constexpr cli::Grammar kBackupGrammar{.habit = cli::Habit::own, .options = kBackupOptions, .positionals = kBackupPositionals};
+constexpr cli::Grammar kBackupGrammar{
+    .habit = cli::Habit::own, .options = kBackupOptions, .positionals = kBackupPositionals};
 
 // What a start after a crash checks, and cuts in place where it finds damage: a link to it would be cut too.
 std::set<io::Path> segments_to_recover(const DataDirectory& data) {
@@ -102,10 +110,11 @@ Result<ByteCount> used_index_size(io::FileSystem& fs, const io::Path& path, Byte
   return ByteCount{low * entry_size};
 }
 
-// Without the marker of a clean shutdown, Cordwood and Kafka both recover the last segment, whatever the recovery point,
-// and rebuild its indexes. Their unused part can therefore be left out.
+// Without the marker of a clean shutdown, Cordwood and Kafka both recover the last segment, whatever the recovery
+// point, and rebuild its indexes. Their unused part can therefore be left out.
 Result<ByteCount> size_to_copy_of_active(io::FileSystem& fs, const io::Path& path, ByteCount size) {
-  if (path.ends_with(storage::kOffsetIndexSuffix)) return used_index_size(fs, path, size, storage::OffsetIndex::kEntrySize);
+  if (path.ends_with(storage::kOffsetIndexSuffix))
+    return used_index_size(fs, path, size, storage::OffsetIndex::kEntrySize);
   if (path.ends_with(storage::kTimeIndexSuffix)) return used_index_size(fs, path, size, storage::TimeIndex::kEntrySize);
   return size;
 }
@@ -117,7 +126,8 @@ class Backup {
   Backup(Session& session, const DataDirectory& data, io::Path to, bool may_link)
       : session_(session), data_(data), to_(std::move(to)), may_link_(may_link) {}
 
-  Result<int> run(bool json) {
+  // `label` begins the line that reports the result.
+  Result<int> run(bool json, std::string_view label) {
     TRY(expect_nothing_at(session_.files, to_));
     const io::Path& first_log_dir = data_.log_dirs.front().path;
     if (!TRY(session_.files.exists(to_))) TRY(create_directory_like(session_.files, first_log_dir, to_));
@@ -145,8 +155,11 @@ class Backup {
     for (int round = 0; copied && data_.in_use(); ++round) {
       const Result<std::size_t> first = begin_again_where_cleaned();
       if (first && *first == tasks_.size()) break;
-      copied = !first ? Result<void>(first.error()) : round < kMostRounds ? copy_from(*first) : Error{Errc::limit,
-          "the broker is compacting logs faster than they can be copied. Try again later, or stop the broker first"};
+      copied = !first                ? Result<void>(first.error())
+               : round < kMostRounds ? copy_from(*first)
+                                     : Error{Errc::limit,
+                                             "the broker is compacting logs faster than they can be copied. Try again "
+                                             "later, or stop the broker first"};
     }
     progress.clear();
     if (!copied) return undo(session_.files, made, copied.error());
@@ -156,6 +169,7 @@ class Backup {
     // A separate metadata directory never has the marker of a clean shutdown.
     const auto is_clean = [](const LogDirOnDisk& log_dir) { return log_dir.clean || log_dir.is_metadata_only; };
     manifest.clean = !data_.in_use() && std::ranges::all_of(data_.log_dirs, is_clean);
+    manifest.running = data_.in_use();
     if (data_.log_dirs.front().meta) manifest.cluster_id = data_.log_dirs.front().meta->cluster_id;
     std::int64_t linked = 0;
     ByteCount bytes{0};
@@ -176,14 +190,21 @@ class Backup {
     if (json) {
       std::string out;
       JsonLine line(out);
-      line.text("backup", to_).number("files", files).number("bytes", bytes.value).number("linked_files", linked).boolean("clean", manifest.clean);
+      line.text("backup", to_)
+          .number("files", files)
+          .number("bytes", bytes.value)
+          .number("linked_files", linked)
+          .boolean("clean", manifest.clean);
       line.end();
       session_.out.write(out);
     } else {
-      session_.out.print("Backed up {} ({}, {} hard-linked). {}\n", counted(files, "file"), human_size(bytes), linked,
-                         manifest.clean ? "The broker was shut down cleanly." :
-                             "The broker was running or was not shut down cleanly, so the first start after a "
-                             "restore runs recovery.");
+      session_.out.print("{}Backed up {} ({}, {} hard-linked). {}\n", label, counted(files, "file"), human_size(bytes),
+                         linked,
+                         manifest.clean ? "The broker was shut down cleanly."
+                         : label.starts_with(kControllerNode)
+                             ? "It holds the cluster's metadata."
+                             : "The broker was running or was not shut down cleanly, so the first start after a "
+                               "restore runs recovery.");
     }
     return 0;
   }
@@ -195,9 +216,10 @@ class Backup {
     ByteCount size;    // at the time of the listing
     std::size_t log_dir = 0;
     bool is_closed = false;  // the .log of a closed segment
-    bool is_gone = false;  // it left the directory meanwhile
+    bool is_gone = false;    // it left the directory meanwhile
     bool was_linked = false;
     CopiedFile result;
+    bool is_active = false;  // a file of the active segment, which grows
   };
 
   Result<void> list(const io::Path& directory, const std::string& name, std::size_t log_dir, int depth) {
@@ -208,14 +230,16 @@ class Backup {
     std::optional<Offset> active;
     for (const io::DirectoryEntry& entry : files->entries) {
       const storage::SegmentFileName parsed = storage::parse_segment_file_name(entry.name);
-      if (parsed.kind == storage::SegmentFileKind::log && parsed.offset) active = std::max(active.value_or(*parsed.offset), *parsed.offset);
+      if (parsed.kind == storage::SegmentFileKind::log && parsed.offset)
+        active = std::max(active.value_or(*parsed.offset), *parsed.offset);
     }
     for (const io::DirectoryEntry& entry : files->entries) {
       const io::Path path = files->path_of(directory, entry.name);
       const std::string to = name + "/" + entry.name;
       if (may_enter(entry, depth == 0 ? Inside::log_dir : Inside::partition)) {
         const auto partition = storage::parse_partition_directory(entry.name);
-        const bool leaves = depth == 0 && partition && partition->kind != storage::PartitionDirectoryName::Kind::current;
+        const bool leaves =
+            depth == 0 && partition && partition->kind != storage::PartitionDirectoryName::Kind::current;
         if (!leaves) TRY(list(path, to, log_dir, depth + 1));
         continue;
       }
@@ -224,36 +248,51 @@ class Backup {
       const storage::SegmentFileName parsed = storage::parse_segment_file_name(entry.name);
       if (parsed.state != storage::SegmentFileState::current || entry.name.ends_with(".tmp")) continue;
       if (depth == 0 && entry.name == kInspectorTokenFile) continue;
-      if (depth == 0 && (entry.name == storage::kLockFile || (entry.name == storage::kCleanShutdown && data_.log_dirs[log_dir].in_use))) continue;
+      if (depth == 0 && (entry.name == storage::kLockFile ||
+                         (entry.name == storage::kCleanShutdown && data_.log_dirs[log_dir].in_use)))
+        continue;
       const auto status = session_.files.status(path);
       if (!status) continue;
-      const bool closed = parsed.kind == storage::SegmentFileKind::log && parsed.offset && active && *parsed.offset < *active;
+      const bool closed =
+          parsed.kind == storage::SegmentFileKind::log && parsed.offset && active && *parsed.offset < *active;
       const bool is_unclean = data_.log_dirs[log_dir].in_use || !data_.log_dirs[log_dir].clean;
       const Result<ByteCount> size = is_unclean && active && parsed.offset == active
                                          ? size_to_copy_of_active(session_.files, path, status->size)
                                          : Result<ByteCount>(status->size);
       // If the index cannot be read, the copy reports that, or notices that the file was deleted.
-      tasks_.push_back({path, to, size ? *size : status->size, log_dir, closed, false, false, {}});
+      tasks_.push_back({path,
+                        to,
+                        size ? *size : status->size,
+                        log_dir,
+                        closed,
+                        false,
+                        false,
+                        {},
+                        active && parsed.offset == active && parsed.kind != storage::SegmentFileKind::snapshot});
     }
     return {};
   }
 
-  // A cleaner puts one segment in the place of several. Of a partition where that happened meanwhile the copy may have the old file of
-  // one and miss the others: all of it is listed anew, behind the other tasks. Answers where those begin. Retention takes segments from
-  // the front, and does no harm.
+  // A cleaner puts one segment in the place of several. Of a partition where that happened meanwhile the copy may have
+  // the old file of one and miss the others: all of it is listed anew, behind the other tasks. Answers where those
+  // begin. Retention takes segments from the front, and does no harm.
   Result<std::size_t> begin_again_where_cleaned() {
     std::map<std::string, Task> cleaned;  // by the partition's name in the backup: any of its tasks
     std::set<std::string> has_older;
     for (const Task& task : tasks_) {
-      if (!task.is_closed) continue;
+      if (!task.name.ends_with(storage::kLogSuffix)) continue;
       const std::string partition(io::parent_of(task.name));
       const auto status = session_.files.status(task.from);
       if (!status && status.error().code != Errc::not_found) return status.error();
-      const bool is_cleaned = status ? status->size != task.size : has_older.contains(partition) || task.from.ends_with(storage::kSwapSuffix);
+      const bool is_resized = status && (task.is_closed ? status->size != task.size : status->size < task.size);
+      const bool is_cleaned =
+          status ? is_resized : has_older.contains(partition) || task.from.ends_with(storage::kSwapSuffix);
       if (status) has_older.insert(partition);
       if (is_cleaned) cleaned.emplace(partition, task);
     }
-    std::erase_if(tasks_, [&](const Task& task) { return cleaned.contains(std::string(io::parent_of(task.name))); });
+    std::erase_if(tasks_, [&](const Task& task) {
+      return std::ranges::any_of(cleaned, [&](const auto& entry) { return task.name.starts_with(entry.first + "/"); });
+    });
     const std::size_t first = tasks_.size();
     for (const auto& [partition, task] : cleaned) {
       TRY(session_.files.remove_directory_tree(io::join(to_, partition)));
@@ -278,7 +317,8 @@ class Backup {
     if (task.was_linked) {
       done = copy_file(session_.files, to, {}, task.size);
     } else {
-      done = copy_file(session_.files, task.from, to, task.size);
+      // Every other file may have been replaced by a rename since the listing, so its size from then means nothing.
+      done = copy_file(session_.files, task.from, to, task.is_active || task.is_closed ? task.size : kWholeFile);
     }
     if (!done && done.error().code == Errc::not_found) {
       task.is_gone = true;
@@ -296,7 +336,8 @@ class Backup {
   std::vector<Task> tasks_;
 };
 
-Result<int> verify_backup(Session& session, const io::Path& backup, bool json) {
+// `node` names the node in the backup of a cluster, and is otherwise empty.
+Result<int> verify_backup(Session& session, const io::Path& backup, bool json, const std::string& node) {
   const BackupManifest manifest = TRY(read_manifest(session.files, backup));
   ByteCount total{0};
   for (const BackupFile& file : manifest.files) total += file.size;
@@ -326,17 +367,21 @@ Result<int> verify_backup(Session& session, const io::Path& backup, bool json) {
   for (std::size_t i = 0; i < wrong.size(); ++i) {
     if (wrong[i].empty()) continue;
     ++bad;
+    const std::string name = node.empty() ? manifest.files[i].name : io::join(node, manifest.files[i].name);
     if (json) {
       std::string out;
       JsonLine line(out);
-      line.text("file", manifest.files[i].name).text("says", wrong[i]);
+      line.text("file", name).text("says", wrong[i]);
       line.end();
       session.out.write(out);
     } else {
-      session.out.print("{}: {}\n", manifest.files[i].name, wrong[i]);
+      session.out.print("{}: {}\n", name, wrong[i]);
     }
   }
-  if (!json) session.out.print("{}, {}: {}\n", counted(static_cast<std::int64_t>(manifest.files.size()), "file"), human_size(total), bad == 0 ? "all match the manifest" : fmt::format("{} failed the check", counted(bad, "file")));
+  if (!json)
+    session.out.print("{}{}, {}: {}\n", node.empty() ? "" : node + ": ",
+                      counted(static_cast<std::int64_t>(manifest.files.size()), "file"), human_size(total),
+                      bad == 0 ? "all match the manifest" : fmt::format("{} failed the check", counted(bad, "file")));
   return bad == 0 ? 0 : 1;
 }
 
@@ -346,53 +391,128 @@ void tell_absent_log_dirs(Session& session, const DataDirectory& data) {
   for (const Uuid& id : registered->second.log_dirs) {
     const auto is_it = [&](const LogDirOnDisk& log_dir) { return log_dir.meta && log_dir.meta->directory_id == id; };
     if (std::ranges::any_of(data.log_dirs, is_it)) continue;
-    session.err.print("cordwood backup: the backup is incomplete: the broker also has a log directory with "
-                      "directory.id={}, which was not given\n", id.to_string());
+    session.err.print(
+        "cordwood backup: the backup is incomplete: the broker also has a log directory with "
+        "directory.id={}, which was not given\n",
+        id.to_string());
   }
+}
+
+Result<int> verify_backup_or_cluster(Session& session, const io::Path& backup, bool json) {
+  const std::optional<ClusterManifest> cluster = TRY(read_cluster_manifest(session.files, backup));
+  if (!cluster) return verify_backup(session, backup, json, "");
+  int code = 0;
+  for (const ClusterNode& node : cluster->nodes) {
+    const int of_node = TRY(verify_backup(session, io::join(backup, node.name), json, node.name));
+    code = std::max(code, of_node);
+  }
+  return code;
+}
+
+void warn_of_running_broker(Session& session, const DataDirectory& data) {
+  session.err.print(
+      "cordwood backup: a broker is using the directory, so the backup will look as if that broker had crashed\n");
+  if (data.image->topic(std::string(broker::metadata::kTransactionState)) == nullptr) return;
+  session.err.print(
+      "cordwood backup: partitions are copied at different moments, so a transaction that ends "
+      "meanwhile may be incomplete or hanging in the backup. To avoid that, stop the broker or its "
+      "transactional producers first.\n");
+}
+
+void warn_of_other_nodes(Session& session, const DataDirectory& data) {
+  const Membership membership = Membership::of(session.files, data.paths());
+  if (membership.role == NodeRole::controller) {
+    session.err.print(
+        "cordwood backup: node {} is a controller of other brokers. Copy it after them, because they "
+        "cannot start under a controller that is older than they are\n",
+        membership.node_id);
+  }
+  std::vector<TopicPartition> partitions;
+  for (const PartitionOnDisk& partition : data.partitions) partitions.push_back(partition.partition);
+  for (const std::string& warning : describe_copy_of_replicas(membership, partitions)) {
+    session.err.print("cordwood backup: {}\n", warning);
+  }
+}
+
+Result<int> copy_node(const Options& options, Session& session, const DataDirectory& data, const io::Path& to,
+                      std::string_view label) {
+  for (const std::string& warning : data.warnings) session.err.print("cordwood backup: {}\n", warning);
+  for (const PartitionOnDisk& partition : data.partitions) {
+    const auto warning = describe_marked_replica(session.files, partition.directory);
+    if (warning) session.err.print("cordwood backup: {}\n", *warning);
+  }
+  tell_absent_log_dirs(session, data);
+  if (data.metadata_dir.empty() && !data.log_dirs.front().is_of_zookeeper) {
+    session.err.print(
+        "cordwood backup: no metadata log was found. If it is in a separate directory, pass both: DIR,METADATA\n");
+  }
+  // Links are the kernel's: another file system under the session has none.
+  const bool may_link = !options.has("copy") && dynamic_cast<io::PosixFileSystem*>(&session.files) != nullptr;
+  return Backup(session, data, to, may_link).run(options.has("json"), label);
+}
+
+Result<int> backup_cluster(const Options& options, Session& session, const std::vector<io::Path>& roots,
+                           const ClusterManifest& cluster, const io::Path& to) {
+  for (const io::Path& root : roots) TRY(expect_outside(session.files, to, root));
+  TRY(expect_nothing_at(session.files, to));
+  if (!TRY(session.files.exists(to))) TRY(create_directory_like(session.files, roots.front(), to));
+  std::vector<io::Path> made;
+  bool has_warned = false;
+  const auto copy_all = [&]() -> Result<void> {
+    for (const ClusterNode& node : cluster.nodes) {
+      const std::string directories = fmt::format("{}", fmt::join(node.directories_in(roots), ","));
+      const DataDirectory data = TRY(open_data_directory(session.files, directories));
+      if (data.in_use() && !std::exchange(has_warned, true)) warn_of_running_broker(session, data);
+      made.push_back(io::join(to, node.name));
+      TRY(copy_node(options, session, data, made.back(), node.name + ": "));
+    }
+    return write_cluster_manifest(session.files, to, cluster);
+  };
+  if (const Result<void> copied = copy_all(); !copied) return undo(session.files, made, copied.error());
+  return 0;
 }
 
 Result<int> backup_directory(const Options& options, Session& session) {
   const std::vector<std::string>& words = options.words();
   if (options.has("verify")) {
     if (words.size() != 1) return Error{Errc::invalid, "--verify takes one argument: the backup directory"};
-    return verify_backup(session, words.front(), options.has("json"));
+    return verify_backup_or_cluster(session, words.front(), options.has("json"));
   }
-  if (words.size() != 2) return Error{Errc::invalid, "expected two arguments: the log directory and the backup directory"};
+  if (words.size() != 2)
+    return Error{Errc::invalid, "expected two arguments: the log directory and the backup directory"};
+  const std::vector<io::Path> roots = named_paths(session.files, words.front());
+  if (const std::optional<ClusterManifest> cluster = TRY(find_local_cluster(session.files, roots))) {
+    return backup_cluster(options, session, roots, *cluster, words[1]);
+  }
   const DataDirectory data = TRY(open_data_directory(session.files, words.front()));
   for (const LogDirOnDisk& log_dir : data.log_dirs) {
-    if (!log_dir.is_whole) return Error{Errc::invalid, fmt::format(
-        "a single partition cannot be backed up. Pass the whole log directory, {}", log_dir.path)};
+    if (!log_dir.is_whole)
+      return Error{
+          Errc::invalid,
+          fmt::format("a single partition cannot be backed up. Pass the whole log directory, {}", log_dir.path)};
     TRY(expect_outside(session.files, words[1], log_dir.path));
   }
-  for (const std::string& warning : data.warnings) session.err.print("cordwood backup: {}\n", warning);
-  if (data.in_use()) session.err.print("cordwood backup: a broker is using the directory, so the backup will look as "
-                                       "if that broker had crashed\n");
-  if (data.in_use() && data.image->topic(std::string(broker::metadata::kTransactionState)) != nullptr) {
-    session.err.print("cordwood backup: partitions are copied at different moments, so a transaction that ends "
-                      "meanwhile may be incomplete or hanging in the backup. To avoid that, stop the broker or its "
-                      "transactional producers first.\n");
-  }
-  tell_absent_log_dirs(session, data);
-  if (data.metadata_dir.empty() && !data.log_dirs.front().is_of_zookeeper) {
-    session.err.print("cordwood backup: no metadata log was found. If it is in a separate directory, pass both: DIR,METADATA\n");
-  }
-  // Links are the kernel's: another file system under the session has none.
-  const bool may_link = !options.has("copy") && dynamic_cast<io::PosixFileSystem*>(&session.files) != nullptr;
-  return Backup(session, data, words[1], may_link).run(options.has("json"));
+  if (data.in_use()) warn_of_running_broker(session, data);
+  warn_of_other_nodes(session, data);
+  return copy_node(options, session, data, words[1], "");
 }
 
-int run_backup(const cli::Command& self, const cli::Words& words, Session& session) { return cli::run_own(self, words, session, backup_directory); }
+int run_backup(const cli::Command& self, const cli::Words& words, Session& session) {
+  return cli::run_own(self, words, session, backup_directory);
+}
 
 }  // namespace
 
 extern const cli::Command backup_command{
     .name = "backup",
     .summary = "back up log directories, or verify a backup",
-    .details = "The backup contains a manifest with the size and checksum of every file. Closed segments are "
-               "hard-linked if the file system allows it, so they use no extra space until the broker deletes the "
-               "originals. Use --copy for an independent copy.\n"
-               "You can back up a running broker. The result is what a crash at that moment would leave. Logs that "
-               "are compacted during the backup are copied again.",
+    .details =
+        "The backup contains a manifest with the size and checksum of every file. Closed segments are "
+        "hard-linked if the file system allows it, so they use no extra space until the broker deletes the "
+        "originals. Use --copy for an independent copy.\n"
+        "You can back up a running broker. The result is what a crash at that moment would leave. Logs that "
+        "are compacted during the backup are copied again.\n"
+        "The data directory of 'cordwood --brokers N' is copied whole: first the brokers, then the controller.",
     .grammar = &kBackupGrammar,
     .run = run_backup,
 };

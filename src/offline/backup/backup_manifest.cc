@@ -40,13 +40,18 @@ std::string to_text(const BackupManifest& manifest) {
   std::string out;
   JsonLine head(out);
   head.number("cordwood_backup", kManifestVersion).text("cluster_id", manifest.cluster_id);
-  head.number("created_ms", manifest.created.value).number("log_dirs", manifest.log_dirs).boolean("clean", manifest.clean);
+  head.number("created_ms", manifest.created.value)
+      .number("log_dirs", manifest.log_dirs)
+      .boolean("clean", manifest.clean);
   head.number("files", static_cast<std::int64_t>(manifest.files.size()));
+  if (manifest.running) head.boolean("running", *manifest.running);
   head.end();
   for (const BackupFile& file : manifest.files) {
     JsonLine line(out);
     line.text("file", file.name).number("size", file.size.value).number("crc32c", file.crc);
-    if (file.offsets) line.number("base_offset", file.offsets->base_offset.value).number("next_offset", file.offsets->next_offset.value);
+    if (file.offsets)
+      line.number("base_offset", file.offsets->base_offset.value)
+          .number("next_offset", file.offsets->next_offset.value);
     line.end();
   }
   return out;
@@ -57,7 +62,9 @@ Result<BackupManifest> parse_manifest(std::string_view text) {
   std::int64_t wanted = -1;
   for (int number = 1; !text.empty(); ++number) {
     const std::size_t end = std::min(text.find('\n'), text.size());
-    const auto wrong = [&] { return Error{Errc::corrupt, fmt::format("{} line {} is not a valid manifest entry", kManifest, number)}; };
+    const auto wrong = [&] {
+      return Error{Errc::corrupt, fmt::format("{} line {} is not a valid manifest entry", kManifest, number)};
+    };
     boost::json::error_code error;
     const boost::json::value value = boost::json::parse(text.substr(0, end), error);
     if (error || value.if_object() == nullptr) return wrong();
@@ -66,16 +73,21 @@ Result<BackupManifest> parse_manifest(std::string_view text) {
     if (number == 1) {
       const auto version = whole_number(line, "cordwood_backup");
       if (!version) return wrong();
-      if (*version != kManifestVersion) return Error{Errc::unsupported, fmt::format(
-          "the backup has format version {}, which this release of Cordwood cannot read", *version)};
+      if (*version != kManifestVersion)
+        return Error{
+            Errc::unsupported,
+            fmt::format("the backup has format version {}, which this release of Cordwood cannot read", *version)};
       const auto log_dirs = whole_number(line, "log_dirs");
       const auto count = whole_number(line, "files");
       const boost::json::value* clean = line.if_contains("clean");
-      if (!log_dirs || *log_dirs < 1 || *log_dirs > 10'000 || !count || clean == nullptr || clean->if_bool() == nullptr) return wrong();
+      if (!log_dirs || *log_dirs < 1 || *log_dirs > 10'000 || !count || clean == nullptr || clean->if_bool() == nullptr)
+        return wrong();
       manifest.log_dirs = static_cast<int>(*log_dirs);
       manifest.cluster_id = text_of(line, "cluster_id").value_or("");
       manifest.created = {whole_number(line, "created_ms").value_or(0)};
       manifest.clean = clean->get_bool();
+      const boost::json::value* running = line.if_contains("running");
+      if (running != nullptr && running->is_bool()) manifest.running = running->get_bool();
       wanted = *count;
       continue;
     }
@@ -89,7 +101,8 @@ Result<BackupManifest> parse_manifest(std::string_view text) {
     if (base_offset && next_offset) manifest.files.back().offsets = SegmentOffsets{{*base_offset}, {*next_offset}};
   }
   if (wanted != static_cast<std::int64_t>(manifest.files.size())) {
-    return Error{Errc::corrupt, fmt::format("{} lists {} files, but its header says {}", kManifest, manifest.files.size(), wanted)};
+    return Error{Errc::corrupt,
+                 fmt::format("{} lists {} files, but its header says {}", kManifest, manifest.files.size(), wanted)};
   }
   return manifest;
 }

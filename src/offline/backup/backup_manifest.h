@@ -1,5 +1,5 @@
-// offline/backup/backup_manifest.h — what a backup holds: one JSON line for the whole, one for each file with its size and checksum,
-// and of a segment its offsets.
+// offline/backup/backup_manifest.h — what a backup holds: one JSON line for the whole, one for each file with its size
+// and checksum, and of a segment its offsets.
 //
 //   BACKUP/manifest.jsonl           written last: without it there is no backup
 //   BACKUP/0/…, BACKUP/1/…          the files of each log directory, under their names
@@ -26,7 +26,7 @@ struct SegmentOffsets {
 struct BackupFile {
   std::string name;  // "0/orders-0/00000000000000000000.log"
   ByteCount size;
-  std::uint32_t crc = 0;  // CRC-32C
+  std::uint32_t crc = 0;                  // CRC-32C
   std::optional<SegmentOffsets> offsets;  // of a .log
   bool operator==(const BackupFile&) const = default;
 };
@@ -37,6 +37,7 @@ struct BackupManifest {
   int log_dirs = 1;
   bool clean = false;  // of directories that were stopped cleanly
   std::vector<BackupFile> files;
+  std::optional<bool> running = {};  // whether a broker was using the directories; absent in older backups
   bool operator==(const BackupManifest&) const = default;
 };
 

@@ -1,7 +1,8 @@
 // import DIR PARTITION…: partition directories from elsewhere become topics of a stopped directory.
 //
-// Copied first, then named in the metadata log by the controller itself: a crash between the two leaves directories that nobody
-// knows, which the next start keeps as strays. The logs are recovered from their first batch on before the command ends.
+// Copied first, then named in the metadata log by the controller itself: a crash between the two leaves directories
+// that nobody knows, which the next start keeps as strays. The logs are recovered from their first batch on before the
+// command ends.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -10,17 +11,19 @@
 #include "command/command.h"
 #include "command/help.h"
 #include "datadir/data_directory.h"
+#include "datadir/rendering.h"
+#include "offline/backup/orphaned_transactions.h"
+#include "offline/backup/topic_takeover.h"
 #include "offline/file_copy.h"
 #include "offline/file_modes.h"
 #include "offline/opened_logs.h"
 #include "offline/preflight_gate.h"
-#include "datadir/rendering.h"
-#include "offline/backup/orphaned_transactions.h"
-#include "offline/backup/topic_takeover.h"
+#include "offline/replica/membership.h"
+#include "offline/replica/replica_faults.h"
 #include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
-#include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
+#include "storage/recovery/damaged_files.h"
 #include "storage/recovery/orphaned_aborts.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -32,15 +35,18 @@ using cli::Options;
 using cli::Session;
 
 constexpr cli::OptionSpec kImportOptions[] = {
-    {.name = "keep-all", .help = "discard the topics' own retention settings and cleanup.policy, so that no record is deleted"},
+    {.name = "keep-all",
+     .help = "discard the topics' own retention settings and cleanup.policy, so that no record is deleted"},
     {.name = "json", .help = "print one JSON object per line"},
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kImportPositionals[] = {
-    {.name = "DIR", .help = "log directory to import into; it must contain the metadata log, and its broker must be stopped"},
+    {.name = "DIR",
+     .help = "log directory to import into; it must contain the metadata log, and its broker must be stopped"},
     {.name = "PARTITION", .help = "partition directory to import, such as /mnt/old/orders-0", .repeatable = true},
 };
-constexpr cli::Grammar kImportGrammar{.habit = cli::Habit::own, .options = kImportOptions, .positionals = kImportPositionals};
+constexpr cli::Grammar kImportGrammar{
+    .habit = cli::Habit::own, .options = kImportOptions, .positionals = kImportPositionals};
 
 struct Imported {
   io::Path from;
@@ -75,23 +81,28 @@ Result<void> require_all_markers(io::FileSystem& fs, const io::Path& path, const
                            path, *check.first_lost_marker)};
 }
 
-Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirectory& data, const std::vector<std::string>& paths) {
+Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirectory& data,
+                                             const std::vector<std::string>& paths) {
   std::vector<Imported> sources;
   for (std::string path : paths) {
     while (path.size() > 1 && path.back() == '/') path.pop_back();
     const auto name = storage::parse_partition_directory(io::file_name(path));
     const bool usable = name && (name->kind == storage::PartitionDirectoryName::Kind::current ||
                                  name->kind == storage::PartitionDirectoryName::Kind::stray);
-    if (!usable) return Error{Errc::invalid, fmt::format("{} is not a partition directory: its name must have the "
-                                                         "form TOPIC-PARTITION", path)};
+    if (!usable)
+      return Error{Errc::invalid, fmt::format("{} is not a partition directory: its name must have the "
+                                              "form TOPIC-PARTITION",
+                                              path)};
     if (!TRY(fs.status(path)).is_directory) return Error{Errc::invalid, fmt::format("{} is not a directory", path)};
     if (storage::partition_of_cut(TRY(fs.canonical(path)))) {
       return Error{Errc::invalid, fmt::format("{} holds data that recovery cut off a log. Convert it to a partition "
-                                              "directory first, with `cordwood find --format segment`", path)};
+                                              "directory first, with `cordwood find --format segment`",
+                                              path)};
     }
     if (const std::vector<std::string> orphans = TRY(storage::find_orphaned_aborts(fs, path)); !orphans.empty()) {
       return Error{Errc::corrupt, fmt::format("{}: the segment for {} is missing, so the copy would expose aborted "
-                                              "records. Run `cordwood repair` on the partition first", path, orphans.front())};
+                                              "records. Run `cordwood repair` on the partition first",
+                                              path, orphans.front())};
     }
     TRY(require_all_markers(fs, path, name->partition));
     Imported source{path, name->partition};
@@ -103,16 +114,19 @@ Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirec
     // The producer ids in its records are not renumbered, so they would name this broker's own producers.
     if (source.partition.topic == metadata::kTransactionState && data.image->next_producer_id > 0) {
       return Error{Errc::invalid, fmt::format("{} cannot be imported, because this broker has already handed out "
-                                              "producer ids. Import the other partitions without it", path)};
+                                              "producer ids. Import the other partitions without it",
+                                              path)};
     }
     if (source.topic_id && data.image->topic(*source.topic_id) != nullptr) {
-      return Error{Errc::exists, fmt::format("the topic id {} of {} already belongs to topic {}", source.topic_id->to_string(), path,
-                                             data.image->topic(*source.topic_id)->name)};
+      return Error{Errc::exists,
+                   fmt::format("the topic id {} of {} already belongs to topic {}", source.topic_id->to_string(), path,
+                               data.image->topic(*source.topic_id)->name)};
     }
     const io::Path target = io::join(data.first_partition_dir(), source.partition.to_string());
     if (TRY(fs.exists(target))) return Error{Errc::exists, fmt::format("{} already exists", target)};
     for (const Imported& other : sources) {
-      if (other.partition == source.partition) return Error{Errc::invalid, fmt::format("{} and {} are the same partition", other.from, path)};
+      if (other.partition == source.partition)
+        return Error{Errc::invalid, fmt::format("{} and {} are the same partition", other.from, path)};
     }
     sources.push_back(std::move(source));
   }
@@ -203,7 +217,8 @@ Result<void> take_over_sources(Session& session, TopicTakeover& takeover, const 
   return {};
 }
 
-// Records that were deleted stay deleted. Only the log directory that the partition lies in knows of them, if it still lies in one.
+// Records that were deleted stay deleted. Only the log directory that the partition lies in knows of them, if it still
+// lies in one.
 Result<void> keep_log_start(io::FileSystem& fs, const Imported& source, storage::PartitionLog& log) {
   // The line of a stray's name is about the partition that came after it.
   if (io::file_name(source.from) != source.partition.to_string()) return {};
@@ -214,20 +229,46 @@ Result<void> keep_log_start(io::FileSystem& fs, const Imported& source, storage:
   return log.advance_log_start(start->second);
 }
 
+void warn_of_replicas(Session& session, const std::vector<Imported>& sources) {
+  std::map<io::Path, std::vector<TopicPartition>> by_log_dir;
+  std::vector<std::string> warnings;
+  for (const Imported& source : sources) {
+    by_log_dir[source.log_dir].push_back(source.partition);
+    if (auto warning = describe_marked_replica(session.files, source.from)) warnings.push_back(*std::move(warning));
+  }
+  for (const auto& [log_dir, partitions] : by_log_dir) {
+    const Membership membership = Membership::of(session.files, {&log_dir, 1});
+    for (std::string& warning : describe_copy_of_replicas(membership, partitions))
+      warnings.push_back(std::move(warning));
+  }
+  for (const std::string& warning : warnings) session.err.print("cordwood import: {}\n", warning);
+}
+
 Result<int> import_directories(const Options& options, Session& session) {
   if (options.words().size() < 2) return Error{Errc::invalid, "no partition directory was given"};
   io::FileSystem& fs = session.files;
   const DataDirectory data = TRY(open_data_directory(fs, options.words().front()));
   if (data.metadata_dir.empty()) {
-    return Error{Errc::invalid, "no metadata log was found. If it is in a separate directory, pass both: "
-                                "DIR,METADATA. If the directory is new, run `cordwood storage format` first"};
+    return Error{Errc::invalid,
+                 "no metadata log was found. If it is in a separate directory, pass both: "
+                 "DIR,METADATA. If the directory is new, run `cordwood storage format` first"};
   }
-  if (data.in_use()) return Error{Errc::locked, fmt::format("{} is in use by another process. Stop the broker first", data.log_dirs.front().path)};
+  if (data.in_use())
+    return Error{Errc::locked,
+                 fmt::format("{} is in use by another process. Stop the broker first", data.log_dirs.front().path)};
+  if (const Membership membership = Membership::of(fs, data.paths()); membership.is_member()) {
+    return Error{Errc::invalid,
+                 fmt::format("{} belongs to broker {} of a cluster, and only its controller can add topics. To "
+                             "bring back a lost replica, run `cordwood restore BACKUP DIR TOPIC`. To add a topic, "
+                             "import it into a single node and copy its records with a client",
+                             data.log_dirs.front().path, membership.node_id)};
+  }
   TRY(require_safe_metadata_change(session, data));
   const auto sources = TRY(import_sources(fs, data, {options.words().begin() + 1, options.words().end()}));
   std::vector<io::Path> source_dirs;
   for (const Imported& source : sources) source_dirs.push_back(source.from);
   TRY(require_complete_partitions(session, source_dirs));
+  warn_of_replicas(session, sources);
   const io::Path& log_dir = data.first_partition_dir();
   const OwnRetention retention = options.has("keep-all") ? OwnRetention::drop : OwnRetention::carry_over;
   OpenedLogs::Wish wish;
@@ -244,14 +285,19 @@ Result<int> import_directories(const Options& options, Session& session) {
   int code = 0;
   for (const Imported& source : sources) {
     const auto log = TRY(logs->find(source.partition));
-    const auto is_hole = [](const storage::RecoveryVerdict& verdict) { return verdict.finding == storage::RecoveryFinding::hole; };
+    const auto is_hole = [](const storage::RecoveryVerdict& verdict) {
+      return verdict.finding == storage::RecoveryFinding::hole;
+    };
     if (std::ranges::any_of(log->recovery().verdicts, is_hole)) {
-      session.err.print("cordwood import: {} is corrupt, so its copy was truncated at the corruption. To keep the "
-                        "later records, import a copy made by `cordwood repair --output`\n", source.from);
+      session.err.print(
+          "cordwood import: {} is corrupt, so its copy was truncated at the corruption. To keep the "
+          "later records, import a copy made by `cordwood repair --output`\n",
+          source.from);
       code = 1;
     }
     if (const Result<void> kept = keep_log_start(fs, source, *log); !kept) {
-      session.err.print("cordwood import: {}: deleted records may be visible again: {}\n", source.partition.to_string(), kept.error().message());
+      session.err.print("cordwood import: {}: deleted records may be visible again: {}\n", source.partition.to_string(),
+                        kept.error().message());
     }
     if (!has_coordinator_state) {
       for (const std::string& warning : describe_orphaned_transactions(*log)) {
@@ -279,7 +325,9 @@ Result<int> import_directories(const Options& options, Session& session) {
   return code;
 }
 
-int run_import(const cli::Command& self, const cli::Words& words, Session& session) { return cli::run_own(self, words, session, import_directories); }
+int run_import(const cli::Command& self, const cli::Words& words, Session& session) {
+  return cli::run_own(self, words, session, import_directories);
+}
 
 }  // namespace
 

@@ -1,8 +1,9 @@
 // restore BACKUP DIR [TOPIC…]: copies a backup, or some of its topics, into empty log directories.
 //
-// A whole restore reproduces every file. A restore of topics copies only their partitions and gives the directories a
-// metadata log of their own (topic_takeover.h). If the backup has no metadata log, the first start adopts the
-// partitions.
+// A whole restore reproduces every file, and then marks a member's replicas or skips a controller's counters ahead
+// (skip_ahead.h). A restore of topics copies only their partitions and gives the directories a metadata log of their
+// own (topic_takeover.h). If the backup has no metadata log, the first start adopts the partitions. A restore of topics
+// into a cluster member adds replicas to it (restored_replicas.h).
 #include <algorithm>
 #include <charconv>
 #include <map>
@@ -13,20 +14,27 @@
 #include "broker/metadata/topic_name.h"
 #include "command/command.h"
 #include "command/help.h"
+#include "datadir/broker_directories.h"
 #include "datadir/data_directory.h"
 #include "datadir/named_paths.h"
 #include "datadir/rendering.h"
 #include "datadir/session_clock.h"
 #include "offline/backup/backup_manifest.h"
+#include "offline/backup/cluster_backup.h"
 #include "offline/backup/orphaned_transactions.h"
+#include "offline/backup/restored_replicas.h"
+#include "offline/backup/skip_ahead.h"
 #include "offline/backup/stale_offsets.h"
 #include "offline/backup/topic_takeover.h"
 #include "offline/file_copy.h"
 #include "offline/file_modes.h"
 #include "offline/preflight_gate.h"
 #include "offline/progress.h"
+#include "offline/replica/membership.h"
+#include "offline/replica/replica_faults.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
+#include "storage/health/replica_health.h"
 
 namespace cordwood::offline {
 namespace {
@@ -42,7 +50,8 @@ constexpr cli::Positional kRestorePositionals[] = {
     {.name = "BACKUP", .help = "directory created by 'cordwood backup'"},
     {.name = "DIR",
      .help = "log directory to restore into; it must be empty or not exist. For a backup of several "
-             "directories, give the same number, separated by commas"},
+             "directories, give the same number, separated by commas. With TOPIC, it may also be the "
+             "directories of a stopped cluster member"},
     {.name = "TOPIC", .help = "restore only these topics", .required = false, .repeatable = true},
 };
 constexpr cli::Grammar kRestoreGrammar{
@@ -79,6 +88,12 @@ std::optional<TopicPartition> topic_partition_of(const BackedUpFile& file) {
   return name->partition;
 }
 
+// The broker keeps the files of an unfinished repair in such a directory.
+bool is_repair_state(const BackedUpFile& file) {
+  return file.path.starts_with(file.directory + "/repair.") ||
+         file.path == io::join(file.directory, storage::kReplicaHealthFile);
+}
+
 class Restore {
  public:
   // `manifest` must outlive the object. `targets` has one directory for each log directory of the backup.
@@ -86,6 +101,7 @@ class Restore {
       : session_(session),
         fs_(session.files),
         backup_(std::move(backup)),
+        manifest_(manifest),
         files_(locate_files(manifest)),
         targets_(std::move(targets)) {}
 
@@ -125,9 +141,72 @@ class Restore {
     return require_complete_partitions(session_, partition_dirs, log_dirs);
   }
 
-  Result<void> restore_everything() {
+  Membership membership_of_backup() const {
+    std::vector<io::Path> sources;
+    for (std::size_t i = 0; i < targets_.size(); ++i) sources.push_back(source(i));
+    return Membership::of(fs_, sources);
+  }
+
+  // Without metadata, the backup may be that of a member. A single node ignores the marks.
+  Result<void> restore_everything(NodeRole role) {
     TRY(create_targets());
-    return copy_files([](const BackedUpFile&) { return true; });
+    const bool may_be_member = role == NodeRole::member || role == NodeRole::unknown;
+    if (may_be_member) TRY(mark_targets());
+    TRY(copy_files([&](const BackedUpFile& file) {
+      return !may_be_member || (file.path != storage::kCleanShutdown && file.path != storage::kRestoredFile);
+    }));
+    TRY(lower_checkpoints());
+    return may_be_member ? copy_clean_shutdowns_without_epoch() : Result<void>();
+  }
+
+  // Call it last. The restored node must be the only voter, and no broker may be newer than it.
+  Result<void> skip_ahead() {
+    for (std::size_t i = 0; i < targets_.size(); ++i) {
+      const io::Path metadata = io::join(targets_[i], kMetadataPartition);
+      if (!TRY(fs_.exists(metadata))) continue;
+      const NodeId node_id = config_for_directories(fs_, targets_, {}).node_id;
+      TRY(skip_counters_ahead(session_, targets_[i], node_id, manifest_.created));
+      return copy_file_modes(fs_, io::join(source(i), kMetadataPartition), metadata);
+    }
+    return {};
+  }
+
+  // `log_dirs` belong to `member`.
+  Result<ReplicaCopies> restore_replicas(const std::set<TopicPartition>& partitions, const Membership& member,
+                                         const std::vector<io::Path>& log_dirs) {
+    std::map<TopicPartition, io::Path> sources;
+    for (const BackedUpFile& file : files_) {
+      const std::optional<TopicPartition> partition = topic_partition_of(file);
+      if (file.path == storage::kLogStartCheckpoint) TRY(copy_and_check(*file.entry, {}));
+      if (!partition || !partitions.contains(*partition)) continue;
+      sources.emplace(*partition, io::join(source(file.log_dir), file.directory));
+    }
+    const auto copy = [&](const TopicPartition& partition, const io::Path& to) -> Result<void> {
+      const std::string directory = partition.to_string();
+      for (const BackedUpFile& file : files_) {
+        if (io::parent_of(file.path) != directory || is_repair_state(file)) continue;
+        if (session_.interrupted) return Error{Errc::closed, "interrupted"};
+        TRY(copy_and_check(*file.entry, io::join(to, io::file_name(file.path))));
+        ++copied_files_;
+        copied_bytes_ += file.entry->size;
+      }
+      return fs_.sync_directory(to);
+    };
+    return restore_into_member(fs_, member, log_dirs, sources, copy);
+  }
+
+  void warn_of_replicas(const Membership& membership, const std::set<TopicPartition>& partitions) {
+    const std::vector<TopicPartition> list(partitions.begin(), partitions.end());
+    for (const std::string& warning : describe_copy_of_replicas(membership, list)) warn(warning);
+    for (const BackedUpFile& file : files_) {
+      const std::optional<TopicPartition> partition = topic_partition_of(file);
+      if (io::file_name(file.path) != storage::kReplicaHealthFile || !partition || !partitions.contains(*partition)) {
+        continue;
+      }
+      if (const auto warning = describe_marked_replica(fs_, io::join(source(file.log_dir), file.directory))) {
+        warn(*warning);
+      }
+    }
   }
 
   Result<void> restore_partitions(const std::set<TopicPartition>& partitions, OwnRetention retention) {
@@ -141,7 +220,10 @@ class Restore {
 
     if (const std::optional<Origin> origin = find_origin()) {
       TRY(restore_with_metadata(partitions, topics, *origin, node_id, retention));
+      TRY(skip_ahead());
     } else {
+      TRY(mark_targets());
+      TRY(copy_clean_shutdowns_without_epoch());
       TRY(copy_partitions(partitions, nullptr));
       for (const std::string& topic : topics) warn(describe_unknown_origin(topic));
     }
@@ -190,6 +272,53 @@ class Restore {
 
   Result<void> create_targets() {
     for (std::size_t i = 0; i < targets_.size(); ++i) TRY(create_directory_like(fs_, source(i), targets_[i]));
+    return {};
+  }
+
+  Result<void> mark_targets() {
+    for (std::size_t i = 0; i < targets_.size(); ++i) {
+      if (targets_.size() > 1 && is_separate_metadata_dir(fs_, source(i))) continue;
+      TRY(storage::mark_as_restored(fs_, targets_[i]));
+    }
+    return {};
+  }
+
+  // With its epoch, the controller would count on the broker to have every committed record (KIP-966).
+  Result<void> copy_clean_shutdowns_without_epoch() {
+    for (const BackedUpFile& file : files_) {
+      if (file.path == storage::kCleanShutdown) TRY(storage::write_clean_shutdown(fs_, targets_[file.log_dir], {}));
+    }
+    for (std::size_t i = 0; i < targets_.size(); ++i) TRY(copy_file_modes(fs_, source(i), targets_[i]));
+    return {};
+  }
+
+  // A running broker's checkpoints may have been copied later than its logs, and would show a loss that never happened.
+  // Those of a stopped broker are evidence, so they stay.
+  Result<void> lower_checkpoints() {
+    if (!manifest_.running.value_or(!manifest_.clean)) return {};
+    std::map<TopicPartition, Offset> log_ends;
+    for (const BackedUpFile& file : files_) {
+      const std::optional<TopicPartition> partition = topic_partition_of(file);
+      if (!partition || io::parent_of(file.path) != file.directory || !file.entry->offsets) continue;
+      Offset& end = log_ends.try_emplace(*partition, Offset{0}).first->second;
+      end = std::max(end, file.entry->offsets->next_offset);
+    }
+    for (const io::Path& target : targets_) {
+      for (const char* name :
+           {storage::kRecoveryPointCheckpoint, storage::kReplicationCheckpoint, storage::kCleanerCheckpoint}) {
+        const io::Path path = io::join(target, name);
+        // A start treats a corrupt checkpoint as an empty one.
+        const Result<storage::OffsetsByPartition> saved = storage::read_offset_checkpoint(fs_, path);
+        if (!saved) continue;
+        storage::OffsetsByPartition lowered = *saved;
+        for (auto& [partition, offset] : lowered) {
+          if (log_ends.contains(partition)) offset = std::min(offset, log_ends.at(partition));
+        }
+        if (lowered == *saved) continue;
+        TRY(storage::write_offset_checkpoint(fs_, path, lowered));
+        TRY(set_mode(path, mode_for_copy(fs_, io::join(target, storage::kMetaProperties), CopyUse::broker)));
+      }
+    }
     return {};
   }
 
@@ -300,7 +429,7 @@ class Restore {
   Result<void> copy_partitions(const std::set<TopicPartition>& partitions, const broker::metadata::Image* origin) {
     const auto is_wanted = [&](const BackedUpFile& file) {
       const std::optional<TopicPartition> partition = topic_partition_of(file);
-      return partition && partitions.contains(*partition);
+      return partition && partitions.contains(*partition) && !is_repair_state(file);
     };
     TRY(copy_files(is_wanted));
     std::map<TopicPartition, io::Path> copies;
@@ -312,7 +441,8 @@ class Restore {
     }
     TRY(write_missing_topic_ids(fs_, copies, origin, session_.random));
     for (const auto& [partition, copy] : copies) TRY(copy_file_modes(fs_, originals.at(partition), copy));
-    return restore_checkpoints();
+    TRY(restore_checkpoints());
+    return lower_checkpoints();
   }
 
   // Keeps the entries of the restored partitions. Without its log start offset, a log would serve deleted records
@@ -345,62 +475,197 @@ class Restore {
   cli::Session& session_;
   io::FileSystem& fs_;
   const io::Path backup_;
+  const BackupManifest& manifest_;
   const std::vector<BackedUpFile> files_;
   const std::vector<io::Path> targets_;
   std::int64_t copied_files_ = 0;
   ByteCount copied_bytes_{0};
 };
 
+void print_restore_note(cli::Session& session, std::string_view text) {
+  session.err.print("cordwood restore: {}\n", text);
+}
+
+// `owner` ends the line.
+void print_restored(const cli::Options& options, cli::Session& session, std::int64_t files, ByteCount bytes,
+                    std::string_view owner) {
+  const std::string& target = options.words()[1];
+  if (!options.has("json")) {
+    session.out.print("Restored {} ({}) to {}{}\n", counted(files, "file"), human_size(bytes), target, owner);
+    return;
+  }
+  std::string out;
+  JsonLine line(out);
+  line.text("restored", target).number("files", files).number("bytes", bytes.value);
+  line.end();
+  session.out.write(out);
+}
+
+Result<void> require_directory_count(std::size_t in_backup, std::size_t given) {
+  if (in_backup == given) return {};
+  return Error{Errc::invalid, fmt::format("the number of log directories is {} in the backup but {} on the command "
+                                          "line. Give the same number, separated by commas",
+                                          in_backup, given)};
+}
+
+Result<std::set<TopicPartition>> partitions_to_restore(const cli::Options& options, const Restore& restore) {
+  std::set<TopicPartition> partitions =
+      TRY(restore.choose_partitions({options.words().begin() + 2, options.words().end()}));
+  if (!options.has("with-groups")) return partitions;
+  for (const TopicPartition& partition : restore.all_partitions()) {
+    // Share groups keep their progress in a topic of its own, and cannot fetch without it.
+    if (partition.topic == broker::metadata::kConsumerOffsets ||
+        partition.topic == broker::metadata::kShareGroupState) {
+      partitions.insert(partition);
+    }
+  }
+  return partitions;
+}
+
+Result<void> restore_node(cli::Session& session, Restore& restore, const std::vector<io::Path>& targets) {
+  const Membership membership = restore.membership_of_backup();
+  TRY(restore.restore_everything(membership.role));
+  switch (membership.role) {
+    case NodeRole::single_node:
+      // Cordwood does not change a directory with features that it lacks.
+      if (!require_safe_change(session, "restore", targets, std::nullopt)) break;
+      return restore.skip_ahead();
+    case NodeRole::member:
+      print_restore_note(session,
+                         fmt::format("broker {} belongs to a cluster, so its replicas are marked as restored. At its "
+                                     "next start it catches up with the other replicas, and it leads only if none of "
+                                     "them has a better log. If you restore every node, restart all clients",
+                                     membership.node_id));
+      return {};
+    case NodeRole::controller:
+      print_restore_note(session,
+                         fmt::format("node {} is a controller of other brokers, which do not start under a controller "
+                                     "that is older than they are. Restore them too, from the same time, and restart "
+                                     "all clients",
+                                     membership.node_id));
+      return {};
+    case NodeRole::unknown:
+      break;
+  }
+  print_restore_note(session,
+                     "the backup has no metadata log that Cordwood can change, so leader epochs and producer "
+                     "ids will be used again. Restart all clients");
+  return {};
+}
+
+Result<int> restore_cluster(const cli::Options& options, cli::Session& session, const ClusterManifest& cluster,
+                            const std::vector<io::Path>& roots) {
+  io::FileSystem& fs = session.files;
+  const io::Path& backup = options.words()[0];
+  if (options.words().size() > 2) {
+    return Error{Errc::invalid, fmt::format("{} is the backup of a cluster. To restore topics, pass the folder of a "
+                                            "broker, such as {}",
+                                            backup, io::join(backup, cluster.nodes.front().name))};
+  }
+  TRY(require_directory_count(cluster.roots, roots.size()));
+  for (const io::Path& root : roots) TRY(expect_nothing_at(fs, root));
+  std::vector<io::Path> made;
+  std::vector<std::vector<io::Path>> were_running;
+  std::int64_t files = 0;
+  ByteCount bytes{0};
+  // The controller comes last, so an interrupted restore leaves a directory that no cluster starts on.
+  const auto restore_all = [&]() -> Result<void> {
+    for (const io::Path& root : roots) {
+      if (!TRY(fs.exists(root))) TRY(create_directory_like(fs, backup, root));
+    }
+    for (const ClusterNode& node : cluster.nodes) {
+      const bool is_controller = node.name == kControllerNode;
+      const std::vector<io::Path> targets = node.directories_in(roots);
+      const BackupManifest manifest = TRY(read_manifest(fs, io::join(backup, node.name)));
+      TRY(require_directory_count(static_cast<std::size_t>(manifest.log_dirs), targets.size()));
+      made.insert(made.end(), targets.begin(), targets.end());
+      Restore restore(session, io::join(backup, node.name), manifest, targets);
+      TRY(restore.restore_everything(is_controller ? NodeRole::controller : NodeRole::member));
+      if (is_controller) TRY(restore.skip_ahead());
+      if (!is_controller && manifest.running.value_or(false)) were_running.push_back(targets);
+      files += restore.copied_files();
+      bytes += restore.copied_bytes();
+    }
+    const auto image = TRY(read_origin_metadata(fs, made.back()));
+    std::map<TopicPartition, std::size_t> created;
+    for (const std::vector<io::Path>& log_dirs : were_running) {
+      if (!image) break;
+      for (const TopicPartition& partition : TRY(create_late_replicas(fs, *image, log_dirs))) ++created[partition];
+    }
+    for (const auto& [partition, count] : created) {
+      if (count < image->partition(partition)->replicas.size()) continue;
+      print_restore_note(session, fmt::format("no broker had {} when it was copied, so the partition starts empty",
+                                              partition.to_string()));
+    }
+    for (const io::Path& root : roots) TRY(fs.sync_directory(root));
+    return {};
+  };
+  if (const Result<void> restored = restore_all(); !restored) return undo(fs, made, restored.error());
+  print_restored(options, session, files, bytes,
+                 fmt::format(", for a cluster of {}", counted(std::ssize(cluster.nodes) - 1, "broker")));
+  print_restore_note(session,
+                     "at the next start the replicas of each partition compare their logs and keep the best "
+                     "one. Leader epochs and producer ids have skipped ahead");
+  return 0;
+}
+
+Result<int> restore_topics_into_member(const cli::Options& options, cli::Session& session,
+                                       const BackupManifest& manifest, const Membership& member,
+                                       const std::vector<io::Path>& log_dirs) {
+  if (options.has("keep-all")) {
+    return Error{Errc::invalid, "--keep-all cannot be used on a cluster member, whose controller has the settings"};
+  }
+  // The files go to the directories that the member's metadata names.
+  Restore restore(session, options.words()[0], manifest,
+                  std::vector<io::Path>(static_cast<std::size_t>(manifest.log_dirs)));
+  const std::set<TopicPartition> partitions = TRY(partitions_to_restore(options, restore));
+  TRY(restore.require_complete(partitions));
+  const ReplicaCopies copies = TRY(restore.restore_replicas(partitions, member, log_dirs));
+  for (const std::string& skipped : copies.skipped) print_restore_note(session, skipped);
+  if (copies.restored.empty()) return Error{Errc::invalid, "no partition was restored"};
+  print_restored(options, session, restore.copied_files(), restore.copied_bytes(),
+                 fmt::format(", for a broker with node.id={}", member.node_id));
+  print_restore_note(session, fmt::format("marked {} as short. At its next start the broker catches up with the other "
+                                          "replicas, and it leads only if none of them has a better log",
+                                          counted(std::ssize(copies.restored), "replica")));
+  return 0;
+}
+
 Result<int> restore_backup(const cli::Options& options, cli::Session& session) {
   const std::vector<std::string>& words = options.words();
   if (words.size() < 2)
     return Error{Errc::invalid, "expected two arguments: the backup directory and the directory to restore into"};
-  const std::vector<std::string> topics(words.begin() + 2, words.end());
-  if (topics.empty() && options.has("keep-all")) {
+  const bool is_whole = words.size() == 2;
+  if (is_whole && options.has("keep-all")) {
     return Error{
         Errc::invalid,
         "--keep-all requires topic names, because a full restore does not change settings. Use '*' for all topics."};
   }
-  const BackupManifest manifest = TRY(read_manifest(session.files, words[0]));
   const std::vector<io::Path> targets = named_paths(session.files, words[1]);
-  if (targets.size() != static_cast<std::size_t>(manifest.log_dirs)) {
-    return Error{Errc::invalid, fmt::format("the number of log directories is {} in the backup but {} on the command "
-                                            "line. Give the same number, separated by commas",
-                                            manifest.log_dirs, targets.size())};
+  if (const std::optional<ClusterManifest> cluster = TRY(read_cluster_manifest(session.files, words[0]))) {
+    return restore_cluster(options, session, *cluster, targets);
   }
+  const BackupManifest manifest = TRY(read_manifest(session.files, words[0]));
+  if (const Membership owner = Membership::of(session.files, targets); !is_whole && owner.is_member()) {
+    return restore_topics_into_member(options, session, manifest, owner, targets);
+  }
+  TRY(require_directory_count(static_cast<std::size_t>(manifest.log_dirs), targets.size()));
   Restore restore(session, words[0], manifest, targets);
-  std::set<TopicPartition> partitions = TRY(restore.choose_partitions(topics));
-  if (options.has("with-groups")) {
-    for (const TopicPartition& partition : restore.all_partitions()) {
-      // Share groups keep their progress in a topic of its own, and cannot fetch without it.
-      if (partition.topic == broker::metadata::kConsumerOffsets ||
-          partition.topic == broker::metadata::kShareGroupState) {
-        partitions.insert(partition);
-      }
-    }
-  }
+  const std::set<TopicPartition> partitions = TRY(partitions_to_restore(options, restore));
   for (const io::Path& target : targets) TRY(expect_nothing_at(session.files, target));
-  if (!topics.empty()) TRY(restore.require_complete(partitions));
+  if (!is_whole) {
+    TRY(restore.require_complete(partitions));
+    restore.warn_of_replicas(restore.membership_of_backup(), partitions);
+  }
 
   const OwnRetention retention = options.has("keep-all") ? OwnRetention::drop : OwnRetention::carry_over;
   const Result<void> restored =
-      topics.empty() ? restore.restore_everything() : restore.restore_partitions(partitions, retention);
+      is_whole ? restore_node(session, restore, targets) : restore.restore_partitions(partitions, retention);
   if (!restored) return restore.remove_partial_copy(restored.error());
 
-  if (options.has("json")) {
-    std::string out;
-    JsonLine line(out);
-    line.text("restored", words[1])
-        .number("files", restore.copied_files())
-        .number("bytes", restore.copied_bytes().value);
-    line.end();
-    session.out.write(out);
-    return 0;
-  }
   const auto meta = storage::read_meta_properties(session.files, targets.front());
-  session.out.print("Restored {} ({}) to {}{}\n", counted(restore.copied_files(), "file"),
-                    human_size(restore.copied_bytes()), words[1],
-                    meta && *meta ? fmt::format(", for a broker with node.id={}", (*meta)->node_id) : std::string());
+  print_restored(options, session, restore.copied_files(), restore.copied_bytes(),
+                 meta && *meta ? fmt::format(", for a broker with node.id={}", (*meta)->node_id) : std::string());
   return 0;
 }
 
@@ -414,7 +679,10 @@ extern const cli::Command restore_command{
     .name = "restore",
     .summary = "restore a whole backup or selected topics",
     .details =
-        "Every file is checked against the manifest while it is copied, and keeps its permissions.\n"
+        "Every file is checked against the manifest while it is copied, and keeps its permissions. Leader epochs and "
+        "producer ids skip ahead, so that running clients notice the restore. The replicas of a cluster member are "
+        "marked instead, so that they catch up before they lead. The backup of a whole 'cordwood --brokers N' "
+        "directory brings back every node.\n"
         "If you name topics, they keep their ids. If the backup has a metadata log, they also keep their partition "
         "count and their own settings. The broker's defaults never delete their records: a topic without its own "
         "values gets retention.ms=-1, retention.bytes=-1 and cleanup.policy=delete.",

@@ -43,8 +43,9 @@ Result<broker::groups::ReplayedGroups> replay_offsets_partition(io::FileSystem& 
 std::string describe_stale_topic(const std::string& topic, const StaleTopic& stale) {
   const std::vector<std::string> groups(stale.groups.begin(), stale.groups.end());
   const std::string text = fmt::format(
-      "{0} was not restored, but has committed offsets of {1}: {2}. `kafka-consumer-groups --describe` fails for such "
-      "a group until the topic exists. Import the topic to use the offsets. To delete them, create {0} with {3} and "
+      "{0} was not restored, but has committed offsets of {1}: {2}. Import the topic to use them. Offsets that "
+      "were stored without a topic id also apply to a new topic of this name, and `kafka-consumer-groups --describe` "
+      "fails for their group until it exists. To delete the offsets, create {0} with {3} and "
       "run `kafka-consumer-groups --delete-offsets --group GROUP --topic {0}`, or delete the whole group.",
       topic, counted(std::ssize(groups), "group"), broker::preflight::list_of(groups),
       counted(stale.partition_count, "partition"));

@@ -1,28 +1,30 @@
-// explain WHAT DIR [TOPIC[:PARTITION]…]: why segments stay or go, why a log is compacted or not, how an offset or a time is looked up, what a
-// start would do.
+// explain WHAT DIR [TOPIC[:PARTITION]…]: why segments stay or go, why a log is compacted or not, how an offset or a
+// time is looked up, what a start would do.
 //
-// The broker's own code decides, on the directory as it lies with all changes kept in memory (io/overlay_file_system.h); what
-// is printed are its verdicts.
+// The broker's own code decides, on the directory as it lies with all changes kept in memory
+// (io/overlay_file_system.h); what is printed are its verdicts.
 #include <algorithm>
 #include <array>
 
 #include "broker/broker.h"
 #include "command/command.h"
 #include "command/help.h"
-#include "io/overlay_file_system.h"
 #include "datadir/broker_directories.h"
 #include "datadir/data_directory.h"
-#include "offline/opened_logs.h"
 #include "datadir/rendering.h"
+#include "io/overlay_file_system.h"
 #include "offline/check/retention_summary.h"
 #include "offline/check/start_forecast.h"
 #include "offline/check/trial_start.h"
+#include "offline/opened_logs.h"
+#include "offline/replica/membership.h"
+#include "offline/replica/replica_faults.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/directory_files.h"
 #include "storage/index/lookup_trace.h"
+#include "storage/log/retention.h"
 #include "storage/log/retention_preview.h"
 #include "storage/recovery/recovery_verdict.h"
-#include "storage/log/retention.h"
 
 namespace cordwood::offline {
 namespace {
@@ -31,20 +33,31 @@ using cli::Options;
 using cli::Session;
 
 constexpr cli::OptionSpec kExplainOptions[] = {
-    {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings", .letter = 'c'},
-    {.name = "at", .argument = "TIME", .help = "evaluate at this time instead of now, such as 2026-01-31T23:59:59Z "
-                                               "or milliseconds since 1970"},
+    {.name = "config",
+     .argument = "FILE",
+     .help = "the broker's server.properties, for its default topic settings",
+     .letter = 'c'},
+    {.name = "at",
+     .argument = "TIME",
+     .help = "evaluate at this time instead of now, such as 2026-01-31T23:59:59Z "
+             "or milliseconds since 1970"},
     {.name = "offset", .argument = "OFFSET", .help = "with lookup: offset to look up"},
-    {.name = "timestamp", .argument = "TIME", .help = "with lookup: find the first record at or after this time, written as for --at"},
+    {.name = "timestamp",
+     .argument = "TIME",
+     .help = "with lookup: find the first record at or after this time, written as for --at"},
     {.name = "json", .help = "print one JSON object per line"},
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kExplainPositionals[] = {
     {.name = "WHAT", .help = "retention, compaction, lookup or start"},
     {.name = "DIR", .help = "log directory, or a comma-separated list of them"},
-    {.name = "TOPIC", .help = "topic name, prefix followed by *, or TOPIC:PARTITION (default: all topics)", .required = false, .repeatable = true},
+    {.name = "TOPIC",
+     .help = "topic name, prefix followed by *, or TOPIC:PARTITION (default: all topics)",
+     .required = false,
+     .repeatable = true},
 };
-constexpr cli::Grammar kExplainGrammar{.habit = cli::Habit::own, .options = kExplainOptions, .positionals = kExplainPositionals};
+constexpr cli::Grammar kExplainGrammar{
+    .habit = cli::Habit::own, .options = kExplainOptions, .positionals = kExplainPositionals};
 
 // Tells the time that was asked for; what waits and measures goes on as it does.
 class ExplainClock final : public Clock {
@@ -90,9 +103,12 @@ Result<void> explain_retention_of(const Explaining& e, const storage::PartitionL
   for (const storage::RetentionVerdict& verdict : verdicts) {
     std::string out;
     JsonLine line = explain_line(out, "retention", log.partition());
-    line.number("base_offset", verdict.segment.base_offset.value).number("next_offset", verdict.segment.next_offset.value);
+    line.number("base_offset", verdict.segment.base_offset.value)
+        .number("next_offset", verdict.segment.next_offset.value);
     line.number("size_bytes", verdict.segment.size.value).boolean("active", verdict.segment.active);
-    line.boolean("goes", verdict.goes).text("rule", storage::to_string(verdict.rule)).text("hold", storage::to_string(verdict.hold));
+    line.boolean("goes", verdict.goes)
+        .text("rule", storage::to_string(verdict.rule))
+        .text("hold", storage::to_string(verdict.hold));
     line.number("retention_ms", verdict.limits.retention_ms.value);
     line.text("retention_ms_source", storage::to_string(verdict.limits.retention_ms_source));
     line.number("retention_bytes", verdict.limits.retention_bytes.value);
@@ -111,10 +127,12 @@ Result<void> explain_retention_of(const Explaining& e, const storage::PartitionL
 const char* cleaning_standing(const storage::CleaningVerdict& verdict, Offset base, bool active) {
   if (base < verdict.first_dirty) return "clean";
   if (base < verdict.first_uncleanable) return verdict.is_due() ? "dirty, due for compaction" : "dirty";
-  return active ? "active, so it is not compacted until it rolls" : "not compactable yet, because of min.compaction.lag.ms or an open transaction in or before it";
+  return active ? "active, so it is not compacted until it rolls"
+                : "not compactable yet, because of min.compaction.lag.ms or an open transaction in or before it";
 }
 
-Result<void> explain_compaction_of(const Explaining& e, const storage::PartitionLog& log, const PartitionOnDisk& on_disk) {
+Result<void> explain_compaction_of(const Explaining& e, const storage::PartitionLog& log,
+                                   const PartitionOnDisk& on_disk) {
   const storage::CleanableFacts facts = TRY(log.cleanable_facts(on_disk.cleaned_to));
   const storage::CleaningVerdict verdict = storage::judge(facts, log.config(), e.now);
   const std::vector<storage::SegmentInfo> segments = log.segments();
@@ -135,7 +153,8 @@ Result<void> explain_compaction_of(const Explaining& e, const storage::Partition
   print_heading(e, log);
   e.session.out.print("  {}\n", storage::explain(verdict));
   if (verdict.decision == storage::CleaningDecision::not_compacted) return {};
-  e.session.out.print("  cleaner-offset-checkpoint: {}\n", on_disk.cleaned_to ? fmt::format("{}", *on_disk.cleaned_to) : "none");
+  e.session.out.print("  cleaner-offset-checkpoint: {}\n",
+                      on_disk.cleaned_to ? fmt::format("{}", *on_disk.cleaned_to) : "none");
   for (const storage::SegmentInfo& segment : segments) {
     e.session.out.print("  segment {}: {} bytes, {}\n", segment.base_offset, segment.size,
                         cleaning_standing(verdict, segment.base_offset, segment.active));
@@ -168,12 +187,14 @@ void explain_start_of(const Explaining& e, const storage::PartitionLog& log, con
   }
   const bool clean = e.data.log_dirs[on_disk.log_dir].clean;
   const std::string how = report.segments_recovered > 0
-                              ? fmt::format("{} checked, starting at the recovery point", counted(report.segments_recovered, "segment would be", "segments would be"))
+                              ? fmt::format("{} checked, starting at the recovery point",
+                                            counted(report.segments_recovered, "segment would be", "segments would be"))
                           : clean ? std::string("no recovery is needed after a clean shutdown")
                                   : std::string("there is no data to check after the recovery point");
   e.session.out.print("{}: log start {}, log end {}; {}\n", log.partition().to_string(), log.log_start_offset(),
                       log.log_end_offset(), how);
-  for (const storage::RecoveryVerdict& verdict : report.verdicts) e.session.out.print("  {}\n", storage::describe(verdict));
+  for (const storage::RecoveryVerdict& verdict : report.verdicts)
+    e.session.out.print("  {}\n", storage::describe(verdict));
   for (const std::string& file : report.rebuilt_files) e.session.out.print("  {} would be rebuilt\n", file);
   for (const std::string& file : report.removed_files) e.session.out.print("  {} would be deleted\n", file);
 }
@@ -184,12 +205,14 @@ struct LookupTarget {
   std::optional<TimestampMs> timestamp;
 };
 
-void print_trace(const Explaining& e, const storage::PartitionLog& log, const storage::LookupTrace& trace, const std::string& says) {
+void print_trace(const Explaining& e, const storage::PartitionLog& log, const storage::LookupTrace& trace,
+                 const std::string& says) {
   print_heading(e, log);
   for (const storage::LookupStep& step : trace.steps()) {
     if (step.kind == storage::LookupStepKind::answer) continue;
-    e.session.out.print("  {}{}\n", storage::describe(step),
-                        step.reads > 0 ? fmt::format(" ({} bytes in {})", step.bytes, counted(step.reads, "read")) : std::string());
+    e.session.out.print(
+        "  {}{}\n", storage::describe(step),
+        step.reads > 0 ? fmt::format(" ({} bytes in {})", step.bytes, counted(step.reads, "read")) : std::string());
   }
   e.session.out.print("  result: {}\n", says);
 }
@@ -221,8 +244,9 @@ Result<void> explain_lookup_of(const Explaining& e, const storage::PartitionLog&
   std::optional<storage::FoundRecord> record;
   if (target.timestamp) {
     record = TRY(log.find_by_timestamp(*target.timestamp, &trace));
-    says = record ? fmt::format("offset {}, with timestamp {}", record->offset, storage::describe_time(record->timestamp))
-                  : fmt::format("no record has a timestamp of {} or later", storage::describe_time(*target.timestamp));
+    says = record
+               ? fmt::format("offset {}, with timestamp {}", record->offset, storage::describe_time(record->timestamp))
+               : fmt::format("no record has a timestamp of {} or later", storage::describe_time(*target.timestamp));
   } else {
     storage::ReadOptions read;
     read.from = *target.offset;
@@ -239,7 +263,8 @@ Result<void> explain_lookup_of(const Explaining& e, const storage::PartitionLog&
       says = fmt::format("a batch of {} bytes at position {}", answer->range.size, answer->range.position);
       if (batch) says += fmt::format(", offsets {} to {}", batch->base_offset, batch->last_offset());
     } else {
-      says = fmt::format("no records, because consumers only see offsets below the high watermark {}", answer->high_watermark);
+      says = fmt::format("no records, because consumers only see offsets below the high watermark {}",
+                         answer->high_watermark);
     }
   }
   if (!e.json) {
@@ -273,9 +298,10 @@ void explain_outcome(const Explaining& e, const broker::preflight::Findings& fin
   } else if (!e.data.has_metadata && std::ranges::any_of(e.data.partitions, is_of_topic)) {
     text = "no metadata log was found, so the broker would adopt the topics and partitions from their directories";
   } else if (trial.is_cluster_member()) {
-    text = fmt::format("the broker would join cluster {} as node {} if its controller accepts it; this explanation uses "
-                       "the copy of the metadata in {}",
-                       trial.cluster_id(), trial.node_id(), e.data.metadata_dir);
+    text = fmt::format(
+        "the broker would join cluster {} as node {} if its controller accepts it; this explanation uses "
+        "the copy of the metadata in {}",
+        trial.cluster_id(), trial.node_id(), e.data.metadata_dir);
   } else {
     text = fmt::format("the broker would start as node {} of cluster {}, with its metadata in {}", trial.node_id(),
                        trial.cluster_id(),
@@ -315,8 +341,10 @@ Result<void> explain_start(const Explaining& e, const std::optional<std::string>
     const auto log = trial.logs()->find(partition->partition);
     const bool is_stray = log == nullptr || (partition->topic_id && log->topic_id() != partition->topic_id);
     if (is_stray) {
-      e.session.out.print("{}: not in the cluster's metadata, so the broker would rename it to a stray directory and "
-                          "not serve it\n", partition->partition.to_string());
+      e.session.out.print(
+          "{}: not in the cluster's metadata, so the broker would rename it to a stray directory and "
+          "not serve it\n",
+          partition->partition.to_string());
     } else {
       explain_start_of(e, *log, *partition);
     }
@@ -330,8 +358,8 @@ Result<void> explain_start(const Explaining& e, const std::optional<std::string>
   return {};
 }
 
-// Logs are logs, whatever broker wrote them, and whether all of its directory is there: what is missing of it to be opened is made up, in
-// memory.
+// Logs are logs, whatever broker wrote them, and whether all of its directory is there: what is missing of it to be
+// opened is made up, in memory.
 Result<void> make_openable(io::OverlayFileSystem& overlay, DataDirectory& data, TimestampMs now) {
   storage::MetaProperties made_up{"unknown", data.config.node_id, {}};
   for (const LogDirOnDisk& log_dir : data.log_dirs) {
@@ -349,16 +377,18 @@ Result<void> make_openable(io::OverlayFileSystem& overlay, DataDirectory& data, 
 
 // `command` is the one whose dry run gives a running broker's own decision.
 std::string settings_advice(std::string_view command) {
-  return fmt::format("Pass its server.properties with --config. KAFKA_* variables and --override are not read, so write "
-                     "those settings into the file. For a running broker's own answer, open the partition in its "
-                     "inspector, or run `cordwood {} --inspector http://HOST:PORT --dry-run`",
-                     command);
+  return fmt::format(
+      "Pass its server.properties with --config. KAFKA_* variables and --override are not read, so write "
+      "those settings into the file. For a running broker's own answer, open the partition in its "
+      "inspector, or run `cordwood {} --inspector http://HOST:PORT --dry-run`",
+      command);
 }
 
 Result<int> explain_directory(const Options& options, Session& outer) {
   const std::string& what = options.words().front();
   if (what != "retention" && what != "compaction" && what != "lookup" && what != "start") {
-    return Error{Errc::invalid, fmt::format("cannot explain '{}'. Choose retention, compaction, lookup or start", what)};
+    return Error{Errc::invalid,
+                 fmt::format("cannot explain '{}'. Choose retention, compaction, lookup or start", what)};
   }
   if (options.words().size() < 2) return Error{Errc::invalid, "no directory was given"};
   const auto config = options.value("config");
@@ -378,24 +408,37 @@ Result<int> explain_directory(const Options& options, Session& outer) {
   if (*at) told = TRY(parse_time(**at, outer.clock.now()));
   const ExplainClock clock(outer.clock, told);
   io::OverlayFileSystem overlay(outer.files, clock);
-  Session session{clock,          outer.random, overlay,           outer.in,      outer.out,
-                  outer.err,      outer.variable, outer.interrupted, outer.version, outer.commands};
+  Session session{clock,     outer.random,   overlay,           outer.in,      outer.out,
+                  outer.err, outer.variable, outer.interrupted, outer.version, outer.commands};
 
   DataDirectory data = TRY(open_data_directory(overlay, options.words()[1], *config));
   const std::vector<std::string> choices(options.words().begin() + 2, options.words().end());
   const auto partitions = TRY(choose(data, choices));
   for (const std::string& warning : data.warnings) session.err.print("cordwood explain: {}\n", warning);
   if (!data.has_metadata && what != "start") {
-    session.err.print("cordwood explain: no metadata log was found, so topic overrides are unknown and the broker's "
-                      "settings are assumed\n");
+    session.err.print(
+        "cordwood explain: no metadata log was found, so topic overrides are unknown and the broker's "
+        "settings are assumed\n");
   }
   if (what == "retention" && !*config && !options.has("json")) {
-    session.err.print("cordwood explain: settings marked (default) may differ on the broker. {}\n", settings_advice("retain"));
+    session.err.print("cordwood explain: settings marked (default) may differ on the broker. {}\n",
+                      settings_advice("retain"));
   }
   if (what == "compaction" && !*config && !options.has("json")) {
     session.err.print("cordwood explain: default settings may differ on the broker. {}\n", settings_advice("compact"));
   }
-  if (data.in_use()) session.err.print("cordwood explain: a broker is using the directory, so the result may already be out of date\n");
+  if (data.in_use())
+    session.err.print("cordwood explain: a broker is using the directory, so the result may already be out of date\n");
+  if (const Membership membership = Membership::of(session.files, data.paths(), data.config); membership.is_member()) {
+    session.err.print(
+        "cordwood explain: the directory belongs to broker {} of a cluster, so its topic settings may be out of "
+        "date. The broker copies corrupt or missing records from the other replicas\n",
+        membership.node_id);
+    for (const PartitionOnDisk* partition : partitions) {
+      const auto warning = describe_marked_replica(session.files, partition->directory);
+      if (warning) session.err.print("cordwood explain: {}\n", *warning);
+    }
+  }
   const Explaining explaining{session, data, clock.now(), options.has("json")};
   if (what == "start") {
     TRY(explain_start(explaining, *config, partitions));
@@ -430,12 +473,13 @@ int run_explain(const cli::Command& self, const cli::Words& words, Session& sess
 extern const cli::Command explain_command{
     .name = "explain",
     .summary = "explain retention, compaction, an offset lookup or the next broker start",
-    .details = "This command runs the broker's own code on the directory and changes nothing on disk.\n"
-               "'explain retention' shows why each segment is deleted or kept, with the setting that decides it and "
-               "where that setting comes from.\n"
-               "'explain compaction' shows whether each log is due for compaction, and why.\n"
-               "'explain lookup' shows how an offset or a timestamp is found in the indexes and segments.\n"
-               "'explain start' shows what the next start would recover, truncate or reject.",
+    .details =
+        "This command runs the broker's own code on the directory and changes nothing on disk.\n"
+        "'explain retention' shows why each segment is deleted or kept, with the setting that decides it and "
+        "where that setting comes from.\n"
+        "'explain compaction' shows whether each log is due for compaction, and why.\n"
+        "'explain lookup' shows how an offset or a timestamp is found in the indexes and segments.\n"
+        "'explain start' shows what the next start would recover, truncate or reject.",
     .grammar = &kExplainGrammar,
     .run = run_explain,
 };

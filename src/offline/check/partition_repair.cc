@@ -10,9 +10,9 @@
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/index/index_builder.h"
+#include "storage/index/txn_index_audit.h"
 #include "storage/recovery/log_loader.h"
 #include "storage/segment/segment_file_name.h"
-#include "storage/index/txn_index_audit.h"
 
 namespace cordwood::offline {
 namespace {
@@ -20,13 +20,16 @@ namespace {
 using storage::RecoveryFinding;
 using storage::segment_file_name;
 
-constexpr ByteCount kWholeFile{INT64_MAX};
 constexpr std::string_view kTemporary = ".tmp";
 constexpr std::string_view kHalfDone = "half-done";
 constexpr std::size_t kCopyPiece = 1 * MiB;
 
-bool is_log(std::string_view name) { return name.ends_with(storage::kLogSuffix); }
-bool is_txn_index(std::string_view name) { return name.ends_with(storage::kTxnIndexSuffix); }
+bool is_log(std::string_view name) {
+  return name.ends_with(storage::kLogSuffix);
+}
+bool is_txn_index(std::string_view name) {
+  return name.ends_with(storage::kTxnIndexSuffix);
+}
 
 Result<void> append_range(const io::File& from, FilePosition start, FilePosition end, io::File& to, FilePosition at) {
   ByteVector window(std::min<std::size_t>(kCopyPiece, static_cast<std::size_t>((end - start).value)));
@@ -42,7 +45,8 @@ Result<void> append_range(const io::File& from, FilePosition start, FilePosition
 }
 
 Result<void> write_segment(io::FileSystem& fs, const io::Path& directory, const storage::SalvagedSegment& segment) {
-  const io::Path path = io::join(directory, segment_file_name(segment.base, storage::kLogSuffix)) + std::string(kTemporary);
+  const io::Path path =
+      io::join(directory, segment_file_name(segment.base, storage::kLogSuffix)) + std::string(kTemporary);
   const auto target = TRY(fs.open(path, io::OpenMode::truncate));
   FilePosition at{0};
   for (const storage::SalvagedRun& run : segment.runs) {
@@ -51,7 +55,8 @@ Result<void> write_segment(io::FileSystem& fs, const io::Path& directory, const 
       at += run.end - run.start;
       continue;
     }
-    const auto source = TRY(fs.open(io::join(directory, segment_file_name(run.file, storage::kLogSuffix)), io::OpenMode::read));
+    const auto source =
+        TRY(fs.open(io::join(directory, segment_file_name(run.file, storage::kLogSuffix)), io::OpenMode::read));
     TRY(append_range(*source, run.start, run.end, *target, at));
     if (run.is_corrected) {
       std::array<std::byte, 8> base_offset;
@@ -90,7 +95,8 @@ class Repairer {
  private:
   bool is_made_anew(const std::string& name) const { return std::ranges::binary_search(plan_.made_anew, name); }
 
-  // The old segments and the one that takes their place may have the same name: what is there before has a folder of its own.
+  // The old segments and the one that takes their place may have the same name: what is there before has a folder of
+  // its own.
   Result<void> finish_cleaning() {
     if (settings_.quarantine) TRY(copy_to(io::join(*settings_.quarantine, kHalfDone), plan_.half_done));
     const std::vector<io::DirectoryEntry> entries = TRY(fs_.list(directory_));
@@ -127,7 +133,8 @@ class Repairer {
       if (segment.is_as_it_was) continue;
       const Result<void> written = write_segment(fs_, directory_, segment);
       if (written) continue;
-      for (const std::string& name : plan_.written()) (void)fs_.remove_file(io::join(directory_, name) + std::string(kTemporary));
+      for (const std::string& name : plan_.written())
+        (void)fs_.remove_file(io::join(directory_, name) + std::string(kTemporary));
       return written.error();
     }
     return {};
@@ -164,11 +171,12 @@ class Repairer {
     if (!TRY(fs_.exists(path))) return false;
     const ByteVector content = TRY(io::read_file(fs_, path));
     constexpr std::size_t kEntry = 8;  // of the offset index; more than half of one of the time index
-    return content.size() < kEntry || std::ranges::any_of(BytesView(content).last(kEntry), [](std::byte byte) { return byte != std::byte{0}; });
+    return content.size() < kEntry ||
+           std::ranges::any_of(BytesView(content).last(kEntry), [](std::byte byte) { return byte != std::byte{0}; });
   }
 
-  // Both index files of each segment that lacks one: a start would make them too, but take the producer snapshots behind it away, and
-  // those know more than the batches that are left.
+  // Both index files of each segment that lacks one: a start would make them too, but take the producer snapshots
+  // behind it away, and those know more than the batches that are left.
   Result<void> make_indexes() {
     for (const storage::SalvagedSegment& segment : plan_.salvage.segments) {
       const io::Path offsets = io::join(directory_, segment_file_name(segment.base, storage::kOffsetIndexSuffix));
@@ -176,12 +184,15 @@ class Repairer {
       const bool has_offsets = TRY(is_finished_index(offsets));
       const bool has_times = TRY(is_finished_index(times));
       if (has_offsets && has_times) continue;
-      const auto log = TRY(fs_.open(io::join(directory_, segment_file_name(segment.base, storage::kLogSuffix)), io::OpenMode::read));
+      const auto log =
+          TRY(fs_.open(io::join(directory_, segment_file_name(segment.base, storage::kLogSuffix)), io::OpenMode::read));
       const ByteCount size = TRY(log->size());
-      const storage::IndexBuilder builder = TRY(storage::build_indexes(*log, FilePosition{size.value}, segment.base, settings_.config.index_interval_bytes,
-                                                                       settings_.config.segment_index_bytes));
+      const storage::IndexBuilder builder =
+          TRY(storage::build_indexes(*log, FilePosition{size.value}, segment.base,
+                                     settings_.config.index_interval_bytes, settings_.config.segment_index_bytes));
       if (!has_offsets) TRY(io::write_file_atomically(fs_, offsets, builder.offset_index()));
-      if (!has_times) TRY(io::write_file_atomically(fs_, times, builder.time_index(storage::IndexBuilder::Closing::yes)));
+      if (!has_times)
+        TRY(io::write_file_atomically(fs_, times, builder.time_index(storage::IndexBuilder::Closing::yes)));
     }
     return {};
   }
@@ -206,23 +217,26 @@ class Repairer {
   Result<bool> is_end_known() {
     const std::vector<storage::SalvagedSegment>& segments = plan_.salvage.segments;
     if (segments.empty() || !segments.back().is_as_it_was) return false;
-    if (std::ranges::binary_search(plan_.made_anew, segment_file_name(segments.back().base, storage::kTxnIndexSuffix))) return false;
+    if (std::ranges::binary_search(plan_.made_anew, segment_file_name(segments.back().base, storage::kTxnIndexSuffix)))
+      return false;
 
     for (const io::DirectoryEntry& entry : TRY(fs_.list(directory_))) {
       const storage::SegmentFileName name = storage::parse_segment_file_name(entry.name);
-      if (name.kind == storage::SegmentFileKind::snapshot && name.state == storage::SegmentFileState::current) return true;
+      if (name.kind == storage::SegmentFileKind::snapshot && name.state == storage::SegmentFileState::current)
+        return true;
     }
     return false;
   }
 
-  // A start after a clean stop: producers are read from the newest good snapshot on. Where that is not enough, one after an unclean stop:
-  // it has the active segment to check, where nothing is cut any more.
+  // A start after a clean stop: producers are read from the newest good snapshot on. Where that is not enough, one
+  // after an unclean stop: it has the active segment to check, where nothing is cut any more.
   Result<Repaired> make_anew() {
     TRY(make_indexes());
     // A start looks for epochs only where the first batch has one, which those of old formats have not.
     if (std::ranges::binary_search(plan_.made_anew, std::string(storage::kLeaderEpochCheckpoint))) {
       std::vector<storage::EpochEntry> epochs = plan_.check.epochs;
-      std::erase_if(epochs, [&](const storage::EpochEntry& entry) { return entry.start_offset >= plan_.salvage.log_end; });
+      std::erase_if(epochs,
+                    [&](const storage::EpochEntry& entry) { return entry.start_offset >= plan_.salvage.log_end; });
       TRY(storage::write_epoch_checkpoint(fs_, io::join(directory_, storage::kLeaderEpochCheckpoint), epochs));
     }
     storage::OpenOptions options;
@@ -241,9 +255,11 @@ class Repairer {
     context.recovery_point = repaired.log_end;
     context.log_start = repaired.log_start;
     repaired.check = TRY(storage::check_partition(fs_, directory_, context));
-    const bool has_wrong_epochs = std::ranges::any_of(repaired.check.findings, [](const storage::CheckFinding& finding) {
-      return finding.weight == storage::CheckFinding::Weight::damage && finding.file == storage::kLeaderEpochCheckpoint;
-    });
+    const bool has_wrong_epochs =
+        std::ranges::any_of(repaired.check.findings, [](const storage::CheckFinding& finding) {
+          return finding.weight == storage::CheckFinding::Weight::damage &&
+                 finding.file == storage::kLeaderEpochCheckpoint;
+        });
     if (!has_wrong_epochs && repaired.check.right_txn_indexes.empty()) return repaired;
     if (has_wrong_epochs) {
       // Batches that lay in another segment's file tell of epochs that the first check did not see.
@@ -333,7 +349,8 @@ Result<PartitionRepair> plan_repair(io::FileSystem& fs, const io::Path& director
   // They know of records that are not there any more.
   for (const std::string& name : there) {
     const storage::SegmentFileName parsed = storage::parse_segment_file_name(name);
-    const bool is_snapshot = parsed.kind == storage::SegmentFileKind::snapshot && parsed.state == storage::SegmentFileState::current;
+    const bool is_snapshot =
+        parsed.kind == storage::SegmentFileKind::snapshot && parsed.state == storage::SegmentFileState::current;
     if (is_snapshot && parsed.offset && *parsed.offset > plan.salvage.log_end) set_aside(name);
   }
   plan.set_aside.assign(aside.begin(), aside.end());
@@ -341,6 +358,8 @@ Result<PartitionRepair> plan_repair(io::FileSystem& fs, const io::Path& director
   return plan;
 }
 
-Result<Repaired> carry_out(const PartitionRepair& plan, const RepairSettings& settings) { return Repairer(plan, settings).run(); }
+Result<Repaired> carry_out(const PartitionRepair& plan, const RepairSettings& settings) {
+  return Repairer(plan, settings).run();
+}
 
 }  // namespace cordwood::offline

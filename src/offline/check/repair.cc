@@ -1,26 +1,32 @@
-// cordwood repair: damaged log directories or partition directories mended, in place with the originals in a quarantine, or as a copy.
+// cordwood repair: damaged log directories or partition directories mended, in place with the originals in a
+// quarantine, or as a copy.
 //
-// Exit code 0: nothing is damaged, or all is mended and nothing lost. 1: mended, and something could not be read. 2: something
-// could not be mended or looked at. With --dry-run the code that it would have.
+// Exit code 0: nothing is damaged, or all is mended and nothing lost. 1: mended, and something could not be read. 2:
+// something could not be mended or looked at. With --dry-run the code that it would have.
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <atomic>
 #include <charconv>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "base/parallel.h"
 #include "command/command.h"
 #include "command/help.h"
 #include "datadir/broker_directories.h"
 #include "datadir/data_directory.h"
-#include "offline/file_copy.h"
-#include "offline/file_modes.h"
 #include "datadir/named_paths.h"
-#include "offline/check/partition_repair.h"
-#include "offline/preflight_gate.h"
 #include "datadir/rendering.h"
 #include "datadir/session_clock.h"
+#include "offline/check/partition_repair.h"
+#include "offline/file_copy.h"
+#include "offline/file_modes.h"
+#include "offline/preflight_gate.h"
 #include "offline/progress.h"
+#include "offline/replica/membership.h"
+#include "offline/replica/replica_faults.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/segment/segment_file_name.h"
@@ -33,19 +39,31 @@ using cli::Session;
 using storage::segment_file_name;
 
 constexpr cli::OptionSpec kRepairOptions[] = {
-    {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings", .letter = 'c'},
-    {.name = "deep", .help = "also parse every record, and drop batches that have a valid checksum but invalid records"},
+    {.name = "accept-loss",
+     .help = "on a cluster member, give up corrupt and missing records because no other replica has them"},
+    {.name = "config",
+     .argument = "FILE",
+     .help = "the broker's server.properties, for its default topic settings",
+     .letter = 'c'},
+    {.name = "deep",
+     .help = "also parse every record, and drop batches that have a valid checksum but invalid records"},
     {.name = "dry-run", .help = "show what would change without changing anything", .letter = 'n'},
     {.name = "help", .help = "show this help", .letter = 'h'},
     {.name = "json", .help = "print one JSON object per line"},
-    {.name = "output", .argument = "DIR", .help = "repair a copy in this directory, which must be empty or not exist", .letter = 'o'},
-    {.name = "quarantine", .argument = "DIR", .help = "directory for the original files (default: the log directory's path plus .quarantine)"},
+    {.name = "output",
+     .argument = "DIR",
+     .help = "repair a copy in this directory, which must be empty or not exist",
+     .letter = 'o'},
+    {.name = "quarantine",
+     .argument = "DIR",
+     .help = "directory for the original files (default: the log directory's path plus .quarantine)"},
 };
-constexpr cli::Positional kRepairPlaces[] = {{.name = "DIR", .help = "log directory or partition directory", .repeatable = true}};
+constexpr cli::Positional kRepairPlaces[] = {
+    {.name = "DIR", .help = "log directory or partition directory", .repeatable = true}};
 constexpr cli::Grammar kRepairGrammar{.options = kRepairOptions, .positionals = kRepairPlaces};
 
-constexpr const char* kCheckpoints[] = {storage::kRecoveryPointCheckpoint, storage::kLogStartCheckpoint, storage::kReplicationCheckpoint,
-                                        storage::kCleanerCheckpoint};
+constexpr const char* kCheckpoints[] = {storage::kRecoveryPointCheckpoint, storage::kLogStartCheckpoint,
+                                        storage::kReplicationCheckpoint, storage::kCleanerCheckpoint};
 constexpr std::string_view kReport = "repair.jsonl";
 
 // A log directory with the partitions of it that are looked at.
@@ -53,6 +71,7 @@ struct Place {
   io::Path log_dir;
   bool is_whole = false;  // the directory itself was named
   std::vector<io::Path> partitions;
+  Membership membership = {};
 };
 
 struct CheckpointState {
@@ -69,7 +88,8 @@ storage::OffsetsByPartition readable_lines(std::string_view text) {
     const std::string_view line = text.substr(0, end);
     text.remove_prefix(std::min(end + 1, text.size()));
     const std::size_t second = line.rfind(' ');
-    const std::size_t first = second == std::string_view::npos || second == 0 ? std::string_view::npos : line.rfind(' ', second - 1);
+    const std::size_t first =
+        second == std::string_view::npos || second == 0 ? std::string_view::npos : line.rfind(' ', second - 1);
     if (first == std::string_view::npos || first == 0) continue;
     std::int32_t partition = -1;
     std::int64_t offset = -1;
@@ -77,15 +97,18 @@ storage::OffsetsByPartition readable_lines(std::string_view text) {
       const auto [stop, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
       return error == std::errc() && stop == digits.data() + digits.size();
     };
-    if (!whole(line.substr(first + 1, second - first - 1), partition) || !whole(line.substr(second + 1), offset)) continue;
-    if (partition >= 0 && offset >= 0) found[{std::string(line.substr(0, first)), PartitionId{partition}}] = Offset{offset};
+    if (!whole(line.substr(first + 1, second - first - 1), partition) || !whole(line.substr(second + 1), offset))
+      continue;
+    if (partition >= 0 && offset >= 0)
+      found[{std::string(line.substr(0, first)), PartitionId{partition}}] = Offset{offset};
   }
   return found;
 }
 
 // Returns the value for CheckContext::gapless_from. Only the metadata log can show that a topic is not compacted.
 std::optional<Offset> gapless_from(const DataDirectory& data, const TopicPartition& partition) {
-  if (data.image->partition(partition) == nullptr || data.config_of(partition.topic).cleanup_compact) return std::nullopt;
+  if (data.image->partition(partition) == nullptr || data.config_of(partition.topic).cleanup_compact)
+    return std::nullopt;
   const auto on_disk = std::ranges::find_if(data.partitions, [&](const PartitionOnDisk& candidate) {
     return candidate.partition == partition && candidate.kind == storage::PartitionDirectoryName::Kind::current;
   });
@@ -102,9 +125,10 @@ std::string describe_loss(const storage::LostOffsets& lost, const storage::Salva
     return std::ranges::any_of(segment.runs, is_inside);
   });
   const Offset last{lost.end->value - 1};
-  return fmt::format("{} lost{}",
-                     last == lost.first ? fmt::format("offset {} is", last) : fmt::format("offsets {} to {} are", lost.first, last),
-                     gets_batches ? "" : ", which leaves a gap in the log");
+  return fmt::format(
+      "{} lost{}",
+      last == lost.first ? fmt::format("offset {} is", last) : fmt::format("offsets {} to {} are", lost.first, last),
+      gets_batches ? "" : ", which leaves a gap in the log");
 }
 
 class Repair {
@@ -120,18 +144,24 @@ class Repair {
     if (!quarantine_word) return Error{Errc::invalid, quarantine_word.error().message};
     const std::optional<std::string> output = *output_word;
     quarantine_ = *quarantine_word;
-    if (output && quarantine_) return Error{Errc::invalid, "--output and --quarantine cannot be combined, because "
-                                                           "--output does not change the originals"};
+    if (output && quarantine_)
+      return Error{Errc::invalid,
+                   "--output and --quarantine cannot be combined, because "
+                   "--output does not change the originals"};
     config_ = *config;
     for (const std::string& word : options_.words()) {
       for (const io::Path& path : named_paths(fs_, word)) TRY(add_place(path));
     }
     if (places_.empty()) return Error{Errc::invalid, "no directory was given"};
-    if (!output) {
-      std::vector<io::Path> log_dirs;
-      for (const Place& place : places_) log_dirs.push_back(place.log_dir);
-      TRY(require_safe_change(session_, "repair", log_dirs, config_));
-    }
+    std::vector<io::Path> log_dirs;
+    for (const Place& place : places_) log_dirs.push_back(place.log_dir);
+    if (!output) TRY(require_safe_change(session_, "repair", log_dirs, config_));
+    broker::Config settings;
+    // mend() reports a file that cannot be used.
+    if (auto read = config_ ? read_log_settings(fs_, *config_) : Result<broker::Config>(settings))
+      settings = *std::move(read);
+    const std::map<io::Path, Membership> memberships = memberships_of(fs_, log_dirs, settings);
+    for (Place& place : places_) place.membership = memberships.at(place.log_dir);
     if (output && !is_dry_) TRY(copy_to(*output));
     makes_copy_ = output.has_value();
     for (const Place& place : places_) TRY(mend(place));
@@ -145,13 +175,16 @@ class Repair {
     if (!TRY(fs_.status(path)).is_directory) return Error{Errc::invalid, fmt::format("{} is not a directory", path)};
     const auto entries = TRY(fs_.list(path));
     const bool is_partition = std::ranges::any_of(entries, [](const io::DirectoryEntry& entry) {
-      return entry.kind == io::DirectoryEntry::Kind::file && storage::parse_segment_file_name(entry.name).offset.has_value();
+      return entry.kind == io::DirectoryEntry::Kind::file &&
+             storage::parse_segment_file_name(entry.name).offset.has_value();
     });
     if (is_partition) {
       const io::Path log_dir(io::parent_of(path));
-      if (!storage::parse_partition_directory(io::file_name(path))) return Error{Errc::invalid, fmt::format(
-          "{} is not a partition directory: its name must have the form TOPIC-PARTITION", path)};
-      const auto at = std::ranges::find_if(places_, [&](const Place& place) { return place.log_dir == log_dir && !place.is_whole; });
+      if (!storage::parse_partition_directory(io::file_name(path)))
+        return Error{Errc::invalid,
+                     fmt::format("{} is not a partition directory: its name must have the form TOPIC-PARTITION", path)};
+      const auto at = std::ranges::find_if(
+          places_, [&](const Place& place) { return place.log_dir == log_dir && !place.is_whole; });
       if (at != places_.end()) {
         at->partitions.push_back(path);
       } else {
@@ -162,14 +195,17 @@ class Repair {
     Place place{path, true, {}};
     for (const io::DirectoryEntry& entry : entries) {
       const auto name = storage::parse_partition_directory(entry.name);
-      const bool is_directory = entry.kind == io::DirectoryEntry::Kind::directory || entry.kind == io::DirectoryEntry::Kind::symlink_to_directory;
-      if (is_directory && name && name->kind == storage::PartitionDirectoryName::Kind::current) place.partitions.push_back(io::join(path, entry.name));
+      const bool is_directory = entry.kind == io::DirectoryEntry::Kind::directory ||
+                                entry.kind == io::DirectoryEntry::Kind::symlink_to_directory;
+      if (is_directory && name && name->kind == storage::PartitionDirectoryName::Kind::current)
+        place.partitions.push_back(io::join(path, entry.name));
     }
     // The folders of a cluster's brokers are named like the partitions of a topic "broker".
     const std::string advice = local_cluster_advice(fs_, path);
     if ((place.partitions.empty() || !advice.empty()) && !TRY(fs_.exists(io::join(path, storage::kMetaProperties)))) {
-      return Error{Errc::not_found, fmt::format("{} is not a log directory: it contains neither meta.properties nor a partition{}",
-                                                path, advice)};
+      return Error{Errc::not_found,
+                   fmt::format("{} is not a log directory: it contains neither meta.properties nor a partition{}", path,
+                               advice)};
     }
     places_.push_back(std::move(place));
     return {};
@@ -179,9 +215,12 @@ class Repair {
 
   // From here on the copy is what is mended.
   Result<void> copy_to(const io::Path& to) {
-    if (places_.size() != 1) return Error{Errc::invalid, "--output requires a single log directory, or partitions of "
-                                                         "a single log directory"};
-    if (TRY(fs_.exists(to)) && !TRY(fs_.list(to)).empty()) return Error{Errc::exists, fmt::format("{} is not empty", to)};
+    if (places_.size() != 1)
+      return Error{Errc::invalid,
+                   "--output requires a single log directory, or partitions of "
+                   "a single log directory"};
+    if (TRY(fs_.exists(to)) && !TRY(fs_.list(to)).empty())
+      return Error{Errc::exists, fmt::format("{} is not empty", to)};
     Place& place = places_.front();
     ByteCount total;
     const std::vector<io::Path> roots = place.is_whole ? std::vector{place.log_dir} : place.partitions;
@@ -190,7 +229,8 @@ class Repair {
     for (const io::Path& root : roots) total += TRY(size_below(root, inside));
     if (!TRY(fs_.exists(to))) TRY(create_directory_like(fs_, place.log_dir, to));
     Progress progress(session_, "copy", total);
-    for (const io::Path& root : roots) TRY(copy_tree(root, place.is_whole ? to : io::join(to, io::file_name(root)), inside, progress));
+    for (const io::Path& root : roots)
+      TRY(copy_tree(root, place.is_whole ? to : io::join(to, io::file_name(root)), inside, progress));
     for (io::Path& partition : place.partitions) partition = io::join(to, io::file_name(partition));
     place.log_dir = to;
     return {};
@@ -236,13 +276,17 @@ class Repair {
     const bool has_lock_file = TRY(fs_.exists(io::join(place.log_dir, storage::kLockFile)));
     if (is_log_dir && !is_dry_ && !makes_copy_) {
       auto taken = fs_.lock(io::join(place.log_dir, storage::kLockFile));
-      if (!taken && taken.error().code == Errc::locked) return Error{Errc::locked, fmt::format(
-          "a broker is using {}. Stop it, or repair a copy with --output", place.log_dir)};
+      if (!taken && taken.error().code == Errc::locked)
+        return Error{Errc::locked,
+                     fmt::format("a broker is using {}. Stop it, or repair a copy with --output", place.log_dir)};
       lock = TRY(std::move(taken));
     } else if (has_lock_file && !makes_copy_) {
       const Result<bool> locked = fs_.is_locked(io::join(place.log_dir, storage::kLockFile));
-      if (locked && *locked) session_.err.print("cordwood repair: {} is in use, so data that is still being written "
-                                                "may look corrupt\n", place.log_dir);
+      if (locked && *locked)
+        session_.err.print(
+            "cordwood repair: {} is in use, so data that is still being written "
+            "may look corrupt\n",
+            place.log_dir);
     }
     quarantine_root_.reset();
     std::map<std::string, CheckpointState> checkpoints;
@@ -252,13 +296,19 @@ class Repair {
       if (auto read = open_data_directory(fs_, place.log_dir, config_)) {
         data = *std::move(read);
       } else {
-        session_.err.print("cordwood repair: using default topic settings, because the real ones cannot be read: {}\n", read.error().message());
+        session_.err.print("cordwood repair: using default topic settings, because the real ones cannot be read: {}\n",
+                           read.error().message());
       }
       TRY(look_at_meta_properties(place.log_dir));
       for (const char* name : kCheckpoints) checkpoints[name] = TRY(read_checkpoint(io::join(place.log_dir, name)));
     }
+    // The metadata log may be in another directory of the member.
+    if (place.membership.is_member() && place.membership.image) data.image = place.membership.image;
+    replica_checkpoints_ = Checkpoints::read(fs_, place.log_dir);
+    const bool had_lost = std::exchange(has_lost_, false);
     ByteCount total;
-    for (const io::Path& partition : place.partitions) total += TRY(size_below(partition, Inside::partition, storage::kLogSuffix));
+    for (const io::Path& partition : place.partitions)
+      total += TRY(size_below(partition, Inside::partition, storage::kLogSuffix));
     Progress progress(session_, "check", total);
     for (const io::Path& partition : place.partitions) {
       if (session_.interrupted) return Error{Errc::closed, "interrupted: the remaining partitions were not checked"};
@@ -267,7 +317,8 @@ class Repair {
     }
     progress.clear();
     for (auto& [name, state] : checkpoints) TRY(mend_checkpoint(place, name, state));
-    if (has_lost_ && is_log_dir && is_member_directory(fs_, place.log_dir, data.config)) TRY(note_loss_in_cluster(place));
+    if (has_lost_ && is_log_dir && place.membership.is_member()) TRY(note_loss_in_cluster(place));
+    has_lost_ = has_lost_ || had_lost;
     if (quarantine_root_) {
       const auto report = TRY(fs_.open(io::join(*quarantine_root_, kReport), io::OpenMode::truncate));
       TRY(report->write_at(FilePosition{0}, as_bytes(report_)));
@@ -277,11 +328,7 @@ class Repair {
     return {};
   }
 
-  // A follower does not notice records that are missing before its log end, so it would rejoin the ISR without them.
   Result<void> note_loss_in_cluster(const Place& place) {
-    session_.err.print("cordwood repair: {} belongs to a cluster. If another broker leads a partition that loses records "
-                       "here, move that partition's directory away before you start this broker. The broker then "
-                       "copies all of it from the leader\n", place.log_dir);
     // Without its epoch, the controller stops counting on this broker to have every committed record (KIP-966).
     if (is_dry_ || !TRY(storage::read_clean_shutdown(fs_, place.log_dir))) return {};
     return storage::write_clean_shutdown(fs_, place.log_dir, {});
@@ -308,21 +355,32 @@ class Repair {
     if (meta.error().code != Errc::corrupt) return meta.error();
     fail(log_dir, Error{Errc::corrupt, fmt::format("{}: the broker will not start, and repair cannot recover the ids "
                                                    "in this file. Recreate it with `cordwood storage format`, using "
-                                                   "the broker's cluster id and node id", meta.error().what)});
+                                                   "the broker's cluster id and node id",
+                                                   meta.error().what)});
     return {};
   }
 
-  // What a damaged checkpoint says of partitions that are there, where it can be; and of mended ones no more than they hold.
+  // What a damaged checkpoint says of partitions that are there, where it can be; and of mended ones no more than they
+  // hold.
   Result<void> mend_checkpoint(const Place& place, const std::string& name, CheckpointState& state) {
     if (!state.mistake.empty()) {
+      TRY(mark_replicas_below(place, name, state));
       std::erase_if(state.offsets, [&](const auto& entry) {
         const auto end = log_ends_.find(entry.first);
         // Of partitions that were not named nothing is known that speaks against their lines.
-        return end == log_ends_.end() ? place.is_whole : entry.second > end->second;
+        // On a member, the line of a missing partition is the evidence that its log is lost.
+        return end == log_ends_.end() ? place.is_whole && !place.membership.is_member() : entry.second > end->second;
       });
       const std::string why = state.mistake;
-      tell(place.log_dir, fmt::format("{}: {}: rewritten with {} that could be read", name, why, counted(static_cast<std::int64_t>(state.offsets.size()), "entry", "entries")),
-           [&](JsonLine& line) { line.text("action", "write").text("file", name).text("why", why).number("entries", static_cast<std::int64_t>(state.offsets.size())); });
+      tell(place.log_dir,
+           fmt::format("{}: {}: rewritten with {} that could be read", name, why,
+                       counted(static_cast<std::int64_t>(state.offsets.size()), "entry", "entries")),
+           [&](JsonLine& line) {
+             line.text("action", "write")
+                 .text("file", name)
+                 .text("why", why)
+                 .number("entries", static_cast<std::int64_t>(state.offsets.size()));
+           });
       ++mended_checkpoints_;
       state.is_changed = true;
     }
@@ -333,10 +391,71 @@ class Repair {
     return storage::write_offset_checkpoint(fs_, path, state.offsets);
   }
 
+  // The line of a corrupt checkpoint is no proof, but it must not vanish without a trace either.
+  Result<void> mark_replicas_below(const Place& place, const std::string& name, const CheckpointState& state) {
+    if (is_dry_ || (name != storage::kRecoveryPointCheckpoint && name != storage::kReplicationCheckpoint)) return {};
+    for (const io::Path& directory : place.partitions) {
+      const TopicPartition partition = storage::parse_partition_directory(io::file_name(directory))->partition;
+      const auto line = state.offsets.find(partition);
+      const auto end = log_ends_.find(partition);
+      if (line == state.offsets.end() || end == log_ends_.end() || line->second <= end->second) continue;
+      if (!place.membership.has_other_replicas(partition)) continue;
+      TRY(storage::add_replica_faults(
+          fs_, directory,
+          {.is_short = true, .cause = fmt::format("the corrupt {} had offset {}", name, line->second)}));
+    }
+    return {};
+  }
+
+  // --- a replica ---
+
+  // Returns whether the partition is left to the broker. Only the files that can be rebuilt from intact records are
+  // not.
+  Result<bool> leave_to_broker(const PartitionRepair& plan, const storage::ReplicaHealth& faults,
+                               storage::ReplicaHealth health) {
+    health.add(faults);
+    if (health.is_intact() && !plan.salvage.changes_logs() && !plan.loses_something()) return false;
+    report_findings(plan);
+    ++left_to_broker_;
+    if (health.is_intact()) {
+      tell(plan.directory, "no committed record is known to be missing; the broker recovers the log at its next start",
+           [](JsonLine& line) { line.text("action", "skip"); });
+      return true;
+    }
+    if (!is_dry_ && !faults.is_intact()) TRY(storage::add_replica_faults(fs_, plan.directory, faults));
+    tell(plan.directory,
+         fmt::format("{} in {}: {}. No record is changed. At its next start the broker will copy the missing records "
+                     "from the other replicas",
+                     is_dry_ ? "would be recorded" : "recorded", storage::kReplicaHealthFile, describe_health(health)),
+         [&](JsonLine& line) {
+           line.text("action", "mark")
+               .raw("suspect_offsets", fmt::format("[{}]", fmt::join(health.suspect_offsets, ",")));
+           line.boolean("short", health.is_short).number("committed_end", health.committed_end.value);
+         });
+    has_marked_ = true;
+    return true;
+  }
+
+  // The broker must not take the gaps for new faults. It still compares its log with the other replicas before it
+  // leads.
+  Result<void> record_accepted_loss(const Place& place, const PartitionRepair& plan) {
+    const Offset log_end = log_ends_.at(plan.partition);
+    const bool is_replicated = place.membership.has_other_replicas(plan.partition);
+    tell(plan.directory, fmt::format("{}: gaps below offset {} are accepted", storage::kReplicaHealthFile, log_end),
+         [&](JsonLine& line) { line.text("action", "accept").number("sparse_below", log_end.value); });
+    if (is_dry_) return {};
+    // The broker prefers the log of another replica that turns out to be whole.
+    return storage::write_replica_health(fs_, plan.directory,
+                                         {.is_stale = is_replicated,
+                                          .is_short = is_replicated,
+                                          .sparse_below = log_end,
+                                          .cause = "a loss was accepted with `cordwood repair`"});
+  }
+
   // --- a partition ---
 
-  Result<void> mend_partition(const Place& place, const io::Path& directory, const DataDirectory& data, std::map<std::string, CheckpointState>& checkpoints,
-                              Progress& progress) {
+  Result<void> mend_partition(const Place& place, const io::Path& directory, const DataDirectory& data,
+                              std::map<std::string, CheckpointState>& checkpoints, Progress& progress) {
     const TopicPartition partition = storage::parse_partition_directory(io::file_name(directory))->partition;
     storage::CheckContext context;
     context.depth = options_.has("deep") ? storage::CheckDepth::records : storage::CheckDepth::batches;
@@ -355,12 +474,38 @@ class Repair {
       context.recovery_point = std::max(context.recovery_point, reached->second);
     }
     context.gapless_from = gapless_from(data, partition);
+    storage::ReplicaHealth health;
+    if (place.membership.is_member()) health = TRY(storage::read_replica_health(fs_, directory));
+    if (context.gapless_from) context.gapless_from = std::max(*context.gapless_from, health.sparse_below);
     const PartitionRepair plan = TRY(plan_with_progress(directory, partition, context, progress));
     ++looked_at_;
     log_ends_[partition] = plan.is_needed() ? plan.salvage.log_end : plan.check.log_end;
-    if (!plan.is_needed() || TRY(was_only_killed(place, plan))) return {};
+    if (place.membership.has_other_replicas(partition)) {
+      const storage::ReplicaHealth faults =
+          find_replica_faults(fs_, directory, partition, plan.check, replica_checkpoints_, health.sparse_below);
+      if (faults.is_intact() && health.is_intact() && plan.is_needed() && TRY(was_only_killed(place, plan))) return {};
+      progress.clear();
+      if (!options_.has("accept-loss") && TRY(leave_to_broker(plan, faults, health))) {
+        log_ends_[partition] = plan.check.log_end;
+        return {};
+      }
+      // If the repair is interrupted, the broker must still know that the log is incomplete.
+      if (!is_dry_ && !faults.is_intact()) TRY(storage::add_replica_faults(fs_, directory, faults));
+      health.add(faults);
+    }
+    if (!plan.is_needed() || TRY(was_only_killed(place, plan))) {
+      if (health.is_intact() || !options_.has("accept-loss")) return {};
+      has_lost_ = has_lost_ || !health.suspect_offsets.empty() || health.committed_end > plan.check.log_end;
+      ++mended_;
+      return record_accepted_loss(place, plan);
+    }
     progress.clear();
     report_findings(plan);
+    if (partition.topic == kClusterMetadata && place.membership.is_member()) {
+      return Error{Errc::unsupported,
+                   "the metadata log cannot be repaired. It is only a copy, which the broker fetches "
+                   "from its controller again"};
+    }
     if (partition.topic == kClusterMetadata) {
       return Error{Errc::unsupported,
                    "the metadata log cannot be repaired, because no broker can replay it with a gap. Restore it from "
@@ -371,21 +516,29 @@ class Repair {
     has_lost_ = has_lost_ || plan.loses_something();
     if (!is_dry_) {
       const Result<void> mended = carry_out_plan(place, plan, data, checkpoints);
-      if (!mended) return Error{mended.error().code, mended.error().message() +
-          "; the partition was not repaired. Its data is still in place or in the quarantine directory"};
+      if (!mended)
+        return Error{mended.error().code,
+                     mended.error().message() +
+                         "; the partition was not repaired. Its data is still in place or in the quarantine directory"};
     }
     ++mended_;
+    if (place.membership.is_member() && (plan.loses_something() || !health.is_intact()))
+      TRY(record_accepted_loss(place, plan));
     // None of them may tell of offsets that the log has not any more.
-    for (const char* name : {storage::kRecoveryPointCheckpoint, storage::kReplicationCheckpoint, storage::kCleanerCheckpoint}) {
+    for (const char* name :
+         {storage::kRecoveryPointCheckpoint, storage::kReplicationCheckpoint, storage::kCleanerCheckpoint}) {
       const auto checkpoint = checkpoints.find(name);
       if (checkpoint != checkpoints.end()) lower(checkpoint->second, name, plan);
     }
     return {};
   }
 
-  // A plan wants a log that is closed cleanly. What a killed broker has not finished is for the next start, and no damage.
+  // A plan wants a log that is closed cleanly. What a killed broker has not finished is for the next start, and no
+  // damage.
   Result<bool> was_only_killed(const Place& place, const PartitionRepair& plan) {
-    const auto is_of_batches = [](const storage::CheckFinding& finding) { return finding.file.ends_with(storage::kLogSuffix); };
+    const auto is_of_batches = [](const storage::CheckFinding& finding) {
+      return finding.file.ends_with(storage::kLogSuffix);
+    };
     if (!place.is_whole || plan.ends_early || std::ranges::any_of(plan.check.findings, is_of_batches)) return false;
     storage::CheckContext next_start = storage::context_at_next_start(fs_, place.log_dir, plan.partition);
     if (next_start.last_stop == storage::StopKind::clean) return false;
@@ -394,7 +547,8 @@ class Repair {
   }
 
   // The check of a large partition takes minutes.
-  Result<PartitionRepair> plan_with_progress(const io::Path& directory, const TopicPartition& partition, storage::CheckContext context, Progress& progress) {
+  Result<PartitionRepair> plan_with_progress(const io::Path& directory, const TopicPartition& partition,
+                                             storage::CheckContext context, Progress& progress) {
     std::atomic<std::int64_t> bytes_done = 0;
     context.bytes_done = &bytes_done;
     context.interrupted = &session_.interrupted;
@@ -414,7 +568,9 @@ class Repair {
     at->second = plan.salvage.log_end;
     state.is_changed = true;
     tell(plan.directory, fmt::format("{}: lowered to the log end offset {}", name, plan.salvage.log_end),
-         [&](JsonLine& line) { line.text("action", "write").text("file", name).number("offset", plan.salvage.log_end.value); });
+         [&](JsonLine& line) {
+           line.text("action", "write").text("file", name).number("offset", plan.salvage.log_end.value);
+         });
   }
 
   Result<void> carry_out_plan(const Place& place, const PartitionRepair& plan, const DataDirectory& data,
@@ -427,7 +583,8 @@ class Repair {
     settings.config = data.config_of(plan.partition.topic);
     if (const auto starts = checkpoints.find(storage::kLogStartCheckpoint); starts != checkpoints.end()) {
       const auto start = starts->second.offsets.find(plan.partition);
-      if (start != starts->second.offsets.end() && start->second <= plan.salvage.log_end) settings.log_start = start->second;
+      if (start != starts->second.offsets.end() && start->second <= plan.salvage.log_end)
+        settings.log_start = start->second;
     }
     const auto topic = data.image->topic(plan.partition.topic);
     if (topic != nullptr) settings.topic_id = topic->id;
@@ -439,11 +596,16 @@ class Repair {
       fail(directory, Error{Errc::corrupt, fmt::format("still corrupt: {}", storage::describe(finding))});
     }
     tell(directory,
-         fmt::format("repaired: log start {}, log end {}, {} in {}, {}", repaired.log_start, repaired.log_end, counted(repaired.check.records, "record"),
-                     counted(repaired.check.batches, "batch", "batches"), counted(repaired.check.segments, "segment")),
+         fmt::format("repaired: log start {}, log end {}, {} in {}, {}", repaired.log_start, repaired.log_end,
+                     counted(repaired.check.records, "record"), counted(repaired.check.batches, "batch", "batches"),
+                     counted(repaired.check.segments, "segment")),
          [&](JsonLine& line) {
-           line.text("action", "mended").number("log_start", repaired.log_start.value).number("log_end", repaired.log_end.value);
-           line.number("records", repaired.check.records).number("batches", repaired.check.batches).number("segments", repaired.check.segments);
+           line.text("action", "mended")
+               .number("log_start", repaired.log_start.value)
+               .number("log_end", repaired.log_end.value);
+           line.number("records", repaired.check.records)
+               .number("batches", repaired.check.batches)
+               .number("segments", repaired.check.segments);
          });
     return {};
   }
@@ -452,44 +614,59 @@ class Repair {
     const io::Path& directory = plan.directory;
     for (const storage::CheckFinding& finding : plan.check.findings) {
       if (finding.weight != storage::CheckFinding::Weight::damage) continue;
-      tell(directory, storage::describe(finding, storage::Describe::finding),
-           [&](JsonLine& line) { line.text("action", "found").text("file", finding.file).text("finding", storage::to_string(finding.finding)).text("why", finding.why); });
+      tell(directory, storage::describe(finding, storage::Describe::finding), [&](JsonLine& line) {
+        line.text("action", "found")
+            .text("file", finding.file)
+            .text("finding", storage::to_string(finding.finding))
+            .text("why", finding.why);
+      });
     }
   }
 
   void tell_plan(const PartitionRepair& plan) {
     const io::Path& directory = plan.directory;
     if (!plan.half_done.empty()) {
-      tell(directory, fmt::format("completing an interrupted compaction ({})", counted(static_cast<std::int64_t>(plan.half_done.size()), "file")),
-           [&](JsonLine& line) { line.text("action", "complete").number("files", static_cast<std::int64_t>(plan.half_done.size())); });
+      tell(directory,
+           fmt::format("completing an interrupted compaction ({})",
+                       counted(static_cast<std::int64_t>(plan.half_done.size()), "file")),
+           [&](JsonLine& line) {
+             line.text("action", "complete").number("files", static_cast<std::int64_t>(plan.half_done.size()));
+           });
     }
     for (const storage::LeftOut& out : plan.salvage.left_out) {
       const std::string file = segment_file_name(out.file, storage::kLogSuffix);
       const std::string what = out.batches == 0 ? std::string("they cannot be read")
                                                 : fmt::format(
-                                                    "{} intact batches with offsets between {} and {} do not fit "
-                                                    "into the log's offset order", out.batches, *out.first_offset, *out.last_offset);
-      tell(directory, fmt::format("{}: bytes {} to {} are dropped: {}", file, out.start, out.end, what), [&](JsonLine& line) {
-        line.text("action", "leave-out").text("file", file).number("position", out.start.value).number("bytes", (out.end - out.start).value).number("batches", out.batches);
-      });
+                                                      "{} intact batches with offsets between {} and {} do not fit "
+                                                      "into the log's offset order",
+                                                      out.batches, *out.first_offset, *out.last_offset);
+      tell(directory, fmt::format("{}: bytes {} to {} are dropped: {}", file, out.start, out.end, what),
+           [&](JsonLine& line) {
+             line.text("action", "leave-out")
+                 .text("file", file)
+                 .number("position", out.start.value)
+                 .number("bytes", (out.end - out.start).value)
+                 .number("batches", out.batches);
+           });
     }
     for (const storage::LostOffsets& lost : plan.salvage.lost) {
-      tell(directory, describe_loss(lost, plan.salvage),
-           [&](JsonLine& line) {
-             line.text("action", "lose").number("first_offset", lost.first.value);
-             line.optional("end_offset", lost.end ? std::optional(lost.end->value) : std::nullopt);
-           });
+      tell(directory, describe_loss(lost, plan.salvage), [&](JsonLine& line) {
+        line.text("action", "lose").number("first_offset", lost.first.value);
+        line.optional("end_offset", lost.end ? std::optional(lost.end->value) : std::nullopt);
+      });
     }
     for (const storage::SalvagedSegment& segment : plan.salvage.segments) {
       if (!segment.is_as_it_was) tell_segment(plan, segment);
     }
     for (const std::string& name : plan.set_aside) {
       const bool again = std::ranges::binary_search(plan.made_anew, name);
-      tell(directory, fmt::format("{}: {}", name, again ? "rebuilt" : "deleted"), [&](JsonLine& line) { line.text("action", again ? "make-anew" : "remove").text("file", name); });
+      tell(directory, fmt::format("{}: {}", name, again ? "rebuilt" : "deleted"),
+           [&](JsonLine& line) { line.text("action", again ? "make-anew" : "remove").text("file", name); });
     }
     for (const std::string& name : plan.made_anew) {
       if (std::ranges::binary_search(plan.set_aside, name)) continue;
-      tell(directory, fmt::format("{}: created", name), [&](JsonLine& line) { line.text("action", "make").text("file", name); });
+      tell(directory, fmt::format("{}: created", name),
+           [&](JsonLine& line) { line.text("action", "make").text("file", name); });
     }
   }
 
@@ -500,18 +677,24 @@ class Repair {
     for (const storage::SalvagedRun& run : segment.runs) {
       if (run.added) continue;
       const std::string source = segment_file_name(run.file, storage::kLogSuffix);
-      text += fmt::format("; keeps bytes {} to {}{} (offsets {} to {}, {})", run.start, run.end, run.file == segment.base ? "" : " of " + source, run.first_offset,
-                          run.last_offset, counted(run.batches, "batch", "batches"));
+      text += fmt::format("; keeps bytes {} to {}{} (offsets {} to {}, {})", run.start, run.end,
+                          run.file == segment.base ? "" : " of " + source, run.first_offset, run.last_offset,
+                          counted(run.batches, "batch", "batches"));
       if (run.is_corrected) text += " with a corrected base offset";
       if (runs.size() > 1) runs += ',';
       JsonLine line(runs);
-      line.text("file", source).number("position", run.start.value).number("bytes", (run.end - run.start).value).number("first_offset", run.first_offset.value);
+      line.text("file", source)
+          .number("position", run.start.value)
+          .number("bytes", (run.end - run.start).value)
+          .number("first_offset", run.first_offset.value);
       line.number("last_offset", run.last_offset.value).number("batches", run.batches).number("records", run.records);
       if (run.is_corrected) line.boolean("offset_corrected", true);
       line.end_inner();
     }
     runs += ']';
-    tell(plan.directory, text, [&](JsonLine& line) { line.text("action", "write").text("file", file).number("bytes", segment.size().value).raw("from", runs); });
+    tell(plan.directory, text, [&](JsonLine& line) {
+      line.text("action", "write").text("file", file).number("bytes", segment.size().value).raw("from", runs);
+    });
     for (const storage::SalvagedRun& run : segment.runs) {
       if (run.added) report_added(plan.directory, file, run.first_offset, *run.added);
     }
@@ -527,15 +710,17 @@ class Repair {
       what = fmt::format("the lost ABORT marker of producer {}, from the transaction index", batch.producer_id);
     } else if (batch.kind == Kind::commit_marker) {
       kind = "commit";
-      what = fmt::format("a COMMIT marker for producer {}, whose transaction ended and is not in the transaction index. "
-                         "If this segment's .txnindex was deleted, the transaction may have been aborted",
-                         batch.producer_id);
+      what = fmt::format(
+          "a COMMIT marker for producer {}, whose transaction ended and is not in the transaction index. "
+          "If this segment's .txnindex was deleted, the transaction may have been aborted",
+          batch.producer_id);
     } else if (batch.kind == Kind::assumed_abort_marker) {
       kind = "assumed-abort";
-      what = fmt::format("an ABORT marker for producer {}. Its marker is lost and the transaction index is corrupt or "
-                         "missing, so the transaction may have been committed: read its records with "
-                         "isolation.level=read_uncommitted before compaction removes them",
-                         batch.producer_id);
+      what = fmt::format(
+          "an ABORT marker for producer {}. Its marker is lost and the transaction index is corrupt or "
+          "missing, so the transaction may have been committed: read its records with "
+          "isolation.level=read_uncommitted before compaction removes them",
+          batch.producer_id);
     }
     tell(directory, fmt::format("{}: offset {} is filled with {}", file, offset, what), [&](JsonLine& line) {
       line.text("action", "add").text("file", file).number("offset", offset.value).text("batch", kind);
@@ -545,8 +730,8 @@ class Repair {
 
   // --- quarantine ---
 
-  // A directory for originals, absent when a copy is mended. Not in the log directory: Kafka refuses to start over a directory whose
-  // name is no partition's.
+  // A directory for originals, absent when a copy is mended. Not in the log directory: Kafka refuses to start over a
+  // directory whose name is no partition's.
   Result<std::optional<io::Path>> quarantine(const Place& place, const std::string& below) {
     if (makes_copy_) return std::optional<io::Path>();
     if (!quarantine_root_) {
@@ -559,7 +744,8 @@ class Repair {
       }
       TRY(create_directory_like(fs_, log_dir, *quarantine_root_));
       TRY(fs_.sync_directory(all));
-      tell(place.log_dir, fmt::format("the original files are saved in {}", *quarantine_root_), [&](JsonLine& line) { line.text("action", "quarantine").text("path", *quarantine_root_); });
+      tell(place.log_dir, fmt::format("the original files are saved in {}", *quarantine_root_),
+           [&](JsonLine& line) { line.text("action", "quarantine").text("path", *quarantine_root_); });
     }
     return std::optional(below.empty() ? *quarantine_root_ : io::join(*quarantine_root_, below));
   }
@@ -589,14 +775,23 @@ class Repair {
   void say_in_the_end() {
     std::string text = counted(looked_at_, "partition") + ": ";
     if (mended_ + mended_checkpoints_ == 0) {
-      text += has_failed_ ? "nothing was repaired" : "no corruption found";
+      text += has_failed_ || left_to_broker_ > 0 ? "nothing was repaired" : "no corruption found";
     } else {
       std::string what = mended_ > 0 ? fmt::format("{}", mended_) : std::string();
-      if (mended_checkpoints_ > 0) what += (what.empty() ? "" : " and ") + counted(mended_checkpoints_, "checkpoint file");
-      text += fmt::format("{} {}; {}", what, is_dry_ ? "would be repaired" : "repaired", has_lost_ ? "unreadable data is lost (see above)" : "no data is lost");
+      if (mended_checkpoints_ > 0)
+        what += (what.empty() ? "" : " and ") + counted(mended_checkpoints_, "checkpoint file");
+      text += fmt::format("{} {}; {}", what, is_dry_ ? "would be repaired" : "repaired",
+                          has_lost_ ? "unreadable data is lost (see above)" : "no data is lost");
     }
+    if (left_to_broker_ > 0)
+      text += fmt::format("; {} left to the broker", counted(left_to_broker_, "replica is", "replicas are"));
     if (has_failed_) text += "; some problems remain (see the errors)";
     session_.out.print("{}\n", text);
+    if (has_marked_) {
+      session_.err.print(
+          "cordwood repair: start the broker. If it then reports that no replica has the records, stop it "
+          "and run `cordwood repair --accept-loss`\n");
+    }
     if (is_dry_) session_.err.print("cordwood repair: nothing was changed (--dry-run)\n");
   }
 
@@ -615,13 +810,20 @@ class Repair {
   std::int64_t looked_at_ = 0;
   std::int64_t mended_ = 0;  // partitions
   std::int64_t mended_checkpoints_ = 0;
+  std::int64_t left_to_broker_ = 0;  // partitions
+  Checkpoints replica_checkpoints_;  // of the place that is being mended, as they were found
+  bool has_marked_ = false;
   bool has_lost_ = false;
   bool has_failed_ = false;
 };
 
-Result<int> repair(const Options& options, Session& session) { return Repair(options, session).run(); }
+Result<int> repair(const Options& options, Session& session) {
+  return Repair(options, session).run();
+}
 
-int run_repair(const cli::Command& self, const cli::Words& words, Session& session) { return cli::run_own(self, words, session, repair, 2); }
+int run_repair(const cli::Command& self, const cli::Words& words, Session& session) {
+  return cli::run_own(self, words, session, repair, 2);
+}
 
 }  // namespace
 
@@ -629,13 +831,17 @@ extern const cli::Command repair_command;
 const cli::Command repair_command{
     .name = "repair",
     .summary = "repair corrupt logs and keep every readable batch",
-    .details = "Stop the broker, then run 'cordwood repair --dry-run DIR' to see which bytes and offsets would be "
-               "kept or lost.\n"
-               "Every readable batch keeps its bytes and offsets, and unreadable data leaves a gap. Indexes, "
-               "producer snapshots, leader epochs and checkpoints are updated to match. The original files are saved "
-               "next to the log directory, in DIR.quarantine/000001/. With --output, a copy is repaired instead.\n"
-               "The exit code is 0 if nothing was corrupt or no data was lost, 1 if the repair lost data, and 2 if "
-               "something could not be repaired or checked.",
+    .details =
+        "Stop the broker, then run 'cordwood repair --dry-run DIR' to see which bytes and offsets would be "
+        "kept or lost.\n"
+        "Every readable batch keeps its bytes and offsets, and unreadable data leaves a gap. Indexes, "
+        "producer snapshots, leader epochs and checkpoints are updated to match. The original files are saved "
+        "next to the log directory, in DIR.quarantine/000001/. With --output, a copy is repaired instead.\n"
+        "On a cluster member, a partition with other replicas keeps all its bytes. Its faults are recorded, and "
+        "the broker copies the records from those replicas at its next start. Use --accept-loss only if none "
+        "of them has the records.\n"
+        "The exit code is 0 if nothing was corrupt or no data was lost, 1 if the repair lost data, and 2 if "
+        "something could not be repaired or checked.",
     .grammar = &kRepairGrammar,
     .run = run_repair,
 };

@@ -179,14 +179,14 @@ std::string finding_as_text(const broker::preflight::Finding& finding) {
   return line + "\n";
 }
 
-std::string finding_as_json(const broker::preflight::Finding& finding) {
+std::string finding_as_json(const broker::preflight::Finding& finding, bool is_damage) {
   // A transaction belongs to a partition directory as a whole, like the findings about its files.
   const bool is_directory = finding.kind == "open_transaction";
   std::string text;
   JsonLine line(text);
   line.text("directory", is_directory ? std::string_view(finding.path) : io::parent_of(finding.path));
   line.text("file", is_directory ? std::string_view() : io::file_name(finding.path));
-  line.text("weight", finding.rejects_start() ? "damage" : "note").text("finding", finding.kind);
+  line.text("weight", is_damage || finding.rejects_start() ? "damage" : "note").text("finding", finding.kind);
   line.text("at_next_start", storage::to_string(finding.rejects_start() ? storage::RecoveryAction::refused
                                                                         : storage::RecoveryAction::passed_over));
   line.text("why", finding.cause).text("kafka", "").text("way_out", finding.way_out);

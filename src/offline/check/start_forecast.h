@@ -44,6 +44,7 @@ broker::preflight::Findings find_open_transactions(cli::Session& session, const 
 
 // Returns the finding as one line of text, or as a line of JSON with the fields of verify's other findings.
 std::string finding_as_text(const broker::preflight::Finding& finding);
-std::string finding_as_json(const broker::preflight::Finding& finding);
+// A finding that rejects the start always has the weight "damage".
+std::string finding_as_json(const broker::preflight::Finding& finding, bool is_damage = false);
 
 }  // namespace cordwood::offline

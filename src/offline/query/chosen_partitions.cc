@@ -1,5 +1,7 @@
 #include "offline/query/chosen_partitions.h"
 
+#include "offline/replica/replica_faults.h"
+
 namespace cordwood::offline {
 
 Result<ChosenPartitions> open_chosen(cli::Session& session, std::string_view command,
@@ -9,6 +11,10 @@ Result<ChosenPartitions> open_chosen(cli::Session& session, std::string_view com
   for (const std::string& warning : chosen.data.warnings) session.err.print("cordwood {}: {}\n", command, warning);
   if (chosen.data.in_use())
     session.err.print("cordwood {}: a broker is using the directory, so the newest records may be missing\n", command);
+  for (const PartitionOnDisk* partition : chosen.partitions) {
+    const auto warning = describe_marked_replica(session.files, partition->directory);
+    if (warning) session.err.print("cordwood {}: {}\n", command, *warning);
+  }
   return chosen;
 }
 

@@ -1,17 +1,19 @@
-// find DIR [TOPIC[:PARTITION]…]: the records that satisfy all that is asked for, in the order of the logs, read by all cores.
+// find DIR [TOPIC[:PARTITION]…]: the records that satisfy all that is asked for, in the order of the logs, read by all
+// cores.
 #include <algorithm>
 
 #include "command/command.h"
 #include "command/help.h"
 #include "datadir/data_directory.h"
-#include "offline/progress.h"
-#include "offline/query/chosen_partitions.h"
 #include "datadir/record_filter.h"
-#include "offline/query/record_printer.h"
 #include "datadir/record_walk.h"
 #include "datadir/rendering.h"
-#include "offline/query/segment_extract.h"
 #include "datadir/transaction_outcomes.h"
+#include "offline/progress.h"
+#include "offline/query/chosen_partitions.h"
+#include "offline/query/record_printer.h"
+#include "offline/query/segment_extract.h"
+#include "offline/replica/membership.h"
 #include "record/record_walk.h"
 
 namespace cordwood::offline {
@@ -25,14 +27,25 @@ constexpr std::string_view kFindFormats[] = {"text", "json", "csv", "raw", "segm
 
 constexpr cli::OptionSpec kFindOptions[] = {
     {.name = "key", .argument = "KEY", .help = "match records with exactly this key", .letter = 'k'},
-    {.name = "key-form", .argument = "FORM", .help = "encoding of the --key argument", .default_text = "text", .choices = kFindByteForms},
-    {.name = "key-matches", .argument = "REGEX", .help = "match records whose key contains a match for this regular expression"},
-    {.name = "value-matches", .argument = "REGEX", .help = "match records whose value contains a match for this "
-                                                           "regular expression", .letter = 'm'},
+    {.name = "key-form",
+     .argument = "FORM",
+     .help = "encoding of the --key argument",
+     .default_text = "text",
+     .choices = kFindByteForms},
+    {.name = "key-matches",
+     .argument = "REGEX",
+     .help = "match records whose key contains a match for this regular expression"},
+    {.name = "value-matches",
+     .argument = "REGEX",
+     .help = "match records whose value contains a match for this "
+             "regular expression",
+     .letter = 'm'},
     {.name = "regex-bytes", .help = "match regular expressions against bytes instead of UTF-8 characters"},
     {.name = "header", .argument = "NAME[=VALUE]", .help = "match records with this header", .repeatable = true},
-    {.name = "from-time", .argument = "TIME", .help = "match records at or after this time: 2026-01-31T23:59:59Z (or "
-                                                      "+01:00), milliseconds since 1970, or -2h"},
+    {.name = "from-time",
+     .argument = "TIME",
+     .help = "match records at or after this time: 2026-01-31T23:59:59Z (or "
+             "+01:00), milliseconds since 1970, or -2h"},
     {.name = "to-time", .argument = "TIME", .help = "match records before this time"},
     {.name = "from-offset", .argument = "OFFSET", .help = "match records at or after this offset"},
     {.name = "to-offset", .argument = "OFFSET", .help = "match records before this offset"},
@@ -44,19 +57,37 @@ constexpr cli::OptionSpec kFindOptions[] = {
     {.name = "control", .help = "include transaction markers and other control records"},
     {.name = "limit", .argument = "N", .help = "stop after this many records", .letter = 'n'},
     {.name = "count", .help = "print only the number of matching records", .letter = 'c'},
-    {.name = "format", .argument = "FORMAT", .help = "output format", .letter = 'f', .default_text = "text", .choices = kFindFormats},
+    {.name = "format",
+     .argument = "FORMAT",
+     .help = "output format",
+     .letter = 'f',
+     .default_text = "text",
+     .choices = kFindFormats},
     {.name = "json", .help = "same as --format json"},
-    {.name = "keys", .argument = "FORM", .help = "output format of keys", .default_text = "text", .choices = kFindByteForms},
-    {.name = "values", .argument = "FORM", .help = "output format of values", .default_text = "text", .choices = kFindByteForms},
+    {.name = "keys",
+     .argument = "FORM",
+     .help = "output format of keys",
+     .default_text = "text",
+     .choices = kFindByteForms},
+    {.name = "values",
+     .argument = "FORM",
+     .help = "output format of values",
+     .default_text = "text",
+     .choices = kFindByteForms},
     {.name = "no-decode", .help = "do not decode the records of internal topics"},
     {.name = "verbatim", .help = "with --format csv or raw: do not escape formulas or control characters"},
-    {.name = "to", .argument = "DIR", .help = "with --format segment: directory to create the partition directories in"},
+    {.name = "to",
+     .argument = "DIR",
+     .help = "with --format segment: directory to create the partition directories in"},
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kFindPositionals[] = {
     {.name = "DIR", .help = "log directory, comma-separated list of them, or partition directory"},
-    {.name = "TOPIC", .help = "topic name, prefix followed by *, or TOPIC:PARTITION (default: all topics except the "
-                              "metadata log)", .required = false, .repeatable = true},
+    {.name = "TOPIC",
+     .help = "topic name, prefix followed by *, or TOPIC:PARTITION (default: all topics except the "
+             "metadata log)",
+     .required = false,
+     .repeatable = true},
 };
 constexpr cli::Grammar kFindGrammar{.habit = cli::Habit::own, .options = kFindOptions, .positionals = kFindPositionals};
 
@@ -147,7 +178,7 @@ struct FindPart {
   std::vector<std::size_t> ends;  // of each record in `text`, or of each batch
   std::vector<Offset> bases;      // of each batch
   std::int64_t found = 0;
-  std::int64_t deleted = 0;  // the first so many lie below the log start
+  std::int64_t deleted = 0;               // the first so many lie below the log start
   std::vector<std::int64_t> uncommitted;  // ascending: which of the records found are aborted or open, counted from 0
   std::vector<Damage> damage;
   std::optional<Error> error;
@@ -177,8 +208,7 @@ class FindWork {
   }
 
  private:
-  Result<void> batch(const Piece& piece, BytesView entry, const record::EntryInfo& info,
-                     FindPart& part) const {
+  Result<void> batch(const Piece& piece, BytesView entry, const record::EntryInfo& info, FindPart& part) const {
     if (info.header && !wish_.filter.may_hold(*info.header)) return {};
     if (!info.header && wish_.filter.producer_id) return {};
     const record::BatchHeader* header = info.header ? &*info.header : nullptr;
@@ -210,7 +240,8 @@ class FindWork {
     }
     record::ScratchBuffer scratch;
     const BytesView plain = TRY(record::plain_records(record::BatchView(entry), *header, kWalkLimits, scratch));
-    if (!required_.empty() && ::memmem(plain.data(), plain.size(), required_.data(), required_.size()) == nullptr) return {};
+    if (!required_.empty() && ::memmem(plain.data(), plain.size(), required_.data(), required_.size()) == nullptr)
+      return {};
     const std::int64_t largest = header->codec_bits() == 0 ? INT64_MAX : kWalkLimits.largest_record.value;
     record::RecordView record;
     const record::WalkEnd end = record::walk_plain_records(*header, plain, largest, record, look);
@@ -231,7 +262,8 @@ class FindWork {
 // Prints what the pieces gave, in their order.
 class FindOutput {
  public:
-  FindOutput(const FindWish& wish, Session& session, Progress& progress) : wish_(wish), session_(session), progress_(progress) {}
+  FindOutput(const FindWish& wish, Session& session, Progress& progress)
+      : wish_(wish), session_(session), progress_(progress) {}
 
   record::Walk take(const Piece& piece, FindPart part) {
     progress_.advance(piece.end - piece.from);
@@ -245,7 +277,9 @@ class FindOutput {
       for (std::size_t i = 0; i < part.ends.size(); ++i) {
         const std::size_t start = i == 0 ? 0 : part.ends[i - 1];
         const std::string_view batch = std::string_view(part.text).substr(start, part.ends[i] - start);
-        if (Result<void> written = extract_.write(session_.files, wish_.to, *piece.partition, part.bases[i], as_bytes(batch)); !written) {
+        if (Result<void> written =
+                extract_.write(session_.files, wish_.to, *piece.partition, part.bases[i], as_bytes(batch));
+            !written) {
           error_ = written.error();
           return record::Walk::stop;
         }
@@ -253,7 +287,8 @@ class FindOutput {
     } else if (!wish_.count_only && wanted > 0) {
       progress_.clear();
       if (wish_.print.form == RecordForm::csv && !std::exchange(headed_, true)) session_.out.write(csv_heading());
-      const std::string_view text = std::string_view(part.text).substr(0, part.ends[static_cast<std::size_t>(wanted - 1)]);
+      const std::string_view text =
+          std::string_view(part.text).substr(0, part.ends[static_cast<std::size_t>(wanted - 1)]);
       if (wish_.verbatim) {
         session_.out.write_verbatim(text);
       } else {
@@ -273,15 +308,20 @@ class FindOutput {
       session_.out.print("Wrote {} to {}\n", counted(found_, "record"), wish_.to);
     }
     if (wish_.count_only) session_.out.print("{}\n", found_);
-    if (deleted_ > 0) session_.err.print("cordwood find: this includes {} below the log start offset, which "
-                                         "consumers cannot read\n", counted(deleted_, "record"));
+    if (deleted_ > 0)
+      session_.err.print(
+          "cordwood find: this includes {} below the log start offset, which "
+          "consumers cannot read\n",
+          counted(deleted_, "record"));
     const bool marks_records = !wish_.count_only && !wish_.as_segment &&
                                (wish_.print.form == RecordForm::text || wish_.print.form == RecordForm::json);
     if (uncommitted_ > 0 && !marks_records) {
-      session_.err.print("cordwood find: this includes {} of aborted or open transactions; use --committed to exclude them\n",
-                         counted(uncommitted_, "record"));
+      session_.err.print(
+          "cordwood find: this includes {} of aborted or open transactions; use --committed to exclude them\n",
+          counted(uncommitted_, "record"));
     }
-    if (damaged_ > ByteCount{0}) session_.err.print("cordwood find: {} bytes in total could not be read as batches\n", damaged_);
+    if (damaged_ > ByteCount{0})
+      session_.err.print("cordwood find: {} bytes in total could not be read as batches\n", damaged_);
     return plan.is_complete() && !has_failed_ ? 0 : 2;
   }
 
@@ -291,7 +331,8 @@ class FindOutput {
     progress_.clear();
     const io::Path file = piece.partition->log_file(piece.on_disk());
     for (const Damage& damage : part.damage) {
-      session_.err.print("cordwood find: skipped {} bytes of {} at position {}: {}\n", damage.size, file, damage.position, damage.why);
+      session_.err.print("cordwood find: skipped {} bytes of {} at position {}: {}\n", damage.size, file,
+                         damage.position, damage.why);
       damaged_ += damage.size;
     }
     if (!part.error) return;
@@ -316,6 +357,14 @@ Result<int> find_records(const Options& options, Session& session) {
   const FindWish wish = TRY(find_wish(options, session));
   if (wish.limit && *wish.limit <= 0) return 0;
   const ChosenPartitions chosen = TRY(open_chosen(session, "find", options.words()));
+  if (wish.as_segment) {
+    std::vector<TopicPartition> copied;
+    for (const PartitionOnDisk* partition : chosen.partitions) copied.push_back(partition->partition);
+    for (const std::string& warning :
+         describe_copy_of_replicas(Membership::of(session.files, chosen.data.paths()), copied)) {
+      session.err.print("cordwood find: {}\n", warning);
+    }
+  }
   PiecePlan plan(session.files, chosen.partitions, wish.filter.offsets);
   Progress progress(session, "find", plan.total());
   FindOutput output(wish, session, progress);
@@ -324,7 +373,8 @@ Result<int> find_records(const Options& options, Session& session) {
                  [&](const Piece& piece, FindPart part) { return output.take(piece, std::move(part)); });
   const int code = TRY(output.finish(plan));
   if (const std::optional<Error> error = outcomes.error()) {
-    session.err.print("cordwood find: transactions count as open if their marker cannot be read: {}\n", error->message());
+    session.err.print("cordwood find: transactions count as open if their marker cannot be read: {}\n",
+                      error->message());
     return 2;
   }
   return chosen.are_readable() ? code : 2;
@@ -339,16 +389,17 @@ int run_find(const cli::Command& self, const cli::Words& words, Session& session
 extern const cli::Command find_command{
     .name = "find",
     .summary = "search for records by key, value, header, time or offset",
-    .details = "This command only reads the directory, so it also works while a broker is running. It skips corrupt "
-               "data and reports it on stderr. A record must match all the filters that you give.\n"
-               "Text and JSON output mark the records of aborted and open transactions.\n"
-               "--format segment writes the matching records, with their offsets, to TOPIC-PARTITION directories "
-               "under --to. Transactional records become plain records there, so add --committed to exclude aborted "
-               "ones.\n"
-               "Regular expressions (RE2) match UTF-8 characters, or bytes if they contain an escape from \\x80 to "
-               "\\xff.\n"
-               "In CSV output, a null is an empty field without quotes, and text that a spreadsheet would run as a "
-               "formula gets a leading apostrophe.",
+    .details =
+        "This command only reads the directory, so it also works while a broker is running. It skips corrupt "
+        "data and reports it on stderr. A record must match all the filters that you give.\n"
+        "Text and JSON output mark the records of aborted and open transactions.\n"
+        "--format segment writes the matching records, with their offsets, to TOPIC-PARTITION directories "
+        "under --to. Transactional records become plain records there, so add --committed to exclude aborted "
+        "ones.\n"
+        "Regular expressions (RE2) match UTF-8 characters, or bytes if they contain an escape from \\x80 to "
+        "\\xff.\n"
+        "In CSV output, a null is an empty field without quotes, and text that a spreadsheet would run as a "
+        "formula gets a leading apostrophe.",
     .grammar = &kFindGrammar,
     .run = run_find,
 };

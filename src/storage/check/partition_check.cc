@@ -136,7 +136,11 @@ class PartitionChecker {
     return {};
   }
 
-  bool is_metadata_log() const { return io::file_name(directory_) == kMetadataPartition; }
+  // Also the copy that a member sets aside when it accepts an older controller.
+  bool is_metadata_log() const {
+    const std::string_view name = io::file_name(directory_);
+    return name == kMetadataPartition || (name.starts_with(kMetadataPartition) && name.ends_with("-stray"));
+  }
   bool is_recovered(Offset base) const { return context_.last_stop == StopKind::unclean && base >= first_unflushed_; }
   bool is_active(Offset base) const { return base == segments_.rbegin()->first; }
 

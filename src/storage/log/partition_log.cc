@@ -10,6 +10,7 @@
 #include "base/threads/prefetch.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/directory_files.h"
+#include "storage/health/log_integrity.h"
 #include "storage/log/log_parts.h"
 #include "storage/log/maintenance/index_rebuilder.h"
 #include "storage/recovery/log_loader.h"
@@ -22,16 +23,11 @@ bool has_findings(const RecoveryReport& report) {
          !report.rebuilt_files.empty() || !report.verdicts.empty() || report.unflushed_gap.has_value();
 }
 
-constexpr Offset kNoOpenGap{INT64_MAX};
-
 }  // namespace
 
 struct PartitionLog::Impl : LogParts {
   using LogParts::LogParts;
   std::unique_ptr<const RecoveryReport> report;  // null if the load found nothing
-  // RecoveryReport::unflushed_gap, until this replica leads or has truncated the gap away. The checkpointed recovery
-  // point stays there, so that the next start finds the gap again.
-  std::atomic<Offset> open_gap{kNoOpenGap};
 };
 
 PartitionLog::PartitionLog() = default;
@@ -46,7 +42,7 @@ Result<std::shared_ptr<PartitionLog>> PartitionLog::open(LogEnvironment environm
   log->impl_ = std::make_unique<Impl>(std::move(environment), std::move(partition), std::move(directory), options,
                                       std::move(loaded));
   if (report != nullptr) *report = findings;
-  log->impl_->open_gap = findings.unflushed_gap.value_or(kNoOpenGap);
+  log->integrity().set_fresh_from(log->log_end_offset());
   if (has_findings(findings)) log->impl_->report = std::make_unique<const RecoveryReport>(std::move(findings));
   return log;
 }
@@ -54,6 +50,15 @@ Result<std::shared_ptr<PartitionLog>> PartitionLog::open(LogEnvironment environm
 const RecoveryReport& PartitionLog::recovery() const {
   static const RecoveryReport kNothing;
   return impl_->report ? *impl_->report : kNothing;
+}
+
+LogIntegrity& PartitionLog::integrity() const {
+  return impl_->context.integrity();
+}
+
+void PartitionLog::suspect_indexes(const Segment& segment) {
+  segment.suspect_indexes();
+  impl_->context.listeners().request_repair();
 }
 
 // --- identity and configuration ---
@@ -133,7 +138,6 @@ std::optional<VerificationStart> PartitionLog::try_begin_verification(const Tran
   return begin_verification(write);
 }
 Result<void> PartitionLog::begin_leader_epoch(LeaderEpoch epoch) {
-  impl_->open_gap = kNoOpenGap;
   return impl_->appender.begin_leader_epoch(epoch);
 }
 Result<void> PartitionLog::roll() {
@@ -257,9 +261,7 @@ Offset PartitionLog::recovery_point() const {
   return impl_->durability.recovery_point();
 }
 Offset PartitionLog::recovery_point_to_checkpoint() const {
-  // Loaded first, because a truncation lowers the recovery point before it clears the gap.
-  const Offset open_gap = impl_->open_gap;
-  return std::min(open_gap, impl_->flusher.recovery_point_to_checkpoint());
+  return impl_->flusher.recovery_point_to_checkpoint();
 }
 
 // --- life cycle ---
@@ -302,9 +304,7 @@ Result<void> PartitionLog::truncate_to(Offset offset) {
   return impl_->truncator.truncate_to(offset);
 }
 Result<void> PartitionLog::truncate_as_follower(Offset offset) {
-  TRY(impl_->truncator.truncate_as_follower(offset));
-  if (offset <= impl_->open_gap.load()) impl_->open_gap = kNoOpenGap;
-  return {};
+  return impl_->truncator.truncate_as_follower(offset);
 }
 Result<void> PartitionLog::truncate_fully_and_start_at(Offset offset) {
   return impl_->truncator.truncate_fully_and_start_at(offset);

@@ -1,14 +1,14 @@
 // storage/log/partition_log.h — the log of one partition: its segments, indexes, producer state and leader epochs.
 //
-// Durability: append() writes to the page cache; flush() makes it durable and moves the recovery point. Where flush.messages
-// makes a flush due, the append carries it out or tells its caller to, and readers see the records no sooner. After an unclean
-// stop everything from the recovery point on is checked, the torn tail cut, indexes and snapshots rebuilt.
-// Threads: append(), truncate and the setters exclude each other by the log's own lock; readers (read, lookups, the
-// offsets) take none of it: they load an immutable list of segments and an atomic end offset.
-// These methods never wait for the disk or for a thread that does: read_if_cached(), append_may_wait(), the offset and
-// epoch getters, config(), topic_id(), directory(), size(), segment_list() and is_short_of_space().
-// This class is a facade. storage/log/log_parts.h lists the classes that do the work.
-// Rules: docs/contributing/formats/partition_log.md; each was seen on Apache Kafka 4.4.0.
+// Durability: append() writes to the page cache; flush() makes it durable and moves the recovery point. Where
+// flush.messages makes a flush due, the append carries it out or tells its caller to, and readers see the records no
+// sooner. After an unclean stop everything from the recovery point on is checked, the torn tail cut, indexes and
+// snapshots rebuilt. Threads: append(), truncate and the setters exclude each other by the log's own lock; readers
+// (read, lookups, the offsets) take none of it: they load an immutable list of segments and an atomic end offset. These
+// methods never wait for the disk or for a thread that does: read_if_cached(), append_may_wait(), the offset and epoch
+// getters, config(), topic_id(), directory(), size(), segment_list() and is_short_of_space(). This class is a facade.
+// storage/log/log_parts.h lists the classes that do the work. Rules: docs/contributing/formats/partition_log.md; each
+// was seen on Apache Kafka 4.4.0.
 #pragma once
 
 #include <functional>
@@ -28,14 +28,16 @@
 #include "io/file_system.h"
 #include "record/batch.h"
 #include "storage/leader_epoch_cache.h"
+#include "storage/log/retention.h"
 #include "storage/log_config.h"
 #include "storage/producer/producer_state.h"
 #include "storage/recovery/recovery_verdict.h"
-#include "storage/log/retention.h"
 
 namespace cordwood::storage {
 
 class Headroom;
+class LoadGuard;
+class LogIntegrity;
 class LookupTrace;
 class OpenFiles;
 class Segment;
@@ -87,20 +89,21 @@ struct OpenOptions {
   // If set, recovery renames an outdated producer snapshot to *.deleted and passes the new path here, instead of
   // deleting it. Freeing a file's blocks can take longer than the rest of a small recovery. Called during open() only.
   const std::function<void(const io::Path&)>* delete_later = nullptr;
+  LoadGuard* guard = nullptr;  // for a partition with other replicas; during open() only
 };
 
 // What recovery did to one log, for the log line, `explain` and the tests.
 struct RecoveryReport {
   std::int64_t segments_recovered = 0;
   ByteCount bytes_cut;
-  Offset cut_at;                          // first offset that is gone, when bytes_cut > 0
+  Offset cut_at;  // first offset that is gone, when bytes_cut > 0
   std::string cut_reason;
   std::vector<std::string> removed_files;  // later segments, strays
   std::vector<std::string> rebuilt_files;
   std::vector<RecoveryVerdict> verdicts;  // what was wrong, in the order in which it was found
   ByteCount bytes_checked;                // in the segments that were recovered
-  // The first offset above the recovery point at which one segment ends before the next one begins. A power cut can take
-  // whole batches from the end of a segment and leave the next one; compaction leaves such gaps too.
+  // The first offset above the recovery point at which one segment ends before the next one begins. A power cut can
+  // take whole batches from the end of a segment and leave the next one; compaction leaves such gaps too.
   std::optional<Offset> unflushed_gap;
 };
 
@@ -115,9 +118,9 @@ enum class AppendFault {
   invalid_producer_epoch,          // 47
   invalid_txn_state,               // 48
   transaction_coordinator_fenced,  // 52
-  storage_error,                   // 56: `error` says what. no_space: nothing was written, the log goes on when there is
-                                   // room again; anything else: the log directory must go offline
-  offsets_out_of_order,            // replication: the batch starts below the log end
+  storage_error,         // 56: `error` says what. no_space: nothing was written, the log goes on when there is
+                         // room again; anything else: the log directory must go offline
+  offsets_out_of_order,  // replication: the batch starts below the log end
 };
 
 struct AppendResult {
@@ -125,7 +128,7 @@ struct AppendResult {
   std::optional<Error> error;
   Offset base_offset{-1};
   Offset last_offset{-1};
-  bool duplicate = false;               // nothing was written; the offsets are the first append's
+  bool duplicate = false;                          // nothing was written; the offsets are the first append's
   TimestampMs duplicate_timestamp = kNoTimestamp;  // max timestamp of the original batch
   Offset log_start_offset{-1};
   bool rolled = false;
@@ -149,13 +152,13 @@ struct ReadOptions {
 };
 
 struct ReadResult {
-  FileRange range;                   // whole batches, starting with the one that holds `from`; size 0 when none
+  FileRange range;  // whole batches, starting with the one that holds `from`; size 0 when none
   Offset high_watermark;
   Offset last_stable_offset;
   Offset log_start_offset;
   Offset log_end_offset;
-  bool in_older_segment = false;     // the read position lies in an older segment than the log end
-  bool first_entry_incomplete = false;  // a batch is there, but larger than max_bytes
+  bool in_older_segment = false;            // the read position lies in an older segment than the log end
+  bool first_entry_incomplete = false;      // a batch is there, but larger than max_bytes
   std::vector<AbortedTransaction> aborted;  // read_committed only, ascending by first offset
 };
 
@@ -182,29 +185,31 @@ struct RetiredFiles {
 
 class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
  public:
-  // Opens the directory (made when absent), recovers when needed. Errors: io; no_space when records that recovery must cut
-  // off cannot be kept; corrupt for a .log file longer than 2^31-1 bytes; closed when the watch asked to stop.
-  static Result<std::shared_ptr<PartitionLog>> open(LogEnvironment environment, io::Path directory, TopicPartition partition,
-                                                    OpenOptions options, RecoveryReport* report = nullptr);
+  // Opens the directory (made when absent), recovers when needed. Errors: io; no_space when records that recovery must
+  // cut off cannot be kept; corrupt for a .log file longer than 2^31-1 bytes; closed when the watch asked to stop.
+  static Result<std::shared_ptr<PartitionLog>> open(LogEnvironment environment, io::Path directory,
+                                                    TopicPartition partition, OpenOptions options,
+                                                    RecoveryReport* report = nullptr);
   virtual ~PartitionLog();
 
   const TopicPartition& partition() const;
   const io::Path& directory() const;
   std::optional<Uuid> topic_id() const;  // from partition.metadata
-  // Writes partition.metadata when it has none yet; synced by the first flush. A crash before that leaves a log without a
-  // topic id, and the metadata log knows it by its name. Errors: invalid for another id.
+  // Writes partition.metadata when it has none yet; synced by the first flush. A crash before that leaves a log without
+  // a topic id, and the metadata log knows it by its name. Errors: invalid for another id.
   Result<void> set_topic_id(Uuid id);
 
   // --- append ---
-  // One validated batch of a leader: assigns offsets from the log end, sets the leader epoch, rewriting both in place in
-  // `batch`, then checks producers, rolls when due, writes, indexes. The end offset moves before this returns, the high
-  // watermark does not (see set_high_watermark). A coordinator's batch, which no validation has seen, gets the time of the
-  // append where the log wants it. `rules`: of the transaction version that the coordinator or the verified producer uses.
+  // One validated batch of a leader: assigns offsets from the log end, sets the leader epoch, rewriting both in place
+  // in `batch`, then checks producers, rolls when due, writes, indexes. The end offset moves before this returns, the
+  // high watermark does not (see set_high_watermark). A coordinator's batch, which no validation has seen, gets the
+  // time of the append where the log wants it. `rules`: of the transaction version that the coordinator or the verified
+  // producer uses.
   AppendResult append_as_leader(MutableBytesView batch, LeaderEpoch leader_epoch, AppendOrigin origin,
                                 const TransactionRules& rules = {}, DueFlush due_flush = DueFlush::by_append);
-  // The same for several batches, one after the other, as with DueFlush::by_caller: each gets the result that it would get
-  // alone, but as many as can go to the file in one write. When that fails none of them is in the log,
-  // and those behind are not tried: all get the failure's result. `results` becomes as long as `batches`.
+  // The same for several batches, one after the other, as with DueFlush::by_caller: each gets the result that it would
+  // get alone, but as many as can go to the file in one write. When that fails none of them is in the log, and those
+  // behind are not tried: all get the failure's result. `results` becomes as long as `batches`.
   void append_all_as_leader(std::span<const MutableBytesView> batches, LeaderEpoch leader_epoch, AppendOrigin origin,
                             std::vector<AppendResult>& results);
   // The same with rules. `rules` is empty, which stands for the defaults, or has one entry for each batch.
@@ -216,9 +221,9 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // took: no producer rule applies, and the batches may be larger than a segment. After a storage_error, the log may
   // hold some of them. The only other fault is offsets_out_of_order.
   AppendResult append_replicated(const ReplicatedBatches& batches);
-  // Whether an append of `size` bytes may wait for the disk: it would roll, create or open files, or another thread holds
-  // the append lock across disk I/O. This is a hint that can be out of date when it is returned. It assumes data with
-  // current timestamps. A transaction marker may always wait, and so may the flush of DueFlush::by_append.
+  // Whether an append of `size` bytes may wait for the disk: it would roll, create or open files, or another thread
+  // holds the append lock across disk I/O. This is a hint that can be out of date when it is returned. It assumes data
+  // with current timestamps. A transaction marker may always wait, and so may the flush of DueFlush::by_append.
   bool append_may_wait(ByteCount size) const;
   // Starts loading the log's state into the processor's cache. Safe for all threads, and does not wait.
   void prefetch_for_append() const;
@@ -266,10 +271,10 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // `trace`, when there is one, is told the steps of the search.
   // With ReadLimit::last_stable it verifies, and if necessary rewrites, each transaction index before its first use.
   Result<ReadResult> read(const ReadOptions& options, LookupTrace* trace = nullptr) const;
-  // read() for a thread that must not wait. Returns nullopt, and changes nothing, if the read could wait: for data, batch
-  // headers or index pages that are not in the page cache, for a file that must be opened, or for an index that must be
-  // verified or rebuilt. Call read() on another thread then. The returned range is in the page cache.
-  // Errors: out_of_range, closed. Any other problem gives nullopt, and read() reports it.
+  // read() for a thread that must not wait. Returns nullopt, and changes nothing, if the read could wait: for data,
+  // batch headers or index pages that are not in the page cache, for a file that must be opened, or for an index that
+  // must be verified or rebuilt. Call read() on another thread then. The returned range is in the page cache. Errors:
+  // out_of_range, closed. Any other problem gives nullopt, and read() reports it.
   Result<std::optional<ReadResult>> read_if_cached(const ReadOptions& options, LookupTrace* trace = nullptr) const;
   // The same, but reuses the memory of `into.aborted`. Returns false in place of nullopt.
   Result<bool> read_if_cached(const ReadOptions& options, ReadResult& into) const;
@@ -291,12 +296,12 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // --- life ---
   void update_config(const LogConfig& config);
   LogConfig config() const;
-  Result<void> flush();                       // to the log end; fsync happens outside the append lock
+  Result<void> flush();  // to the log end; fsync happens outside the append lock
   Result<void> flush_up_to(Offset offset);
-  // flush() of what an acknowledgement stands for: not of the active segment's index files, which are made anew after an
-  // unclean stop.
+  // flush() of what an acknowledgement stands for: not of the active segment's index files, which are made anew after
+  // an unclean stop.
   Result<void> flush_records();
-  TimestampMs last_flush_time() const;        // of the opening, when there was none yet
+  TimestampMs last_flush_time() const;  // of the opening, when there was none yet
   std::size_t expire_producers();
   void set_producer_expiration(DurationMs expiration);  // producer.id.expiration.ms, for the next expire_producers()
   Result<void> truncate_to(Offset offset);
@@ -310,7 +315,8 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   Result<void> close_cleanly();
   // Drops handles without flushing: the directory failed.
   void close_abruptly();
-  // Whether its disk is nearly full: set by LogManager, and by an append that found no room. Leaders refuse records then.
+  // Whether its disk is nearly full: set by LogManager, and by an append that found no room. Leaders refuse records
+  // then.
   void set_short_of_space(bool is_short);
   bool is_short_of_space() const;
   // Whether the log rejects reads and writes after an error. Takes no lock.
@@ -320,26 +326,30 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // Renames the directory (for deletion); open descriptors go on.
   Result<void> rename_directory(const io::Path& to);
 
-  ByteCount size() const;                     // of all .log files
+  ByteCount size() const;  // of all .log files
   std::vector<SegmentInfo> segments() const;
   // The segments themselves, for their read side: nothing is read to know them. Empty once the log was closed abruptly.
   std::shared_ptr<const SegmentList> segment_list() const;
   std::optional<Offset> first_segment_base() const;  // absent once the log was closed abruptly
   std::vector<ProducerEntry> active_producers() const;
   const RecoveryReport& recovery() const;
+  LogIntegrity& integrity() const;  // internal
 
   // Called after the log end or the recovery point moved because of a roll: LogManager flushes in the background.
   void on_roll(std::function<void(Offset new_base)> callback);
-  // Called once a write or an fsync has failed, outside of all locks: LogManager takes the directory offline. Not for a full
-  // disk, as long as nothing but the new records is missing on it.
+  // Called once a write or an fsync has failed, outside of all locks: LogManager takes the directory offline. Not for a
+  // full disk, as long as nothing but the new records is missing on it.
   void on_failure(std::function<void(const Error& why)> callback);
-  // Called once when a look-up met an index that does not fit its batches: LogManager calls repair_indexes() in the background.
-  // Look-ups are right meanwhile, and slower. An append calls it with the log's lock held, so it must not call the log.
+  // Called once when a look-up met an index that does not fit its batches: LogManager calls repair_indexes() in the
+  // background. Look-ups are right meanwhile, and slower. An append calls it with the log's lock held, so it must not
+  // call the log.
   void on_index_damage(std::function<void()> callback);
+  // Has the indexes of one of its segments compared with the batches, as if a lookup had met a wrong entry.
+  void suspect_indexes(const Segment& segment);
   // Makes the indexes of every such segment anew. Errors: io, no_space: nothing has changed for that one.
   Result<void> repair_indexes();
-  // The same for all segments, whatever their indexes hold; appends wait while those of the active one are made. Answers how many
-  // segments there are. Errors: as above.
+  // The same for all segments, whatever their indexes hold; appends wait while those of the active one are made.
+  // Answers how many segments there are. Errors: as above.
   Result<std::size_t> rebuild_indexes();
   // Called when files were renamed to *.deleted: LogManager calls remove_retired_files() when `delay` is over.
   void on_retired(std::function<void(DurationMs delay)> callback);
@@ -357,26 +367,26 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   void check_recent_appends();
 
   // --- cleaning ---
-  // What decides whether the log is cleaned. `checkpoint`: where the last pass ended. Reads the first batch or the time of
-  // a segment only where the settings ask for it.
+  // What decides whether the log is cleaned. `checkpoint`: where the last pass ended. Reads the first batch or the time
+  // of a segment only where the settings ask for it.
   Result<CleanableFacts> cleanable_facts(std::optional<Offset> checkpoint) const;
   CleaningView view_for_cleaning() const;
-  // Compares the transaction indexes that may speak of records below `end` with the batches, once: what a lost one does not
-  // tell as aborted would outlive what it must not replace. Errors: io, no_space.
+  // Compares the transaction indexes that may speak of records below `end` with the batches, once: what a lost one does
+  // not tell as aborted would outlive what it must not replace. Errors: io, no_space.
   Result<void> trust_txn_indexes(const CleaningView& view, Offset end) const;
-  // Puts `fresh`, complete and synced under .cleaned names, in the place of the neighbours `old`, which are retired. The
-  // append lock is held for the swap of the list only, never over a call to the disk. A crash at any instant leaves one
-  // or the other. Errors: closed when the log was closed, renamed or truncated since the view was taken, with nothing
-  // changed and `fresh` the caller's to remove; any other is a failure of the log, whose next load repairs it.
+  // Puts `fresh`, complete and synced under .cleaned names, in the place of the neighbours `old`, which are retired.
+  // The append lock is held for the swap of the list only, never over a call to the disk. A crash at any instant leaves
+  // one or the other. Errors: closed when the log was closed, renamed or truncated since the view was taken, with
+  // nothing changed and `fresh` the caller's to remove; any other is a failure of the log, whose next load repairs it.
   Result<void> replace_segments(const CleaningView& view, const SegmentList& old, const SegmentList& fresh);
 
   // --- moving to another directory (maintenance/log_copy.h) ---
-  // Copies up to `at_most` bytes of what `copy` has not got yet, and answers how many are still missing. Errors: io, no_space,
-  // closed. The log is not touched by an error of the copy's disk.
+  // Copies up to `at_most` bytes of what `copy` has not got yet, and answers how many are still missing. Errors: io,
+  // no_space, closed. The log is not touched by an error of the copy's disk.
   Result<ByteCount> copy_into(LogCopy& copy, ByteCount at_most) const;
-  // Lives on in `directory` from now on: takes the last bytes along, which no append may add to meanwhile, and renames its
-  // old directory to `old_becomes` and that of the copy to `directory`, in this order, each name durable. Errors: limit, with
-  // nothing changed, when more than `at_most` bytes are missing; io, no_space, closed.
+  // Lives on in `directory` from now on: takes the last bytes along, which no append may add to meanwhile, and renames
+  // its old directory to `old_becomes` and that of the copy to `directory`, in this order, each name durable. Errors:
+  // limit, with nothing changed, when more than `at_most` bytes are missing; io, no_space, closed.
   Result<void> move_into(LogCopy& copy, const io::Path& directory, const io::Path& old_becomes, ByteCount at_most);
 
   // recovery_point(), or one less while index files below it are, or could by a roll become, part of a segment that is

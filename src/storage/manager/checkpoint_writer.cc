@@ -36,8 +36,8 @@ CheckpointWriter::CheckpointWriter(io::FileSystem& fs, LogDirectories& directori
                                    const PendingLogs& pending)
     : fs_(fs), directories_(directories), registry_(registry), pending_(pending), files_(directories.size()) {}
 
-// A log enters the registry before it stops being pending or incoming. Reading the registry last therefore misses no
-// log.
+// A log that moves between the registry and the pending logs enters the one before it leaves the other, and an incoming
+// log is in the registry. Reading the pending logs before and after the registry therefore misses no log.
 CheckpointContents CheckpointWriter::collect(std::size_t directory) const {
   std::optional<TopicPartition> incoming;
   {
@@ -50,6 +50,9 @@ CheckpointContents CheckpointWriter::collect(std::size_t directory) const {
   }
   for (const RegisteredLog& entry : registry_.entries()) {
     if (entry.directory == directory || incoming == entry.log->partition()) add_checkpoint_entries(entry, contents);
+  }
+  for (const PendingLogPtr& pending : pending_.all()) {
+    if (pending->directory == directory && pending->held) add_checkpoint_entries(*pending, contents);
   }
   return contents;
 }

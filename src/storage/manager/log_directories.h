@@ -84,6 +84,8 @@ class LogDirectories {
   // Also deletes the .lock files of the online directories, as Kafka does on a clean shutdown.
   void unlock_and_delete_lock_files();
 
+  io::FileSystem& file_system() const { return *env_.fs; }
+
  private:
   struct Slot {
     io::Path path;

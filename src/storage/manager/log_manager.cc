@@ -7,6 +7,7 @@
 
 #include "storage/manager/checkpoint_writer.h"
 #include "storage/manager/checkpointing_truncator.h"
+#include "storage/manager/held_logs.h"
 #include "storage/manager/loading/log_load_scheduler.h"
 #include "storage/manager/loading/pending_logs.h"
 #include "storage/manager/log_directories.h"
@@ -16,6 +17,7 @@
 #include "storage/manager/maintenance/background_tasks.h"
 #include "storage/manager/maintenance/disk_space_monitor.h"
 #include "storage/manager/maintenance/log_maintenance.h"
+#include "storage/manager/maintenance/log_scrubber.h"
 #include "storage/manager/maintenance/log_watcher.h"
 #include "storage/manager/maintenance/partition_directory_deleter.h"
 #include "storage/manager/producer_settings.h"
@@ -43,9 +45,11 @@ struct LogManager::Impl {
         maintenance(env, options, {*directories, registry, checkpoints, space, watcher, producers, tasks}),
         cleaner(env, options.log_dirs, options.cleaner, cleaner_owner()),
         provisioner(env, {*directories, registry, pending, checkpoints, cleaner, watcher, deleter}),
+        held(env, {*directories, registry, pending, checkpoints, cleaner, watcher, deleter}, provisioner, producers),
+        scrubber(env, options.scrub_bytes_per_second, *directories, registry, tasks),
         truncator(registry, cleaner, checkpoints),
         loader(env, options.uses_threads ? std::optional(options.recovery_threads_per_dir) : std::nullopt,
-               {*directories, registry, pending, checkpoints, producers}, loader_hooks()) {
+               {*directories, registry, pending, checkpoints, producers, &held}, loader_hooks()) {
     directories->set_evictor([this](std::size_t directory) {
       registry.evict(directory);
       cleaner.forget_directory(directory);
@@ -107,6 +111,8 @@ struct LogManager::Impl {
   LogMaintenance maintenance;
   LogCleaner cleaner;
   LogProvisioner provisioner;
+  HeldLogs held;
+  LogScrubber scrubber;
   CheckpointingTruncator truncator;
   LogLoadScheduler loader;
 };
@@ -164,7 +170,7 @@ Result<void> LogManager::load(LoadCallbacks callbacks) {
 
 bool LogManager::is_loading(const TopicPartition& partition) const {
   const PendingLogPtr pending = impl_->pending.find(partition);
-  return pending && !pending->has_failed.load();
+  return pending && !pending->has_failed.load() && !pending->held;
 }
 
 std::size_t LogManager::logs_loading() const {
@@ -253,6 +259,7 @@ void LogManager::start_background(Executor& executor, GroupCommit* group_commit)
   impl.tasks.start(executor);
   impl.deleter.start();
   impl.maintenance.start(group_commit, [this] { check_retention(); });
+  impl.scrubber.start(impl.options.initial_task_delay);
   impl.tasks.repeat(kShortageRetryDelay, kShortageRetryDelay, [&impl] { impl.retry_after_shortages(); });
 }
 
@@ -271,6 +278,14 @@ void LogManager::start_cleaner(LogCleaner::ExecutorFactory factory) {
 
 LogCleaner& LogManager::cleaner() {
   return impl_->cleaner;
+}
+
+HeldLogs& LogManager::held_logs() {
+  return impl_->held;
+}
+
+const LogScrubber& LogManager::scrubber() const {
+  return impl_->scrubber;
 }
 
 Result<void> LogManager::write_checkpoints() {

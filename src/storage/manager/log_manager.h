@@ -19,12 +19,14 @@
 #include "base/uuid.h"
 #include "storage/cleaner/log_cleaner.h"
 #include "storage/directory_files.h"
-#include "storage/manager/loading/load_crew.h"
 #include "storage/log/partition_log.h"
+#include "storage/manager/loading/load_crew.h"
 
 namespace cordwood::storage {
 
 class GroupCommit;
+class HeldLogs;
+class LogScrubber;
 
 struct LogManagerOptions {
   std::vector<io::Path> log_dirs;
@@ -37,23 +39,24 @@ struct LogManagerOptions {
   DurationMs retention_check_interval{300'000};            // log.retention.check.interval.ms
   DurationMs initial_task_delay{30'000};                   // log.initial.task.delay.ms
   ProducerStateConfig producer;
-  CleanerOptions cleaner;                                  // log.cleaner.*
+  CleanerOptions cleaner;  // log.cleaner.*
   // cordwood.min.free.bytes: below it, and below a twentieth of the disk, leaders take no records. 0: never.
   ByteCount min_free{64 * MiB};
-  std::size_t max_open_segments = 4096;                    // see storage/segment/open_files.h
+  std::size_t max_open_segments = 4096;  // see storage/segment/open_files.h
   // If false, load() and shut_down() do all their work on the calling thread, in a fixed order.
   bool uses_threads = true;
   // If true, open() creates and locks nothing. It gives each directory without an id a new one, in memory only, and
   // take_directories() must precede every change.
   bool defers_directories = false;
+  ByteCount scrub_bytes_per_second{0};  // cordwood.scrub.bytes.per.second; 0 turns the scrubber off
 };
 
 struct LogDirectory {
-  io::Path path;                    // as configured
-  std::optional<MetaProperties> meta;  // absent: not formatted
-  Uuid id;                          // zero until formatted
+  io::Path path;                                // as configured
+  std::optional<MetaProperties> meta;           // absent: not formatted
+  Uuid id;                                      // zero until formatted
   std::optional<CleanShutdown> clean_shutdown;  // how it was left
-  std::optional<Error> offline;     // why it is not served
+  std::optional<Error> offline;                 // why it is not served
 };
 
 // What the metadata says of a partition directory that was found on disk.
@@ -70,8 +73,8 @@ class LogManager {
   // Writes meta.properties into every directory that has none, with a fresh directory id each.
   Result<void> format(const std::string& cluster_id, NodeId node_id);
   // Only with LogManagerOptions::defers_directories. Creates and locks the directories, and writes the ids that open()
-  // chose. A directory with a disk error goes offline. Errors: locked, also if another process has used a directory since
-  // open(); the error of the first directory if none is online.
+  // chose. A directory with a disk error goes offline. Errors: locked, also if another process has used a directory
+  // since open(); the error of the first directory if none is online.
   Result<void> take_directories(const std::string& cluster_id, NodeId node_id);
   // For a stop between take_directories() and load(): deletes the .lock files and changes nothing else.
   void release_directories();
@@ -95,10 +98,14 @@ class LogManager {
     std::function<void(const TopicPartition&)> loaded_late;
     // Asked while load() waits; true makes it stop the recoveries, save what they achieved, and answer Errc::closed.
     std::function<bool()> stop_requested;
-    // Returns true for a log that other work waits for. Its recovery starts before longer ones. Called on the loading threads.
+    // Returns true for a log that other work waits for. Its recovery starts before longer ones. Called on the loading
+    // threads.
     std::function<bool(const TopicPartition&)> is_urgent = nullptr;
     // The broker's log.segment.delete.delay.ms. It applies to deleted partitions whose topic settings are unknown.
     DurationMs default_delete_delay = LogConfig().file_delete_delay_ms;
+    // Only for a cluster member. Returns the partition's leader epoch if it has other replicas. The load of such a log
+    // removes no readable batch, and holds the log for repair instead (held_logs.h).
+    std::function<std::optional<LeaderEpoch>(const TopicPartition&)> replicated_epoch = nullptr;
   };
   // Opens the logs of all directories; deletes .kafka_cleanshutdown first. Returns when all are open or, with `grace`
   // over, when those are that need no recovery: the others follow, each as soon as it is ready.
@@ -121,6 +128,7 @@ class LogManager {
   struct LostLog {
     io::Path log_directory;
     Offset end_offset;
+    Offset high_watermark{0};
   };
   // Returns it once, to the caller that creates an empty log in its place.
   std::optional<LostLog> take_lost_log(const TopicPartition& partition);
@@ -131,7 +139,8 @@ class LogManager {
   std::optional<Uuid> directory_of(const TopicPartition& partition) const;
   // Marks the directory of the failed log offline, once; its logs answer Errc::closed from then on.
   void mark_offline(const io::Path& directory, const Error& why);
-  // Called once for each directory that goes offline, with its index, on the thread that noticed, whatever locks it holds.
+  // Called once for each directory that goes offline, with its index, on the thread that noticed, whatever locks it
+  // holds.
   void on_directory_failure(std::function<void(std::size_t directory)> callback);
   // Takes directories offline that are not there any more, looks how much room the others have, and tells their logs
   // (PartitionLog::set_short_of_space). Every second of the background work.
@@ -141,9 +150,9 @@ class LogManager {
   void set_producer_expiration(DurationMs expiration);
 
   // --- moves between log directories (log_mover.h has their pace) ---
-  // The log goes on in the directory with the index `to`, of which `copy` has nearly all; its checkpoints and the cleaner's go
-  // along, the old directory becomes a -delete one. Errors: limit when the copy must catch up first; not_found; closed when
-  // that directory is offline; those of PartitionLog::move_into.
+  // The log goes on in the directory with the index `to`, of which `copy` has nearly all; its checkpoints and the
+  // cleaner's go along, the old directory becomes a -delete one. Errors: limit when the copy must catch up first;
+  // not_found; closed when that directory is offline; those of PartitionLog::move_into.
   Result<void> relocate(const TopicPartition& partition, std::size_t to, LogCopy& copy);
   // Copies that load() found beside their log: moves to begin anew.
   struct UnfinishedMove {
@@ -157,8 +166,9 @@ class LogManager {
   // written. Errors: not_found; those of PartitionLog.
   Result<void> truncate_to(const TopicPartition& partition, Offset offset);
   Result<void> truncate_fully_and_start_at(const TopicPartition& partition, Offset offset);
-  // The same two for a follower, with the rules of PartitionLog::truncate_as_follower(). They also save a lowered high watermark.
-  // If a checkpoint cannot be written, the log must take no appends: a recovery would trust them although they were not flushed.
+  // The same two for a follower, with the rules of PartitionLog::truncate_as_follower(). They also save a lowered high
+  // watermark. If a checkpoint cannot be written, the log must take no appends: a recovery would trust them although
+  // they were not flushed.
   Result<void> truncate_as_follower(const TopicPartition& partition, Offset offset);
   Result<void> restart_as_follower(const TopicPartition& partition, Offset offset);
 
@@ -168,12 +178,15 @@ class LogManager {
 
   // With `group_commit`, which must be there until shut_down() or abandon(), the executor does not wait for flush.ms.
   void start_background(Executor& executor, GroupCommit* group_commit = nullptr);
-  // What log.retention.check.interval.ms repeats: one log after the other, without the compacted ones while the cleaner is
-  // enabled, which sees to them. A log that fails takes its directory offline and the others go on.
+  // What log.retention.check.interval.ms repeats: one log after the other, without the compacted ones while the cleaner
+  // is enabled, which sees to them. A log that fails takes its directory offline and the others go on.
   void check_retention();
   // The cleaner cleans on executors of its own from now on. Nothing happens where log.cleaner.enable is off.
   void start_cleaner(LogCleaner::ExecutorFactory factory);
   LogCleaner& cleaner();
+  // These two are internal.
+  HeldLogs& held_logs();
+  const LogScrubber& scrubber() const;
   Result<void> write_checkpoints();  // recovery points, log starts and high watermarks, of every directory
   // Stops background work, closes every log cleanly, writes checkpoints, then .kafka_cleanshutdown. Idempotent.
   // A full disk gets a warning instead of the mark; it is an error only where a log start could not be saved.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "storage/health/log_integrity.h"
 #include "storage/segment/open_files.h"
 
 namespace cordwood::storage {
@@ -75,7 +76,13 @@ Result<std::shared_ptr<PartitionLog>> LogProvisioner::open_new_log(const NewLog&
   options.config = request.config;
   options.producer = request.producer;
   options.last_stop = StopKind::clean;
+  if (request.faults != nullptr) {
+    TRY(env_.fs->create_directories(path));
+    TRY(write_replica_health(*env_.fs, path, *request.faults));
+    TRY(env_.fs->sync_directory(io::Path(io::parent_of(path))));
+  }
   std::shared_ptr<PartitionLog> log = TRY(PartitionLog::open(env_, path, request.partition, options));
+  if (request.faults != nullptr) log->integrity().set_health(*request.faults);
   TRY(log->set_topic_id(request.topic_id));
   return log;
 }
@@ -102,6 +109,13 @@ Result<void> LogProvisioner::delete_half_created(const TopicPartition& partition
     half_created_.erase(it);
   }
   return {};
+}
+
+void LogProvisioner::with_open_log(const TopicPartition& partition,
+                                   const std::function<void(const RegisteredLog&)>& action) {
+  const MutexLock lock(mu_);
+  const std::optional<RegisteredLog> entry = deps_.registry.find_entry(partition);
+  if (entry && !deps_.registry.is_shutting_down()) action(*entry);
 }
 
 // --- removal ---

@@ -25,6 +25,8 @@
 
 namespace cordwood::storage {
 
+struct ReplicaHealth;
+
 class LogProvisioner {
  public:
   // All of these must outlive the provisioner.
@@ -43,6 +45,7 @@ class LogProvisioner {
     LogConfig config;
     ProducerStateConfig producer = {};
     std::optional<Uuid> preferred_directory = std::nullopt;
+    const ReplicaHealth* faults = nullptr;  // of a replica whose log is lost; saved before its first segment is created
   };
 
   LogProvisioner(LogEnvironment environment, Dependencies dependencies)
@@ -52,6 +55,9 @@ class LogProvisioner {
   Result<std::shared_ptr<PartitionLog>> get_or_create(const NewLog& request);
   Result<void> remove(const TopicPartition& partition);
   Result<void> relocate(const TopicPartition& partition, std::size_t to, LogCopy& copy);
+
+  // Runs `action` while no log can be created, removed or relocated. Does nothing unless the log is open.
+  void with_open_log(const TopicPartition& partition, const std::function<void(const RegisteredLog&)>& action);
 
   // Returns the next partitions whose creation failed for lack of descriptors or disk space and should be repeated.
   std::vector<TopicPartition> take_creations_to_retry() { return retries_.take_round(); }

@@ -7,11 +7,13 @@
 #include <span>
 
 #include "storage/checkpoint_file.h"
-#include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
 #include "storage/full_disk.h"
+#include "storage/health/load_guard.h"
 #include "storage/index/index_builder.h"
+#include "storage/recovery/damaged_files.h"
 #include "storage/recovery/orphaned_aborts.h"
+#include "storage/segment/readable_batches.h"
 #include "storage/segment/resuming_scan.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -43,12 +45,23 @@ Inventory take_inventory(const std::vector<io::DirectoryEntry>& entries) {
     if (!parsed.offset || parsed.state != SegmentFileState::current) continue;
     const Offset offset = *parsed.offset;
     switch (parsed.kind) {
-      case SegmentFileKind::log: inventory.logs[offset]; break;
-      case SegmentFileKind::offset_index: companions[offset].offset_index = true; break;
-      case SegmentFileKind::time_index: companions[offset].time_index = true; break;
-      case SegmentFileKind::txn_index: companions[offset].txn_index = true; break;
-      case SegmentFileKind::snapshot: inventory.snapshots.push_back(offset); break;
-      case SegmentFileKind::other: break;
+      case SegmentFileKind::log:
+        inventory.logs[offset];
+        break;
+      case SegmentFileKind::offset_index:
+        companions[offset].offset_index = true;
+        break;
+      case SegmentFileKind::time_index:
+        companions[offset].time_index = true;
+        break;
+      case SegmentFileKind::txn_index:
+        companions[offset].txn_index = true;
+        break;
+      case SegmentFileKind::snapshot:
+        inventory.snapshots.push_back(offset);
+        break;
+      case SegmentFileKind::other:
+        break;
     }
     if (parsed.kind != SegmentFileKind::log && parsed.kind != SegmentFileKind::snapshot) {
       index_files.emplace_back(offset, entry.name);
@@ -83,6 +96,7 @@ class Loader {
  private:
   Result<LoadedLog> load() {
     std::vector<io::DirectoryEntry> entries = TRY(list_or_create());
+    const std::vector<io::DirectoryEntry> found = options_.guard != nullptr ? entries : decltype(entries)();
     if (TRY(clean_up_unfinished(fs_, directory_, entries, report_))) entries = TRY(fs_.list(directory_));
     const Inventory inventory = take_inventory(entries);
     for (const std::string& name : inventory.odd) {
@@ -95,17 +109,35 @@ class Loader {
                   ProducerState(options_.producer.expiration_ms),
                   ProducerSnapshots(fs_, *environment_.logger, directory_, inventory.snapshots),
                   std::move(epochs),
-                  {}, {}, {}, {}, {}, false};
+                  {},
+                  {},
+                  {},
+                  {},
+                  {},
+                  false};
     log.epochs.defer_writes();
     log.directory_is_new = directory_is_new_;
     if (inventory.partition_metadata) log.topic_id = TRY(topic_id());
 
+    if (options_.guard != nullptr) {
+      if (const std::optional<EpochEntry> last = log.epochs.latest())
+        options_.guard->note_latest_epoch(last->epoch, clean());
+      const std::optional<EpochEntry> first = log.epochs.earliest();
+      TRY(options_.guard->check_files(found, options_.log_start_checkpoint,
+                                      first ? std::optional(first->start_offset) : std::nullopt));
+    }
     TRY(open_segments(log, inventory));
-    report_.unflushed_gap = clean() ? find_remembered_gap(log) : find_lost_first_segment(log);
-    if (!clean()) TRY(recover_unflushed(log));
+    if (!clean()) {
+      report_.unflushed_gap = find_lost_first_segment(log);
+      if (report_.unflushed_gap) TRY(check_gap(*report_.unflushed_gap, log.segments.front()->base_offset()));
+      TRY(recover_unflushed(log));
+    }
     TRY(find_log_end(log));
     // A log without a record has no epoch to lose.
-    if (epochs_lost_ && options_.log_start_checkpoint < log.log_end) TRY(restore_epochs(log, inventory.epochs));
+    if (epochs_lost_ && options_.log_start_checkpoint < log.log_end) {
+      TRY(restore_epochs(log, inventory.epochs));
+      if (options_.guard != nullptr) TRY(guard_epochs(log));
+    }
     TRY(log.epochs.truncate_from_end(log.log_end));
     log.log_start = std::max(options_.log_start_checkpoint, log.segments.front()->base_offset());
     // As in Kafka's LogLoader, only the checkpointed start counts here, not the first segment. A tiered log starts
@@ -124,18 +156,90 @@ class Loader {
     return std::vector<io::DirectoryEntry>();
   }
 
-  void note(RecoveryVerdict verdict) { storage::note(environment_, directory_, report_, std::move(verdict)); }
+  void note(RecoveryVerdict verdict) {
+    // A repair leaves its new segments without indexes.
+    const bool is_expected = options_.guard != nullptr && options_.guard->follows_repair() &&
+                             verdict.finding == RecoveryFinding::missing && verdict.action == RecoveryAction::rebuilt;
+    if (is_expected) return report_.verdicts.push_back(std::move(verdict));
+    storage::note(environment_, directory_, report_, std::move(verdict));
+  }
 
   // `later` are the segments that go when this one is cut.
   Result<ByteCount> recover(LoadedLog& log, Segment& segment, std::span<const std::shared_ptr<Segment>> later) {
-    RecoveryContext context{environment_, options_, log.snapshots, log.epochs, report_, [&](const FoundCut& cut) {
-                              return keep_what_a_cut_takes(environment_, directory_, report_, cut, later);
-                            }};
+    RecoveryContext context{
+        environment_, options_, log.snapshots, log.epochs, report_, [&](const FoundCut& cut) -> Result<void> {
+          if (options_.guard != nullptr) TRY(guard_cut(log, cut, later));
+          return keep_what_a_cut_takes(environment_, directory_, report_, cut, later);
+        }};
     context.unsaved_producers = &unsaved_producers_;
     if (may_defer_sync(log, segment)) context.unsynced_snapshot = &log.unsynced_snapshot;
     Result<ByteCount> cut = recover_segment(context, segment, log.segments);
     if (context.overflowed) overflowed_ = segment.base_offset();
     return cut;
+  }
+
+  // A torn tail is cut as on a single node. It may have been a committed batch, so the replica is short then.
+  Result<void> guard_cut(const LoadedLog& log, const FoundCut& cut, std::span<const std::shared_ptr<Segment>> later) {
+    const std::shared_ptr<io::File> file = TRY(cut.segment.file());
+    const bool is_last = later.empty() && !log.segments.empty() && log.segments.back().get() == &cut.segment;
+    std::string cause =
+        fmt::format("{} is corrupt at offset {}, byte {}: {}", segment_file_name(cut.segment.base_offset(), kLogSuffix),
+                    cut.next_offset, cut.at, cut.reason);
+    if (!is_last ||
+        !TRY(find_readable(*file, cut.at, cut.end, cut.segment.base_offset(), Survey::first_batch_only)).empty()) {
+      return options_.guard->suspect(cut.segment.base_offset(), std::move(cause));
+    }
+    return options_.guard->note_short(options_.high_watermark_checkpoint, std::move(cause));
+  }
+
+  Result<void> check_gap(Offset from, Offset to) {
+    return options_.guard != nullptr ? options_.guard->check_gap(from, to) : Result<void>();
+  }
+
+  // Epochs that were rebuilt from a corrupt batch may include one that no leader knows. The replica could then never
+  // follow. They are rebuilt after the repair.
+  Result<void> guard_epochs(const LoadedLog& log) {
+    for (const EpochEntry& entry : log.epochs.entries()) {
+      if (entry.epoch.value <= options_.guard->max_epoch()) continue;
+      TRY(options_.guard->note_suspect(entry.start_offset));
+      TRY(fs_.remove_file(io::join(directory_, kLeaderEpochCheckpoint)));
+      return options_.guard->suspect(entry.start_offset, fmt::format("offset {} has the impossible leader epoch {}",
+                                                                     entry.start_offset, entry.epoch));
+    }
+    return {};
+  }
+
+  // Compares the end of a replica's log with what the checkpoints and the epoch file say about it.
+  Result<void> guard_end(const LoadedLog& log, const std::optional<Segment::End>& end) {
+    LoadGuard& guard = *options_.guard;
+    const Offset log_end = end ? end->next_offset : options_.log_start_checkpoint;
+    const Offset flushed_end = options_.recovery_point_checkpoint;
+    if (end && clean()) {
+      const Segment& last = *log.segments.back();
+      const auto suspect = [&](std::string_view what) {
+        return guard.suspect(last.base_offset(),
+                             fmt::format("{} {}", segment_file_name(last.base_offset(), kLogSuffix), what));
+      };
+      if (end->valid_end < FilePosition{last.size().value}) return suspect("does not end with a whole batch");
+      if (end->last && end->last->leader_epoch > guard.max_epoch())
+        return suspect("ends with an impossible leader epoch");
+      // A missing checkpoint reads as 0. A lower one is that of a gap which an earlier release has noted.
+      if (flushed_end > Offset{0} && log_end > flushed_end) {
+        TRY(guard.note_suspect(flushed_end));
+        return suspect(fmt::format("ends at offset {}, but was closed at offset {}", log_end, flushed_end));
+      }
+      // The indexes of the last segment describe the lost batches, even if it is empty now.
+      const Offset closed_at = std::max(flushed_end, options_.high_watermark_checkpoint);
+      if (log_end < closed_at) {
+        TRY(guard.note_short(options_.high_watermark_checkpoint,
+                             fmt::format("the log was closed at offset {}, but ends at {}", closed_at, log_end)));
+        return suspect("has lost its end");
+      }
+    }
+    const Offset known_end = std::max({flushed_end, options_.high_watermark_checkpoint, options_.log_start_checkpoint});
+    if (log_end >= known_end) return {};
+    return guard.note_short(options_.high_watermark_checkpoint,
+                            fmt::format("the log had records up to offset {}, but ends at {}", known_end, log_end));
   }
 
   // The snapshot at the log end needs no fsync yet. Until a flush or a clean shutdown has synced it, every start
@@ -166,8 +270,11 @@ class Loader {
     Result<LeaderEpochCache> epochs = LeaderEpochCache::open(fs_, path);
     if (!epochs && (epochs.error().code == Errc::corrupt || epochs.error().code == Errc::limit)) {
       const std::string kept = TRY(keep_aside(fs_, directory_, kLeaderEpochCheckpoint));
-      note({.file = kLeaderEpochCheckpoint, .finding = RecoveryFinding::unreadable, .action = RecoveryAction::rebuilt,
-            .why = epochs.error().what, .kept_as = kept});
+      note({.file = kLeaderEpochCheckpoint,
+            .finding = RecoveryFinding::unreadable,
+            .action = RecoveryAction::rebuilt,
+            .why = epochs.error().what,
+            .kept_as = kept});
       TRY(fs_.open(path, io::OpenMode::create));
       epochs = LeaderEpochCache::open(fs_, path);
     }
@@ -175,14 +282,13 @@ class Loader {
     return epochs;
   }
 
-  // A file without an entry is right only where no batch has an epoch. Where it cannot be, every batch is asked: followers
-  // that truncate by these entries would otherwise cut too much.
+  // A file without an entry is right only where no batch has an epoch. Where it cannot be, every batch is asked:
+  // followers that truncate by these entries would otherwise cut too much.
   Result<void> restore_epochs(LoadedLog& log, bool there) {
     const auto first = std::ranges::find_if(log.segments, [](const auto& segment) { return !segment->empty(); });
     if (first == log.segments.end()) return {};
-    const Result<std::optional<BatchInfo>> batch = (*first)->find_batch((*first)->base_offset(), log.segments.back() == *first
-                                                                            ? log.active_end
-                                                                            : FilePosition{(*first)->size().value});
+    const Result<std::optional<BatchInfo>> batch = (*first)->find_batch(
+        (*first)->base_offset(), log.segments.back() == *first ? log.active_end : FilePosition{(*first)->size().value});
     if (!batch && batch.error().code != Errc::corrupt) return batch.error();
     if (!batch || !*batch || (*batch)->magic < 2 || (*batch)->leader_epoch < 0) return {};
     const std::optional<EpochEntry> earliest = log.epochs.earliest();
@@ -210,8 +316,11 @@ class Loader {
     Result<std::optional<Uuid>> id = read_partition_metadata(fs_, directory_);
     if (id || id.error().code != Errc::corrupt) return id;
     const std::string kept = TRY(keep_aside(fs_, directory_, kPartitionMetadata));
-    note({.file = kPartitionMetadata, .finding = RecoveryFinding::unreadable, .action = RecoveryAction::rebuilt,
-          .why = id.error().what, .kept_as = kept});
+    note({.file = kPartitionMetadata,
+          .finding = RecoveryFinding::unreadable,
+          .action = RecoveryAction::rebuilt,
+          .why = id.error().what,
+          .kept_as = kept});
     return std::optional<Uuid>();
   }
 
@@ -223,7 +332,8 @@ class Loader {
                           options_.config.index_interval_bytes, options_.config.segment_index_bytes));
     const ByteVector content = builder.time_index(IndexBuilder::Closing::yes);
     if (!content.empty()) {
-      note({.file = segment_file_name(segment.base_offset(), kTimeIndexSuffix), .finding = RecoveryFinding::missing,
+      note({.file = segment_file_name(segment.base_offset(), kTimeIndexSuffix),
+            .finding = RecoveryFinding::missing,
             .action = RecoveryAction::rebuilt});
     }
     TRY(found_room(io::write_file_atomically(fs_, segment.path_of(kTimeIndexSuffix), content)));
@@ -263,7 +373,8 @@ class Loader {
       if (!companions.time_index && is_trusted) TRY(make_time_index(*segment));
       // What is recovered anyway gets its index then, after the segments before it were found good.
       if (!companions.offset_index && is_trusted) {
-        note({.file = segment_file_name(base, kOffsetIndexSuffix), .finding = RecoveryFinding::missing,
+        note({.file = segment_file_name(base, kOffsetIndexSuffix),
+              .finding = RecoveryFinding::missing,
               .action = RecoveryAction::rebuilt});
         TRY(recover(log, *segment, {}));
       }
@@ -306,18 +417,6 @@ class Loader {
     return known_end;
   }
 
-  // A clean shutdown checkpoints the log end as the recovery point, unless an earlier recovery has found a gap that is
-  // still open. A missing checkpoint reads as 0, so there only an empty segment that was not compacted counts.
-  std::optional<Offset> find_remembered_gap(const LoadedLog& log) const {
-    const Offset point = options_.recovery_point_checkpoint;
-    const std::size_t index = floor_segment(log.segments, point);
-    if (index + 1 >= log.segments.size()) return std::nullopt;
-    const Segment& segment = *log.segments[index];
-    if (point == Offset{0} && (!segment.empty() || options_.config.cleanup_compact)) return std::nullopt;
-    const Result<Segment::End> end = segment.find_end();
-    return end && end->next_offset == point ? std::optional(point) : std::nullopt;
-  }
-
   Result<void> recover_unflushed(LoadedLog& log) {
     std::size_t first = floor_segment(log.segments, options_.recovery_point_checkpoint);
     if (first == log.segments.size()) first = 0;
@@ -329,10 +428,13 @@ class Loader {
       const ByteCount size = log.segments[i]->size();
       const ByteCount cut = TRY(recover(log, *log.segments[i], std::span(log.segments).subspan(i + 1)));
       if (options_.watch != nullptr) options_.watch->checked(size);
-      if (cut == ByteCount{0} && i + 1 < log.segments.size() && !report_.unflushed_gap) {
+      if (cut == ByteCount{0} && i + 1 < log.segments.size()) {
         const Offset end = TRY(log.segments[i]->find_end()).next_offset;
         const Offset next_base = log.segments[i + 1]->base_offset();
-        if (end >= options_.recovery_point_checkpoint && end < next_base) report_.unflushed_gap = end;
+        if (end >= options_.recovery_point_checkpoint && end < next_base) {
+          TRY(check_gap(end, next_base));
+          if (!report_.unflushed_gap) report_.unflushed_gap = end;
+        }
       }
       if (cut == ByteCount{0}) continue;
       if (i + 1 < log.segments.size()) {
@@ -347,17 +449,19 @@ class Loader {
   Result<void> find_log_end(LoadedLog& log) {
     std::optional<Segment::End> end;
     const Offset known_end = std::max(options_.recovery_point_checkpoint, options_.high_watermark_checkpoint);
-    if (log.segments.empty() && known_end > options_.log_start_checkpoint) {
-      environment_.logger->warn("{} had records up to offset {} according to the checkpoints, but has no segments. It "
-                                "starts again empty at offset {}. If you have a copy, stop the broker and put it back",
-                                directory_, known_end, options_.log_start_checkpoint);
+    if (log.segments.empty() && known_end > options_.log_start_checkpoint && options_.guard == nullptr) {
+      environment_.logger->warn(
+          "{} had records up to offset {} according to the checkpoints, but has no segments. It "
+          "starts again empty at offset {}. If you have a copy, stop the broker and put it back",
+          directory_, known_end, options_.log_start_checkpoint);
     }
-    if (!log.segments.empty()) {
-      end = TRY(log.segments.back()->find_end());
+    if (!log.segments.empty()) end = TRY(log.segments.back()->find_end());
+    if (options_.guard != nullptr) TRY(guard_end(log, end));
+    if (end) {
       const bool starts_wrong = end->valid_end == FilePosition{0} && !log.segments.back()->empty();
       if (starts_wrong || end->next_offset < log.segments.back()->base_offset()) {
-        // Torn from its first byte on, or batches of another segment: no other segment could start here, and nothing could
-        // be appended behind them.
+        // Torn from its first byte on, or batches of another segment: no other segment could start here, and nothing
+        // could be appended behind them.
         TRY(recover(log, *log.segments.back(), {}));
         end = TRY(log.segments.back()->find_end());
       }
@@ -429,15 +533,16 @@ class Loader {
   const OpenOptions& options_;
   RecoveryReport& report_;
   bool directory_is_new_ = false;
-  bool epochs_lost_ = false;   // or wrong: to be read from the batches
+  bool epochs_lost_ = false;  // or wrong: to be read from the batches
   bool epochs_wrong_ = false;
   std::optional<ProducerState> unsaved_producers_;  // see RecoveryContext
-  std::optional<Offset> overflowed_;  // the base of a segment that must be split
+  std::optional<Offset> overflowed_;                // the base of a segment that must be split
 };
 
 }  // namespace
 
-void note(const LogEnvironment& environment, const io::Path& directory, RecoveryReport& report, RecoveryVerdict verdict) {
+void note(const LogEnvironment& environment, const io::Path& directory, RecoveryReport& report,
+          RecoveryVerdict verdict) {
   environment.logger->warn("{}: {}", directory, describe(verdict));
   report.verdicts.push_back(std::move(verdict));
 }

@@ -4,10 +4,11 @@
 
 #include "record/walk.h"
 #include "storage/directory_files.h"
-#include "storage/segment/forward_reader.h"
+#include "storage/health/load_guard.h"
 #include "storage/recovery/log_loader.h"
-#include "storage/segment/segment_file_name.h"
 #include "storage/recovery/segment_split.h"
+#include "storage/segment/forward_reader.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
 namespace {
@@ -52,6 +53,10 @@ class SegmentRecovery {
       : context_(context), segment_(segment), state_(context.options.producer.expiration_ms) {}
 
   Result<ByteCount> run(const SegmentList& segments) {
+    if (const LoadGuard* guard = context_.options.guard) {
+      const bool is_last = !segments.empty() && segments.back().get() == &segment_;
+      verifier_.emplace(guard->rules(is_last), segment_.base_offset(), Offset{INT64_MAX});
+    }
     context_.snapshots.start_over();
     spare_newest_snapshot();
     TRY(resume_unsaved_producers(segments));
@@ -168,9 +173,14 @@ class SegmentRecovery {
     *context_.unsaved_producers = std::move(state_);
   }
 
-  // Checks one entry and takes it into indexes, epochs and producer state. Nothing is noted of an entry that is refused.
+  // Checks one entry and takes it into indexes, epochs and producer state. Nothing is noted of an entry that is
+  // refused.
   Result<void> take(BytesView bytes, FilePosition position) {
     const record::EntryInfo entry = TRY(record::check_entry(bytes));
+    if (verifier_) {
+      if (const auto fault = verifier_->check_header(to_batch_info(entry, position)))
+        return Error{Errc::corrupt, fault->cause};
+    }
     // The offset lies outside of the checksum.
     const std::int64_t relative = (entry.last_offset - segment_.base_offset()).value;
     if (relative > INT32_MAX && TRY(overflows(entry, position))) {
@@ -204,7 +214,8 @@ class SegmentRecovery {
 
   Result<bool> overflows(const record::EntryInfo& entry, FilePosition position) {
     const std::shared_ptr<io::File> log = TRY(segment_.file());
-    return needs_split(*log, FilePosition{segment_.size().value}, segment_.base_offset(), next_offset_, position, entry);
+    return needs_split(*log, FilePosition{segment_.size().value}, segment_.base_offset(), next_offset_, position,
+                       entry);
   }
 
   RecoveryContext& context_;
@@ -212,6 +223,7 @@ class SegmentRecovery {
   ProducerState state_;
   Offset next_offset_ = segment_.base_offset();
   std::optional<Offset> spared_snapshot_;
+  std::optional<BatchVerifier> verifier_;  // only with a guard
 };
 
 }  // namespace

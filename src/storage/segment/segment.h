@@ -183,6 +183,7 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   // Whether a search met an index entry that does not match the batches, or far too few entries. The search still
   // returned the correct result; rebuild_indexes() makes later searches fast again.
   bool index_is_suspect() const { return indexes_.is_suspect(); }
+  void suspect_indexes() const { indexes_.suspect(); }
   // Records that the indexes were compared with all batches and are correct. Long scans then raise no suspicion.
   void clear_index_suspicion() { indexes_.mark_verified(); }
   // Whether an index file was truncated or deleted while in use (index_file.h). Only rebuild_indexes() clears this.

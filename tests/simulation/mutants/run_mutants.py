@@ -18,6 +18,9 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 SEEDS = "1-200"
+DISK_SEEDS = "100000-100999"
+# Only disk faults reach the code in these folders.
+REPAIR_FOLDERS = {"repair", "health"}
 # A mutant that only keeps the cluster from recovering would prove little about the safety checks.
 LIVENESS = "the cluster recovers"
 
@@ -71,9 +74,9 @@ def link_mutant(build, mutant_object, scratch):
     return scratch / "simulation_test"
 
 
-def find_violation(program):
+def find_violation(program, seeds):
     """Returns the first line of the first report about safety, or None."""
-    environment = {**os.environ, "CORDWOOD_SIMULATION_SEEDS": SEEDS}
+    environment = {**os.environ, "CORDWOOD_SIMULATION_SEEDS": seeds}
     with subprocess.Popen(
         [program, "--gtest_filter=*ChosenSeeds"],
         env=environment,
@@ -101,10 +104,11 @@ def main():
         if not os.environ.get("CORDWOOD_LONG"):
             print(f"{patch.stem}: applies")
             continue
+        seeds = DISK_SEEDS if source.parent.name in REPAIR_FOLDERS else SEEDS
         with tempfile.TemporaryDirectory() as directory:
             scratch = Path(directory)
-            found = find_violation(link_mutant(build, compile_mutant(build, source, text, scratch), scratch))
-        print(f"{patch.stem}: {found or f'NOT FOUND by seeds {SEEDS}'}", flush=True)
+            found = find_violation(link_mutant(build, compile_mutant(build, source, text, scratch), scratch), seeds)
+        print(f"{patch.stem}: {found or f'NOT FOUND by seeds {seeds}'}", flush=True)
         missed += found is None
     return 1 if missed else 0
 

@@ -25,8 +25,11 @@ class Consumer final : public Actor {
     protocol::FetchRequest request = fetch_request(partition_, position_, isolation_);
     request.min_bytes = 1;
     request.max_wait_ms = is_finishing_ ? 0 : 400;
+    // A broker checks a file range before it sends it, so a fault in between reaches the client.
     send<protocol::FetchResponse>(node, request, kFetchVersion,
-                                  [this, node](const auto* response) { completed(node, response); });
+                                  [this, node, faults = world_.disk_faults[node]](const auto* response) {
+                                    completed(node, world_.disk_faults[node] == faults ? response : nullptr);
+                                  });
   }
 
  private:

@@ -11,8 +11,9 @@
 
 namespace cordwood::broker::simulation::randomized {
 
-FaultInjector::FaultInjector(World& world)
+FaultInjector::FaultInjector(World& world, DiskFaults& disks)
     : world_(world),
+      disks_(disks),
       cluster_(world.cluster),
       admin_(world.cluster, "admin", {1'000}),
       removable_replica_(world.any_broker()) {
@@ -40,6 +41,22 @@ FaultInjector::FaultInjector(World& world)
       if (!world_.one_in(3)) kinds_.insert(kinds_.end(), static_cast<std::size_t>(kind.weight), kind);
     }
   }
+  if (world_.has_disk_faults) {
+    const Kind of_disks[] = {
+        {"faults of running disks", 10, &FaultInjector::damage_running_broker},
+        {"faults of stopped disks", 8, &FaultInjector::damage_stopped_broker},
+        {"faults in a stopped cluster", 4, &FaultInjector::damage_stopped_cluster},
+        {"stops for a restore", 4, &FaultInjector::restore_backup},
+        {"full disks", 3, &FaultInjector::fill_disk},
+        {"bad sectors", 6, &FaultInjector::make_block_unreadable},
+        {"read errors", 2, &FaultInjector::fail_reads},
+        {"write errors", 3, &FaultInjector::fail_writes},
+    };
+    for (const Kind& kind : of_disks) {
+      if (!world_.one_in(3)) kinds_.insert(kinds_.end(), static_cast<std::size_t>(kind.weight), kind);
+    }
+    has_one_bad_disk_ = world_.one_in(5);
+  }
   for (const NodeId node : cluster_.brokers()) outages_[node] = {};
   outages_[kController] = {};
 }
@@ -56,7 +73,9 @@ void FaultInjector::start() {
     if (!is_lost) return Fate::deliver;
     return world_.one_in(4) ? Fate::swallow : Fate::reset;
   });
-  world_.after(world_.between(50, 300), [this] { inject_next(); });
+  if (world_.has_disk_faults) back_up_regularly();
+  // Disk faults need some segments first.
+  world_.after(world_.between(50, 300) + (world_.has_disk_faults ? 1'000 : 0), [this] { inject_next(); });
 }
 
 void FaultInjector::inject_next() {
@@ -75,6 +94,7 @@ void FaultInjector::heal() {
   is_healed_ = true;
   cluster_.journal().note("heal everything");
   cluster_.links().heal();
+  disks_.free_all_space();
   loses_responses_until_ = {0};
   for (const auto& [node, outage] : outages_) {
     cluster_.machine(node).thaw();
@@ -84,9 +104,10 @@ void FaultInjector::heal() {
 
 void FaultInjector::supervise() {
   const DurationMs now = cluster_.scheduler().elapsed();
+  if (world_.has_disk_faults) disks_.supervise();
   for (auto& [node, outage] : outages_) {
     Machine& machine = cluster_.machine(node);
-    if (machine.failure()) {
+    if (machine.failure() && !outage.may_fail) {
       return world_.history.violated(Invariant::errors_are_expected,
                                      fmt::format("{} failed: {}", machine.name(), machine.failure()->message()));
     }
@@ -96,7 +117,7 @@ void FaultInjector::supervise() {
       outage.restart_at = now + DurationMs{outage.downtime_ms};
       if (outage.while_stopped) outage.while_stopped();
     }
-    if (now < *outage.restart_at && !is_healed_) continue;
+    if ((now < *outage.restart_at && !is_healed_) || node == absent_) continue;
     outage = {.suspicion = outage.suspicion};
     machine.start();
   }
@@ -178,7 +199,7 @@ bool FaultInjector::kill_all_brokers() {
 
 bool FaultInjector::cut_broker_power() {
   const NodeId node = victim();
-  if (!is_up(node) || has_suspect(Suspicion::unclean, node)) return false;
+  if (!is_up(node) || has_suspect(Suspicion::unclean, node) || disks_.has_damage_besides(node)) return false;
   begin_outage(node, Suspicion::lost_data);
   crash(node, Crash::power_cut);
   return true;
@@ -186,7 +207,7 @@ bool FaultInjector::cut_broker_power() {
 
 bool FaultInjector::wipe_broker() {
   const NodeId node = victim();
-  if (!is_up(node) || has_suspect(Suspicion::unclean, node)) return false;
+  if (!is_up(node) || has_suspect(Suspicion::unclean, node) || disks_.has_damage_besides(node)) return false;
   Machine& machine = cluster_.machine(node);
   begin_outage(node, Suspicion::lost_data, [&machine] { machine.wipe(); });
   if (world_.one_in(2)) {
@@ -320,7 +341,7 @@ void FaultInjector::administer(NodeId node, const Request& request) {
 bool FaultInjector::reassign() {
   const TopicPartition partition = world_.any_of(world_.partitions);
   std::vector<std::int32_t> replicas;
-  const bool shrinks = world_.one_in(2);
+  const bool shrinks = world_.one_in(2) && (!world_.has_disk_faults || has_one_bad_disk_);
   for (const NodeId node : cluster_.brokers()) {
     if (shrinks && node == removable_replica_) continue;
     replicas.insert(replicas.begin() + world_.between(0, std::ssize(replicas)), node.value);
@@ -357,6 +378,136 @@ bool FaultInjector::delete_records() {
   request.topics.push_back({partition.topic, {{partition.partition.value, offset.value}}});
   administer<protocol::DeleteRecordsResponse>(*leader, request);
   return true;
+}
+
+// --- the outages around disk faults ---
+
+NodeId FaultInjector::disk_victim() {
+  return has_one_bad_disk_ ? removable_replica_ : victim();
+}
+
+// A power cut or a new disk may have taken the second copy of a committed batch.
+bool FaultInjector::may_lose_data(NodeId node) const {
+  return !has_suspect(Suspicion::lost_data, node) && (!has_one_bad_disk_ || node == removable_replica_);
+}
+
+bool FaultInjector::stop_or_kill(NodeId node, Suspicion if_stopped, std::function<void()> while_stopped) {
+  if (!is_up(node) || has_suspect(Suspicion::lost_data, node)) return false;
+  const bool stops = cluster_.machine(node).state() == MachineState::running && world_.one_in(2);
+  begin_outage(node, stops ? if_stopped : Suspicion::unclean, [this, node, while_stopped = std::move(while_stopped)] {
+    while_stopped();
+    if (world_.one_in(4)) disks_.run_tool(node);
+  });
+  stops ? cluster_.machine(node).stop() : crash(node, Crash::process);
+  return true;
+}
+
+bool FaultInjector::damage_running_broker() {
+  const NodeId node = disk_victim();
+  return cluster_.machine(node).state() == MachineState::running && may_lose_data(node) && disks_.damage(node);
+}
+
+bool FaultInjector::damage_stopped_broker() {
+  const NodeId node = disk_victim();
+  return stop_or_kill(node, Suspicion::none, [this, node] {
+    for (std::int64_t count = world_.between(1, 3); count > 0 && may_lose_data(node); --count) disks_.damage(node);
+  });
+}
+
+bool FaultInjector::damage_stopped_cluster() {
+  if (has_suspect(Suspicion::lost_data)) return false;
+  for (const NodeId node : cluster_.brokers()) {
+    stop_or_kill(node, Suspicion::none, [this, node] {
+      for (std::int64_t count = world_.between(0, 4); count > 0 && may_lose_data(node); --count) disks_.damage(node);
+    });
+  }
+  return true;
+}
+
+void FaultInjector::back_up_regularly() {
+  if (is_healed_) return;
+  disks_.back_up(world_.any_broker());
+  world_.after(world_.between(200, 1'200), [this] { back_up_regularly(); });
+}
+
+// A restored broker knows that it may lack records, so other brokers may be suspect at the same time.
+bool FaultInjector::restore_backup() {
+  const NodeId node = disk_victim();
+  if (!disks_.has_backup(node) || disks_.has_damage_besides(node)) return false;
+  const bool has_stopped = stop_or_kill(node, Suspicion::unclean, [this, node] {
+    if (may_lose_data(node)) disks_.restore(node);
+  });
+  if (has_stopped && world_.one_in(3)) kill_all_brokers();
+  return has_stopped;
+}
+
+bool FaultInjector::fill_disk() {
+  disks_.fill(victim(), {world_.between(500, 4'000)});
+  return true;
+}
+
+std::optional<NodeId> FaultInjector::broker_for_io_errors() {
+  const NodeId node = disk_victim();
+  if (!is_up(node) || cluster_.machine(node).state() != MachineState::running || !may_lose_data(node)) return {};
+  return node;
+}
+
+// A broker whose only log directory fails exits. If it does not, it is restarted, which ends the errors.
+void FaultInjector::expect_io_errors(NodeId node) {
+  begin_outage(node, Suspicion::unclean);
+  outages_[node].may_fail = true;
+  Machine& machine = cluster_.machine(node);
+  world_.after(world_.between(500, 2'500), [this, &machine, starts = machine.starts()] {
+    if (machine.starts() != starts || machine.state() == MachineState::stopped) return;
+    world_.one_in(2) ? machine.stop() : machine.crash();
+  });
+}
+
+bool FaultInjector::make_block_unreadable() {
+  const std::optional<NodeId> node = broker_for_io_errors();
+  if (!node || !disks_.make_block_unreadable(*node)) return false;
+  expect_io_errors(*node);
+  return true;
+}
+
+bool FaultInjector::fail_reads() {
+  const std::optional<NodeId> node = broker_for_io_errors();
+  if (!node) return false;
+  disks_.fail_reads(*node);
+  expect_io_errors(*node);
+  return true;
+}
+
+bool FaultInjector::fail_writes() {
+  const std::optional<NodeId> node = broker_for_io_errors();
+  if (!node) return false;
+  disks_.fail_writes(*node);
+  expect_io_errors(*node);
+  return true;
+}
+
+std::optional<NodeId> FaultInjector::lose_one_broker_in_a_crash() {
+  const auto is_running = [this](NodeId node) { return is_up(node); };
+  if (has_suspect(Suspicion::lost_data) || !std::ranges::all_of(cluster_.brokers(), is_running)) return {};
+  for (const NodeId node : cluster_.brokers()) {
+    begin_outage(node, Suspicion::unclean);
+    cluster_.machine(node).crash();
+  }
+  for (const NodeId node : cluster_.brokers()) {
+    if (may_lose_data(node)) disks_.tear_led_logs(node);
+  }
+  absent_ = world_.any_broker();
+  return absent_;
+}
+
+void FaultInjector::restart(NodeId node) {
+  if (!is_up(node)) return;
+  begin_outage(node, Suspicion::none);
+  cluster_.machine(node).stop();
+}
+
+bool FaultInjector::has_outage() const {
+  return std::ranges::any_of(outages_, [](const auto& entry) { return entry.second.is_pending; });
 }
 
 }  // namespace cordwood::broker::simulation::randomized

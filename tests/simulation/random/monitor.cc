@@ -3,8 +3,15 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <iterator>
+#include <map>
+#include <string>
 
 #include "../inspection_testing.h"
+#include "broker/replication/repair/replica_healer.h"
+#include "record/batch.h"
+#include "record/record.h"
+#include "storage/health/log_integrity.h"
 
 namespace cordwood::broker::simulation::randomized {
 
@@ -46,6 +53,8 @@ void Monitor::check_candidates(const metadata::Image& image, const TopicPartitio
     for (const NodeId node : *candidates) {
       const std::shared_ptr<Partition> replica = world_.replica(node, partition);
       if (replica == nullptr || replica->log()->log_end_offset() >= committed) continue;
+      // No request takes a replica out of the ELR. One that knows of its loss refuses to lead instead.
+      if (world_.has_disk_faults && replica->log()->integrity().health().is_short && state.leader != node) continue;
       world_.history.violated(Invariant::candidates_are_complete,
                               fmt::format("broker {} may become the leader of {}, but its log ends at {} and {} is "
                                           "committed",
@@ -99,11 +108,46 @@ void Monitor::compare_replicas(bool is_cleaner_on) {
   }
 }
 
+void Monitor::check_table() {
+  const std::vector<NodeId> nodes = world_.cluster.image()->partition(world_.table)->replicas;
+  for (const NodeId node : nodes) {
+    std::map<std::string, std::string> contents;
+    const auto apply = [&](const record::RecordView& view) {
+      const std::string key(as_text(*view.key));
+      contents.erase(key);
+      if (view.value) contents.emplace(key, as_text(*view.value));
+      return record::Walk::go_on;
+    };
+    const ByteVector bytes = read_whole_log(*world_.replica(node, world_.table)->log());
+    for (BytesView rest = bytes; !rest.empty();) {
+      const record::BatchView batch = record::BatchView::parse(rest).value();
+      record::for_each_record(batch, apply).value();
+      rest = rest.subspan(batch.bytes().size());
+    }
+    if (contents == world_.table_contents) continue;
+    std::map<std::string, std::string> missing;
+    std::map<std::string, std::string> extra;
+    std::ranges::set_difference(world_.table_contents, contents, std::inserter(missing, missing.end()));
+    std::ranges::set_difference(contents, world_.table_contents, std::inserter(extra, extra.end()));
+    world_.history.violated(
+        Invariant::acknowledged_is_kept,
+        fmt::format("the table on broker {} lacks {}, and should not have {}", node, missing, extra));
+  }
+}
+
 std::string Monitor::describe_replicas() {
   std::string text;
   for (const TopicPartition& partition : world_.partitions) {
     text += partition.to_string() + ", as start/last stable/high watermark/end:";
     for (const NodeId node : world_.cluster.brokers()) {
+      const Machine& machine = world_.cluster.machine(node);
+      if (machine.broker() == nullptr || !machine.has_become_ready()) continue;
+      const RepairStatus repairs = machine.broker()->partitions().healer()->status();
+      if (const auto found = repairs.replicas.find(partition); found != repairs.replicas.end()) {
+        const ReplicaTrouble& trouble = found->second;
+        text +=
+            fmt::format(" [broker{} {}: {}; {}]", node, to_string(trouble.condition), trouble.cause, trouble.problem);
+      }
       const std::shared_ptr<Partition> replica = world_.replica(node, partition);
       if (replica == nullptr) continue;
       const storage::PartitionLog& log = *replica->log();

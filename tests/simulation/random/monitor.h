@@ -20,6 +20,8 @@ class Monitor {
   // Checks that the settled replicas have the same bytes, and adds those of the data partitions to the history. The
   // cleaner of each broker compacts on its own, so compacted topics are compared only if it is off.
   void compare_replicas(bool is_cleaner_on);
+  // Checks that each settled replica of the compacted topic has exactly the last value of every key that exists.
+  void check_table();
   // The offsets of all replicas.
   std::string describe_replicas();
 

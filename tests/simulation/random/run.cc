@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "faults.h"
 #include "monitor.h"
+#include "operator_command.h"
 #include "protocol/messages/find_coordinator.h"
 #include "protocol/messages/offset_fetch.h"
 #include "workload.h"
@@ -17,14 +18,23 @@ namespace cordwood::broker::simulation::randomized {
 namespace {
 
 constexpr DurationMs kShortFaultPeriod{3'000};
+constexpr DurationMs kShortDiskFaultPeriod{6'000};
 constexpr DurationMs kLongFaultPeriod{12'000};
 // Many times the longest timeout in the settings.
 constexpr DurationMs kRecoveryTimeout{30'000};
 constexpr DurationMs kInspectionInterval{25};
 constexpr std::size_t kMaxReportedEvents = 120;
 
+bool has_disk_faults(std::uint64_t seed) {
+  return seed >= kFirstDiskSeed;
+}
+
+bool is_long_run(std::uint64_t seed) {
+  return seed - (has_disk_faults(seed) ? kFirstDiskSeed : 0) >= kFirstLongSeed;
+}
+
 bool runs_cleaner(std::uint64_t seed) {
-  return seed % 4 == 3;
+  return has_disk_faults(seed) ? seed % 4 != 0 : seed % 4 == 3;
 }
 
 // Timeouts are about a tenth of Kafka's, so that a few seconds hold many elections.
@@ -59,6 +69,7 @@ Settings settings_for(std::uint64_t seed) {
       {"log.cleaner.min.cleanable.ratio", "0.01"},
   };
   if (runs_cleaner(seed)) settings.emplace_back("log.roll.ms", "1000");
+  if (has_disk_faults(seed)) settings.emplace_back("log.cleaner.delete.retention.ms", "1500");
   if (random.below(3) == 0) settings.emplace_back("replica.fetch.max.bytes", "600");
   if (random.below(3) == 0) settings.emplace_back("num.replica.fetchers", "2");
   if (random.below(3) == 0) settings.emplace_back("metadata.log.max.record.bytes.between.snapshots", "1500");
@@ -93,6 +104,10 @@ class Run {
     TopicConfigs configs = {{"internal.segment.bytes", std::to_string(world_.between(800, 6'000))}};
     if (world_.one_in(8)) configs["flush.messages"] = std::to_string(world_.between(1, 5));
     TRY(client_.create_topic(world_.data[0].topic, {{1, 2, 3}, {2, 3, 1}}, configs));
+    if (world_.has_disk_faults) {
+      configs["cleanup.policy"] = "compact";
+      TRY(client_.create_topic(world_.table.topic, {{3, 1, 2}}, configs));
+    }
     // The first FindCoordinator of each type creates its internal topic.
     for (const std::int8_t key_type : std::initializer_list<std::int8_t>{0, 1}) {
       const protocol::FindCoordinatorRequest request{.key = "any", .key_type = key_type};
@@ -114,7 +129,8 @@ class Run {
     }
     writers_.push_back(careless_producer(world_));
     writers_.push_back(offset_committer(world_));
-    const bool is_long = seed_ >= kFirstLongSeed;
+    if (world_.has_disk_faults) writers_.push_back(table_writer(world_));
+    const bool is_long = is_long_run(seed_);
     const bool prefers_v1 = world_.one_in(3);
     if (is_long || prefers_v1) add_transactional_producer("transactional-v1", TransactionVersion::v1);
     if (is_long || !prefers_v1) add_transactional_producer("transactional-v2", TransactionVersion::v2);
@@ -122,7 +138,11 @@ class Run {
     for (const auto& actor : readers_) actor->start();
     plant(world_, bug_);
     faults_.start();
-    run_until([] { return false; }, is_long ? kLongFaultPeriod : kShortFaultPeriod);
+    run_for(is_long ? kLongFaultPeriod : world_.has_disk_faults ? kShortDiskFaultPeriod : kShortFaultPeriod);
+  }
+
+  void run_for(DurationMs duration) {
+    run_until([] { return false; }, duration);
   }
 
   void add_transactional_producer(const std::string& name, TransactionVersion version) {
@@ -144,7 +164,47 @@ class Run {
   bool recover() {
     if (world_.history.violation()) return false;
     faults_.heal();
-    return finish(writers_) && settle() && finish(readers_) && read_group_offsets() && settle();
+    if (world_.has_disk_faults && !end_disk_faults()) return false;
+    return finish(writers_) && settle() && repair_hidden_damage() && finish(readers_) && read_group_offsets() &&
+           settle();
+  }
+
+  bool expect(const std::function<bool()>& condition, const std::string& otherwise) {
+    if (run_until(condition, kRecoveryTimeout)) return true;
+    world_.history.violated(Invariant::cluster_recovers, otherwise);
+    return false;
+  }
+
+  // Some runs end with the one case that needs the operator.
+  bool end_disk_faults() {
+    if (!expect([this] { return !faults_.has_outage(); }, "a node does not stop")) return false;
+    if (!world_.one_in(4)) return true;
+    run_for({1'500});
+    const std::optional<NodeId> absent = faults_.lose_one_broker_in_a_crash();
+    if (!absent) return true;
+    run_for({3'000});
+    for (const TopicPartition& partition : recover_offline_partitions(world_, disks_, client_, *absent)) {
+      const auto has_leader = [&] { return cluster_->image()->partition(partition)->leader.has_value(); };
+      if (!expect(has_leader, partition.to_string() + " stays offline after the operator's command")) return false;
+    }
+    faults_.bring_back();
+    return true;
+  }
+
+  // A fault may lie where no client reads and the scrubber has not been yet. A file that is still open hides its
+  // removal until the next start.
+  bool repair_hidden_damage() {
+    if (!world_.has_disk_faults) return true;
+    for (const NodeId node : cluster_->brokers()) {
+      const auto is_repaired = [&] {
+        disks_.read_all_logs();
+        return !disks_.has_damage(node);
+      };
+      if (run_until(is_repaired, {2'000})) continue;
+      faults_.restart(node);
+      if (!expect(is_repaired, fmt::format("the files of broker {} stay damaged", node))) return false;
+    }
+    return settle();
   }
 
   bool finish(const std::vector<std::unique_ptr<Actor>>& actors) {
@@ -189,6 +249,7 @@ class Run {
 
   void check_history() {
     monitor_->compare_replicas(runs_cleaner(seed_));
+    if (world_.has_disk_faults) monitor_->check_table();
     const History::Totals totals = world_.history.check(group_offsets_);
     world_.coverage["acknowledged batches"] = totals.acknowledged;
     world_.coverage["committed transactions"] = totals.committed_transactions;
@@ -203,6 +264,8 @@ class Run {
           (entry.text.contains("lacks committed offsets") && !runs_cleaner(seed_))) {
         world_.history.violated(Invariant::visible_is_final, entry.to_string());
       }
+      if (entry.text.contains(": copied offsets")) ++world_.coverage["copied ranges"];
+      if (entry.text.contains(": copied the whole log")) ++world_.coverage["copied logs"];
       if (entry.text.contains(" before: ")) ++world_.coverage["crashes at a disk write"];
     }
   }
@@ -210,7 +273,8 @@ class Run {
   std::string report(const Violation& violation) {
     std::vector<std::string> events;
     for (const Journal::Entry& entry : cluster_->journal().entries()) {
-      const bool is_event = !entry.severity || entry.severity == Severity::error || entry.text.contains("truncated");
+      const bool is_event = !entry.severity || entry.severity == Severity::error || entry.text.contains("truncated") ||
+                            entry.text.contains("until it is repaired") || entry.text.contains(": copied ");
       if (is_event) events.push_back(entry.to_string());
     }
     std::string text = fmt::format("Seed {} violates \"{}\" at {} ms: {}\n", seed_, to_string(violation.invariant),
@@ -228,9 +292,10 @@ class Run {
   std::uint64_t seed_;
   PlantedBug bug_;
   std::unique_ptr<SimulatedCluster> cluster_;
-  World world_{*cluster_};
+  World world_{*cluster_, has_disk_faults(seed_)};
   SimulatedClient client_{*cluster_, "checker", {2'000}};
-  FaultInjector faults_{world_};
+  DiskFaults disks_{world_};
+  FaultInjector faults_{world_, disks_};
   std::optional<Monitor> monitor_;
   std::vector<std::unique_ptr<Actor>> writers_;
   std::vector<std::unique_ptr<Actor>> readers_;

@@ -12,6 +12,8 @@ namespace cordwood::broker::simulation::randomized {
 
 // Seeds from this one on inject faults for four times as long.
 inline constexpr std::uint64_t kFirstLongSeed = 1'000;
+// Seeds from this one on also damage disks. The first kFirstLongSeed of them are short.
+inline constexpr std::uint64_t kFirstDiskSeed = 100'000;
 
 struct RunResult {
   std::optional<Violation> violation;

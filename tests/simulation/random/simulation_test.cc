@@ -15,6 +15,7 @@ namespace {
 constexpr std::uint64_t kParts = 4;
 constexpr std::uint64_t kShortSeedsPerPart = 50;
 constexpr std::uint64_t kLongSeedsPerPart = 2'500;
+constexpr std::uint64_t kShortDiskSeedsPerPart = 10;
 constexpr int kMaxReportedFailures = 5;
 
 // Runs the seeds from `first` to `last` inclusive.
@@ -68,6 +69,19 @@ TEST_P(RandomFaults, KeepEveryInvariant) {
 
 INSTANTIATE_TEST_SUITE_P(Part, RandomFaults, testing::Range<std::uint64_t>(0, kParts));
 
+class RandomDiskFaults : public testing::TestWithParam<std::uint64_t> {};
+
+TEST_P(RandomDiskFaults, LoseNoRecord) {
+  Coverage coverage;
+  const std::uint64_t first = kFirstDiskSeed + GetParam() * kShortDiskSeedsPerPart;
+  run_seeds(first, first + kShortDiskSeedsPerPart - 1, coverage);
+  for (const char* event : {"flipped bits", "shortened segments", "missing segments", "copied ranges", "tombstones"}) {
+    EXPECT_GT(coverage[event], 0) << event;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Part, RandomDiskFaults, testing::Range<std::uint64_t>(0, kParts));
+
 TEST(Simulation, ChosenSeeds) {
   const char* chosen = std::getenv("CORDWOOD_SIMULATION_SEEDS");
   if (chosen == nullptr) GTEST_SKIP() << "set CORDWOOD_SIMULATION_SEEDS to a seed, or to a range such as 1000-1999";
@@ -80,6 +94,7 @@ TEST(Simulation, TheSameSeedGivesTheSameHistory) {
   const std::uint64_t first = run_seed(3).digest;
   EXPECT_NE(run_seed(4).digest, first);
   EXPECT_EQ(run_seed(3).digest, first);
+  EXPECT_EQ(run_seed(kFirstDiskSeed + 1).digest, run_seed(kFirstDiskSeed + 1).digest);
 }
 
 // The first violation among the seeds that RandomFaults passes without the bug.

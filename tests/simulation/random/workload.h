@@ -13,6 +13,8 @@ namespace cordwood::broker::simulation::randomized {
 std::unique_ptr<Actor> idempotent_producer(World& world, const TopicPartition& partition);
 // Sends each batch once with acks=1. Its records may be lost, which gives followers something to truncate.
 std::unique_ptr<Actor> careless_producer(World& world);
+// Sets, changes and deletes the keys of the compacted topic.
+std::unique_ptr<Actor> table_writer(World& world);
 
 // KIP-890: version 1 adds partitions explicitly, and version 2 raises the epoch with every transaction.
 enum class TransactionVersion : std::uint8_t { v1, v2 };

@@ -20,12 +20,20 @@ using Coverage = std::map<std::string, std::int64_t>;
 
 struct World {
   SimulatedCluster& cluster;
+  const bool has_disk_faults = false;
   History history;
   Coverage coverage;
   const std::vector<TopicPartition> data = {{"events", PartitionId{0}}, {"events", PartitionId{1}}};
   const TopicPartition offsets{std::string(metadata::kConsumerOffsets), PartitionId{0}};
   const TopicPartition transactions{std::string(metadata::kTransactionState), PartitionId{0}};
-  const std::vector<TopicPartition> partitions = {data[0], data[1], offsets, transactions};
+  const TopicPartition table{"table", PartitionId{0}};  // compacted; only in runs with disk faults
+  const std::vector<TopicPartition> partitions = has_disk_faults
+                                                     ? std::vector{data[0], data[1], offsets, transactions, table}
+                                                     : std::vector{data[0], data[1], offsets, transactions};
+  std::map<std::string, std::string> table_contents;  // after all writes that have been sent
+  std::map<NodeId, std::int64_t> disk_faults;         // how often a broker's records have been damaged
+
+  bool is_compacted(const TopicPartition& partition) const { return partition.topic != data[0].topic; }
 
   // Both bounds are inclusive.
   std::int64_t between(std::int64_t low, std::int64_t high) {

@@ -58,6 +58,7 @@
       `Offset ${record.offset}: ${kind}${record.aborted ? ' in an aborted transaction' : ''}, ${time(record.timestamp_ms)}.`,
       `Key ${record.key ?? 'null'}, value ${record.value ?? 'null'}.`,
       `Batch at byte ${batch.position} of ${base}.log: ${exactBytes(batch.size_bytes)}${codec}.`,
+      ...(batch.corrupt ? ['Its checksum does not match its bytes.'] : []),
     ].join('\n');
   }
 
@@ -190,8 +191,9 @@
                 {#each batch.records as cell (cell.record.offset)}
                   {@const record = cell.record}
                   {@const room = Math.floor((cell.width - kLabelPadding) / kLabelLetter)}
-                  {@const look =
-                    record.kind === 'tombstone'
+                  {@const look = batch.batch.corrupt
+                    ? 'damaged'
+                    : record.kind === 'tombstone'
                       ? 'tombstone'
                       : record.kind !== 'data'
                         ? 'control'

@@ -2,6 +2,8 @@
 <script lang="ts">
   import Badge from '../components/common/Badge.svelte';
   import From from '../components/common/From.svelte';
+  import Ago from '../components/integrity/Ago.svelte';
+  import { kConditions } from '../components/integrity/conditions';
   import { clock } from '../lib/about.svelte';
   import type { Replica, Replication } from '../lib/api';
   import { inspectorHref } from '../lib/cluster';
@@ -57,6 +59,7 @@
           {#if replica.inspector_url === null}<strong>Broker {replica.broker}</strong>
           {:else}<a href={inspectorHref(replica.inspector_url, path)}><strong>Broker {replica.broker}</strong></a>{/if}
           <Badge kind={kRoles[role].kind} text={role} from={kRoles[role].from} />
+          {#if replica.integrity !== null}<Badge {...kConditions[replica.integrity.condition]} />{/if}
           {#if replica.fenced}<Badge kind="deleted" text="fenced" from="Its broker is down or starting." />{/if}
           {#if replica.removing}<Badge kind={null} text="leaving" from="A reassignment will remove it." />{/if}
         </div>
@@ -85,6 +88,11 @@
           {/if}
           {#if replica.fetcher !== null && replica.fetcher !== 'fetching'}
             <span>{capital(replica.fetcher)}{replica.problem === null ? '' : `: ${replica.problem}`}</span>
+          {/if}
+          {#if replica.integrity !== null && replica.integrity.scrubbed_ms !== null}
+            <span>scrubbed <Ago ms={replica.integrity.scrubbed_ms} /></span>
+          {:else if replica.integrity?.condition === 'intact'}
+            <span>not scrubbed yet</span>
           {/if}
           {#if replica.truncation !== null}
             {@const { at_ms: atMs, old_end: before, new_end: after } = replica.truncation}

@@ -5,7 +5,7 @@ import { layOutReplicas, roleOf } from './replicas';
 function replica(start: string | null, end: string | null, more: Partial<Replica> = {}): Replica {
   const flags = { is_leader: false, in_sync: false, eligible: false, adding: false, removing: false, fenced: false };
   const unknown = { lag: null, last_fetch_ms: null, caught_up_ms: null, fetcher: null, problem: null };
-  const rest = { broker: 1, source: 'log', truncation: null, inspector_url: null } as const;
+  const rest = { broker: 1, source: 'log', truncation: null, inspector_url: null, integrity: null } as const;
   return { ...flags, ...unknown, ...rest, log_start: start, log_end: end, ...more };
 }
 const leader = (start: string, end: string): Replica => replica(start, end, { is_leader: true, in_sync: true });

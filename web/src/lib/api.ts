@@ -230,6 +230,8 @@ export interface Replica {
   truncation: Truncation | null;
   /** with `--brokers`, the address of its broker's inspector */
   inspector_url: string | null;
+  /** null unless its broker runs in this process and has its log, or its directory marks it */
+  integrity: ReplicaIntegrity | null;
 }
 
 export interface Replication {
@@ -246,6 +248,105 @@ export interface Replication {
   /** the partition's health */
   says: string;
   /** what this broker cannot know, and where to look */
+  limits: string | null;
+}
+
+export type ReplicaCondition =
+  | 'intact' // no fault is known
+  | 'repairing' // it is closed, and is being compared with the other replicas or copied from them
+  | 'waiting' // it is closed, and its repair waits for another replica or for its own disk
+  | 'needs_operator' // it is closed, and no replica has what it lacks
+  | 'catching_up' // it is open but may lack records, so it cannot be elected yet
+  | 'disk_full' // it is intact, but has given way to replicas that can append
+  | 'corrupt' // the scrubber has found corruption, and there is no other replica
+  | 'marked'; // in directory mode: its replica-health file records a fault
+
+/** One change that a repair made to a replica's log. */
+export interface Repair {
+  /** the broker that holds the replica */
+  broker: number;
+  /** the topic's name */
+  topic: string;
+  /** the partition number */
+  partition: number;
+  /** when it finished */
+  at_ms: number;
+  /** the bytes copied from other replicas */
+  copied_bytes: number;
+  /** whether it gave up records that no replica could supply */
+  lost_records: boolean;
+  /** what it did, as in the broker's log */
+  text: string;
+}
+
+export interface ReplicaIntegrity {
+  /** the current state */
+  condition: ReplicaCondition;
+  /** when the broker learned of the fault; null for `intact`, `corrupt` and `marked` */
+  since_ms: number | null;
+  /** the first fault that was found */
+  cause: string | null;
+  /** what keeps the repair from going on */
+  problem: string | null;
+  /** when the scrubber last finished its closed segments; null if it has not since the log was opened */
+  scrubbed_ms: number | null;
+  /** an explanation for people; it may contain file names, so its numbers are not formatted */
+  says: string;
+  /** those of the broker's last 100 repairs that are of this partition, newest first; empty in `Integrity.rows` */
+  repairs: Repair[];
+}
+
+export interface FaultyReplica {
+  /** the broker that holds the replica */
+  broker: number;
+  /** the topic's name */
+  topic: string;
+  /** the partition number */
+  partition: number;
+  /** its state */
+  integrity: ReplicaIntegrity;
+}
+
+/** The counts begin when the broker starts. */
+export interface BrokerIntegrity {
+  /** the node id */
+  broker: number;
+  /** its intact replicas */
+  intact: number;
+  /** its replicas in any other condition */
+  not_intact: number;
+  /** cordwood.scrub.bytes.per.second; 0 if the scrubber is off */
+  scrub_bytes_per_second: number;
+  /** the bytes that the scrubber has verified */
+  scrubbed_bytes: number;
+  /** the corrupt segments that it has found */
+  scrub_faults: number;
+  /** the passes over all logs that it has finished */
+  scrub_passes: number;
+  /** when the last of them ended */
+  last_pass_ms: number | null;
+  /** how often a replica with peers was found corrupt or possibly incomplete */
+  faults: number;
+  /** the repairs that lost no committed record */
+  repairs: number;
+  /** the repairs that gave up records */
+  losses: number;
+  /** the bytes that repairs copied from other replicas */
+  copied_bytes: number;
+}
+
+export interface Integrity {
+  /** the running brokers of this process, by id */
+  brokers: BrokerIntegrity[];
+  /** their replicas that are not intact */
+  total: number;
+  /** the requested page of them, the most urgent first */
+  rows: FaultyReplica[];
+  /** the `from` of the next page; null on the last page */
+  next: number | null;
+  /** their last 100 repairs, newest first */
+  repairs: Repair[];
+  /** which replicas are not covered */
   limits: string | null;
 }
 
@@ -381,7 +482,8 @@ export type PartitionState =
   | 'stray' // it is in a log directory but not in the metadata
   | 'future' // it is a copy that is being moved to this directory
   | 'deleted' // it is about to be deleted
-  | 'remote'; // all its replicas are on other brokers
+  | 'remote' // all its replicas are on other brokers
+  | 'held'; // its log is closed until it is repaired from other replicas
 
 export interface PartitionRow {
   /** the partition number */
@@ -420,6 +522,8 @@ export interface PartitionRow {
   adding: number[];
   /** the largest known lag of a follower: of any if the leader runs in this process, otherwise of this broker */
   follower_lag: Long | null;
+  /** the state of the running broker's replica; null if no fault is known */
+  condition: ReplicaCondition | null;
 }
 
 export type FileKind =
@@ -628,6 +732,8 @@ export interface Partition {
   settings: Setting[];
   /** a summary of the partition */
   says: string;
+  /** its state, last scrub and repairs; in directory mode, null unless it is marked */
+  integrity: ReplicaIntegrity | null;
 }
 
 /** A cell is one batch, or several adjacent batches if the range has more than `max_cells`. All lists have one entry per cell. */
@@ -1797,6 +1903,8 @@ export interface DemoBatch {
   records: DemoRecord[];
   /** the epoch of the leader that appended it */
   leader_epoch: number;
+  /** whether its checksum is wrong */
+  corrupt: boolean;
 }
 
 export interface DemoIndexEntry {
@@ -1939,6 +2047,17 @@ export interface ReplicationQuery {
 /** Shows the replicas of a partition side by side, also if this broker has none of them. */
 export const replication = (query: ReplicationQuery, signal?: AbortSignal): Promise<Replication> =>
   get<Replication>(address('/api/v1/topics/{topic}/partitions/{partition}/replicas', ['topic', 'partition'], { ...query }), signal);
+
+export interface IntegrityQuery {
+  /** the number of rows to skip */
+  from?: number;
+  /** the maximum number of rows, 1 to 500 (default 100) */
+  limit?: number;
+}
+
+/** Shows the scrubber's progress, the replicas that are not intact, and the latest repairs. */
+export const integrity = (query: IntegrityQuery = {}, signal?: AbortSignal): Promise<Integrity> =>
+  get<Integrity>(address('/api/v1/integrity', [], { ...query }), signal);
 
 /** Shows how full each log directory is and which topics are largest. */
 export const storage = (signal?: AbortSignal): Promise<Storage> =>

@@ -5,6 +5,7 @@
   import Problem from '../components/common/Problem.svelte';
   import Sentence from '../components/common/Sentence.svelte';
   import Table from '../components/common/Table.svelte';
+  import IntegritySection from '../components/integrity/IntegritySection.svelte';
   import { subject } from '../lib/about.svelte';
   import * as api from '../lib/api';
   import { every } from '../lib/every.svelte';
@@ -154,6 +155,7 @@
         {/snippet}
       </Table>
     </section>
+    {#if subject.isBroker && !subject.inCluster}<IntegritySection />{/if}
   {/if}
 </div>
 

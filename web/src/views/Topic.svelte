@@ -3,7 +3,7 @@
   import * as api from '../lib/api';
   import { clock, subject } from '../lib/about.svelte';
   import { brokerList, isUnderReplicated } from '../lib/cluster';
-  import { keysChoosePartition } from '../lib/contents';
+  import { keysChoosePartition, visible } from '../lib/contents';
   import { every } from '../lib/every.svelte';
   import {
     bytes,
@@ -36,6 +36,7 @@
   import Table from '../components/common/Table.svelte';
   import Tabs from '../components/common/Tabs.svelte';
   import FirstRecord from '../components/FirstRecord.svelte';
+  import { kConditions } from '../components/integrity/conditions';
   import OffsetLine from '../components/OffsetLine.svelte';
   import Rates from '../components/Rates.svelte';
   import Settings from '../components/Settings.svelte';
@@ -80,7 +81,7 @@
   const isHealthy = (row: Row): boolean =>
     showsReplicas
       ? (row.state === 'online' || row.state === 'remote') && row.problem === null && !isUnderReplicated(row)
-      : row.state === 'online';
+      : row.state === 'online' && row.condition === null;
   const rows = $derived.by(() => {
     const list = [...(value?.partitions ?? [])];
     const by: Record<string, (a: Row, b: Row) => number> = {
@@ -93,7 +94,7 @@
     return compare === undefined ? list : list.sort((a, b) => compare(a, b) || a.partition - b.partition);
   });
 
-  const local = $derived(rows.filter((row) => row.state !== 'remote'));
+  const local = $derived(rows.filter((row) => row.state !== 'remote' && row.state !== 'held'));
   const least = $derived(
     local.reduce<bigint | null>(
       (min, row) => (min === null || BigInt(row.log_start) < min ? BigInt(row.log_start) : min),
@@ -123,6 +124,7 @@
         return null;
       case 'loading':
       case 'future':
+      case 'held':
         return 'going';
       case 'deleted':
         return 'deleted';
@@ -356,8 +358,9 @@
         </div>
         {#each bad.slice(0, 5) as row, at (at)}
           <Note kind={stateKind(row.state) ?? 'damaged'}>
-            <a href={href(['topics', topic, row.partition])}>{topic}-{row.partition}</a>: {row.problem ??
-              `it is ${row.state}.`}
+            <a href={href(['topics', topic, row.partition])}>{topic}-{row.partition}</a>: {visible(
+              row.problem ?? `it is ${row.state}.`,
+            )}
           </Note>
         {/each}
         {#if bad.length > 5}<p class="quiet">
@@ -376,7 +379,7 @@
             if (id === 'partition') return row.directory;
             if (row.state === 'remote' && id === 'state') return 'This broker has no replica of the partition.';
             if (id === 'size') return `${exactBytes(row.size_bytes)} in .log files.`;
-            if (id === 'state' && row.problem !== null) return row.problem;
+            if (id === 'state' && row.problem !== null) return visible(row.problem);
             if (id === 'leader')
               return `leader ${row.leader ?? 'none'}, epoch ${row.leader_epoch ?? kUnknown}\nreplicas ${row.replicas.join(', ')}\nin sync ${row.isr.join(', ')}`;
             return undefined;
@@ -387,7 +390,8 @@
             {#if id === 'partition'}<a href={href(['topics', topic, row.partition])} tabindex="-1">{row.partition}</a>
             {:else if id === 'state'}
               {@const kind = stateKind(row.state)}
-              {#if showsReplicas && kind === null && row.leader === null}<Badge
+              {#if row.condition !== null}<Badge {...kConditions[row.condition]} from="" />
+              {:else if showsReplicas && kind === null && row.leader === null}<Badge
                   kind="damaged"
                   text="no leader"
                   from=""
@@ -407,7 +411,7 @@
             {:else if id === 'isr'}{brokerList(row.isr)}
             {:else if id === 'eligible'}{row.eligible.join(', ')}
             {:else if id === 'lag'}{offset(row.follower_lag)}
-            {:else if row.state === 'remote'}{kUnknown}
+            {:else if row.state === 'remote' || row.state === 'held'}{kUnknown}
             {:else if id === 'start'}{offset(row.log_start)}
             {:else if id === 'line'}
               {#if row.log_end !== null}

@@ -119,6 +119,10 @@ GroupDeletion decide_group_deletion(const GroupStore& store, const std::string& 
   return deletion;
 }
 
+bool is_outdated(const CommittedOffset& offset, const metadata::TopicState* current) {
+  return offset.topic_id != Uuid() && (current == nullptr || current->id != offset.topic_id);
+}
+
 std::vector<StoreRecord> decide_topic_deletion(const GroupStore& store, const std::set<std::string>& topics,
                                                const metadata::Image& image) {
   return tombstones_of_offsets_if(store, [&](const std::string& topic, const CommittedOffset& offset) {
@@ -131,10 +135,9 @@ std::vector<StoreRecord> decide_topic_deletion(const GroupStore& store, const st
 std::vector<StoreRecord> decide_missed_topic_deletions(const GroupStore& store, const DeletedTopics& deleted,
                                                        const metadata::Image& image) {
   return tombstones_of_offsets_if(store, [&](const std::string& topic, const CommittedOffset& offset) {
-    const bool has_id = offset.topic_id != Uuid();
-    if (const auto current = image.topic(topic)) return has_id && current->id != offset.topic_id;
+    if (const auto current = image.topic(topic)) return is_outdated(offset, current.get());
     const std::optional<Uuid> deleted_id = deleted.find(topic);
-    return deleted_id && (!has_id || *deleted_id == offset.topic_id);
+    return deleted_id && (offset.topic_id == Uuid() || *deleted_id == offset.topic_id);
   });
 }
 

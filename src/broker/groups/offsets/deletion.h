@@ -32,13 +32,17 @@ struct GroupDeletion {
 // For a share group, call share::delete_group_state() first.
 GroupDeletion decide_group_deletion(const GroupStore& store, const std::string& id);
 
+// Whether `offset` was committed for another topic than `current`, which is the topic of its name or null. Such an
+// offset is never shown, although its tombstone may not be written yet. An offset without a topic id is not outdated.
+bool is_outdated(const CommittedOffset& offset, const metadata::TopicState* current);
+
 // Returns the tombstones for the offsets of the deleted `topics`. If `image` has a new topic of the same name, the
 // offsets that were committed for that one stay.
 std::vector<StoreRecord> decide_topic_deletion(const GroupStore& store, const std::set<std::string>& topics,
                                                const metadata::Image& image);
 
 // Returns the tombstones for the offsets of topics that were deleted without them, because the coordinator changed or
-// could not write. Offsets in the format of Kafka 4.0 have no topic id, and stay if a topic of their name exists.
+// could not write. An offset without a topic id stays if a topic of its name exists.
 std::vector<StoreRecord> decide_missed_topic_deletions(const GroupStore& store, const DeletedTopics& deleted,
                                                        const metadata::Image& image);
 

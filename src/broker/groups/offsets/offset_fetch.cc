@@ -1,12 +1,14 @@
 #include "broker/groups/offsets/offset_fetch.h"
 
 #include <iterator>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "broker/groups/consumer/offset_rules.h"
 #include "broker/groups/group_store.h"
+#include "broker/groups/offsets/deletion.h"
 #include "broker/groups/streams/offset_rules.h"
 
 namespace cordwood::broker::groups {
@@ -46,7 +48,7 @@ class GroupOffsetReader {
     for (const Asked& topic : *asked) {
       Uuid id;
       if constexpr (requires { topic.topic_id; }) id = topic.topic_id;
-      const auto known = by_id_ ? image_.topic(id) : nullptr;
+      const auto known = by_id_ ? image_.topic(id) : image_.topic(topic.name);
       const std::string& name = known ? known->name : topic.name;
       const ErrorCode error = by_id_ && !known                          ? ErrorCode::UNKNOWN_TOPIC_ID
                               : is_allowed(caller_.may_use_topic, name) ? ErrorCode::NONE
@@ -56,7 +58,7 @@ class GroupOffsetReader {
       for (const std::int32_t index : topic.partition_indexes) {
         partition.partition = PartitionId{index};
         if (error == ErrorCode::NONE) {
-          add_partition(result, partition, find(partition, id));
+          add_partition(result, partition, find(partition, known.get()));
         } else {
           add_fetched_partition(result, index, nullptr, error);
         }
@@ -69,25 +71,24 @@ class GroupOffsetReader {
   // A partition that has only a pending offset is left out, as in Kafka.
   template <class Topic>
   void read_all(std::vector<Topic>& topics) const {
-    const std::string* current = nullptr;
+    const std::string* name = nullptr;
+    std::shared_ptr<const metadata::TopicState> known;
     bool is_shown = false;
     for (const auto& [partition, offset] : view_.offsets()) {
-      if (current == nullptr || *current != partition.topic) {
-        current = &partition.topic;
-        const auto known = image_.topic(partition.topic);
-        is_shown = (known || !by_id_) && is_allowed(caller_.may_use_topic, partition.topic);
-        if (is_shown) add_topic(topics, partition.topic, known ? known->id : Uuid());
+      if (name == nullptr || *name != partition.topic) {
+        name = &partition.topic;
+        known = image_.topic(*name);
+        is_shown = (known || !by_id_) && is_allowed(caller_.may_use_topic, *name);
       }
-      if (is_shown) add_partition(topics.back(), partition, &offset);
+      if (!is_shown || is_outdated(offset, known.get())) continue;
+      if (topics.empty() || topics.back().name != *name) add_topic(topics, *name, known ? known->id : Uuid());
+      add_partition(topics.back(), partition, &offset);
     }
   }
 
-  // An offset of an earlier topic with the same name does not count for a client that names the topic by its id.
-  const CommittedOffset* find(const TopicPartition& partition, Uuid topic_id) const {
+  const CommittedOffset* find(const TopicPartition& partition, const metadata::TopicState* topic) const {
     const auto found = view_.offsets().find(partition);
-    if (found == view_.offsets().end()) return nullptr;
-    const Uuid stored_id = found->second.topic_id;
-    return by_id_ && stored_id != Uuid() && stored_id != topic_id ? nullptr : &found->second;
+    return found == view_.offsets().end() || is_outdated(found->second, topic) ? nullptr : &found->second;
   }
 
   template <class Topic>

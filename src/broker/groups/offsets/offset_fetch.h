@@ -1,7 +1,8 @@
 // Builds the responses to OffsetFetch. A partition without a committed offset is returned with offset -1.
 //
 // A response shows only the offsets that the high watermark has passed. With `require_stable` (KIP-447), a partition
-// for which an open transaction holds an offset gets UNSTABLE_OFFSET_COMMIT.
+// for which an open transaction holds an offset gets UNSTABLE_OFFSET_COMMIT. The offsets of a deleted topic are left
+// out; see is_outdated() in deletion.h.
 #pragma once
 
 #include <cstdint>

@@ -78,6 +78,22 @@ void OffsetStore::end_transaction(std::int64_t producer_id, TxnResult result, Jo
   }
 }
 
+void OffsetStore::assume_topic_ids(const std::map<std::string, Uuid>& ids) {
+  const auto assume = [&ids](const TopicPartition& partition, CommittedOffset& offset) {
+    if (offset.topic_id != Uuid()) return;
+    if (const auto found = ids.find(partition.topic); found != ids.end()) offset.topic_id = found->second;
+  };
+  for (auto& [group, offsets] : by_group_) {
+    for (auto& [partition, offset] : offsets) assume(partition, offset);
+  }
+  for (auto& [group, offsets] : pending_) {
+    for (auto& [key, pending] : offsets) assume(key.first, pending.offset);
+  }
+  for (UncommittedChange& change : uncommitted_) {
+    if (change.previous) assume(change.partition, *change.previous);
+  }
+}
+
 void OffsetStore::set_committed(const std::string& group, const TopicPartition& partition,
                                 std::optional<StoredOffset> offset, WasPending was_pending, Journal& journal) {
   std::optional<StoredOffset> previous = exchange_committed(group, partition, std::move(offset));

@@ -47,6 +47,8 @@ class OffsetStore {
   // Deletes the committed offset and all pending ones.
   void erase(const std::string& group, const TopicPartition& partition, coordinator::Journal& journal);
   void end_transaction(std::int64_t producer_id, TxnResult result, coordinator::Journal& journal);
+  // Gives the offsets that were stored without a topic id the id that `ids` has for their topic. Only memory changes.
+  void assume_topic_ids(const std::map<std::string, Uuid>& ids);
 
   // These include the writes that the high watermark has not passed. The results are valid until the store changes.
   const ByGroup<GroupOffsets>& all() const { return by_group_; }

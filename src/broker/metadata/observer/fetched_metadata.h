@@ -10,6 +10,7 @@
 #include "base/types.h"
 #include "broker/metadata/log/snapshot.h"
 #include "protocol/exchange.h"
+#include "record/batch.h"
 
 namespace cordwood::broker::metadata {
 
@@ -39,6 +40,18 @@ struct FetchedMetadata {
   std::variant<FetchedRecords, FetchedDivergence, FetchedSnapshotPart> content;
   std::shared_ptr<protocol::Frame> frame;  // owns the bytes of `content`
 };
+
+// Tells a batch apart from one that another history of the quorum has at the same offset and epoch.
+struct BatchIdentity {
+  Offset base_offset;
+  std::int32_t epoch = 0;
+  std::uint32_t crc = 0;
+  bool operator==(const BatchIdentity&) const = default;
+};
+
+inline BatchIdentity identity_of(const record::BatchHeader& header) {
+  return {header.base_offset, header.partition_leader_epoch, header.crc};
+}
 
 // Where the next fetch starts.
 struct ReplicaPosition {

@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 
 #include <atomic>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/mutex.h"
 #include "broker/metadata/observer/active_controller.h"
+#include "broker/metadata/observer/controller_check.h"
 #include "broker/metadata/observer/metadata_replica.h"
 #include "broker/metadata/observer/quorum_fetcher.h"
 
@@ -38,6 +40,7 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
       : environment_(std::move(environment)),
         options_(std::move(options)),
         replica_options_(replica_options(config, options_.metadata_dir)),
+        member_{.node_id = config.node_id, .metadata_dir = options_.metadata_dir, .log_dirs = config.log_dirs},
         loop_(loop),
         fetcher_(*environment_.clock, *environment_.logger, loop, controller_,
                  {.node_id = config.node_id,
@@ -52,7 +55,7 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
                       [this](FetchedMetadata fetched) {
                         post([this, fetched = std::move(fetched)] { return store(fetched); });
                       },
-                  .on_fatal = [this](const Error& error) { report_fatal(error); }}),
+                  .on_fatal = [this](const Error& error) { on_fetcher_failure(error); }}),
         own_thread_(options_.executor != nullptr ? nullptr
                                                  : std::make_unique<ThreadExecutor>(*environment_.clock, "metadata")),
         executor_(own_thread_ ? *own_thread_ : *options_.executor) {}
@@ -61,8 +64,8 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
     loop_.post([this] { fetcher_.start(); });
   }
 
-  void start() {
-    if (!started_.exchange(true)) post([this] { return open_replica(); });
+  void start(std::optional<std::int64_t> broker_epoch) {
+    if (!started_.exchange(true)) post([this, broker_epoch] { return begin(broker_epoch); });
   }
 
   // Returns the replica, which the metadata thread does not use any more. It is null if it is not open.
@@ -90,6 +93,7 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
   }
   std::int64_t applied_offset() const { return applied_offset_; }
   TimestampMs applied_timestamp() const { return applied_timestamp_; }
+  bool has_found_older_controller() const { return has_found_older_controller_; }
   const ObserverOptions& options() const { return options_; }
   ActiveController& controller() { return controller_; }
 
@@ -105,6 +109,28 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
     };
   }
 
+  Result<void> begin(std::optional<std::int64_t> broker_epoch) {
+    ControllerCheck::Member member = member_;
+    member.broker_epoch = broker_epoch;
+    check_ = TRY(ControllerCheck::open(environment_, std::move(member)));
+    const std::optional<ReplicaPosition> earlier = check_->position_to_verify();
+    if (!earlier) return open_replica();
+    loop_.post([this, position = *earlier] { fetcher_.resume(position); });
+    return {};
+  }
+
+  Error found_older_controller(const Error& error) {
+    has_found_older_controller_ = true;
+    return error;
+  }
+
+  // The fetcher's only Errc::corrupt is a quorum whose epoch is lower than ours.
+  void on_fetcher_failure(const Error& error) {
+    if (error.code != Errc::corrupt) return report_fatal(error);
+    report_fatal(found_older_controller(
+        {error.code, fmt::format("{}. {}", error.what, older_controller_remedy(options_.metadata_dir))}));
+  }
+
   Result<void> open_replica() {
     replica_ = TRY(MetadataReplica::open(environment_, replica_options_));
     {
@@ -113,13 +139,17 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
     }
     loop_.post([this, position = replica_->position(), image = replica_->image()] {
       fetcher_.set_voters(image->voters);
-      fetcher_.resume(position);
+      fetcher_.restart(position);
     });
     schedule_maintenance();
     return {};
   }
 
   Result<void> store(const FetchedMetadata& fetched) {
+    if (!replica_) {
+      const Result<void> verified = check_->verify(fetched);
+      return verified ? open_replica() : Result<void>(found_older_controller(verified.error()));
+    }
     const MetadataReplica::Outcome outcome = TRY(replica_->handle(fetched));
     // The next fetch overlaps with the listeners.
     loop_.post([this, outcome, position = replica_->position()] {
@@ -134,6 +164,8 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
     const std::shared_ptr<const Image> before = image();
     if (after != before) {
       TRY(check_cluster_features(*after));
+      if (before->metadata_version() == 0 && !TRY(may_publish_first(*after))) return {};
+      TRY(check_->remember(*after, replica_->last_applied_batch()));
       if (after->voters != before->voters) loop_.post([this, after] { fetcher_.set_voters(after->voters); });
       std::vector<Listener> listeners;
       {
@@ -147,6 +179,14 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
     applied_timestamp_ = replica_->applied_timestamp();
     if (after != before && options_.on_published) options_.on_published();
     return {};
+  }
+
+  Result<bool> may_publish_first(const Image& image) {
+    const Result<ControllerCheck::Verdict> verdict = check_->check_first_image(image);
+    if (!verdict) return found_older_controller(verdict.error());
+    if (*verdict == ControllerCheck::Verdict::go_on || !options_.skip_producer_ids) return true;
+    options_.skip_producer_ids();
+    return false;
   }
 
   void schedule_maintenance() {
@@ -170,6 +210,7 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
   const storage::LogEnvironment environment_;
   const ObserverOptions options_;
   const MetadataReplicaOptions replica_options_;
+  const ControllerCheck::Member member_;
   protocol::ClientLoop& loop_;
   ActiveController controller_;
   QuorumFetcher fetcher_;
@@ -177,12 +218,15 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
   std::atomic<bool> started_ = false;
   std::atomic<bool> stopped_ = false;
   std::atomic<bool> reported_fatal_ = false;
+  std::atomic<bool> has_found_older_controller_ = false;
   std::atomic<std::int64_t> applied_offset_ = -1;
   std::atomic<TimestampMs> applied_timestamp_ = TimestampMs{0};
 
-  // The metadata thread holds it while it runs a task, so that stop() can wait for that task. It protects `replica_`.
+  // The metadata thread holds it while it runs a task, so that stop() can wait for that task. It protects the two
+  // fields after it.
   Mutex task_mu_;
-  std::unique_ptr<MetadataReplica> replica_;
+  std::optional<ControllerCheck> check_;
+  std::unique_ptr<MetadataReplica> replica_;  // null until check_ has verified the controller
 
   mutable Mutex mu_;
   std::shared_ptr<const Image> published_ GUARDED_BY(mu_) = std::make_shared<const Image>();
@@ -213,7 +257,15 @@ MetadataObserver::~MetadataObserver() {
 }
 
 void MetadataObserver::start() {
-  impl_->start();
+  impl_->start(std::nullopt);
+}
+
+void MetadataObserver::start(std::int64_t broker_epoch) {
+  impl_->start(broker_epoch);
+}
+
+bool MetadataObserver::has_found_older_controller() const {
+  return impl_->has_found_older_controller();
 }
 
 Result<void> MetadataObserver::close() {

@@ -2,8 +2,9 @@
 //
 // Life cycle:
 //   1. open() starts to look for the active controller. It does not touch the disk.
-//   2. start() is called once the broker has registered. The observer then opens its copy of the log, which is in
-//      Kafka's format, fetches the rest, and applies the records below the high watermark.
+//   2. start() is called once the broker has registered. The observer checks that the controller is not older than
+//      the broker. It then opens its copy of the log, which is in Kafka's format, fetches the rest, and applies the
+//      records below the high watermark.
 //   3. The first image is published when the observer has reached the controller's high watermark. Until then image()
 //      is empty, and that empty image is the `before` of the first listener call.
 //   4. The owner stops the control loop, and then calls close() or just destroys the observer.
@@ -42,6 +43,9 @@ struct ObserverOptions {
   std::function<void(const Error&)> on_fatal;
   // Optional. Runs on the metadata thread after the listeners of an image, when applied_offset() includes that image.
   std::function<void()> on_published;
+  // Optional. Requests a block of producer ids from the controller and discards it, without waiting. It runs on the
+  // metadata thread after an operator has accepted an older controller, until that has passed the ids in use.
+  std::function<void()> skip_producer_ids;
 };
 
 class MetadataObserver final : public MetadataSource {
@@ -54,6 +58,10 @@ class MetadataObserver final : public MetadataSource {
 
   // Allows writes to the metadata directory and starts to follow the log. It does not block, and is idempotent.
   void start();
+  // The same, and fails if the first image lacks the committed registration that has this epoch.
+  void start(std::int64_t broker_epoch);
+  // Whether the observer has failed because the controller is older than the broker.
+  bool has_found_older_controller() const;
   // Ends the metadata thread, and syncs and closes the log. No listener runs afterwards. The control loop must have
   // been stopped. Idempotent. Errors: io.
   Result<void> close();

@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/metadata/observer/controller_check.h"
 #include "record/batch.h"
 
 namespace cordwood::broker::metadata {
@@ -108,15 +109,17 @@ Result<void> MetadataReplica::apply_up_to(Offset high_watermark) {
     TRY(loader_.apply(batch, "the cluster's metadata log"));
     bytes_since_snapshot_ += ByteCount{std::ssize(batch.bytes())};
     last_timestamp_ = batch.max_timestamp();
+    last_applied_batch_ = identity_of(batch.header());
     unapplied_.pop_front();
   }
   log_.set_high_watermark(loader_.end_offset());
   return {};
 }
 
-Result<MetadataReplica::Outcome> MetadataReplica::take(const FetchedDivergence& divergence,
-                                                       std::int32_t /*leader_epoch*/) {
-  if (divergence.end_offset < loader_.end_offset() || divergence.epoch < loader_.last_epoch()) {
+Result<MetadataReplica::Outcome> MetadataReplica::take(const FetchedDivergence& divergence, std::int32_t leader_epoch) {
+  // A leader never truncates its own log, so one that lacks records of its epoch is using that epoch a second time.
+  if (divergence.end_offset < loader_.end_offset() || divergence.epoch < loader_.last_epoch() ||
+      position().last_epoch == leader_epoch) {
     return lost_committed_records(divergence.end_offset);
   }
   const Offset old_end = position().end_offset;
@@ -143,6 +146,7 @@ Result<MetadataReplica::Outcome> MetadataReplica::take(const FetchedSnapshotPart
   environment_.logger->info("Loaded the controller's metadata snapshot up to offset {}", part.id.end_offset);
   loader_ = ImageLoader(std::move(*snapshot));
   unapplied_.clear();
+  last_applied_batch_.reset();
   high_watermark_ = part.id.end_offset;
   bytes_since_snapshot_ = {};
   last_snapshot_at_ = environment_.clock->monotonic();
@@ -159,10 +163,10 @@ MetadataReplica::Outcome MetadataReplica::reject(const std::string& why) {
 
 Error MetadataReplica::lost_committed_records(Offset leader_end) const {
   return {Errc::corrupt,
-          fmt::format(
-              "the metadata in {} is committed up to offset {} (epoch {}), but the controller's log differs from it "
-              "at or before offset {}. The controllers have lost metadata or were formatted again",
-              log_.log()->directory(), loader_.end_offset(), loader_.last_epoch(), leader_end)};
+          fmt::format("the metadata in {} reaches offset {} (epoch {}), but the controller's log differs from it "
+                      "at or before offset {}. The controllers have lost metadata or were formatted again. {}",
+                      log_.log()->directory(), position().end_offset, position().last_epoch, leader_end,
+                      older_controller_remedy(options_.metadata_dir))};
 }
 
 Result<void> MetadataReplica::write_snapshot_if_due() {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -49,6 +50,8 @@ class MetadataReplica {
   Offset applied_end() const { return loader_.effective_offset(); }
   // The timestamp of the last applied batch, or the time of open() before the first.
   TimestampMs applied_timestamp() const { return last_timestamp_; }
+  // Absent until a batch has been applied after the snapshot.
+  const std::optional<BatchIdentity>& last_applied_batch() const { return last_applied_batch_; }
   // Returns the same pointer as long as no record has changed the image.
   std::shared_ptr<const Image> image() { return loader_.image(); }
   ObserverLog& log() { return log_; }
@@ -69,6 +72,7 @@ class MetadataReplica {
   ObserverLog log_;
   ImageLoader loader_;
   std::deque<ByteVector> unapplied_;  // the batches from loader_.end_offset() to the end of the log
+  std::optional<BatchIdentity> last_applied_batch_;
   Offset high_watermark_{-1};
   bool has_caught_up_ = false;
   bool reported_rejection_ = false;

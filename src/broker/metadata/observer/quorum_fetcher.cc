@@ -77,6 +77,11 @@ void QuorumFetcher::resume_later(const ReplicaPosition& position) {
   loop_.schedule(clock_.monotonic() + to_ns(kUnusableResponseBackoff), [this, position] { resume(position); });
 }
 
+void QuorumFetcher::restart(const ReplicaPosition& position) {
+  download_.reset();
+  resume(position);
+}
+
 void QuorumFetcher::send_after(DurationMs delay) {
   loop_.cancel(timer_);
   timer_ = loop_.schedule(clock_.monotonic() + to_ns(delay), [this] { send(); });

@@ -56,6 +56,8 @@ class QuorumFetcher {
   void resume(const ReplicaPosition& position);
   // The same after the sink could not use a response. It abandons a snapshot download, and waits a moment.
   void resume_later(const ReplicaPosition& position);
+  // Like resume(), but abandons a snapshot download.
+  void restart(const ReplicaPosition& position);
   void set_voters(const std::vector<Voter>& voters) { candidates_.set_voters(voters); }
 
  private:

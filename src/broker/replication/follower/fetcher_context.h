@@ -27,7 +27,8 @@ struct FetcherContext {
   ReplicationQuota& quota;
   std::function<std::int64_t()> broker_epoch;
   std::function<void(const storage::PartitionLog&, const Error&)> log_failed;  // see Broker::log_failed()
-  Executor& timers;  // must stop before the fetchers are destroyed
+  Executor& timers;              // must stop before the fetchers are destroyed
+  io::FileSystem* fs = nullptr;  // that of the logs; without it, a truncation saves nothing in damaged/
 };
 
 // Shared by all fetchers of a broker. See FollowerTotals.

@@ -41,10 +41,15 @@ void FollowedPartitions::remove(const FollowerKey& key) {
 }
 
 void FollowedPartitions::activate(Follower& follower) {
+  // A repair closes the log, and opens it as another object.
+  if (follower.log && follower.log->partition()->check_replica(-1) == protocol::ErrorCode::NOT_LEADER_OR_FOLLOWER) {
+    follower.log.reset();
+    session_.reset();
+  }
   if (!follower.log) {
     // PartitionTable has logged why a log is missing.
     std::shared_ptr<Partition> partition = context_.partitions.find(follower.key.topic_id, follower.key.partition);
-    if (!partition) return retry(follower, Retry::quickly, FollowerState::failed, "this broker has no log for it");
+    if (!partition) return retry(follower, Retry::quickly, FollowerState::failed, "this broker has no open log for it");
     follower.log.emplace(context_, counters_, std::move(partition), leader_, follower.status.leader_epoch);
     if (const Result<void> prepared = follower.log->prepare(); !prepared) {
       follower.log.reset();
@@ -86,6 +91,7 @@ void FollowedPartitions::prepare_request(MonotonicNs now) {
     activate(follower);
   }
   check_logs(now);
+  if (has_unsaved_log_starts_) save_log_starts();
   if (!lagging_.empty() && context_.quota.is_exceeded()) throttle_lagging();
 }
 
@@ -98,9 +104,23 @@ std::optional<MonotonicNs> FollowedPartitions::next_resume() const {
 void FollowedPartitions::check_logs(MonotonicNs now) {
   const std::ptrdiff_t offline = std::ranges::count_if(
       context_.logs.directories(), [](const storage::LogDirectory& one) { return one.offline.has_value(); });
-  if (std::exchange(offline_directories_, offline) == offline && now < next_check_) return;
+  const std::uint64_t withdrawals = context_.partitions.withdrawals();
+  const bool has_withdrawn = std::exchange(withdrawals_, withdrawals) != withdrawals;
+  if (std::exchange(offline_directories_, offline) == offline && !has_withdrawn && now < next_check_) return;
   next_check_ = now + to_ns(kFollowerLogCheckInterval);
   for (auto& [key, follower] : followers_) {
+    if (!follower.paused_until && !out_of_range_.contains(key)) activate(follower);
+  }
+}
+
+// The leader acknowledges a DeleteRecords request once every follower has reported the new log start.
+void FollowedPartitions::save_log_starts() {
+  if (const Result<void> saved = context_.logs.write_checkpoints(); !saved && saved.error().code == Errc::no_space)
+    return;
+  has_unsaved_log_starts_ = false;
+  for (auto& [key, follower] : followers_) {
+    if (!follower.log || !follower.log->has_unsaved_log_start()) continue;
+    follower.log->on_log_start_saved();
     if (!follower.paused_until && !out_of_range_.contains(key)) activate(follower);
   }
 }
@@ -152,6 +172,7 @@ bool FollowedPartitions::on_records(Follower& follower, const protocol::FetchRes
   if (!records.empty() && context_.quota.is_throttled(status.partition)) context_.quota.record({std::ssize(records)});
   const Offset high_watermark{std::max<std::int64_t>(response.high_watermark, 0)};
   const Result<ByteCount> appended = follower.log->append(records, high_watermark, Offset{response.log_start_offset});
+  has_unsaved_log_starts_ = has_unsaved_log_starts_ || follower.log->has_unsaved_log_start();
   const OffsetDelta lag = std::max(high_watermark - follower.log->partition()->log()->log_end_offset(), OffsetDelta{0});
   const bool has_new_lag = std::exchange(status.lag, lag) != lag;
   if (!appended) {

@@ -79,6 +79,7 @@ class FollowedPartitions {
   void pause(Follower& follower, DurationMs delay);
   void throttle_lagging();
   void check_logs(MonotonicNs now);
+  void save_log_starts();
   Follower* find_out_of_range(const FollowerAssignment& assignment);
 
   // Returns whether it appended records. `is_first` says that no earlier partition of the response did.
@@ -102,6 +103,8 @@ class FollowedPartitions {
   std::uint64_t last_served_ = 0;
   MonotonicNs next_check_{0};
   std::ptrdiff_t offline_directories_ = 0;  // at the last check
+  std::uint64_t withdrawals_ = 0;           // the same
+  bool has_unsaved_log_starts_ = false;
 
   mutable Mutex status_mu_;
   std::map<FollowerKey, FollowerStatus> statuses_ GUARDED_BY(status_mu_);

@@ -6,8 +6,23 @@
 #include <utility>
 
 #include "broker/metadata/topic_name.h"
+#include "storage/health/kept_records.h"
+#include "storage/health/log_integrity.h"
+#include "storage/segment/segment.h"
 
 namespace cordwood::broker {
+namespace {
+
+// When the log last got a record.
+TimestampMs time_of_last_append(const storage::PartitionLog& log) {
+  const std::shared_ptr<const storage::SegmentList> segments = log.segment_list();
+  const auto last =
+      std::find_if(segments->rbegin(), segments->rend(), [](const auto& segment) { return !segment->empty(); });
+  const Result<TimestampMs> time = last == segments->rend() ? TimestampMs{1} : (*last)->file_time();
+  return time ? *time : TimestampMs{1};
+}
+
+}  // namespace
 
 FollowerLog::FollowerLog(const FetcherContext& context, FetcherCounters& counters, std::shared_ptr<Partition> partition,
                          NodeId leader, LeaderEpoch leader_epoch)
@@ -22,11 +37,14 @@ FollowerPosition FollowerLog::position() const {
   return {.leader_epoch = leader_epoch_,
           .fetch_offset = log.log_end_offset(),
           .last_fetched_epoch = log.last_record_epoch(),
-          .log_start_offset = log.log_start_offset()};
+          .log_start_offset = saved_log_start_.value_or(log.log_start_offset())};
 }
 
 Result<void> FollowerLog::prepare() {
   const storage::PartitionLog& current = *partition_->log();
+  if (current.config().cleanup_compact && current.integrity().complete_at() == TimestampMs{0}) {
+    current.integrity().set_complete_at(time_of_last_append(current));
+  }
   if (current.last_record_epoch() || current.high_watermark() >= current.log_end_offset()) return {};
   TRY(change_position([&](storage::PartitionLog& log) {
     return truncate(log, log.high_watermark(), "the records above the high watermark have no leader epoch");
@@ -43,12 +61,16 @@ Result<ByteCount> FollowerLog::append(BytesView records, Offset leader_high_wate
       check_fetched_records(records, {current.log_start_offset(), current.log_end_offset()}, leader_epoch_);
   const Result<void> changed =
       partition_->change_as_follower(leader_epoch_, [&](storage::PartitionLog& log) -> Result<void> {
-        if (!checked.accepted.batches.empty()) TRY(write(log, checked));
-        const Offset start = std::min(leader_log_start, log.set_high_watermark(leader_high_watermark));
-        if (start <= log.log_start_offset()) return {};
-        // Later snapshots replace the pruned records of this topic, and must not be less durable than the deletion.
-        if (partition_->name().topic == metadata::kShareGroupState) TRY(log.flush());
-        return log.advance_log_start(start);
+        const bool was_empty = log.log_start_offset() == log.log_end_offset();
+        Result<void> written =
+            checked.accepted.batches.empty() ? Result<void>() : write(log, checked, leader_high_watermark);
+        if (!written && written.error().code != Errc::no_space) return written;
+        if (!written) log.integrity().notify(storage::LogIntegrity::Event::append_found_no_space);
+        if (was_empty || log.log_end_offset() >= leader_high_watermark)
+          log.integrity().set_complete_at(context_.clock.now());
+        // Deleting records is how a full follower gets space again.
+        TRY(follow_log_start(log, std::min(leader_log_start, log.set_high_watermark(leader_high_watermark))));
+        return written;
       });
   if (!changed) {
     context_.log_failed(current, changed.error());
@@ -64,12 +86,53 @@ Result<ByteCount> FollowerLog::append(BytesView records, Offset leader_high_wate
                            *checked.corruption)};
 }
 
-Result<void> FollowerLog::write(storage::PartitionLog& log, const CheckedRecords& checked) {
+Result<void> FollowerLog::follow_log_start(storage::PartitionLog& log, Offset start) {
+  if (start <= log.log_start_offset()) return {};
+  // Later snapshots replace the pruned records of this topic, and must not be less durable than the deletion.
+  if (partition_->name().topic == metadata::kShareGroupState) TRY(log.flush());
+  if (!saved_log_start_) saved_log_start_ = log.log_start_offset();
+  return log.advance_log_start(start);
+}
+
+// Batches with gaps show that the leader has compacted its log beyond our end. It removes a tombstone or a marker
+// delete.retention.ms later, and a replica that has missed one would keep the deleted value or the aborted records.
+Result<void> FollowerLog::allow_compacted(storage::PartitionLog& log, const CheckedRecords& checked,
+                                          Offset leader_high_watermark) {
+  Offset expected = log.log_end_offset();
+  Offset gap_end{0};
+  bool lacks_records = false;
+  for (const storage::BatchToAppend& batch : checked.accepted.batches) {
+    if (batch.info.magic == 2 && batch.info.base_offset > expected) gap_end = batch.info.base_offset;
+    lacks_records =
+        lacks_records || (batch.info.magic == 2 && batch.header.record_count <= batch.header.last_offset_delta);
+    expected = next(batch.info.last_offset);
+  }
+  storage::LogIntegrity& integrity = log.integrity();
+  if ((gap_end == Offset{0} && !lacks_records) || !integrity.is_watched() || context_.fs == nullptr) return {};
+  const storage::LogConfig config = log.config();
+  if (config.cleanup_compact && log.log_start_offset() < log.log_end_offset() &&
+      context_.clock.now() - integrity.complete_at() >= config.delete_retention_ms) {
+    integrity.report({.is_stale = true, .cause = "it has been behind for longer than delete.retention.ms"});
+    return Error{Errc::closed, "its log must be copied again"};
+  }
+  if (gap_end <= integrity.sparse_below()) return {};
+  // One write covers all that the leader can have compacted so far.
+  Result<void> allowed = integrity.allow_gaps_below(
+      *context_.fs, log.directory(), config.cleanup_compact ? std::max(gap_end, leader_high_watermark) : gap_end);
+  if (allowed || allowed.error().code != Errc::not_found) return allowed;
+  // The log looks for its files only after an append, and none can succeed.
+  integrity.report_corruption(log.log_start_offset(), "its directory was removed");
+  return Error{Errc::closed, "its directory was removed"};
+}
+
+Result<void> FollowerLog::write(storage::PartitionLog& log, const CheckedRecords& checked,
+                                Offset leader_high_watermark) {
   // The last free space is kept for the metadata log and the coordinators, as on a leader.
   if (log.is_short_of_space() && !metadata::is_internal_topic(log.partition().topic)) {
     return Error{Errc::no_space, fmt::format("the disk of {} is nearly full", io::parent_of(log.directory()))};
   }
   if (checked.restart_at) TRY(restart(log, *checked.restart_at, "the log start lies inside the leader's first batch"));
+  TRY(allow_compacted(log, checked, leader_high_watermark));
   const storage::AppendResult result = log.append_replicated(checked.accepted);
   if (result.fault == storage::AppendFault::none) return {};
   return result.error.value_or(Error{Errc::invalid, "the log end has moved during the fetch"});
@@ -116,6 +179,7 @@ Result<void> FollowerLog::truncate(storage::PartitionLog& log, Offset offset, st
   const Offset high_watermark = log.high_watermark();
   const bool has_committed = high_watermark > log.log_start_offset();
   if (offset >= old_end) return {};
+  const std::string kept = has_committed && offset < high_watermark ? keep_committed(log, offset) : "";
   TRY(fail_directory_on_error(log, context_.logs.truncate_as_follower(log.partition(), offset)));
   const Offset new_end = log.log_end_offset();
   note_truncation(old_end, new_end);
@@ -124,13 +188,25 @@ Result<void> FollowerLog::truncate(storage::PartitionLog& log, Offset offset, st
   if (!has_committed || offset >= high_watermark) {
     context_.logger.info("{}", line);
   } else if (cause == Cause::election_or_compaction) {
-    context_.logger.warn("{}. The leader lacks committed offsets below {}, after compaction or an unclean election",
-                         line, high_watermark);
+    context_.logger.warn("{}. The leader lacks committed offsets below {}, after compaction or an unclean election{}",
+                         line, high_watermark, kept);
   } else {
-    context_.logger.warn("{}. Committed records up to offset {} were removed, as happens after an unclean election",
-                         line, high_watermark);
+    context_.logger.warn("{}. Committed records up to offset {} were removed, as happens after an unclean election{}",
+                         line, high_watermark, kept);
   }
   return {};
+}
+
+std::string FollowerLog::keep_committed(const storage::PartitionLog& log, Offset offset) const {
+  const std::shared_ptr<const storage::SegmentList> segments = log.segment_list();
+  if (context_.fs == nullptr || segments->empty()) return {};
+  const storage::Segment& first =
+      *(*segments)[storage::floor_segment(*segments, std::max(offset, segments->front()->base_offset()))];
+  const Result<std::optional<storage::BatchInfo>> batch = first.find_readable_batch(offset, first.valid_end());
+  const FilePosition position = !batch ? FilePosition{0} : *batch ? (*batch)->position : first.valid_end();
+  const std::string why = fmt::format("Broker {} led in epoch {} without the committed records from offset {} on.",
+                                      leader_, leader_epoch_, offset);
+  return ". " + storage::keep_removed_records(*context_.fs, log.directory(), {first.base_offset(), position}, why);
 }
 
 Result<void> FollowerLog::restart(storage::PartitionLog& log, Offset offset, std::string_view reason) {

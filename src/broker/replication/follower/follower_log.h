@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "broker/replication/follower/fetch_session_client.h"
@@ -33,8 +34,13 @@ class FollowerLog {
   Result<void> prepare();
 
   // Appends the valid batches of `records`, then follows the leader's high watermark and log start. Returns the number
-  // of bytes appended. Errors: corrupt, after the batches before the corrupt one were appended; no_space.
+  // of bytes appended. Errors: corrupt, after the batches before the corrupt one were appended; no_space, after both
+  // offsets were followed as far as the log reaches.
   Result<ByteCount> append(BytesView records, Offset leader_high_watermark, Offset leader_log_start);
+
+  // position() reports a log start that append() has moved only after this call, which says that it is checkpointed.
+  bool has_unsaved_log_start() const { return saved_log_start_.has_value(); }
+  void on_log_start_saved() { saved_log_start_.reset(); }
 
   // The responses to a diverging epoch and to OFFSET_OUT_OF_RANGE. They return whether the position has changed.
   Result<bool> truncate_diverged(const storage::EpochEndOffset& diverging);
@@ -46,7 +52,10 @@ class FollowerLog {
 
   Result<bool> change_position(const std::function<Result<void>(storage::PartitionLog&)>& change);
   // These run inside Partition::change_as_follower().
-  Result<void> write(storage::PartitionLog& log, const CheckedRecords& checked);
+  Result<void> write(storage::PartitionLog& log, const CheckedRecords& checked, Offset leader_high_watermark);
+  Result<void> allow_compacted(storage::PartitionLog& log, const CheckedRecords& checked, Offset leader_high_watermark);
+  Result<void> follow_log_start(storage::PartitionLog& log, Offset start);
+  std::string keep_committed(const storage::PartitionLog& log, Offset offset) const;
   Result<void> truncate(storage::PartitionLog& log, Offset offset, std::string_view reason,
                         Cause cause = Cause::election);
   Result<void> restart(storage::PartitionLog& log, Offset offset, std::string_view reason);
@@ -59,6 +68,7 @@ class FollowerLog {
   const NodeId leader_;
   const LeaderEpoch leader_epoch_;
   std::optional<FollowerTruncation> last_truncation_;
+  std::optional<Offset> saved_log_start_;  // set while the log's own is higher
 };
 
 }  // namespace cordwood::broker

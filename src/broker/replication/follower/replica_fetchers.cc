@@ -191,7 +191,8 @@ Result<std::unique_ptr<ReplicaFetchers>> ReplicaFetchers::start(Broker& broker) 
       .quota = broker.replication_quotas().follower(),
       .broker_epoch = [&broker] { return broker.broker_epoch(); },
       .log_failed = [&broker](const storage::PartitionLog& log, const Error& why) { broker.log_failed(log, why); },
-      .timers = broker.control_loop()});
+      .timers = broker.control_loop(),
+      .fs = broker.environment().fs});
 }
 
 ReplicaFetchers::ReplicaFetchers(FetcherContext context) : impl_(std::make_unique<Impl>(std::move(context))) {}

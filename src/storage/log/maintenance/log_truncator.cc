@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <utility>
+
+#include "storage/health/log_integrity.h"
 
 namespace cordwood::storage {
 
@@ -27,6 +30,16 @@ Result<void> LogTruncator::truncate_fully_and_start_at(Offset offset) {
 
 Result<void> LogTruncator::truncate(Offset offset, Extent extent) {
   Result<void> changed = change_files(offset, extent);
+  const bool met_corruption =
+      !changed && (changed.error().code == Errc::corrupt || changed.error().code == Errc::unsupported);
+  if (met_corruption && context_.integrity().is_watched()) {
+    // The replay of the producer state does not say which segment it was reading.
+    ReplicaHealth faults{.cause = "a truncation found corruption: " + changed.error().message()};
+    const std::shared_ptr<const SegmentList> segments = segments_.published();
+    for (const auto& segment : *segments) faults.suspect_offsets.insert(segment->base_offset());
+    context_.integrity().report(faults);
+    return Error{Errc::closed, std::move(faults.cause)};
+  }
   if (!changed && changed.error().code != Errc::closed) context_.listeners().notify_failure(changed.error());
   return changed;
 }

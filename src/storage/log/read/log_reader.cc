@@ -141,6 +141,7 @@ Result<void> LogReader::read(const ReadOptions& options, ReadMode mode, LookupTr
 Result<void> LogReader::finish(const ReadOptions& options, std::size_t index, ReadMode mode, LogRead& read) const {
   const SegmentList& list = *read.search.list;
   const Segment& segment = *list[index];
+  read.segment_index = index;
   if (options.limit == ReadLimit::last_stable &&
       std::ranges::any_of(std::span(list).subspan(index), may_index_aborts)) {
     // Kafka's rule: the end comes from the sparse index and may lie beyond the range. Extra transactions are allowed.

@@ -42,6 +42,7 @@ struct LogRead {
     Offset from;
     Offset end;  // at or above the end of the range
   } search;
+  std::size_t segment_index = 0;  // of the segment in search.list that holds the range
 };
 
 class LogReader {

@@ -4,23 +4,58 @@
 
 #include <utility>
 
+#include "storage/health/log_integrity.h"
 #include "storage/index/lookup_trace.h"
 #include "storage/log/read/time_lookup.h"
+#include "storage/repair/checked_reads.h"
+#include "storage/segment/open_files.h"
 
 namespace cordwood::storage {
 
 Result<ReadResult> RepairingReader::read(const ReadOptions& options, LookupTrace* trace) {
   TRY(context_.lifecycle().check_not_failed());
-  Result<ReadResult> result = missing_files_.retry([&] { return read_and_verify(options, trace); });
+  if (context_.integrity().is_watched()) return read_replica(options, trace);
+  Result<ReadResult> result = missing_files_.retry([&] {
+    LogRead read;
+    return read_and_verify(options, trace, read);
+  });
   if (!result && result.error().code == Errc::corrupt) report_corruption(options.from, result.error().what);
   return result;
 }
 
-Result<ReadResult> RepairingReader::read_and_verify(const ReadOptions& options, LookupTrace* trace) {
+Result<ReadResult> RepairingReader::read_replica(const ReadOptions& options, LookupTrace* trace) {
+  LogIntegrity& integrity = context_.integrity();
+  std::optional<BatchFault> fault;
+  const auto read_once = [&]() -> Result<ReadResult> {
+    LogRead read;
+    ReadResult result = TRY(read_and_verify(options, trace, read));
+    if (!needs_verification(options, result, read.skipped_to ? Offset{INT64_MAX} : integrity.fresh_from()))
+      return result;
+    const SegmentList& list = *read.search.list;
+    const std::optional<EpochEntry> latest = missing_files_.epochs().latest();
+    fault = TRY(verify_read(context_.fs(), options, read,
+                            sequence_rules(list, context_.config(), integrity.sparse_below(),
+                                           latest ? std::optional(latest->epoch) : std::nullopt)));
+    return result;
+  };
+  // A read takes no lock, so a truncation can make it look wrong once.
+  for (int attempt = 0; attempt < 2 && !integrity.needs_repair(); ++attempt) {
+    fault.reset();
+    Result<ReadResult> result = missing_files_.retry(read_once);
+    const bool is_unreadable = !result && !is_shortage(result.error()) &&
+                               (result.error().code == Errc::corrupt || result.error().code == Errc::io ||
+                                result.error().code == Errc::unsupported);
+    if (is_unreadable) fault = {options.from, result.error().message()};
+    if (!fault && !integrity.needs_repair()) return result;
+  }
+  if (fault) integrity.report_corruption(fault->suspect, fault->cause);
+  return Error{Errc::closed, fmt::format("{} is being repaired", context_.partition().to_string())};
+}
+
+Result<ReadResult> RepairingReader::read_and_verify(const ReadOptions& options, LookupTrace* trace, LogRead& read) {
   const LogReader reader(context_.partition(), segments_);
-  LogRead read;
   Result<void> found = reader.read(options, ReadMode::may_wait, trace, read);
-  if (read.skipped_to) {
+  if (read.skipped_to && !context_.integrity().is_watched()) {
     report_corruption(options.from,
                       fmt::format("a batch has an invalid length; reading continues at offset {}", *read.skipped_to));
   }
@@ -30,7 +65,7 @@ Result<ReadResult> RepairingReader::read_and_verify(const ReadOptions& options, 
     TRY(reader.resume(read, ReadMode::may_wait));
   }
   if (read.index_is_suspect) context_.listeners().request_repair();
-  return std::move(read.result);
+  return read.result;
 }
 
 Result<bool> RepairingReader::read_if_cached(const ReadOptions& options, LookupTrace* trace, ReadResult& into) const {
@@ -46,6 +81,11 @@ Result<bool> RepairingReader::read_if_cached(const ReadOptions& options, LookupT
   const bool is_final = found ? read.unverified == nullptr && !read.index_is_suspect && !read.skipped_to
                               : found.error().code == Errc::out_of_range;
   if (!is_final) return false;
+  const LogIntegrity& integrity = context_.integrity();
+  if (integrity.is_watched() && found &&
+      (integrity.needs_repair() || needs_verification(options, read.result, integrity.fresh_from()))) {
+    return false;
+  }
   if (trace != nullptr) *trace = std::move(*steps);
   TRY(std::move(found));
   into = std::move(read.result);

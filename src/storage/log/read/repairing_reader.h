@@ -33,7 +33,9 @@ class RepairingReader {
       EXCLUDES(kAppendLock);
 
  private:
-  Result<ReadResult> read_and_verify(const ReadOptions& options, LookupTrace* trace);
+  Result<ReadResult> read_and_verify(const ReadOptions& options, LookupTrace* trace, LogRead& read);
+  // Reads a watched log. Whatever is wrong with its records is reported, and the read fails with Errc::closed.
+  Result<ReadResult> read_replica(const ReadOptions& options, LookupTrace* trace);
   void report_corruption(Offset from, std::string_view what);
 
   LogContext& context_;

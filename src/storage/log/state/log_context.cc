@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "storage/health/log_integrity.h"
+
 namespace cordwood::storage {
 
 LogContext::LogContext(LogEnvironment environment, TopicPartition partition, io::Path directory,
@@ -12,8 +14,11 @@ LogContext::LogContext(LogEnvironment environment, TopicPartition partition, io:
       all_directories_{std::move(directory)},
       directory_(&all_directories_.front()),
       topic_id_(topic_id),
+      integrity_(std::make_unique<LogIntegrity>()),
       lifecycle_(partition_, *environment_.logger),
       config_(options.config) {}
+
+LogContext::~LogContext() = default;
 
 void LogContext::set_directory(const io::Path& directory) {
   all_directories_.push_front(directory);

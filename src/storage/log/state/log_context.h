@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <forward_list>
+#include <memory>
 #include <optional>
 
 #include "storage/log/partition_log.h"
@@ -20,6 +21,7 @@ class LogContext {
  public:
   LogContext(LogEnvironment environment, TopicPartition partition, io::Path directory, const OpenOptions& options,
              std::optional<Uuid> topic_id);
+  ~LogContext();
 
   io::FileSystem& fs() const { return *environment_.fs; }
   Clock& clock() const { return *environment_.clock; }
@@ -30,6 +32,7 @@ class LogContext {
   LogLifecycle& lifecycle() { return lifecycle_; }
   const LogLifecycle& lifecycle() const { return lifecycle_; }
   LogListeners& listeners() { return listeners_; }
+  LogIntegrity& integrity() const { return *integrity_; }
 
   // The reference stays valid, with the old path, after the directory is renamed.
   const io::Path& directory() const { return *directory_.load(std::memory_order_acquire); }
@@ -53,6 +56,7 @@ class LogContext {
   std::atomic<const io::Path*> directory_;
   std::optional<Uuid> topic_id_ GUARDED_BY(mu_);
   LogListeners listeners_;
+  const std::unique_ptr<LogIntegrity> integrity_;
 
   // A retention check reads these three of every log, so they are kept on neighbouring cache lines.
   LogLifecycle lifecycle_;

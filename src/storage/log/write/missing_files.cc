@@ -8,6 +8,7 @@
 
 #include "record/builder.h"
 #include "storage/directory_files.h"
+#include "storage/health/log_integrity.h"
 #include "storage/segment/open_files.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -38,10 +39,15 @@ Result<bool> MissingFiles::replace_if_lost(SegmentList& list, std::size_t index)
   const ByteVector batches =
       is_last_with_records ? empty_batch_at(last_offset, epochs_.epoch_of(last_offset)) : ByteVector();
   std::shared_ptr<Segment> stand_in = TRY(segment.make_stand_in(batches, context_.clock().now()));
-  context_.logger().error(
-      "{}: {} was removed while the broker ran. Offsets {} to {} are lost, and consumers skip them. If "
-      "you have a copy of the file, stop the broker and put it back",
-      context_.partition().to_string(), segment.path_of(kLogSuffix), segment.base_offset(), last_offset);
+  if (context_.integrity().is_watched()) {
+    context_.integrity().report_corruption(segment.base_offset(),
+                                           fmt::format("{} was removed", io::file_name(segment.path_of(kLogSuffix))));
+  } else {
+    context_.logger().error(
+        "{}: {} was removed while the broker ran. Offsets {} to {} are lost, and consumers skip them. If "
+        "you have a copy of the file, stop the broker and put it back",
+        context_.partition().to_string(), segment.path_of(kLogSuffix), segment.base_offset(), last_offset);
+  }
   segment.mark_missing();
   list[index] = std::move(stand_in);
   return true;
@@ -52,7 +58,9 @@ Result<bool> MissingFiles::replace_missing() {
   segments_.locks().expect_io();
   if (!TRY(context_.fs().exists(context_.directory()))) {
     Error gone{Errc::not_found, fmt::format("{} was removed while the broker ran", context_.directory())};
-    context_.lifecycle().fail(gone);
+    context_.integrity().report_corruption(segments_.log_start(), "its directory was removed");
+    // The failure of a log that will be repaired needs no advice.
+    context_.lifecycle().fail(context_.integrity().is_watched() ? Error{Errc::closed, gone.what} : gone);
     return gone;
   }
   bool changed = TRY(roller_.restore_active_file());
@@ -105,6 +113,7 @@ Result<bool> MissingFiles::check_files() {
 void MissingFiles::check_recent_appends() {
   LogLifecycle& lifecycle = context_.lifecycle();
   const Offset log_end = segments_.end().offset;
+  context_.integrity().set_fresh_from(checked_end_.load(std::memory_order_relaxed));
   if (log_end == checked_end_.load(std::memory_order_relaxed) || lifecycle.has_failed()) return;
   const auto check = [&]() -> Result<void> {
     // The first check takes no lock, so that appends do not wait for it.

@@ -6,6 +6,8 @@
 //   .txnindex                    It is rebuilt from the batches before the next read_committed fetch.
 //   the partition's directory    This log fails, and the others go on.
 //
+// A log with other replicas reports a lost segment or directory instead, and is repaired from them.
+//
 // Stand-ins exist only in memory, so a file that is put back is served again after a restart. The metadata log gets
 // none: a gap in it would change the state of the cluster.
 // Thread safety: see the lock annotations.
@@ -46,6 +48,8 @@ class MissingFiles {
   bool survives(const Error& why, const std::shared_ptr<const SegmentList>& tried_on) REQUIRES(kAppendLock);
   // Makes sure that the end of the log is on the disk under a name, by restoring the active .log or by a roll.
   Result<void> check_active_file() REQUIRES(kAppendLock);
+
+  const LogEpochs& epochs() const { return epochs_; }
 
   // These implement the methods of PartitionLog with the same names.
   Result<bool> check_files() EXCLUDES(kAppendLock);

@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "base/cpus.h"
+#include "storage/health/log_integrity.h"
+#include "storage/manager/held_logs.h"
 #include "storage/manager/loading/pending_log_files.h"
 #include "storage/manager/loading/startup_scan.h"
 #include "storage/manager/log_shutdown.h"
@@ -75,6 +77,11 @@ Result<void> LogLoadScheduler::scan() {
   StartupScan found = TRY(scan_log_directories(env_, deps_.directories, callbacks_.claim));
   jobs_ = std::move(found.logs);
   deps_.pending.assign(jobs_);
+  for (std::size_t i = 0; callbacks_.replicated_epoch && i < deps_.directories.size(); ++i) {
+    if (deps_.directories.is_offline(i)) continue;
+    if (const Result<void> marked = mark_restored_replicas(i); !marked)
+      deps_.directories.mark_offline(i, marked.error());
+  }
   for (const TopicPartition& partition : found.stale_checkpoints) deps_.checkpoints.mark_stale(partition);
   deps_.checkpoints.enable();
   for (const io::Path& path : found.deleted_directories) hooks_.delete_leftover(path);
@@ -82,6 +89,17 @@ Result<void> LogLoadScheduler::scan() {
   lost_logs_ = std::move(found.lost_logs);
   unfinished_moves_ = std::move(found.unfinished_moves);
   return {};
+}
+
+Result<void> LogLoadScheduler::mark_restored_replicas(std::size_t directory) {
+  const io::Path mark = io::join(deps_.directories.path(directory), kRestoredFile);
+  if (!TRY(env_.fs->exists(mark))) return {};
+  for (const PendingLogPtr& log : jobs_) {
+    if (log->directory != directory || !callbacks_.replicated_epoch(log->partition)) continue;
+    TRY(add_replica_faults(*env_.fs, log->path(), {.is_short = true, .cause = "it was restored from a backup"}));
+  }
+  TRY(env_.fs->remove_file(mark));
+  return env_.fs->sync_directory(deps_.directories.path(directory));
 }
 
 Result<void> LogLoadScheduler::wait_for_logs() {
@@ -175,7 +193,8 @@ void LogLoadScheduler::attempt(const PendingLogPtr& pending, LoadWatch& crew_wat
     const MonotonicNs began = env_.clock->monotonic();
     const Result<std::optional<RegisteredLog>> opened = open_unless_stray(*pending, crew_watch);
     const bool was_stopped = !opened && opened.error().code == Errc::closed && crew_watch.stop_requested();
-    if (!opened && !was_stopped && !pending->is_removed.load()) {
+    const bool is_held = !opened && deps_.held != nullptr && deps_.held->find(pending->partition) != nullptr;
+    if (!opened && !was_stopped && !is_held && !pending->is_removed.load()) {
       if (is_shortage(opened.error()) && callbacks_.loaded_late) {
         postpone(pending, opened.error(), env_.clock->monotonic() - began);
       } else {
@@ -204,7 +223,35 @@ Result<std::optional<RegisteredLog>> LogLoadScheduler::open_unless_stray(Pending
   options.producer = deps_.producers.current();
   options.watch = &watch;
   if (hooks_.delete_file) options.delete_later = &hooks_.delete_file;
+  if (callbacks_.replicated_epoch) return std::optional<RegisteredLog>(TRY(open_replica(pending, options)));
   return std::optional<RegisteredLog>(TRY(open_pending_log(env_, pending, options)));
+}
+
+Result<RegisteredLog> LogLoadScheduler::open_replica(PendingLog& pending, OpenOptions options) {
+  const ReplicaHealth health = TRY(read_replica_health(*env_.fs, pending.path()));
+  if (!health.is_intact()) {
+    // The log may have been held, and a repair may have been under way.
+    TRY(finish_splice(*env_.fs, pending.path()));
+    pending.needs_recovery = true;
+  }
+  const std::optional<LeaderEpoch> epoch = callbacks_.replicated_epoch(pending.partition);
+  if (!epoch) {
+    RegisteredLog entry = TRY(open_pending_log(env_, pending, options));
+    entry.log->integrity().set_health({.sparse_below = health.sparse_below});
+    return entry;
+  }
+  LoadGuard guard(*env_.fs, pending.path(), {*epoch, deps_.held->cleaned_below(pending)},
+                  options.config.cleanup_compact, health);
+  options.guard = &guard;
+  Result<RegisteredLog> entry =
+      health.needs_repair() ? Error{Errc::corrupt, health.cause} : open_pending_log(env_, pending, options);
+  if (entry) {
+    entry->log->integrity().set_health(guard.health());
+    deps_.held->on_opened(*entry);
+  } else if (guard.health().needs_repair()) {
+    deps_.held->hold_unopened(pending, guard);
+  }
+  return entry;
 }
 
 bool LogLoadScheduler::commit(const PendingLogPtr& pending, const std::optional<RegisteredLog>& entry) {

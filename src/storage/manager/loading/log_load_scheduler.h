@@ -36,6 +36,7 @@ class LogLoadScheduler {
     PendingLogs& pending;
     CheckpointWriter& checkpoints;
     const ProducerSettings& producers;
+    HeldLogs* held = nullptr;  // needed with LoadCallbacks::replicated_epoch
   };
   // All but the last must be set. They are called on the loading threads, while the scheduler holds no lock.
   struct Hooks {
@@ -79,6 +80,7 @@ class LogLoadScheduler {
   void attempt(const PendingLogPtr& pending, LoadWatch& crew_watch);
   // Returns nothing for a stray, which has been set aside.
   Result<std::optional<RegisteredLog>> open_unless_stray(PendingLog& pending, LoadWatch& crew_watch);
+  Result<RegisteredLog> open_replica(PendingLog& pending, OpenOptions options);
   // Ends a successful attempt. Returns whether the log was removed meanwhile.
   bool commit(const PendingLogPtr& pending, const std::optional<RegisteredLog>& entry);
   void postpone(const PendingLogPtr& pending, const Error& why, DurationNs attempt_duration);
@@ -86,6 +88,7 @@ class LogLoadScheduler {
 
   // All logs.
   Result<void> scan();
+  Result<void> mark_restored_replicas(std::size_t directory);
   Result<void> wait_for_logs();
   void continue_in_background(MonotonicNs last_report);
   Error interrupt();

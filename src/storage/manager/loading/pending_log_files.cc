@@ -74,7 +74,7 @@ Result<RegisteredLog> open_pending_log(const LogEnvironment& env, const PendingL
   options.log_start_checkpoint = checkpointed_or_zero(log.log_start);
   options.recovery_point_checkpoint = checkpointed_or_zero(log.recovery_point);
   options.high_watermark_checkpoint = checkpointed_or_zero(log.high_watermark);
-  options.last_stop = log.was_postponed.load() ? StopKind::unclean : log.last_stop;
+  options.last_stop = log.was_postponed.load() || log.needs_recovery.load() ? StopKind::unclean : log.last_stop;
   const std::shared_ptr<PartitionLog> opened = TRY(PartitionLog::open(env, log.path(), log.partition, options));
   if (const RecoveryReport& report = opened->recovery(); report.bytes_checked > ByteCount{0}) {
     env.logger->info("{} recovered: {} segment{} checked, {} byte{} truncated, log end offset {}", log.path(),

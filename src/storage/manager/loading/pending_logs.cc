@@ -1,5 +1,9 @@
 #include "storage/manager/loading/pending_logs.h"
 
+#include <algorithm>
+
+#include "storage/repair/held_log.h"
+
 namespace cordwood::storage {
 
 void PendingLogs::assign(const std::vector<PendingLogPtr>& logs) {
@@ -8,6 +12,18 @@ void PendingLogs::assign(const std::vector<PendingLogPtr>& logs) {
     if (logs_.emplace(log->partition, State{log}).second) ++counts_[log->directory];
   }
   is_assigned_ = true;
+  size_.store(logs_.size(), std::memory_order_release);
+}
+
+void PendingLogs::put(const PendingLogPtr& log) {
+  const MutexLock lock(mu_);
+  const auto [entry, is_new] = logs_.try_emplace(log->partition, State{log});
+  if (is_new) {
+    ++counts_[log->directory];
+  } else {
+    log->is_removed = entry->second.log->is_removed.load();
+    entry->second.log = log;
+  }
   size_.store(logs_.size(), std::memory_order_release);
 }
 
@@ -32,7 +48,11 @@ std::size_t PendingLogs::count_in(std::size_t directory) const {
 
 bool PendingLogs::is_fully_loaded(std::size_t directory) const {
   const MutexLock lock(mu_);
-  return is_assigned_ && counts_[directory] == 0;
+  if (!is_assigned_ || counts_[directory] == 0) return is_assigned_;
+  return std::ranges::all_of(logs_, [directory](const auto& entry) {
+    const PendingLog& log = *entry.second.log;
+    return log.directory != directory || (log.held && log.held->is_health_saved() && !log.held->health().is_intact());
+  });
 }
 
 PendingLogs::State* PendingLogs::state_of(const PendingLogPtr& log) {

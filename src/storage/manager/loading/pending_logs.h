@@ -24,6 +24,8 @@
 
 namespace cordwood::storage {
 
+class HeldLog;
+
 // Only the atomic fields change after the log was passed to PendingLogs.
 struct PendingLog {
   TopicPartition partition;
@@ -41,7 +43,10 @@ struct PendingLog {
   std::atomic<bool> is_removed{false};          // set by PendingLogs::mark_removed()
   std::atomic<bool> has_failed{false};          // it will not be opened before a restart
   std::atomic<bool> was_postponed{false};       // the failed attempt may have left files half rebuilt
+  std::atomic<bool> needs_recovery{false};      // whatever `last_stop` says
   std::atomic<Offset> recovered_to{Offset{0}};  // the recovery point, if a recovery was stopped halfway
+
+  std::shared_ptr<HeldLog> held;  // set while the log is closed for repair
 
   io::Path path() const { return io::join(log_dir, name); }
 };
@@ -54,12 +59,16 @@ class PendingLogs {
   // Sets the logs that were found, at most one per partition. Call it once.
   void assign(const std::vector<PendingLogPtr>& logs);
 
+  // Adds a log, or replaces the entry of its partition.
+  void put(const PendingLogPtr& log);
+
   // Returns null if the partition's log is not pending.
   PendingLogPtr find(const TopicPartition& partition) const;
   std::vector<PendingLogPtr> all() const;
   std::size_t size() const { return size_.load(std::memory_order_acquire); }
   std::size_t count_in(std::size_t directory) const;
-  // Returns whether assign() was called and none of the directory's logs is still pending.
+  // Returns whether assign() was called and none of the directory's logs is still pending. A held log does not count
+  // once its health file is saved, because that file makes the next start recover it.
   bool is_fully_loaded(std::size_t directory) const;
 
   // Notes that this thread starts loading the log. Returns false if the log is not pending any more.

@@ -174,7 +174,8 @@ class StartupScanner {
           scan_.stale_checkpoints.insert(partition);
           if (offset <= Offset{0}) continue;
           LogManager::LostLog& lost = scan_.lost_logs[partition];
-          if (offset > lost.end_offset) lost = {directories_.path(i), offset};
+          if (offset > lost.end_offset) lost = {directories_.path(i), offset, lost.high_watermark};
+          if (file == &files.high_watermarks) lost.high_watermark = offset;
         }
       }
     }

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "storage/health/log_integrity.h"
+
 namespace cordwood::storage {
 
 DiskSpaceMonitor::DiskSpaceMonitor(LogEnvironment environment, ByteCount min_free, LogDirectories& directories,
@@ -23,6 +25,7 @@ std::vector<std::shared_ptr<PartitionLog>> DiskSpaceMonitor::check() {
   for (const RegisteredLog& entry : registry_.entries()) {
     entry.log->check_recent_appends();
     const bool is_short = is_short_of_space(entry.directory);
+    if (is_short || entry.log->is_short_of_space()) entry.log->integrity().notify(LogIntegrity::Event::disk_is_full);
     if (entry.log->is_short_of_space() == is_short) continue;
     entry.log->set_short_of_space(is_short);
     if (!is_short) relieved.push_back(entry.log);

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "storage/manager/group_commit.h"
+#include "storage/repair/segment_scrub.h"
 #include "storage/segment/open_files.h"
 
 namespace cordwood::storage {
@@ -66,7 +67,7 @@ void LogMaintenance::apply_retention(PartitionLog& log, std::size_t directory) {
   if (deps_.directories.is_offline(directory)) return;
   const TimestampMs now = env_.clock->now();
   const auto apply = [&]() -> Result<void> {
-    if (TRY(log.retention_due(now))) TRY(log.apply_retention(now));
+    if (TRY(log.retention_due(now)) && !check_suspect_segments(*env_.fs, log)) TRY(log.apply_retention(now));
     return {};
   };
   const Result<void> applied = apply();

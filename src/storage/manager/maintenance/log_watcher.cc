@@ -3,6 +3,8 @@
 #include <optional>
 #include <utility>
 
+#include "storage/repair/segment_scrub.h"
+
 namespace cordwood::storage {
 
 // There are many logs, so each callback captures only two pointers, which std::function stores without an allocation.
@@ -32,7 +34,7 @@ void LogWatcher::handle_failure(const PartitionLog& log, const Error& why) {
 void LogWatcher::repair_indexes_later(std::weak_ptr<PartitionLog> log) {
   tasks_.run_after(DurationMs{0}, [this, weak = std::move(log)] {
     const std::shared_ptr<PartitionLog> alive = weak.lock();
-    if (!alive) return;
+    if (!alive || check_suspect_segments(directories_.file_system(), *alive)) return;
     const Result<void> repaired = alive->repair_indexes();
     if (repaired || repaired.error().code == Errc::closed) return;
     if (repaired.error().code == Errc::not_found) {

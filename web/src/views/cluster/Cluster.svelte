@@ -7,6 +7,7 @@
   import Problem from '../../components/common/Problem.svelte';
   import Sentence from '../../components/common/Sentence.svelte';
   import Table from '../../components/common/Table.svelte';
+  import IntegritySection from '../../components/integrity/IntegritySection.svelte';
   import { subject } from '../../lib/about.svelte';
   import * as api from '../../lib/api';
   import { brokerList } from '../../lib/cluster';
@@ -148,6 +149,7 @@
         {/snippet}
       </Table>
     </section>
+    <IntegritySection />
   {/if}
 </div>
 

@@ -53,7 +53,7 @@
       for (const log of one.logs)
         for (const segment of log.segments) {
           found.add(segment.state);
-          if (segment.torn_bytes > 0) found.add('damaged');
+          if (segment.torn_bytes > 0 || segment.batches.some((batch) => batch.corrupt)) found.add('damaged');
           for (const batch of segment.batches)
             for (const record of batch.records) {
               if (record.kind === 'tombstone') found.add('tombstone');

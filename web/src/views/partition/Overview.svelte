@@ -5,6 +5,8 @@
   import Note from '../../components/common/Note.svelte';
   import Sentence from '../../components/common/Sentence.svelte';
   import Table from '../../components/common/Table.svelte';
+  import Ago from '../../components/integrity/Ago.svelte';
+  import FaultNote from '../../components/integrity/FaultNote.svelte';
   import OpenTransactions from '../../components/OpenTransactions.svelte';
   import Legend from '../../draw/Legend.svelte';
   import OffsetRows, { type Point, type RowSpan } from '../../draw/OffsetRows.svelte';
@@ -161,6 +163,8 @@
   const sparse = (one: api.FileRow): boolean => one.allocated_bytes !== null && one.allocated_bytes < one.size_bytes;
 </script>
 
+{#if shown.integrity !== null}<FaultNote integrity={shown.integrity} />{/if}
+
 {#if shown.damage.length > 0}
   <section class="section" aria-labelledby="damage">
     <h2 id="damage">Corruption</h2>
@@ -211,7 +215,14 @@
   />
   <Legend kinds={present} />
   {#each verdicts as text (text)}<Sentence {text} />{/each}
-  {#if shown.damage.length === 0}<Sentence text="No corruption was found. {shown.damage_checked}" />{/if}
+  {#if shown.damage.length === 0 && !['corrupt', 'marked'].includes(shown.integrity?.condition ?? '')}
+    <Sentence text="No corruption was found. {shown.damage_checked}" />
+  {/if}
+  {#if shown.integrity !== null && shown.integrity.scrubbed_ms !== null}
+    <Sentence>The scrubber last checked the closed segments <Ago ms={shown.integrity.scrubbed_ms} />.</Sentence>
+  {:else if shown.integrity?.condition === 'intact'}
+    <Sentence text="The scrubber has not checked this log since it was opened." />
+  {/if}
 </section>
 
 {#if sections.made >= 1}

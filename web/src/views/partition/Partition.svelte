@@ -8,6 +8,7 @@
   import Tabs from '../../components/common/Tabs.svelte';
   import { subject } from '../../lib/about.svelte';
   import * as api from '../../lib/api';
+  import { visible } from '../../lib/contents';
   import { every } from '../../lib/every.svelte';
   import { exactBytes } from '../../lib/format';
   import { gradually } from '../../lib/gradually.svelte';
@@ -104,7 +105,9 @@
   ] as const;
   const titles = $derived(allTitles.filter(([id]) => id !== 'replicas' || hasReplicas));
   const now = $derived(titles.some(([id]) => id === tab) ? tab : '');
-  const hasNoLogHere = $derived(hasReplicas && answer.error?.status === 404);
+  // The log is held for repair, or is still loading. The other replicas show how that is going.
+  const isClosed = $derived(hasReplicas && subject.isBroker && answer.error?.status === 409);
+  const hasNoLogHere = $derived(isClosed || (hasReplicas && answer.error?.status === 404));
   const passedOver = $derived([
     ...(now === tab || (tab === 'replicas' && subject.value === null)
       ? []
@@ -130,6 +133,7 @@
     future: null,
     deleted: 'deleted',
     remote: null,
+    held: 'going',
   } as const;
 </script>
 
@@ -166,7 +170,7 @@
       </div>
     {/if}
   </div>
-  {#if hasNoLogHere}<Note kind="closed">{answer.error?.message}.</Note>{:else}
+  {#if hasNoLogHere}<Note kind={isClosed ? 'damaged' : 'closed'}>{visible(answer.error?.message ?? '')}.</Note>{:else}
     {#if answer.error !== null}<Problem
         error={answer.error}
         stale={shown !== null}

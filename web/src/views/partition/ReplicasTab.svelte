@@ -3,6 +3,8 @@
   import From from '../../components/common/From.svelte';
   import Problem from '../../components/common/Problem.svelte';
   import Sentence from '../../components/common/Sentence.svelte';
+  import FaultNote from '../../components/integrity/FaultNote.svelte';
+  import RepairList from '../../components/integrity/RepairList.svelte';
   import ReplicaBars from '../../draw/ReplicaBars.svelte';
   import * as api from '../../lib/api';
   import { brokerList } from '../../lib/cluster';
@@ -59,6 +61,10 @@
       {/each}
     </dl>
     <ReplicaBars replication={loaded.value} path={href(['topics', topic, partition], { tab: 'replicas' })} />
+    {#each loaded.value.replicas as { broker, integrity } (broker)}
+      {#if integrity !== null}<FaultNote {integrity}><strong>Broker {broker}:</strong></FaultNote>{/if}
+    {/each}
     {#if loaded.value.limits !== null}<Sentence text={loaded.value.limits} />{/if}
+    <RepairList repairs={loaded.value.replicas.flatMap((replica) => replica.integrity?.repairs ?? [])} />
   {/if}
 </section>

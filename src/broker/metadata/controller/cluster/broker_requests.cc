@@ -93,13 +93,20 @@ ErrorCode assign_one_directory(Draft& draft, const TopicState* topic, PartitionI
                                const BrokerRegistration& broker, Uuid directory) {
   if (topic == nullptr) return ErrorCode::UNKNOWN_TOPIC_ID;
   if (!topic->partitions.contains(index)) return ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+  const PartitionState before = draft.partition(*topic, index);
+  if (!contains(before.replicas, broker.id)) return ErrorCode::NOT_LEADER_OR_FOLLOWER;
+  const bool is_offline = !is_online_directory(broker, directory);
+  // As in Kafka 4.4.0, a partition without a leader first tries the other replicas. If none can lead, the assignment
+  // below may still elect this one, on the strength of its earlier directory.
+  if (is_offline && !before.leader) leave_partition(draft, *topic, index, {.leaving = broker.id});
+
   PartitionState target = draft.partition(*topic, index);
   const auto replica = std::ranges::find(target.replicas, broker.id);
-  if (replica == target.replicas.end()) return ErrorCode::NOT_LEADER_OR_FOLLOWER;
+  if (replica == target.replicas.end()) return ErrorCode::NONE;  // That election has completed a reassignment.
   target.directories.resize(target.replicas.size(), kUnassignedDirectory);
   target.directories[static_cast<std::size_t>(replica - target.replicas.begin())] = directory;
   ChangeOptions options{.election = Election::clean};
-  if (!is_online_directory(broker, directory)) {
+  if (is_offline && before.leader) {
     std::erase(target.isr, broker.id);
     options = {.leaving = broker.id};
   }

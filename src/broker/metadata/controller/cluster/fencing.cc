@@ -133,8 +133,10 @@ Changes decide_cluster_restart(const Config& config, const Image& image) {
     record.leader = kNoLeader;
     if (is_elr_enabled(image)) {
       record.isr.emplace();
-      record.eligible_leader_replicas = ids(union_of(leader, partition.eligible_leader_replicas));
-      record.last_known_elr = ids(union_of(union_of(leader, partition.isr), partition.eligible_leader_replicas));
+      std::vector<NodeId> complete = union_of(union_of(leader, partition.isr), partition.eligible_leader_replicas);
+      record.last_known_elr = ids(complete);
+      std::ranges::sort(complete);
+      record.eligible_leader_replicas = ids(complete);
     } else {
       record.isr = ids(leader);
     }

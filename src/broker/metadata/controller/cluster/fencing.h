@@ -24,8 +24,9 @@ Decided<protocol::BrokerHeartbeatResponse> decide_heartbeat(const Config& config
 Changes decide_fencing(const Config& config, const Image& image, const std::vector<NodeId>& brokers);
 
 // Fences all brokers, which are known to have stopped together. Each partition waits for its leader, because only that
-// replica also has the records that were acknowledged with acks=1. The rest of its ISR is remembered in last_known_elr,
-// in case the leader returns with an empty disk.
+// replica also has the records that were acknowledged with acks=1. The whole ISR becomes eligible, so a replica that
+// stopped cleanly wins if the leader registers as unclean or reports its log as lost. last_known_elr lists the same
+// replicas with the leader first, which leads again if all are unclean. Without ELRs, only the leader stays electable.
 Changes decide_cluster_restart(const Config& config, const Image& image);
 
 // Takes the broker out of every ISR and moves its leaderships.

@@ -156,8 +156,8 @@ TEST(Failover, EligibleReplicasLeadUnlessTheyStoppedUncleanly) {
       {{{3, Restart::unclean}}, "leader -1 isr [] elr [2] last [3]"},
       {{{3, Restart::unclean}, {2, Restart::clean}}, "leader 2 isr [2]"},
       {{{3, Restart::unclean}, {2, Restart::unclean}}, "leader 3 isr [3] recovering"},
-      {{{3, Restart::wiped}, {2, Restart::unclean}}, "leader 2 isr [2] recovering"},
-      {{{2, Restart::unclean}, {3, Restart::wiped}}, "leader -1 isr []"},
+      {{{3, Restart::wiped}, {2, Restart::unclean}}, "leader 3 isr [3] recovering"},
+      {{{2, Restart::unclean}, {3, Restart::wiped}}, "leader -1 isr [] last [3]"},
   };
   for (const Case& each : cases) {
     PaperCluster cluster;
@@ -186,6 +186,15 @@ TEST(Failover, AnUncleanElectionNeedsTheSettingAndIsLogged) {
   cluster.fence(1);
   EXPECT_EQ(cluster.summary(), "leader 2 isr [2] recovering");
   EXPECT_EQ(cluster.last.warnings.size(), 1U);
+}
+
+TEST(Failover, NoEligibleReplicaWaitsForAnotherAfterTheLastLeaderWasWiped) {
+  PaperCluster cluster;
+  cluster.create({1, 2, 3}, {{"min.insync.replicas", "3"}});
+  for (int id : {1, 2, 3}) cluster.fence(id);
+  cluster.restart(3, Restart::wiped);
+  cluster.restart(2, Restart::clean);
+  EXPECT_EQ(cluster.summary(), "leader 2 isr [2] elr [1]");
 }
 
 TEST(ClusterRestart, EachPartitionWaitsForItsLeaderOrElseAnInSyncReplica) {

@@ -59,23 +59,44 @@ class Transition {
     }
   }
 
+  bool has_min_isr() const {
+    return next_.isr.size() >= std::min(static_cast<std::size_t>(settings_.min_insync_replicas), next_.replicas.size());
+  }
+
   void update_eligible_replicas() {
     if (!is_elr_enabled(image_)) return;
     std::vector<NodeId>& eligible = next_.eligible_leader_replicas;
-    const auto min_isr = std::min(static_cast<std::size_t>(settings_.min_insync_replicas), next_.replicas.size());
-    if (next_.isr.size() >= min_isr) return eligible.clear();
+    if (has_min_isr()) return eligible.clear();
     eligible = those_in(those_not_in(union_of(eligible, before_.isr), next_.isr), next_.replicas);
     if (options_.leaving && options_.leaving_is_unclean) std::erase(eligible, *options_.leaving);
     std::ranges::sort(eligible);
   }
 
-  bool is_available(NodeId replica) const {
-    return replica != options_.leaving && contains(next_.replicas, replica) && is_active(image_, replica) &&
-           is_online_directory(image_.brokers.at(replica), replica_directory(next_, replica));
+  // Kafka 4.4.0 judges by the directories before the change, so an assignment does not elect its own replica.
+  bool has_online_log(NodeId replica) const {
+    const auto broker = image_.brokers.find(replica);
+    return replica != options_.leaving && contains(next_.replicas, replica) && broker != image_.brokers.end() &&
+           is_online_directory(broker->second, replica_directory(before_, replica));
+  }
+
+  bool is_available(NodeId replica) const { return has_online_log(replica) && is_active(image_, replica); }
+
+  bool may_be_unclean() const {
+    return options_.election == Election::unclean ||
+           (options_.election == Election::by_topic_setting && settings_.unclean_leader_election_enable);
+  }
+
+  // Only decide_cluster_restart() puts several replicas into last_known_elr. The others then wait for the first one,
+  // until it turns out to be unclean or to have lost its log.
+  std::vector<NodeId> eligible_candidates() const {
+    const std::vector<NodeId>& eligible = next_.eligible_leader_replicas;
+    if (before_.last_known_elr.size() < 2 || may_be_unclean()) return eligible;
+    const NodeId awaited = before_.last_known_elr.front();
+    return contains(eligible, awaited) && has_online_log(awaited) ? std::vector{awaited} : eligible;
   }
 
   std::optional<NodeId> clean_candidate() const {
-    const std::vector<NodeId>& complete = next_.isr.empty() ? next_.eligible_leader_replicas : next_.isr;
+    const std::vector<NodeId> complete = next_.isr.empty() ? eligible_candidates() : next_.isr;
     std::vector<NodeId> order;
     if (options_.election == Election::preferred && !next_.replicas.empty()) order.push_back(next_.replicas.front());
     if (before_.leader) order.push_back(*before_.leader);
@@ -92,8 +113,7 @@ class Transition {
   }
 
   std::optional<NodeId> any_candidate() const {
-    const bool by_setting = options_.election == Election::by_topic_setting && settings_.unclean_leader_election_enable;
-    if (options_.election != Election::unclean && !by_setting) return std::nullopt;
+    if (!may_be_unclean()) return std::nullopt;
     const auto first = std::ranges::find_if(next_.replicas, [this](NodeId replica) { return is_available(replica); });
     return first == next_.replicas.end() ? std::nullopt : std::optional(*first);
   }
@@ -103,6 +123,8 @@ class Transition {
     if (next_.leader && next_.isr.empty()) {
       next_.isr = {*next_.leader};
       std::erase(next_.eligible_leader_replicas, *next_.leader);
+      // The high watermark can move on without the others.
+      if (has_min_isr()) next_.eligible_leader_replicas.clear();
     }
     if (!next_.leader) elect_uncleanly();
 

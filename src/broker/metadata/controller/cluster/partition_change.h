@@ -6,8 +6,8 @@
 //   2. It updates the eligible leader replicas (ELR, KIP-966): the replicas that left the ISR when that took it below
 //      min.insync.replicas. The high watermark has stood still since, so they hold every committed record.
 //   3. It elects a leader: the present one, a member of the ISR, a member of the ELR if the ISR is empty, the last
-//   known
-//      leader if both are empty, and finally any replica if the election is unclean.
+//      known leader if both are empty, and finally any replica if the election is unclean. A replica's directory counts
+//      as it was before this change.
 //   4. It raises the leader epoch if the leader changes or a replica is removed.
 //
 // Thread safety: pure functions.

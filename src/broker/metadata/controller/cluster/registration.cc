@@ -103,21 +103,13 @@ bool was_replaced(Uuid directory, const BrokerRegistration& previous, const Brok
          std::ranges::any_of(request.log_dirs, is_new);
 }
 
-// Kafka elects the last known leader even if it returns with an empty disk, and the other replicas then truncate all
-// their records. We elect the best replica that is known to be left, or keep the partition offline.
+// After decide_cluster_restart(), the replicas that were in sync are known, and the next of them takes the place of one
+// that returns with an empty disk. A sole last known leader stays, as in Kafka, and copies the best log before it
+// leads.
 void forget_last_known_replica(Draft& draft, const TopicState& topic, PartitionId index, NodeId emptied) {
   const PartitionState partition = draft.partition(topic, index);
-  const std::vector<NodeId> others = without(partition.replicas, emptied);
-  if (!contains(partition.last_known_elr, emptied) || others.empty()) return;
-  std::vector<NodeId> candidates = without(partition.last_known_elr, emptied);
-  if (candidates.empty()) candidates = others.size() == 1 ? others : partition.eligible_leader_replicas;
-  if (candidates.empty()) {
-    draft.warn(fmt::format(
-        "{0}-{1} stays offline: its last leader, broker {2}, has lost its directory, and it is not known which other "
-        "replica has the most records. Make that replica the first one with kafka-reassign-partitions, then run "
-        "kafka-leader-election --election-type unclean --topic {0} --partition {1}",
-        topic.name, index, emptied));
-  }
+  const std::vector<NodeId> candidates = without(partition.last_known_elr, emptied);
+  if (!contains(partition.last_known_elr, emptied) || candidates.empty()) return;
   PartitionChangeRecord record = empty_change(topic, index);
   record.last_known_elr = ids(candidates);
   draft.add(std::move(record));

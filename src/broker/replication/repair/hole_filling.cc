@@ -1,0 +1,265 @@
+// The part of repair_step.h that works inside a log.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "broker/replication/repair/range_copy.h"
+#include "broker/replication/repair/repair_step.h"
+#include "storage/health/kept_records.h"
+
+namespace cordwood::broker {
+namespace {
+
+using storage::Hole;
+
+// A Kafka broker does not say where its corrupt range ends, so it is asked offset by offset, up to this many times.
+constexpr int kMaxFruitlessGaps = 1000;
+
+class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
+ public:
+  HoleFiller(RepairStep step, const Hole& hole)
+      : step_(std::move(step)),
+        hole_(hole),
+        checkpoints_(step_.log->checkpoints()),
+        epochs_(step_.log->epochs()),
+        to_(*hole.to) {}
+
+  // In a compacted log, a peer's range may have a value that we removed along with its tombstone, or lack a tombstone
+  // for a value that we still have. So it is used only if compaction has done the same on both sides.
+  void try_identical_range(std::size_t index) {
+    if (index == step_.peers.replicas.size()) {
+      return refill_log(step_, [self = shared_from_this()](const RepairStep& step) {
+        self->step_.peers.silence = step.peers.silence;
+        self->step_.has_heard_all() ? self->merge() : self->wait();
+      });
+    }
+    if (!begin()) return;
+    CopyRange range = range_for(step_.peers.replicas[index]);
+    range.allows_gaps = true;
+    copy_from(index, std::move(range), [this, index](const CopiedRange& copied) {
+      const Offset never_cleaned_from = std::max(checkpoints_.cleaned_below, step_.log->health().sparse_below);
+      const bool is_same = copied.bytes == hole_.size() || (!copied.is_compacted && hole_.from >= never_cleaned_from);
+      if (copied.end == CopiedRange::End::diverged) return cut();
+      if (copied.end != CopiedRange::End::complete || !is_same) {
+        const bool is_beyond_leader = step_.peers.replicas[index].is_leader &&
+                                      copied.end == CopiedRange::End::lacking &&
+                                      copied.reached >= step_.peers.replicas[index].tip.end;
+        return is_beyond_leader ? cut() : try_identical_range(index + 1);
+      }
+      note(index, copied);
+      commit(true);
+    });
+  }
+
+  // Takes each batch from whichever peer has it.
+  void merge() {
+    if (begin()) fill_from(0);
+  }
+
+ private:
+  bool begin() {
+    cursor_ = std::clamp(checkpoints_.log_start, hole_.from, to_);
+    min_base_ =
+        hole_.segment == hole_.from && hole_.from == cursor_ && hole_.end == FilePosition{0} ? Offset{0} : hole_.from;
+    last_gap_end_ = cursor_ > hole_.from ? cursor_ : Offset{0};
+    epoch_ = hole_.epoch_before;
+    next_ = Offset{INT64_MAX};
+    return succeeds(step_.log->begin_fill(hole_));
+  }
+
+  bool succeeds(const Result<void>& result) {
+    if (!result) step_.done(result.error());
+    return result.has_value();
+  }
+
+  // An offset and a leader epoch identify a batch. Any other batch is ours only if it is committed or the leader has
+  // it.
+  CopyRange range_for(const PeerReplica& peer) const {
+    const auto belongs = [this, peer](const storage::BatchInfo& batch) {
+      const auto after = std::ranges::upper_bound(epochs_, batch.base_offset, {}, &storage::EpochEntry::start_offset);
+      return peer.is_leader || batch.last_offset < peer.high_watermark || batch.leader_epoch == hole_.epoch_after ||
+             (after != epochs_.begin() && std::prev(after)->epoch.value == batch.leader_epoch);
+    };
+    return {cursor_, to_, min_base_, false, epoch_, hole_.epoch_after, belongs};
+  }
+
+  void copy_from(std::size_t index, CopyRange range, std::function<void(const CopiedRange&)> then) {
+    copy_range(step_.client, step_.peers.replicas[index], step_.log, std::move(range),
+               [self = shared_from_this(), then = std::move(then)](const Result<CopiedRange>& copied) {
+                 if (!copied) return self->step_.done(copied.error());
+                 if (copied->end == CopiedRange::End::peer_failed) self->note_failure(*copied);
+                 then(*copied);
+               });
+  }
+
+  void note_failure(const CopiedRange& copied) {
+    step_.peers.silence = copied.problem;
+    has_failed_peer_ = true;
+  }
+
+  void note(std::size_t index, const CopiedRange& copied) {
+    if (copied.bytes > ByteCount{0}) sources_.insert(step_.peers.replicas[index].id.value);
+    bytes_ += copied.bytes;
+    min_base_ = cursor_ = copied.reached;
+    epoch_ = copied.last_epoch;
+    last_gap_end_ = std::max(last_gap_end_, copied.last_gap_end);
+  }
+
+  // Asks the peers from `index` on for the batch at the cursor.
+  void fill_from(std::size_t index) {
+    if (cursor_ >= to_) return commit(false);
+    if (index == 0) {
+      next_ = Offset{INT64_MAX};
+      is_gap_compacted_ = false;
+    }
+    if (index == step_.peers.replicas.size()) return pass_gap();
+    copy_from(index, range_for(step_.peers.replicas[index]), [this, index](const CopiedRange& copied) {
+      if (copied.end == CopiedRange::End::diverged) return cut();
+      if (copied.reached > cursor_) {
+        note(index, copied);
+        return fill_from(0);
+      }
+      if (copied.end == CopiedRange::End::lacking) next_ = std::min(next_, copied.next);
+      is_gap_compacted_ = is_gap_compacted_ || (step_.is_compacted && copied.is_compacted);
+      fill_from(index + 1);
+    });
+  }
+
+  // No peer that responded has the batch at the cursor.
+  void pass_gap() {
+    if (has_failed_peer_) return wait();
+    const std::vector<PeerReplica>& peers = step_.peers.replicas;
+    const PeerReplica* const leader = step_.peers.leader();
+    Offset committed_end = std::max(checkpoints_.high_watermark, step_.log->health().committed_end);
+    Offset deleted_below{step_.peers.silence.empty() && !peers.empty() ? INT64_MAX : 0};
+    for (const PeerReplica& peer : peers) {
+      committed_end = std::max(committed_end, peer.high_watermark);
+      deleted_below = std::min(deleted_below, peer.log_start);
+    }
+    if (leader != nullptr) deleted_below = leader->log_start;
+
+    if (cursor_ < deleted_below) {
+      step_.log->advance_log_start(std::min(deleted_below, to_));
+      return skip_to(std::min({deleted_below, next_, to_}));
+    }
+    if (leader != nullptr && cursor_ >= leader->tip.end) return cut();
+    if (!step_.has_heard_all()) return wait();
+    if (is_gap_compacted_) return skip_to(std::min(next_, to_));
+    if (next_ == Offset{INT64_MAX} && cursor_ >= committed_end) return cut();
+    if (!may_accept_gap()) return;
+    if (!lost_from_) lost_from_ = cursor_;
+    lost_to_ = ++gaps_ > kMaxFruitlessGaps ? to_ : std::min(next_, to_);
+    min_base_ = lost_to_;
+    skip_to(lost_to_);
+  }
+
+  void skip_to(Offset offset) {
+    last_gap_end_ = cursor_ = offset;
+    fill_from(0);
+  }
+
+  // Without its marker, a transaction would stay open, or would share the fate of the producer's next one.
+  bool may_accept_gap() {
+    if (hole_.size() == hole_.doubtful_bytes) return true;
+    const Result<bool> is_risky = step_.log->may_hide_transactions(hole_);
+    if (!is_risky) {
+      step_.done(is_risky.error());
+    } else if (*is_risky) {
+      give_up({RepairOutcome::Kind::needs_operator,
+               fmt::format("no replica has offset {}, which may belong to a transaction. Restore the segment from a "
+                           "backup, or stop this broker and run `cordwood repair --accept-loss` on its log directory",
+                           cursor_),
+               {},
+               true});
+    }
+    return is_risky && !*is_risky;
+  }
+
+  void wait() {
+    give_up({RepairOutcome::Kind::must_wait,
+             fmt::format("offset {} is missing, and {}", std::max(cursor_, hole_.from), step_.peers.silence)});
+  }
+
+  void give_up(RepairOutcome outcome) {
+    if (succeeds(step_.log->discard())) step_.done(std::move(outcome));
+  }
+
+  void cut() { step_.done(cut_at_hole(step_.fs, *step_.log, hole_)); }
+
+  void commit(bool is_identical) {
+    RepairOutcome outcome{.bytes = bytes_};
+    if (!sources_.empty()) {
+      outcome.text = fmt::format("copied offsets {} to {} from broker {}", hole_.from, to_.value - 1,
+                                 fmt::join(sources_, " and "));
+    }
+    if (lost_from_ && !(step_.is_compacted && hole_.size() == ByteCount{0})) {
+      outcome.kind = RepairOutcome::Kind::lost;
+      outcome.text = fmt::format("no replica has all of the offsets {} to {}, so consumers will skip the missing ones",
+                                 *lost_from_, lost_to_.value - 1);
+      if (hole_.size() > ByteCount{0})
+        outcome.text += ". " + keep({hole_.segment, FilePosition{0}, hole_.segment}, outcome.text);
+    }
+    if (succeeds(step_.log->commit({.last_gap_end = last_gap_end_, .is_identical = is_identical}))) {
+      step_.done(std::move(outcome));
+    }
+  }
+
+  std::string keep(const storage::RemovedPart& part, const std::string& why) {
+    std::string kept;
+    const Result<void> ran = step_.log->with_files([&]() -> Result<void> {
+      kept = storage::keep_removed_records(step_.fs, step_.log->directory(), part, "A repair found that " + why + ".");
+      return {};
+    });
+    return ran ? kept : ran.error().message();
+  }
+
+  RepairStep step_;
+  const Hole hole_;
+  const storage::HeldLog::Checkpoints checkpoints_;
+  const std::vector<storage::EpochEntry> epochs_;
+  const Offset to_;
+
+  Offset cursor_;
+  Offset min_base_;
+  std::int32_t epoch_ = -1;
+  Offset next_;  // the lowest offset above the cursor that a peer may have
+  Offset last_gap_end_;
+  ByteCount bytes_;
+  std::set<std::int32_t> sources_;
+  std::optional<Offset> lost_from_;
+  Offset lost_to_;
+  int gaps_ = 0;
+  bool has_failed_peer_ = false;
+  bool is_gap_compacted_ = false;  // a peer whose log is intact at the cursor has nothing there
+};
+
+}  // namespace
+
+void fill_hole(RepairStep step, const Hole& hole) {
+  const bool needs_care = step.is_compacted && *hole.to > std::max(hole.from, step.log->checkpoints().log_start);
+  const auto filler = std::make_shared<HoleFiller>(std::move(step), hole);
+  return needs_care ? filler->try_identical_range(0) : filler->merge();
+}
+
+Result<RepairOutcome> cut_at_hole(io::FileSystem& fs, storage::HeldLog& log, const Hole& hole) {
+  std::string text = fmt::format("removed the end of the log from offset {} on, to fetch it again", hole.from);
+  // Any power cut can leave bytes after the last batch.
+  if (hole.to || hole.doubtful_bytes > ByteCount{0} || hole.from < log.checkpoints().high_watermark) {
+    TRY(log.with_files([&]() -> Result<void> {
+      const std::string why = fmt::format("A repair {}.", text);
+      text += ". " + storage::keep_removed_records(fs, log.directory(), {hole.segment, hole.start}, why);
+      return {};
+    }));
+  }
+  TRY(log.cut(hole));
+  return RepairOutcome{.text = std::move(text)};
+}
+
+}  // namespace cordwood::broker

@@ -1,0 +1,186 @@
+// The part of repair_step.h that extends or replaces a whole log.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+#include "broker/replication/repair/range_copy.h"
+#include "broker/replication/repair/repair_step.h"
+#include "storage/health/kept_records.h"
+
+namespace cordwood::broker {
+namespace {
+
+using StepPtr = std::shared_ptr<RepairStep>;
+using AfterCopy = std::function<void(const CopiedRange&)>;
+
+bool step_goes_on(const RepairStep& step, const Result<void>& result) {
+  if (!result) step.done(result.error());
+  return result.has_value();
+}
+
+std::string why_copy_ended(const PeerReplica& peer, const CopiedRange& copied) {
+  if (copied.end == CopiedRange::End::peer_failed) return copied.problem;
+  return fmt::format("broker {} has no intact batch at offset {}", peer.id, copied.reached);
+}
+
+// Stages the peer's batches from `from` to its end. They are discarded unless the copy is complete.
+void copy_to_end(const StepPtr& step, const PeerReplica& peer, CopyRange range, AfterCopy then) {
+  range.to = peer.tip.end;
+  range.allows_gaps = true;
+  copy_range(step->client, peer, step->log, std::move(range),
+             [step, then = std::move(then)](const Result<CopiedRange>& copied) {
+               if (!copied) return step->done(copied.error());
+               if (copied->end == CopiedRange::End::complete || step_goes_on(*step, step->log->discard()))
+                 then(*copied);
+             });
+}
+
+enum class OldLog : std::uint8_t { is_covered, may_have_more };
+
+// Calls `then` after the commit, or after a copy that is not complete.
+void replace_log(const StepPtr& step, const PeerReplica& peer, OldLog old, AfterCopy then) {
+  if (!step_goes_on(*step, step->log->begin_replacement(peer.log_start))) return;
+  copy_to_end(step, peer, {.from = peer.log_start}, [step, peer, old, then = std::move(then)](CopiedRange copied) {
+    if (copied.end != CopiedRange::End::complete) return then(copied);
+    const auto keep_old = [&]() -> Result<void> {
+      const std::string why =
+          fmt::format("A repair replaced the log by that of broker {}, which differs from it.", peer.id);
+      copied.problem = ". " + storage::keep_removed_records(step->fs, step->log->directory(), {Offset{0}}, why);
+      return {};
+    };
+    if (old == OldLog::may_have_more && !step_goes_on(*step, step->log->with_files(keep_old))) return;
+    // The leader has gone on meanwhile, and may have counted on records that only the old log had.
+    if (!step_goes_on(*step, step->log->commit({.last_gap_end = copied.last_gap_end, .is_short = peer.is_leader})))
+      return;
+    step->log->advance_log_start(peer.log_start);
+    then(copied);
+  });
+}
+
+RepairOutcome replacement_outcome(const PeerReplica& peer, const CopiedRange& copied) {
+  return {.text = fmt::format("copied the whole log from broker {}{}", peer.id, copied.problem), .bytes = copied.bytes};
+}
+
+void refill_from(const StepPtr& step, storage::LogTip tip, std::size_t index,
+                 const std::function<void(const RepairStep&)>& otherwise) {
+  const std::vector<PeerReplica>& peers = step->peers.replicas;
+  // A follower's uncommitted records may be about to be replaced.
+  const auto is_usable = [&](const PeerReplica& peer) {
+    return peer.is_leader || (!step->has_leader && peer.tip >= tip);
+  };
+  while (index < peers.size() && !is_usable(peers[index])) ++index;
+  if (index == peers.size()) return otherwise(*step);
+  const PeerReplica& peer = peers[index];
+  replace_log(step, peer, peer.tip.end < tip.end ? OldLog::may_have_more : OldLog::is_covered,
+              [step, tip, index, peer, otherwise](const CopiedRange& copied) {
+                if (copied.end == CopiedRange::End::complete) return step->done(replacement_outcome(peer, copied));
+                if (copied.end == CopiedRange::End::peer_failed) step->peers.silence = copied.problem;
+                refill_from(step, tip, index + 1, otherwise);
+              });
+}
+
+class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
+ public:
+  LogCompletion(RepairStep step, storage::LogTip tip)
+      : step_(std::make_shared<RepairStep>(std::move(step))), tip_(tip) {}
+
+  void start() {
+    for (const PeerReplica& peer : step_->peers.replicas) {
+      if (peer.has_corrupt_tip) step_->peers.silence = fmt::format("the last batch of broker {} is corrupt", peer.id);
+    }
+    if (!step_->has_heard_all()) {
+      return step_->done(RepairOutcome{RepairOutcome::Kind::must_wait,
+                                       fmt::format("the log ends at offset {}, another replica may have more, and {}",
+                                                   tip_.end, step_->peers.silence)});
+    }
+    const std::vector<PeerReplica>& peers = step_->peers.replicas;
+    committed_end_ = std::max(step_->log->health().committed_end, step_->log->checkpoints().high_watermark);
+    for (const PeerReplica& peer : peers) committed_end_ = std::max(committed_end_, peer.high_watermark);
+    const auto best = std::ranges::max_element(peers, {}, &PeerReplica::tip);
+    const bool is_peer_better = best != peers.end() && best->tip > tip_;
+    end_ = is_peer_better ? best->tip.end : tip_.end;
+    if (end_ < committed_end_ && !step_->accepts_loss) {
+      return step_->done(RepairOutcome{
+          RepairOutcome::Kind::needs_operator,
+          fmt::format("records were committed up to offset {}, but the best log of all replicas ends at {}",
+                      committed_end_, end_)});
+    }
+    if (!is_peer_better) return finish({.text = fmt::format("no replica has more than its {} offsets", tip_.end)});
+    best_ = *best;
+    if (tip_.epoch < 0 || best_.log_start >= tip_.end) return replace(OldLog::is_covered);
+    step_->client.read(best_, tip_.end - OffsetDelta{1},
+                       [self = shared_from_this()](const Result<PeerBatches>& read) { self->on_common_batch(read); });
+  }
+
+ private:
+  // If the peer has our last batch, it has all before it too.
+  void on_common_batch(const Result<PeerBatches>& read) {
+    if (best_.tip.end < tip_.end) return replace(OldLog::may_have_more);
+    if (!read || read->valid.batches.empty()) {
+      return wait(
+          fmt::format("broker {} has a better log, but offset {} cannot be read there", best_.id, tip_.end.value - 1));
+    }
+    const storage::BatchInfo& batch = read->valid.batches.front().info;
+    if (next(batch.last_offset) != tip_.end || batch.leader_epoch != tip_.epoch) {
+      return replace(step_->is_compacted && batch.base_offset >= tip_.end ? OldLog::is_covered : OldLog::may_have_more);
+    }
+    if (!step_goes_on(*step_, step_->log->begin_extension())) return;
+    copy_to_end(step_, best_, {.from = tip_.end, .min_base = tip_.end, .min_epoch = tip_.epoch},
+                [self = shared_from_this()](const CopiedRange& copied) { self->on_extended(copied); });
+  }
+
+  void on_extended(const CopiedRange& copied) {
+    if (copied.end != CopiedRange::End::complete) return wait(why_copy_ended(best_, copied));
+    // The peer may have removed a tombstone for a value that we still have.
+    if (copied.is_compacted && step_->is_compacted) return replace(OldLog::is_covered);
+    if (!step_goes_on(*step_, step_->log->commit({.last_gap_end = copied.last_gap_end}))) return;
+    finish({.text = fmt::format("copied offsets {} to {} from broker {}", tip_.end, end_.value - 1, best_.id),
+            .bytes = copied.bytes});
+  }
+
+  void replace(OldLog old) {
+    replace_log(step_, best_, old, [self = shared_from_this()](const CopiedRange& copied) {
+      if (copied.end != CopiedRange::End::complete) return self->wait(why_copy_ended(self->best_, copied));
+      self->finish(replacement_outcome(self->best_, copied));
+    });
+  }
+
+  void wait(std::string why) { step_->done(RepairOutcome{RepairOutcome::Kind::must_wait, std::move(why)}); }
+
+  void finish(RepairOutcome outcome) {
+    // Records that every other replica has deleted must not return.
+    const std::vector<PeerReplica>& peers = step_->peers.replicas;
+    if (!peers.empty()) step_->log->advance_log_start(std::ranges::min(peers, {}, &PeerReplica::log_start).log_start);
+    if (!step_goes_on(*step_, step_->log->clear_short())) return;
+    if (end_ < committed_end_ || !step_->peers.silence.empty()) {
+      outcome.kind = RepairOutcome::Kind::lost;
+      outcome.text += fmt::format("; as the operator has decided, any records from offset {} on are given up", end_);
+    }
+    step_->done(std::move(outcome));
+  }
+
+  const StepPtr step_;
+  const storage::LogTip tip_;
+  PeerReplica best_;
+  Offset committed_end_;
+  Offset end_;
+};
+
+}  // namespace
+
+void refill_log(RepairStep step, const std::function<void(const RepairStep&)>& otherwise) {
+  const Result<storage::LogTip> tip = step.log->tip();
+  if (!tip) return step.done(tip.error());
+  refill_from(std::make_shared<RepairStep>(std::move(step)), *tip, 0, otherwise);
+}
+
+void complete_log(RepairStep step) {
+  const Result<storage::LogTip> tip = step.log->tip();
+  if (!tip) return step.done(tip.error());
+  std::make_shared<LogCompletion>(std::move(step), *tip)->start();
+}
+
+}  // namespace cordwood::broker

@@ -1,0 +1,107 @@
+// Decides which replicas of a cluster member may serve, closes the others for repair, and names those that the
+// controller must not elect. Design: docs/contributing/internals/repair.md.
+//
+//   intact --a fault--> held --repaired--> intact
+//                        |  ^
+//        short, and another  short, and the
+//             broker leads   partition needs it
+//                        v  |
+//                     catching up --back in the ISR--> intact
+//
+// Thread safety: use it on the metadata thread. status(), accept_loss() and stop() are safe for all threads.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "broker/replication/repair/log_repairer.h"
+#include "storage/health/log_integrity.h"
+
+namespace cordwood::broker {
+
+class ReplicaHealer {
+ public:
+  struct Hooks {
+    // Runs a task on the metadata thread between two images. It is safe for all threads, and does not wait.
+    std::function<void(std::function<void(const metadata::Image&)>)> post;
+    // The replica has entered or left the table, or its place in lost(), between two images.
+    std::function<void(const TopicPartition&, const metadata::Image&)> on_changed;
+    // The controller must be told again that the replica is lost, which removes it from the ISR.
+    std::function<void(Uuid topic_id, PartitionId partition)> report_again;
+  };
+  // `stopped_cleanly`: all log directories say so. `timers` must stop before this object is destroyed.
+  ReplicaHealer(RepairContext context, PartitionTable& table, Executor& timers, Hooks hooks, bool stopped_cleanly);
+  ~ReplicaHealer();
+
+  // --- for PartitionTable ---
+
+  // Returns the faults with which a replica that is not new and has no log must be created, if any.
+  std::optional<storage::ReplicaHealth> judge_missing_log(const TopicPartition& partition,
+                                                          const metadata::PartitionState& state);
+  // Call it before a replica whose log is open or held takes a state. If it returns false, the log is held and the
+  // replica is not in the table.
+  bool admit(const TopicPartition& partition, Uuid topic_id, const metadata::PartitionState& state);
+  // Call it before the replica's log is removed. It waits for the step of a repair that is writing to the disk.
+  void forget(const TopicPartition& partition);
+  // The first image has been applied.
+  void end_start() { is_starting_ = false; }
+
+  // The replicas to report with the LOST directory.
+  PartitionTable::Withheld lost() const;
+
+  RepairStatus status() const { return board_.status(); }
+  // The operator's permission to repair a replica without the peers that do not respond. Returns false if it is intact.
+  bool accept_loss(const TopicPartition& partition);
+  // Returns when no repair changes a log any more. Call it after the metadata thread has stopped.
+  void stop();
+
+ private:
+  // A replica that is not intact, or whose disk is full.
+  struct Entry {
+    Uuid topic_id;
+    ReplicaCondition condition = ReplicaCondition::repairing;
+    ShortHistory history;
+    bool was_stale = false;
+    std::optional<MonotonicNs> reported_again_at;
+  };
+  struct FullDisk {
+    MonotonicNs seen_at;
+    bool has_failed_append = false;
+    MonotonicNs keeps_lead_until;
+  };
+
+  void watch(storage::PartitionLog& log);
+  void on_event(const TopicPartition& partition, storage::LogIntegrity::Event event, const metadata::Image& image);
+  void review(const TopicPartition& partition, const metadata::Image& image);
+  void review_all_later();
+  void keep_held(const TopicPartition& partition, Entry& entry, const metadata::PartitionState& state);
+  bool admit_short(storage::PartitionLog& log, Uuid topic_id, const metadata::PartitionState& state,
+                   const ShortHistory& history);
+  void admit_intact(storage::PartitionLog& log, Uuid topic_id, const metadata::PartitionState& state);
+  bool must_give_way(const TopicPartition& partition, const metadata::PartitionState& state, bool has_given_up);
+  void report_again(const TopicPartition& partition, Entry& entry, const metadata::PartitionState& state);
+  Entry& enter(const TopicPartition& partition, Uuid topic_id, ReplicaCondition condition, const std::string& cause);
+  void leave(const TopicPartition& partition);
+  MonotonicNs now() const { return context_.environment.clock->monotonic(); }
+  Logger& logger() const { return *context_.environment.logger; }
+
+  const RepairContext context_;
+  const NodeId us_;
+  PartitionTable& table_;
+  Executor& timers_;
+  const Hooks hooks_;
+  const bool stopped_cleanly_;
+  bool is_starting_ = true;
+  bool is_review_scheduled_ = false;
+  std::uint64_t changes_ = 0;  // of entries_
+  std::map<TopicPartition, Entry> entries_;
+  std::map<TopicPartition, FullDisk> full_disks_;
+  RepairBoard board_;
+  std::unique_ptr<LogRepairer> repairer_;  // null until the first repair
+};
+
+}  // namespace cordwood::broker

@@ -1,0 +1,161 @@
+#include "offline/replica/replica_faults.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+#include "storage/checkpoint_file.h"
+#include "storage/segment/segment_file_name.h"
+
+namespace cordwood::offline {
+namespace {
+
+bool is_orphaned_index(const storage::CheckFinding& finding) {
+  return finding.finding == storage::RecoveryFinding::missing &&
+         finding.at_next_start == storage::RecoveryAction::removed;
+}
+
+Offset entry_or_zero(const storage::OffsetsByPartition& offsets, const TopicPartition& partition) {
+  const auto entry = offsets.find(partition);
+  return entry == offsets.end() ? Offset{0} : entry->second;
+}
+
+class FaultSearch {
+ public:
+  FaultSearch(const TopicPartition& partition, const storage::PartitionCheck& check, const Checkpoints& checkpoints,
+              Offset sparse_below)
+      : check_(check),
+        is_clean_(checkpoints.has_clean_shutdown),
+        log_start_(entry_or_zero(checkpoints.log_starts, partition)),
+        high_watermark_(entry_or_zero(checkpoints.high_watermarks, partition)),
+        reached_(std::max(check.known_end, checkpoints.end_offset(partition).value_or(Offset{0}))),
+        needed_from_(std::max(log_start_, sparse_below)) {}
+
+  storage::ReplicaHealth run(std::optional<Offset> first_epoch_start) {
+    for (const storage::CheckFinding& finding : check_.findings) {
+      if (concerns_records(finding)) add_finding(finding);
+      if (finding.file == storage::kLeaderEpochCheckpoint) add_unknown_epoch(finding);
+    }
+    add_shortened_segments();
+    add_missing_head(first_epoch_start);
+    if (reached_ > std::max(check_.log_end, log_start_)) {
+      add_short(fmt::format("the log had reached offset {}, but it ends at {}", reached_, check_.log_end));
+    }
+    return std::move(faults_);
+  }
+
+ private:
+  void add_suspect(Offset offset, std::string cause) {
+    faults_.add({.suspect_offsets = {offset}, .cause = std::move(cause)});
+  }
+
+  // The recovery point shows that records are gone, but only the high watermark shows that they were committed.
+  void add_short(std::string cause) {
+    faults_.add({.is_short = true, .committed_end = high_watermark_, .cause = std::move(cause)});
+  }
+
+  void add_finding(const storage::CheckFinding& finding) {
+    const Offset base = storage::parse_segment_file_name(finding.file).offset.value_or(check_.log_start);
+    std::string cause = storage::describe(finding, storage::Describe::finding);
+    if (finding.finding != storage::RecoveryFinding::missing) {
+      if (!is_torn_by_crash(finding, base)) add_suspect(base, std::move(cause));
+      return;
+    }
+    const auto following = std::ranges::upper_bound(check_.checked, base, {}, &storage::CheckedSegment::base);
+    if (following == check_.checked.end()) {
+      if (base >= check_.log_end) add_short(std::move(cause));
+    } else if (following->base > needed_from_) {
+      add_suspect(std::max(base, needed_from_), std::move(cause));
+    }
+  }
+
+  // No checksum covers a batch's leader epoch, so the batch may be wrong and the file right.
+  void add_unknown_epoch(const storage::CheckFinding& finding) {
+    if (finding.finding != storage::RecoveryFinding::wrong_entries || !finding.why.contains("no such entry")) return;
+    for (const storage::CheckedSegment& segment : check_.checked) {
+      add_suspect(segment.base, storage::describe(finding, storage::Describe::finding));
+    }
+  }
+
+  bool is_torn_by_crash(const storage::CheckFinding& finding, Offset base) const {
+    return !is_clean_ && finding.finding == storage::RecoveryFinding::torn_tail && base == check_.checked.back().base &&
+           finding.first_offset >= reached_;
+  }
+
+  // A file that lost whole batches at its end is sound, and only its index shows the loss.
+  void add_shortened_segments() {
+    for (std::size_t i = 0; i + 1 < check_.checked.size(); ++i) {
+      const storage::CheckedSegment& segment = check_.checked[i];
+      const std::optional<Offset> indexed = segment.indexed_after_end;
+      if (!indexed || *indexed < std::max(segment.end_offset, needed_from_)) continue;
+      if (*indexed >= check_.checked[i + 1].base) continue;
+      add_suspect(segment.base, fmt::format("the segment at offset {} ends at {}, but its index has offset {}",
+                                            segment.base, segment.end_offset, *indexed));
+    }
+  }
+
+  // Retention moves the first leader epoch along with the log start. After a crash, the checkpointed log start may lag.
+  void add_missing_head(std::optional<Offset> first_epoch_start) {
+    if (check_.checked.empty()) return;
+    if (!first_epoch_start && !(is_clean_ && log_start_ > Offset{0})) return;
+    const Offset expected = std::max(first_epoch_start.value_or(log_start_), needed_from_);
+    const Offset first_base = check_.checked.front().base;
+    if (expected >= first_base) return;
+    add_suspect(expected, fmt::format("the log should start at offset {}, but its first segment starts at {}", expected,
+                                      first_base));
+  }
+
+  const storage::PartitionCheck& check_;
+  const bool is_clean_;
+  const Offset log_start_;
+  const Offset high_watermark_;
+  const Offset reached_;
+  const Offset needed_from_;  // Offsets below it are deleted, or no replica has them.
+  storage::ReplicaHealth faults_;
+};
+
+}  // namespace
+
+bool concerns_records(const storage::CheckFinding& finding) {
+  if (finding.weight != storage::CheckFinding::Weight::damage) return false;
+  if (is_orphaned_index(finding)) return true;
+  return finding.file.ends_with(storage::kLogSuffix) && finding.finding != storage::RecoveryFinding::offset_overflow;
+}
+
+storage::ReplicaHealth find_replica_faults(io::FileSystem& fs, const io::Path& directory,
+                                           const TopicPartition& partition, const storage::PartitionCheck& check,
+                                           const Checkpoints& checkpoints, Offset sparse_below) {
+  // The check reports an unreadable file.
+  const auto epochs = storage::read_epoch_checkpoint(fs, io::join(directory, storage::kLeaderEpochCheckpoint));
+  std::optional<Offset> first_epoch_start;
+  if (epochs && !epochs->empty()) first_epoch_start = epochs->front().start_offset;
+  return FaultSearch(partition, check, checkpoints, sparse_below).run(first_epoch_start);
+}
+
+std::string describe_health(const storage::ReplicaHealth& health) {
+  std::vector<std::string> parts;
+  if (!health.suspect_offsets.empty()) {
+    parts.push_back(fmt::format("the {} {} may be corrupt or missing",
+                                health.suspect_offsets.size() == 1 ? "segment with offset" : "segments with offsets",
+                                fmt::join(health.suspect_offsets, ", ")));
+  }
+  if (health.is_stale) parts.emplace_back("the whole log must be copied again if another replica is complete");
+  if (health.is_short) {
+    parts.push_back(health.committed_end > Offset{0}
+                        ? fmt::format("the log may be short, and offsets below {} were committed", health.committed_end)
+                        : "the log may be short");
+  }
+  return fmt::format("{}", fmt::join(parts, "; "));
+}
+
+std::optional<std::string> describe_marked_replica(io::FileSystem& fs, const io::Path& directory) {
+  const Result<storage::ReplicaHealth> health = storage::read_replica_health(fs, directory);
+  if (!health || health->is_intact()) return std::nullopt;
+  return fmt::format("{} is a replica that is marked as incomplete: {}", directory, describe_health(*health));
+}
+
+}  // namespace cordwood::offline

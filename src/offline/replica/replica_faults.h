@@ -1,0 +1,33 @@
+// Translates the check of a replica's files into the faults that its broker repairs from the other replicas.
+//
+// Thread safety: these functions only read.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "base/types.h"
+#include "io/file_system.h"
+#include "offline/check/missing_records.h"
+#include "storage/check/partition_check.h"
+#include "storage/health/replica_health.h"
+
+namespace cordwood::offline {
+
+// Returns whether `finding` is about batches that are corrupt or gone, and not about a file that can be rebuilt.
+bool concerns_records(const storage::CheckFinding& finding);
+
+// Returns one suspect offset for each corrupt segment and each gap, and whether the log is short. The result is intact
+// for a torn tail that a crash has left beyond every checkpoint. Gaps below `sparse_below` are no fault.
+storage::ReplicaHealth find_replica_faults(io::FileSystem& fs, const io::Path& directory,
+                                           const TopicPartition& partition, const storage::PartitionCheck& check,
+                                           const Checkpoints& checkpoints, Offset sparse_below);
+
+// Returns what is wrong with a replica that is not intact, such as "the segment with offset 7 may be corrupt or
+// missing".
+std::string describe_health(const storage::ReplicaHealth& health);
+
+// Returns a warning for a reader of the partition in `directory`, if its replica is marked as incomplete.
+std::optional<std::string> describe_marked_replica(io::FileSystem& fs, const io::Path& directory);
+
+}  // namespace cordwood::offline

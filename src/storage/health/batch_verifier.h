@@ -1,0 +1,63 @@
+// Verifies consecutive batches of a segment: their checksums, and the offsets and leader epochs that no checksum
+// covers.
+//
+// Reads and the scrubber use it to notice a fault. segment_survey.h then finds its extent, and rejects whatever this
+// class rejects. Thread safety: one thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "base/file_range.h"
+#include "base/result.h"
+#include "base/types.h"
+#include "storage/log_config.h"
+#include "storage/segment/batch_scan.h"
+#include "storage/segment/segment.h"
+
+namespace cordwood::storage {
+
+// What the offsets and epochs of a log must satisfy.
+struct SequenceRules {
+  Offset sparse_below{0};  // a gap is a fault if it ends above this offset
+  std::int32_t max_epoch = INT32_MAX;
+};
+
+// The rules for an open log. `recorded` is ReplicaHealth::sparse_below.
+SequenceRules sequence_rules(const SegmentList& segments, const LogConfig& config, Offset recorded,
+                             std::optional<LeaderEpoch> latest_epoch);
+
+struct BatchFault {
+  Offset suspect;  // an offset of the segment that needs a survey
+  std::string cause;
+};
+
+class BatchVerifier {
+ public:
+  // The first batch must hold `from`, or follow it after an allowed gap. No batch may reach `end_offset`.
+  BatchVerifier(SequenceRules rules, Offset from, Offset end_offset)
+      : rules_(rules), next_offset_(from), suspect_(from), end_offset_(end_offset) {}
+
+  // Verifies the batches from `position` on, until one ends at or after `stop`. None may reach beyond `end`. Advances
+  // `position`, and passes each sound batch to `visit`, which may be empty. Errors: io.
+  Result<std::optional<BatchFault>> verify(const ByteSource& file, FilePosition& position, FilePosition stop,
+                                           FilePosition end, const std::function<void(const BatchInfo&)>& visit = {});
+  // Checks the header of the next batch, whose checksum is verified elsewhere.
+  std::optional<BatchFault> check_header(const BatchInfo& batch);
+  // Checks that nothing is missing before `end_offset`. Call it after the last batch of a segment.
+  std::optional<BatchFault> finish() const;
+
+ private:
+  std::optional<BatchFault> check_gap(Offset gap_end) const;
+
+  const SequenceRules rules_;
+  Offset next_offset_;
+  Offset suspect_;  // in the last sound batch, because a gap after it may be allowed
+  const Offset end_offset_;
+  std::int32_t epoch_ = -1;
+  bool is_first_ = true;
+};
+
+}  // namespace cordwood::storage

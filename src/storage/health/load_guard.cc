@@ -1,0 +1,78 @@
+#include "storage/health/load_guard.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "storage/segment/segment_file_name.h"
+
+namespace cordwood::storage {
+
+Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entries, Offset log_start_checkpoint,
+                                    std::optional<Offset> first_epoch_start) {
+  std::set<Offset> segments;
+  std::set<Offset> changing;  // segments that were being deleted or swapped
+  std::map<Offset, std::string> indexes;
+  for (const io::DirectoryEntry& entry : entries) {
+    const SegmentFileName name = parse_segment_file_name(entry.name);
+    if (!name.offset || name.kind == SegmentFileKind::snapshot) continue;
+    if (name.state != SegmentFileState::current) changing.insert(*name.offset);
+    const bool is_in_log = name.state == SegmentFileState::current || name.state == SegmentFileState::swap;
+    if (name.kind == SegmentFileKind::log && is_in_log) segments.insert(*name.offset);
+    if (name.kind == SegmentFileKind::offset_index || name.kind == SegmentFileKind::time_index) {
+      indexes.emplace(*name.offset, entry.name);
+    }
+  }
+  if (segments.empty()) return note_short(Offset{0}, "its directory has no segment");
+
+  // Retention moves the start of the first epoch along with the log start.
+  const Offset start = std::max(log_start_checkpoint, first_epoch_start.value_or(*segments.begin()));
+  const bool was_being_deleted = !changing.empty() && *changing.begin() < *segments.begin();
+  if (start < *segments.begin() && health_.sparse_below < *segments.begin() && !was_being_deleted) {
+    return suspect(start, fmt::format("the segment that held offset {} is missing", start));
+  }
+  // A compacted segment is the last one if those after it are lost. Its gaps are no fault.
+  const Offset closed_below = std::max(facts_.cleaned_below, indexes.empty() ? Offset{0} : indexes.rbegin()->first);
+  if (is_compacted_ && closed_below > std::max(*segments.rbegin(), health_.sparse_below)) {
+    TRY(save({.sparse_below = closed_below}));
+  }
+  for (const auto& [base, file] : indexes) {
+    if (segments.contains(base) || changing.contains(base)) continue;
+    std::string cause = fmt::format("{} has no .log file", file);
+    if (base > *segments.rbegin()) return note_short(Offset{0}, std::move(cause));
+    const Offset following = *segments.upper_bound(base);
+    const bool is_in_log = base >= *segments.begin() || (start < following && !was_being_deleted);
+    if (is_in_log && following > log_start_checkpoint) return suspect(base, std::move(cause));
+  }
+  return {};
+}
+
+SequenceRules LoadGuard::rules(bool is_last_segment) const {
+  return {is_compacted_ && !is_last_segment ? Offset{INT64_MAX} : health_.sparse_below, facts_.leader_epoch.value};
+}
+
+Result<void> LoadGuard::check_gap(Offset from, Offset to) {
+  if (to <= std::max({from, health_.sparse_below, facts_.cleaned_below})) return {};
+  return suspect(from, fmt::format("offsets {} to {} are missing", from, to.value - 1));
+}
+
+Result<void> LoadGuard::suspect(Offset offset, std::string cause) {
+  TRY(save({.suspect_offsets = {offset}, .cause = cause}));
+  return Error{Errc::corrupt, std::move(cause)};
+}
+
+Result<void> LoadGuard::note_short(Offset committed_end, std::string cause) {
+  return save({.is_short = true, .committed_end = committed_end, .cause = std::move(cause)});
+}
+
+Result<void> LoadGuard::save(const ReplicaHealth& faults) {
+  health_.add(faults);
+  Result<void> written = write_replica_health(fs_, directory_, health_);
+  is_saved_ = written.has_value();
+  // A broker must start on a full disk. The checkpoints, which hold most of the evidence, cannot change there either.
+  return is_saved_ || written.error().code != Errc::no_space ? written : Result<void>();
+}
+
+}  // namespace cordwood::storage

@@ -1,0 +1,82 @@
+// Keeps the load of a replica's log from hiding a fault that other replicas can repair.
+//
+// A single node's recovery keeps what it can and goes on. With a guard, the loader stops before it removes a readable
+// batch or passes a gap, and it notes a lost tail before the evidence is gone. Either is saved in the health file.
+// Thread safety: one thread.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "base/types.h"
+#include "io/file_system.h"
+#include "storage/health/batch_verifier.h"
+#include "storage/health/replica_health.h"
+
+namespace cordwood::storage {
+
+// What the load needs to know about a partition that has other replicas.
+struct ReplicaFacts {
+  LeaderEpoch leader_epoch;  // in the metadata
+  Offset cleaned_below{0};   // the cleaner's checkpoint
+  bool follows_repair = false;
+};
+
+// Every method that returns a Result fails with Errc::corrupt if the load must stop, and with io.
+class LoadGuard {
+ public:
+  LoadGuard(io::FileSystem& fs, io::Path directory, ReplicaFacts facts, bool is_compacted, ReplicaHealth health)
+      : fs_(fs),
+        directory_(std::move(directory)),
+        facts_(facts),
+        is_compacted_(is_compacted),
+        health_(std::move(health)) {}
+
+  const ReplicaHealth& health() const { return health_; }
+  bool follows_repair() const { return facts_.follows_repair; }
+  // False if the disk was too full for the health file.
+  bool is_saved() const { return is_saved_; }
+
+  // No batch should have a higher epoch. The epoch file counts too, because a controller may come from a backup.
+  std::int32_t max_epoch() const { return complete_epoch_.value_or(facts_.leader_epoch).value; }
+  // The last entry of the epoch file. After a clean shutdown that file is complete.
+  void note_latest_epoch(LeaderEpoch epoch, bool is_complete) {
+    facts_.leader_epoch = std::max(facts_.leader_epoch, epoch);
+    if (is_complete) complete_epoch_ = epoch;
+  }
+  std::optional<LeaderEpoch> complete_epoch() const { return complete_epoch_; }
+
+  // Looks for the remains of segments whose .log is missing. `entries` is the listing from before any clean-up.
+  // `first_epoch_start` is from the leader epoch file.
+  Result<void> check_files(const std::vector<io::DirectoryEntry>& entries, Offset log_start_checkpoint,
+                           std::optional<Offset> first_epoch_start);
+  // For the batches of a segment that is being recovered.
+  SequenceRules rules(bool is_last_segment) const;
+  // Between a recovered segment and the next one.
+  Result<void> check_gap(Offset from, Offset to);
+
+  // Always stops the load.
+  Result<void> suspect(Offset offset, std::string cause);
+  // Adds a segment to check, and lets the load go on until the caller stops it.
+  Result<void> note_suspect(Offset offset) { return save({.suspect_offsets = {offset}}); }
+  // The log may have lost records at its end.
+  Result<void> note_short(Offset committed_end, std::string cause);
+
+ private:
+  Result<void> save(const ReplicaHealth& faults);
+
+  io::FileSystem& fs_;
+  const io::Path directory_;
+  ReplicaFacts facts_;
+  const bool is_compacted_;
+  ReplicaHealth health_;
+  std::optional<LeaderEpoch> complete_epoch_;
+  bool is_saved_ = true;
+};
+
+}  // namespace cordwood::storage

@@ -1,0 +1,54 @@
+// What a replica knows about the records that it may lack, and the files that keep this knowledge over a restart.
+//
+// The broker and the offline tools write these files. Apache Kafka ignores them.
+// File formats: docs/contributing/formats/damage.md. Design: docs/contributing/internals/repair.md.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "base/result.h"
+#include "base/types.h"
+#include "io/file_system.h"
+
+namespace cordwood::storage {
+
+// In a partition directory. An intact replica usually has none.
+inline constexpr const char* kReplicaHealthFile = "replica-health";
+// In a log directory that came from a backup. A cluster member marks each replica as short, and then deletes the file.
+inline constexpr const char* kRestoredFile = ".cordwood_restored";
+
+struct ReplicaHealth {
+  // The segments that hold these offsets may be corrupt, short or missing. The log stays closed until they are checked.
+  std::set<Offset> suspect_offsets;
+  // The log may have missed tombstones or markers that compaction has removed since. All of it must be copied again.
+  bool is_stale = false;
+  // The log may end before the last committed record, although the controller counts the replica as complete.
+  bool is_short = false;
+  // The records below this offset are known to have been committed.
+  Offset committed_end{0};
+  // Gaps below this offset are no fault: no replica has those records.
+  Offset sparse_below{0};
+  // The first fault that was found, for messages.
+  std::string cause;
+
+  bool needs_repair() const { return !suspect_offsets.empty() || is_stale; }
+  bool is_intact() const { return !needs_repair() && !is_short; }
+  // Adds the faults of `other`.
+  void add(const ReplicaHealth& other);
+  void clear_short();
+  bool operator==(const ReplicaHealth&) const = default;
+};
+
+// A missing file stands for an intact replica, and a malformed one for a short replica. Errors: io.
+Result<ReplicaHealth> read_replica_health(io::FileSystem& fs, const io::Path& partition_directory);
+// Durably replaces the file, or deletes it if there is nothing to remember. Errors: io, no_space.
+Result<void> write_replica_health(io::FileSystem& fs, const io::Path& partition_directory, const ReplicaHealth& health);
+// Adds faults to those in the file. Errors: io, no_space.
+Result<void> add_replica_faults(io::FileSystem& fs, const io::Path& partition_directory, const ReplicaHealth& faults);
+
+// Durably creates kRestoredFile. Errors: io, no_space.
+Result<void> mark_as_restored(io::FileSystem& fs, const io::Path& log_directory);
+
+}  // namespace cordwood::storage

@@ -1,0 +1,436 @@
+#include "storage/repair/held_log.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "storage/directory_files.h"
+#include "storage/recovery/log_loader.h"
+#include "storage/segment/readable_batches.h"
+#include "storage/segment/segment_file_name.h"
+
+namespace cordwood::storage {
+namespace {
+
+// The paths of the indexes from `from` to `to`, exclusive, whose segment is missing. They show a loss even in a range
+// where gaps are no fault.
+std::vector<io::Path> lone_indexes(io::FileSystem& fs, const io::Path& directory, Offset from, Offset to) {
+  std::vector<io::Path> paths;
+  const Result<std::vector<io::DirectoryEntry>> entries = fs.list(directory);
+  if (!entries) return paths;
+  for (const io::DirectoryEntry& entry : *entries) {
+    const SegmentFileName name = parse_segment_file_name(entry.name);
+    const bool is_index = name.kind == SegmentFileKind::offset_index || name.kind == SegmentFileKind::time_index;
+    if (!is_index || !name.offset || *name.offset < from || *name.offset >= to) continue;
+    const std::string log = segment_file_name(*name.offset, kLogSuffix);
+    if (std::ranges::find(*entries, log, &io::DirectoryEntry::name) != entries->end()) continue;
+    paths.push_back(io::join(directory, entry.name));
+  }
+  return paths;
+}
+
+// The epoch file may have been rebuilt from a corrupt batch in the hole. Without the file, the next load rebuilds it.
+Result<void> forget_impossible_epochs(io::FileSystem& fs, const io::Path& directory, const Hole& hole) {
+  const io::Path path = io::join(directory, kLeaderEpochCheckpoint);
+  const Result<std::vector<EpochEntry>> entries = read_epoch_checkpoint(fs, path);
+  const auto is_impossible = [&](const EpochEntry& entry) {
+    return entry.start_offset >= hole.from && entry.start_offset < hole.to && entry.epoch.value > hole.epoch_after;
+  };
+  return entries && std::ranges::any_of(*entries, is_impossible) ? fs.remove_file(path) : Result<void>();
+}
+
+}  // namespace
+
+HeldLog::HeldLog(io::FileSystem& fs, Options options)
+    : fs_(fs),
+      partition_(std::move(options.partition)),
+      directory_(std::move(options.directory)),
+      forget_cleaning_from_(std::move(options.forget_cleaning_from)),
+      own_max_epoch_(options.max_epoch),
+      health_(std::move(options.health)),
+      is_health_saved_(options.is_health_saved),
+      checkpoints_(options.checkpoints) {}
+
+ReplicaHealth HeldLog::health() const {
+  const MutexLock lock(mu_);
+  return health_;
+}
+
+bool HeldLog::is_health_saved() const {
+  const MutexLock lock(mu_);
+  return is_health_saved_;
+}
+
+HeldLog::Checkpoints HeldLog::checkpoints() const {
+  const MutexLock lock(mu_);
+  return checkpoints_;
+}
+
+void HeldLog::configure(const LogConfig& config, LeaderEpoch leader_epoch) {
+  const MutexLock lock(files_mu_);
+  // A higher epoch changes no survey: every batch on the disk was written before the log was closed.
+  if (config.cleanup_compact != config_.cleanup_compact) surveys_.clear();
+  config_ = config;
+  max_epoch_ = std::max(max_epoch_, leader_epoch.value);
+}
+
+void HeldLog::abandon() {
+  is_abandoned_ = true;
+  const MutexLock lock(files_mu_);
+  staged_.reset();
+}
+
+Result<void> HeldLog::with_files(const std::function<Result<void>()>& action) {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  Result<void> outcome = action();
+  // A load that has failed may have changed the files.
+  if (!outcome) segments_.reset();
+  return outcome;
+}
+
+Result<void> HeldLog::prepare() {
+  if (is_abandoned_) return Error{Errc::closed, fmt::format("{} is not held any more", directory_)};
+  if (segments_) return {};
+  staged_.reset();
+  surveys_.clear();
+  TRY(finish_splice(fs_, directory_));
+  RecoveryReport report;
+  const std::vector<io::DirectoryEntry> found = TRY(fs_.list(directory_));
+  TRY(clean_up_unfinished(fs_, directory_, found, report));
+  std::set<Offset> segments;
+  for (const io::DirectoryEntry& entry : TRY(fs_.list(directory_))) {
+    const SegmentFileName name = parse_segment_file_name(entry.name);
+    if (name.kind == SegmentFileKind::log && name.offset) segments.insert(*name.offset);
+  }
+  const Result<std::vector<EpochEntry>> known =
+      read_epoch_checkpoint(fs_, io::join(directory_, kLeaderEpochCheckpoint));
+  if (known && !known->empty()) max_epoch_ = std::max(max_epoch_, known->back().epoch.value);
+  segments_ = std::move(segments);
+  return {};
+}
+
+Result<void> HeldLog::update_health(const std::function<void(ReplicaHealth&)>& change) {
+  ReplicaHealth updated = health();
+  change(updated);
+  if (updated == health() && is_health_saved()) return {};
+  TRY(write_replica_health(fs_, directory_, updated));
+  const MutexLock lock(mu_);
+  health_ = std::move(updated);
+  is_health_saved_ = true;
+  return {};
+}
+
+// --- looking ---
+
+Result<HeldLog::OpenSegment> HeldLog::open_segment(Offset base) {
+  Result<std::shared_ptr<io::File>> file =
+      fs_.open(io::join(directory_, segment_file_name(base, kLogSuffix)), io::OpenMode::read);
+  if (!file) {
+    // Another process may have removed it.
+    segments_.reset();
+    return file.error();
+  }
+  const ByteCount size = TRY((*file)->size());
+  return OpenSegment{with_unreadable_blocks_zeroed(std::move(*file), size), size};
+}
+
+Result<std::int32_t> HeldLog::first_epoch_from(Offset base) {
+  for (const Offset later : std::vector(segments_->lower_bound(base), segments_->end())) {
+    const OpenSegment segment = TRY(open_segment(later));
+    const FilePosition end{segment.size.value};
+    const auto runs = TRY(find_readable(*segment.file, FilePosition{0}, end, later, Survey::first_batch_only));
+    if (runs.empty()) continue;
+    const std::optional<BatchInfo> first = TRY(BatchScan(*segment.file, runs.front().start, end).next());
+    return first && first->leader_epoch >= 0 ? first->leader_epoch : INT32_MAX;
+  }
+  return INT32_MAX;
+}
+
+Result<const SegmentSurvey*> HeldLog::survey(Offset base) {
+  if (const auto known = surveys_.find(base); known != surveys_.end()) return &known->second;
+  const ReplicaHealth state = health();
+  const auto following = segments_->upper_bound(base);
+  const std::optional<Offset> next_base = following == segments_->end() ? std::nullopt : std::optional(*following);
+  const Offset cleanable_end =
+      config_.cleanup_compact ? std::max(*segments_->rbegin(), checkpoints().cleaned_below) : Offset{0};
+  const OpenSegment segment = TRY(open_segment(base));
+  SegmentSurvey found = TRY(survey_segment(
+      *segment.file, segment.size, base, next_base,
+      {std::max(state.sparse_below, cleanable_end), own_max_epoch_ ? own_max_epoch_->value : max_epoch_}));
+  if (next_base) {
+    const FilePosition end{segment.size.value};
+    const bool ends_with_hole = !found.holes.empty() && found.holes.back().from == found.end_offset;
+    // Compaction could have left this gap, but there is evidence of a missing file.
+    const auto suspect = state.suspect_offsets.lower_bound(found.end_offset);
+    if (!ends_with_hole && suspect != state.suspect_offsets.end() && *suspect < *next_base && config_.cleanup_compact &&
+        (*next_base > state.sparse_below || !lone_indexes(fs_, directory_, found.end_offset, *next_base).empty())) {
+      found.holes.push_back({.segment = base,
+                             .start = end,
+                             .end = end,
+                             .from = found.end_offset,
+                             .to = next_base,
+                             .epoch_before = found.runs.empty() ? -1 : found.runs.back().last_epoch});
+    }
+    if (!found.holes.empty() && found.holes.back().from == found.end_offset) {
+      found.holes.back().epoch_after = TRY(first_epoch_from(*next_base));
+    }
+  }
+  return &surveys_.emplace(base, std::move(found)).first->second;
+}
+
+std::optional<Hole> HeldLog::missing_start() {
+  const ReplicaHealth state = health();
+  if (state.suspect_offsets.empty() || segments_->empty()) return std::nullopt;
+  const Offset from = std::max(*state.suspect_offsets.begin(), checkpoints().log_start);
+  const Offset first_base = *segments_->begin();
+  if (from >= first_base) return std::nullopt;
+  if (first_base <= state.sparse_below && lone_indexes(fs_, directory_, from, first_base).empty()) return std::nullopt;
+  return Hole{.segment = from, .from = from, .to = first_base};
+}
+
+Result<std::optional<Hole>> HeldLog::next_hole() {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  if (std::optional<Hole> hole = missing_start()) {
+    hole->epoch_after = TRY(first_epoch_from(*hole->to));
+    return hole;
+  }
+  Offset last_gap_end{0};
+  for (const Offset suspect : health().suspect_offsets) {
+    const auto following = segments_->upper_bound(suspect);
+    if (following == segments_->begin()) continue;
+    const Offset base = *std::prev(following);
+    const SegmentSurvey& found = *TRY(survey(base));
+    if (!found.holes.empty()) return std::optional(found.holes.front());
+    last_gap_end = std::max(last_gap_end, found.last_gap_end);
+    // A wrong index may have raised the suspicion. The next load rebuilds it.
+    const Result<void> removed = fs_.remove_file(io::join(directory_, segment_file_name(base, kOffsetIndexSuffix)));
+    if (!removed && removed.error().code != Errc::not_found) return removed.error();
+  }
+  TRY(remove_indexes_without_segment());
+  TRY(update_health([&](ReplicaHealth& health) {
+    health.suspect_offsets.clear();
+    health.sparse_below = std::max(health.sparse_below, last_gap_end);
+  }));
+  return std::optional<Hole>();
+}
+
+// They were the evidence of a missing segment. The loader deals with a transaction index that has no segment.
+Result<void> HeldLog::remove_indexes_without_segment() {
+  for (const io::DirectoryEntry& entry : TRY(fs_.list(directory_))) {
+    const SegmentFileName name = parse_segment_file_name(entry.name);
+    const bool is_index = name.kind == SegmentFileKind::offset_index || name.kind == SegmentFileKind::time_index;
+    // One above the last segment shows the loader that the log is short.
+    if (!is_index || !name.offset || segments_->upper_bound(*name.offset) == segments_->end()) continue;
+    if (!segments_->contains(*name.offset)) TRY(fs_.remove_file(io::join(directory_, entry.name)));
+  }
+  return {};
+}
+
+Result<Offset> HeldLog::log_start() {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  if (const std::optional<Hole> hole = missing_start()) return hole->from;
+  return std::max(checkpoints().log_start, segments_->empty() ? Offset{0} : *segments_->begin());
+}
+
+Result<LogTip> HeldLog::find_tip() {
+  LogTip tip{.end = segments_->empty() ? checkpoints().log_start : *segments_->rbegin()};
+  for (const Offset base : std::vector(segments_->rbegin(), segments_->rend())) {
+    const SegmentSurvey& found = *TRY(survey(base));
+    if (!found.runs.empty()) return LogTip{found.runs.back().last_epoch, std::max(tip.end, found.end_offset)};
+  }
+  return tip;
+}
+
+Result<LogTip> HeldLog::tip() {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  return find_tip();
+}
+
+std::vector<EpochEntry> HeldLog::epochs() {
+  const MutexLock lock(files_mu_);
+  Result<std::vector<EpochEntry>> entries = read_epoch_checkpoint(fs_, io::join(directory_, kLeaderEpochCheckpoint));
+  return entries && !is_abandoned_ ? std::move(*entries) : std::vector<EpochEntry>();
+}
+
+Result<bool> HeldLog::may_hide_transactions(const Hole& hole) {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  if (segments_->contains(hole.segment) && TRY(survey(hole.segment))->has_transactions) return true;
+  return std::ranges::any_of(TRY(fs_.list(directory_)),
+                             [](const io::DirectoryEntry& entry) { return entry.name.ends_with(kTxnIndexSuffix); });
+}
+
+Result<HeldLog::Read> HeldLog::read(Offset from) {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  auto first = segments_->upper_bound(from);
+  if (first == segments_->begin())
+    return Read{.hole_end = first == segments_->end() ? std::nullopt : std::optional(*first)};
+  for (const Offset base : std::vector(std::prev(first), segments_->end())) {
+    const SegmentSurvey& found = *TRY(survey(base));
+    const auto run = std::ranges::upper_bound(found.runs, from, {}, &TrustedRun::end_offset);
+    for (const Hole& hole : found.holes) {
+      const bool precedes_run = run == found.runs.end() || hole.end <= run->start;
+      if (precedes_run && hole.to && *hole.to > std::max(from, hole.from)) return Read{.hole_end = hole.to};
+    }
+    if (run == found.runs.end()) continue;
+    const FilePosition end = run->end;
+    const FilePosition run_start = run->start;
+    const OpenSegment segment = TRY(open_segment(base));
+    const std::optional<BatchInfo> batch = TRY(first_batch_reaching(*segment.file, from, run_start, end));
+    const FilePosition start = batch ? batch->position : run_start;
+    ByteVector batches(static_cast<std::size_t>((end - start).value));
+    batches.resize(TRY(segment.file->read_at(start, batches)));
+    return Read{.batches = std::move(batches)};
+  }
+  return Read();
+}
+
+// --- changing ---
+
+Result<void> HeldLog::begin_fill(const Hole& hole) {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  // The health file is what makes a load complete an interrupted splice.
+  TRY(update_health([](ReplicaHealth&) {}));
+  const bool has_segment = segments_->contains(hole.segment);
+  const OpenSegment old = has_segment ? TRY(open_segment(hole.segment)) : OpenSegment();
+  const bool rewrites = has_segment && hole.start < FilePosition{old.size.value};
+  LogSplice splice = TRY(LogSplice::begin(fs_, directory_, rewrites ? hole.segment : hole.from, config_.segment_bytes));
+  if (rewrites) TRY(splice.copy(*old.file, FilePosition{0}, hole.start));
+  staged_ = Staged{std::move(splice), rewrites ? std::optional(hole) : std::nullopt, false, hole.from};
+  return {};
+}
+
+Result<void> HeldLog::begin_extension() {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  TRY(update_health([](ReplicaHealth&) {}));
+  const Offset end = TRY(find_tip()).end;
+  // An epoch that began at the end has no records here, and would pass for that of the new ones.
+  const io::Path path = io::join(directory_, kLeaderEpochCheckpoint);
+  Result<std::vector<EpochEntry>> entries = read_epoch_checkpoint(fs_, path);
+  if (entries && std::erase_if(*entries, [end](const EpochEntry& entry) { return entry.start_offset >= end; }) > 0) {
+    TRY(write_epoch_checkpoint(fs_, path, *entries));
+  }
+  staged_ = Staged{TRY(LogSplice::begin(fs_, directory_, end, config_.segment_bytes)), std::nullopt, false, end};
+  return {};
+}
+
+Result<void> HeldLog::begin_replacement(Offset log_start) {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  TRY(update_health([](ReplicaHealth&) {}));
+  staged_ =
+      Staged{TRY(LogSplice::begin(fs_, directory_, log_start, config_.segment_bytes)), std::nullopt, true, log_start};
+  return {};
+}
+
+Result<void> HeldLog::stage(std::span<const BatchToAppend> batches) {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  if (!staged_) return Error{Errc::not_found, fmt::format("a file of {} was removed during its repair", directory_)};
+  if (!batches.empty()) max_epoch_ = std::max(max_epoch_, batches.back().info.leader_epoch);
+  return staged_->splice.append(batches);
+}
+
+Result<void> HeldLog::commit(const Change& change) {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  if (!staged_) return Error{Errc::not_found, fmt::format("a file of {} was removed during its repair", directory_)};
+  const bool replaces_all = staged_->replaces_all;
+  const Offset from = staged_->from;
+  std::set<Offset> replaced = replaces_all ? *segments_ : std::set<Offset>();
+  if (const std::optional<Hole> hole = staged_->hole) {
+    const OpenSegment old = TRY(open_segment(hole->segment));
+    TRY(staged_->splice.copy(*old.file, hole->end, FilePosition{old.size.value}));
+    replaced.insert(hole->segment);
+  }
+  if (!change.is_identical) forget_cleaning_from_(replaces_all ? Offset{0} : from);
+  if (change.is_short) TRY(update_health([](ReplicaHealth& health) { health.is_short = true; }));
+  if (staged_->hole) TRY(forget_impossible_epochs(fs_, directory_, *staged_->hole));
+  // A hole at the end of a segment reaches up to the next one.
+  const auto following = segments_->upper_bound(from);
+  const bool reaches_next_segment = !replaces_all && following != segments_->end();
+  const Offset filled_to = !reaches_next_segment ? from : staged_->hole ? staged_->hole->to.value_or(from) : *following;
+  TRY(install(std::move(replaced), replaces_all ? std::optional(Offset{0}) : std::nullopt));
+  for (const io::Path& index : lone_indexes(fs_, directory_, from, filled_to)) TRY(fs_.remove_file(index));
+  // A crash before this leaves gaps that are checked with the other replicas once more.
+  return update_health([&](ReplicaHealth& health) {
+    health.sparse_below = std::max(health.sparse_below, change.last_gap_end);
+    if (!replaces_all) return;
+    health.suspect_offsets.clear();
+    health.is_stale = false;
+  });
+}
+
+// The producer snapshots above `outdated_from` describe records that are gone. So does the whole epoch file if it is 0.
+Result<void> HeldLog::install(std::set<Offset> replaced, std::optional<Offset> outdated_from) {
+  std::vector<std::string> outdated;
+  if (outdated_from == Offset{0}) outdated.emplace_back(kLeaderEpochCheckpoint);
+  for (const io::DirectoryEntry& entry : TRY(fs_.list(directory_))) {
+    const SegmentFileName name = parse_segment_file_name(entry.name);
+    if (outdated_from && name.offset > outdated_from && name.kind != SegmentFileKind::log)
+      outdated.push_back(entry.name);
+  }
+  if (outdated_from) {
+    const MutexLock lock(mu_);
+    checkpoints_.recovery_point = std::min(checkpoints_.recovery_point, staged_->from);
+  }
+  own_max_epoch_.reset();
+  segments_.reset();
+  return std::exchange(staged_, std::nullopt)->splice.commit(std::move(replaced), std::move(outdated));
+}
+
+Result<void> HeldLog::discard() {
+  const MutexLock lock(files_mu_);
+  if (!staged_ || is_abandoned_) return {};
+  staged_.reset();
+  return finish_splice(fs_, directory_);
+}
+
+Result<void> HeldLog::cut(const Hole& hole) {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  const Offset committed_end = checkpoints().high_watermark;
+  // The segment becomes the last one, and keeps the gaps that compaction has left in it.
+  const bool may_have_gaps = config_.cleanup_compact && segments_->upper_bound(hole.segment) != segments_->end();
+  const ReplicaHealth faults{
+      .is_short = true, .committed_end = committed_end, .sparse_below = may_have_gaps ? hole.from : Offset{0}};
+  TRY(update_health([&](ReplicaHealth& health) { health.add(faults); }));
+  forget_cleaning_from_(hole.segment);
+  LogSplice splice = TRY(LogSplice::begin(fs_, directory_, hole.segment, config_.segment_bytes));
+  const std::set<Offset> replaced(segments_->lower_bound(hole.segment), segments_->end());
+  if (replaced.contains(hole.segment)) {
+    const OpenSegment old = TRY(open_segment(hole.segment));
+    TRY(splice.copy(*old.file, FilePosition{0}, hole.start));
+  }
+  staged_ = Staged{std::move(splice), std::nullopt, false, hole.from};
+  return install(replaced, hole.segment);
+}
+
+void HeldLog::advance_log_start(Offset offset) {
+  const MutexLock lock(mu_);
+  checkpoints_.log_start = std::max(checkpoints_.log_start, offset);
+}
+
+Result<void> HeldLog::clear_short() {
+  const MutexLock files_lock(files_mu_);
+  TRY(prepare());
+  const Offset end = TRY(find_tip()).end;
+  const Offset committed_end = health().committed_end;
+  TRY(update_health([](ReplicaHealth& health) { health.clear_short(); }));
+  const MutexLock lock(mu_);
+  checkpoints_.high_watermark = std::min(std::max(checkpoints_.high_watermark, committed_end), end);
+  checkpoints_.recovery_point = std::min(checkpoints_.recovery_point, end);
+  checkpoints_.log_start = std::min(checkpoints_.log_start, end);
+  return {};
+}
+
+}  // namespace cordwood::storage

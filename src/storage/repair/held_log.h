@@ -1,0 +1,156 @@
+// The files of a replica whose log is closed for repair: finds its holes, fills them, and serves its intact batches to
+// other replicas. Design: docs/contributing/internals/repair.md.
+//
+// Thread safety: safe for all threads. One thread changes the log, and others may read it meanwhile. Every method
+// except health() and the accessors may wait for the disk. All fail with Errc::closed after abandon(), and with io or
+// no_space.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "storage/checkpoint_file.h"
+#include "storage/health/load_guard.h"
+#include "storage/health/segment_survey.h"
+#include "storage/log_config.h"
+#include "storage/repair/log_splice.h"
+
+namespace cordwood::storage {
+
+// Where a log ends. Of two logs of one partition, the one with the greater tip has all committed records of the other.
+struct LogTip {
+  std::int32_t epoch = -1;  // of the last batch
+  Offset end;
+  auto operator<=>(const LogTip&) const = default;
+};
+
+class HeldLog {
+ public:
+  struct Checkpoints {
+    Offset log_start{0};
+    Offset high_watermark{0};
+    Offset recovery_point{0};
+    Offset cleaned_below{0};
+  };
+  struct Options {
+    TopicPartition partition;
+    io::Path directory;
+    ReplicaHealth health;
+    bool is_health_saved = false;
+    Checkpoints checkpoints;
+    std::optional<LeaderEpoch> max_epoch;  // of the batches that the log has now, if that is known
+    // Must durably lower the cleaner's checkpoint. Otherwise records that were never compacted would count as clean.
+    std::function<void(Offset)> forget_cleaning_from;
+  };
+
+  HeldLog(io::FileSystem& fs, Options options);
+
+  const TopicPartition& partition() const { return partition_; }
+  const io::Path& directory() const { return directory_; }
+  ReplicaHealth health() const;
+  bool is_health_saved() const;
+  Checkpoints checkpoints() const;
+  bool is_abandoned() const { return is_abandoned_; }
+
+  // Call it before the first survey, and again when either has changed.
+  void configure(const LogConfig& config, LeaderEpoch leader_epoch);
+  // Returns when no method touches the files any more.
+  void abandon();
+  // The same from inside with_files().
+  void retire() { is_abandoned_ = true; }
+  // Runs `action` while no other method does.
+  Result<void> with_files(const std::function<Result<void>()>& action);
+
+  // --- looking ---
+
+  // Returns the next hole. Suspect offsets whose segments have none are removed from the health file.
+  Result<std::optional<Hole>> next_hole();
+  Result<Offset> log_start();
+  Result<LogTip> tip();
+  // Empty if the leader epoch file is unreadable.
+  std::vector<EpochEntry> epochs();
+  // Whether the bytes of `hole` may have held a transaction's records or marker.
+  Result<bool> may_hide_transactions(const Hole& hole);
+
+  struct Read {
+    ByteVector batches;
+    std::optional<Offset> hole_end;  // set, in place of batches, if the offset lies in a hole
+  };
+  // About a megabyte of trusted batches, from the first one that reaches `from`.
+  Result<Read> read(Offset from);
+
+  // --- changing ---
+
+  // Each starts a change, and discards an unfinished one. The staged batches will take the place of the hole, follow
+  // the tip, or replace the whole log.
+  Result<void> begin_fill(const Hole& hole);
+  Result<void> begin_extension();
+  Result<void> begin_replacement(Offset log_start);
+  Result<void> stage(std::span<const BatchToAppend> batches);
+  struct Change {
+    Offset last_gap_end{0};     // of the staged batches
+    bool is_identical = false;  // they are the very batches that the log had
+    bool is_short = false;      // the replica must not count as complete afterwards
+  };
+  Result<void> commit(const Change& change);
+  Result<void> discard();
+  // Removes the hole and everything after it, which makes the replica short.
+  Result<void> cut(const Hole& hole);
+
+  void advance_log_start(Offset offset);
+  // Declares the replica complete as it is.
+  Result<void> clear_short();
+
+ private:
+  struct Staged {
+    LogSplice splice;
+    std::optional<Hole> hole;
+    bool replaces_all = false;
+    Offset from;
+  };
+  struct OpenSegment {
+    std::shared_ptr<const ByteSource> file;
+    ByteCount size;
+  };
+
+  Result<void> prepare() REQUIRES(files_mu_);
+  Result<OpenSegment> open_segment(Offset base) REQUIRES(files_mu_);
+  Result<const SegmentSurvey*> survey(Offset base) REQUIRES(files_mu_);
+  Result<std::int32_t> first_epoch_from(Offset base) REQUIRES(files_mu_);
+  std::optional<Hole> missing_start() REQUIRES(files_mu_);
+  Result<LogTip> find_tip() REQUIRES(files_mu_);
+  Result<void> install(std::set<Offset> replaced, std::optional<Offset> outdated_from) REQUIRES(files_mu_);
+  Result<void> remove_indexes_without_segment() REQUIRES(files_mu_);
+  Result<void> update_health(const std::function<void(ReplicaHealth&)>& change) REQUIRES(files_mu_);
+
+  io::FileSystem& fs_;
+  const TopicPartition partition_;
+  const io::Path directory_;
+  const std::function<void(Offset)> forget_cleaning_from_;
+  std::atomic<bool> is_abandoned_ = false;
+
+  Mutex files_mu_;  // held across I/O, and taken before mu_
+  LogConfig config_ GUARDED_BY(files_mu_);
+  std::optional<LeaderEpoch> own_max_epoch_ GUARDED_BY(files_mu_);  // until the first change
+  // The highest of the metadata, the epoch file and the batches that were copied.
+  std::int32_t max_epoch_ GUARDED_BY(files_mu_) = -1;
+  std::optional<std::set<Offset>> segments_ GUARDED_BY(files_mu_);  // absent until the directory is listed
+  std::map<Offset, SegmentSurvey> surveys_ GUARDED_BY(files_mu_);
+  std::optional<Staged> staged_ GUARDED_BY(files_mu_);
+
+  mutable Mutex mu_;
+  ReplicaHealth health_ GUARDED_BY(mu_);
+  bool is_health_saved_ GUARDED_BY(mu_);
+  Checkpoints checkpoints_ GUARDED_BY(mu_);
+};
+
+}  // namespace cordwood::storage

@@ -1,0 +1,150 @@
+#include "storage/repair/segment_scrub.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "storage/health/log_integrity.h"
+#include "storage/segment/open_files.h"
+#include "storage/segment/segment_file_name.h"
+
+namespace cordwood::storage {
+namespace {
+
+class UncachedSource final : public ByteSource {
+ public:
+  explicit UncachedSource(const io::File& file) : file_(file) {}
+  int native_fd() const override { return -1; }
+  Result<std::size_t> read_at(FilePosition position, MutableBytesView into) const override {
+    return file_.read_without_caching(position, into);
+  }
+
+ private:
+  const io::File& file_;
+};
+
+std::optional<BatchFault> check_active_segment(const Segment& segment) {
+  const Result<std::shared_ptr<io::File>> file = segment.file();
+  if (!file) return std::nullopt;
+  const FilePosition end = segment.valid_end();
+  FilePosition position{0};
+  BatchVerifier verifier({.sparse_below = Offset{INT64_MAX}}, segment.base_offset(), Offset{INT64_MAX});
+  const Result<std::optional<BatchFault>> fault = verifier.verify(**file, position, end, end);
+  // A follower may have truncated the segment meanwhile.
+  return fault && segment.valid_end() >= end ? *fault : std::nullopt;
+}
+
+}  // namespace
+
+std::unique_ptr<SegmentScrub> SegmentScrub::begin(io::FileSystem& fs, const PartitionLog& log, Offset from) {
+  const std::shared_ptr<const SegmentList> segments = log.segment_list();
+  const std::optional<EpochEntry> latest = log.latest_epoch();
+  for (std::size_t i = 0; i + 1 < segments->size(); ++i) {
+    const std::shared_ptr<Segment>& segment = (*segments)[i];
+    const Offset end_offset = (*segments)[i + 1]->base_offset();
+    if (segment->base_offset() < from || end_offset <= log.log_start_offset()) continue;
+    SequenceRules rules = sequence_rules(*segments, log.config(), log.integrity().sparse_below(),
+                                         latest ? std::optional(latest->epoch) : std::nullopt);
+    // Only other replicas can tell a lost range from one that `repair` or an earlier compaction has left.
+    if (!log.integrity().is_watched()) rules = {.sparse_below = Offset{INT64_MAX}};
+    return std::make_unique<SegmentScrub>(fs, segment, end_offset, rules);
+  }
+  return nullptr;
+}
+
+SegmentScrub::SegmentScrub(io::FileSystem& fs, const std::shared_ptr<Segment>& segment, Offset end_offset,
+                           SequenceRules rules)
+    : fs_(fs),
+      segment_(segment),
+      base_offset_(segment->base_offset()),
+      end_offset_(end_offset),
+      end_(segment->valid_end()),
+      verifier_(rules, base_offset_, end_offset) {
+  if (Result<ByteVector> bytes = io::read_file(fs, segment->path_of(kOffsetIndexSuffix))) {
+    offset_index_.emplace(std::move(*bytes), base_offset_);
+  }
+  if (Result<ByteVector> bytes = io::read_file(fs, segment->path_of(kTimeIndexSuffix))) {
+    time_index_.emplace(std::move(*bytes), base_offset_);
+  }
+}
+
+bool SegmentScrub::is_unchanged(const PartitionLog& log) const {
+  const std::shared_ptr<const SegmentList> segments = log.segment_list();
+  const std::size_t index = floor_segment(*segments, base_offset_);
+  return index + 1 < segments->size() && (*segments)[index] == segment_.lock() &&
+         (*segments)[index]->valid_end() == end_ && (*segments)[index + 1]->base_offset() == end_offset_;
+}
+
+// The file is opened for each piece, so that the scrubber holds no descriptor and notices a file that was removed.
+Result<std::optional<BatchFault>> SegmentScrub::verify(const Segment& segment, ByteCount budget) {
+  const std::shared_ptr<io::File> file = TRY(fs_.open(segment.path_of(kLogSuffix), io::OpenMode::read));
+  const auto visit = [this](const BatchInfo& batch) {
+    if (offset_index_) offset_index_->see(batch);
+    if (time_index_) time_index_->see(batch);
+  };
+  const auto fault = TRY(verifier_.verify(UncachedSource(*file), position_, position_ + budget, end_, visit));
+  return fault || position_ < end_ ? fault : verifier_.finish();
+}
+
+bool SegmentScrub::indexes_fit() {
+  if (!offset_index_ || !time_index_) return end_ == FilePosition{0};
+  offset_index_->finish();
+  time_index_->finish(TimeIndexFollower::State::closed);
+  return !offset_index_->fault() && !time_index_->fault();
+}
+
+// In a compacted log, only an index can show that a segment was longer.
+std::optional<BatchFault> SegmentScrub::find_lost_end() const {
+  const std::optional<Offset> indexed =
+      std::max(offset_index_ ? offset_index_->offset_after_last_batch() : std::nullopt,
+               time_index_ ? time_index_->offset_after_last_batch() : std::nullopt);
+  if (!indexed || *indexed >= end_offset_) return std::nullopt;
+  return BatchFault{*indexed, fmt::format("its index has offset {}, but its batches end earlier", *indexed)};
+}
+
+SegmentScrub::Progress SegmentScrub::check(PartitionLog& log, ByteCount budget) {
+  const std::shared_ptr<Segment> segment = segment_.lock();
+  if (!segment || !is_unchanged(log)) return {.is_done = true};
+  const FilePosition from = position_;
+  const Result<std::optional<BatchFault>> checked = verify(*segment, budget);
+  Progress progress{.bytes = position_ - from, .is_done = !checked || checked->has_value() || position_ >= end_};
+  if (!progress.is_done || !is_unchanged(log)) return progress;
+  if (checked) {
+    progress.fault = *checked;
+    if (progress.fault || indexes_fit()) return progress;
+    if (log.integrity().is_watched()) progress.fault = find_lost_end();
+    if (!progress.fault) log.suspect_indexes(*segment);
+  } else if (checked.error().code == Errc::not_found) {
+    // The log may be renaming the file. If it is really gone, it still is at the second look.
+    const Result<bool> exists = fs_.exists(segment->path_of(kLogSuffix));
+    if (exists && !*exists && is_unchanged(log)) progress.fault = {base_offset_, "the file is missing"};
+  } else if (!is_shortage(checked.error())) {
+    progress.fault = {base_offset_, checked.error().message()};
+  }
+  return progress;
+}
+
+bool check_suspect_segments(io::FileSystem& fs, PartitionLog& log) {
+  LogIntegrity& integrity = log.integrity();
+  if (!integrity.is_watched()) return false;
+  const std::shared_ptr<const SegmentList> segments = log.segment_list();
+  for (const std::shared_ptr<Segment>& segment : *segments) {
+    if (!segment->index_is_suspect() || integrity.needs_repair()) continue;
+    std::optional<BatchFault> fault;
+    if (segment == segments->back()) {
+      fault = check_active_segment(*segment);
+    } else if (const auto scrub = SegmentScrub::begin(fs, log, segment->base_offset());
+               scrub && scrub->base_offset() == segment->base_offset()) {
+      fault = scrub->check(log, segment->size()).fault;
+    }
+    if (fault) {
+      integrity.report_corruption(fault->suspect,
+                                  segment_file_name(segment->base_offset(), kLogSuffix) + ": " + fault->cause);
+    }
+  }
+  return integrity.needs_repair();
+}
+
+}  // namespace cordwood::storage

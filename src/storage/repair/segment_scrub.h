@@ -1,0 +1,54 @@
+// Checks one closed segment of an open log, a piece at a time, without taking any of the log's locks.
+// Thread safety: one thread.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "storage/health/batch_verifier.h"
+#include "storage/index/index_followers.h"
+#include "storage/log/partition_log.h"
+
+namespace cordwood::storage {
+
+class SegmentScrub {
+ public:
+  // Starts on the first closed segment whose base offset is at least `from`. Returns null if there is none.
+  static std::unique_ptr<SegmentScrub> begin(io::FileSystem& fs, const PartitionLog& log, Offset from);
+  SegmentScrub(io::FileSystem& fs, const std::shared_ptr<Segment>& segment, Offset end_offset, SequenceRules rules);
+
+  Offset base_offset() const { return base_offset_; }
+
+  struct Progress {
+    ByteCount bytes;
+    bool is_done = false;
+    std::optional<BatchFault> fault;
+  };
+  // Reads about `budget` bytes. If an index turns out to be wrong, it asks the log to rebuild it. A segment that the
+  // log has replaced, truncated or deleted meanwhile is done, and has no fault.
+  Progress check(PartitionLog& log, ByteCount budget);
+
+ private:
+  bool is_unchanged(const PartitionLog& log) const;
+  Result<std::optional<BatchFault>> verify(const Segment& segment, ByteCount budget);
+  bool indexes_fit();
+  std::optional<BatchFault> find_lost_end() const;
+
+  io::FileSystem& fs_;
+  const std::weak_ptr<Segment> segment_;
+  const Offset base_offset_;
+  const Offset end_offset_;
+  const FilePosition end_;
+  BatchVerifier verifier_;
+  FilePosition position_{0};
+  // Absent if the file could not be read.
+  std::optional<OffsetIndexFollower> offset_index_;
+  std::optional<TimeIndexFollower> time_index_;
+};
+
+// A batch header and an index that disagree are taken for a wrong index, but the batch may be corrupt instead. Call
+// this before an index is rebuilt or a segment's timestamp is acted on. If the log is watched, it verifies each segment
+// with a suspect index, and reports a fault to the log. Returns whether the log needs repair.
+bool check_suspect_segments(io::FileSystem& fs, PartitionLog& log);
+
+}  // namespace cordwood::storage

@@ -1,0 +1,90 @@
+// Combinations of disk faults that the random simulation has found.
+#include "disk_fault_testing.h"
+#include "record/builder.h"
+#include "storage/health/replica_health.h"
+
+namespace cordwood::broker::simulation::repair_races_test {
+namespace {
+
+using CombinedFaultsTest = DiskFaultTest;
+
+TEST_F(CombinedFaultsTest, TheLastCopyOfABatchIsKeptAlthoughItFollowsACorruptOne) {
+  stop_all();
+  flip(1, 16);
+  storage::add_replica_faults(disk(1), "/data/orders-0", {.suspect_offsets = {Offset{15}}}).value();
+  for (const int node : {2, 3}) open(node, file(15))->truncate({2 * kBatchBytes}).value();
+  start_all();
+  expect_healed();
+}
+
+TEST_F(CombinedFaultsTest, ALastSegmentThatWasEmptiedLosesItsIndexesToo) {
+  stop_all();
+  open(3, file(15))->truncate({0}).value();
+  // One aborted transaction: version, producer id, first offset, marker offset and last stable offset.
+  ByteVector entry(34);
+  entry[9] = std::byte{7};
+  entry[17] = entry[33] = std::byte{15};
+  entry[25] = std::byte{17};
+  io::write_file_atomically(disk(3), file(15, ".txnindex"), entry).value();
+  start_all();
+  wait_until_healed();
+  const Result<ByteVector> index = io::read_file(disk(3), file(15, ".txnindex"));
+  EXPECT_TRUE(!index || index->empty());
+}
+
+TEST_F(CombinedFaultsTest, AnEpochFileThatWasRebuiltFromACorruptBatchIsRebuiltAgain) {
+  cluster_.stop(3);
+  flip(3, 7, 13);
+  disk(3).remove_file("/data/orders-0/leader-epoch-checkpoint").value();
+  write(2);
+  cluster_.start(3);
+  expect_healed();
+}
+
+class CombinedCompactedFaultsTest : public DiskFaultTest {
+ protected:
+  CombinedCompactedFaultsTest()
+      : DiskFaultTest({{"cleanup.policy", "compact"}}, {.settings = {{"log.initial.task.delay.ms", "0"},
+                                                                     {"log.cleaner.dedupe.buffer.size", "1048576"},
+                                                                     {"log.cleaner.backoff.ms", "500"}}}) {}
+
+  // Four batches fit into a segment, so the last one begins at offset 4. Compaction leaves offset 3 of the first.
+  void SetUp() override {
+    for (int i = 0; i < 7; ++i) {
+      record::BatchBuilder builder({});
+      builder.add(cluster_.scheduler().now(), as_bytes(std::string("key")), as_bytes(fmt::format("value{}", i)));
+      const ByteVector batch = builder.build();
+      cluster_.call<protocol::ProduceResponse>(1, produce_request(orders_, batch), kProduceVersion);
+    }
+    cluster_.run_for({10'000});
+  }
+};
+
+TEST_F(CombinedCompactedFaultsTest, AGapThatCompactionLeftOnAShorterReplicaIsNoLoss) {
+  const Values expected = {"value3", "value4", "value5", "value6"};
+  ASSERT_EQ(read_all(), expected);
+  stop_all();
+  open(1, file(0))->truncate({30}).value();
+  storage::add_replica_faults(disk(1), "/data/orders-0", {.suspect_offsets = {Offset{0}}}).value();
+  for (const int node : {2, 3}) open(node, file(4))->truncate({30}).value();
+  start_all();
+  wait_until_healed();
+  EXPECT_EQ(read_all(), expected);
+  EXPECT_EQ(repairs(1).losses, 0u);
+}
+
+TEST_F(CombinedCompactedFaultsTest, ACompactedSegmentThatHasBecomeTheLastIsNotTakenForCorrupt) {
+  const Values expected = read_all();
+  stop_all();
+  remove_segment(1, 4);
+  for (const int node : {2, 3}) {
+    flip_in(node, file(0), kValuePosition);
+    storage::add_replica_faults(disk(node), "/data/orders-0", {.suspect_offsets = {Offset{0}}}).value();
+  }
+  start_all();
+  wait_until_healed();
+  EXPECT_EQ(read_all(), expected);
+}
+
+}  // namespace
+}  // namespace cordwood::broker::simulation::repair_races_test

@@ -1,0 +1,164 @@
+// Replicas that fall behind compaction or deletion, and replicas whose disk is full.
+#include "disk_fault_testing.h"
+#include "protocol/messages/delete_records.h"
+#include "record/builder.h"
+
+namespace cordwood::broker::simulation::replica_upkeep_test {
+namespace {
+
+using protocol::ErrorCode;
+
+const ClusterOptions kBusyUpkeep{.settings = {{"log.initial.task.delay.ms", "0"},
+                                              {"log.retention.check.interval.ms", "500"},
+                                              {"log.segment.delete.delay.ms", "0"},
+                                              {"log.cleaner.dedupe.buffer.size", "1048576"},
+                                              {"log.cleaner.backoff.ms", "500"},
+                                              {"log.cleaner.min.cleanable.ratio", "0.01"}}};
+
+class CompactedRepairTest : public DiskFaultTest {
+ protected:
+  CompactedRepairTest()
+      : DiskFaultTest({{"cleanup.policy", "compact"}, {"delete.retention.ms", "5000"}}, kBusyUpkeep) {}
+  void SetUp() override {}
+
+  void put(const std::string& key, const std::optional<std::string>& value) {
+    record::BatchBuilder builder({});
+    builder.add(cluster_.scheduler().now(), as_bytes(key), value ? std::optional(as_bytes(*value)) : std::nullopt);
+    const ByteVector batch = builder.build();
+    cluster_.wait_for_metadata();
+    const auto request = produce_request(orders_, batch);
+    ASSERT_EQ(error_of(cluster_.send<protocol::ProduceResponse>(cluster_.leader(orders_), request, kProduceVersion)),
+              ErrorCode::NONE);
+  }
+  // Long enough for the cleaner to remove a tombstone.
+  void churn() {
+    for (int i = 0; i < 40; ++i) {
+      put("other", fmt::format("o{:02}", i));
+      cluster_.run_for({500});
+    }
+  }
+  bool has_deleted_value() { return std::ranges::count(read_all(), "old") > 0; }
+};
+
+TEST_F(CompactedRepairTest, AReplicaThatMissedATombstoneIsRefilled) {
+  put("user", "old");
+  put("kept", "yes");
+  cluster_.wait_until_in_sync(orders_);
+  cluster_.stop(1);
+  put("user", std::nullopt);
+  churn();
+  ASSERT_FALSE(has_deleted_value());
+  cluster_.start(1);
+  cluster_.wait_until([&] { return repairs(1).repairs > 0; });
+  wait_until_healed();
+  elect_preferred();
+  EXPECT_FALSE(has_deleted_value());
+  EXPECT_EQ(read_all().front(), "yes");
+}
+
+TEST_F(CompactedRepairTest, AReplicaThatWasAwayBrieflyIsNotRefilled) {
+  churn();
+  cluster_.stop(3);
+  for (int i = 0; i < 12; ++i) put("other", "new");
+  cluster_.run_for({1'500});
+  cluster_.start(3);
+  wait_until_healed();
+  EXPECT_EQ(repairs(3).faults, 0u);
+}
+
+TEST_F(CompactedRepairTest, ACorruptBatchOfACleanedSegmentIsRepaired) {
+  put("kept", "yes");
+  churn();
+  const Values expected = read_all();
+  stop_all();
+  flip(1, 0);
+  start_all();
+  EXPECT_EQ(read_all().front(), "yes");
+  wait_until_healed();
+  elect_preferred();
+  EXPECT_EQ(read_all().front(), "yes");
+  EXPECT_EQ(read_all().back(), expected.back());
+}
+
+TEST_F(CompactedRepairTest, AShortenedSegmentIsNotTakenForACompactedOne) {
+  for (int i = 0; i < 18; ++i) {
+    written_.push_back(fmt::format("{:02}", i));
+    put(std::string(1, static_cast<char>('a' + i)), written_.back());
+    cluster_.run_for({10});
+  }
+  stop_all();
+  open(1, file(5))->truncate({3 * kBatchBytes}).value();
+  for (const int node : {1, 2, 3}) cluster_.machine(node).config().log_initial_task_delay_ms = {600'000};
+  start_all();
+  EXPECT_EQ(read_all(), written_);
+}
+
+TEST_F(CompactedRepairTest, CompactionIsNotTakenForAFaultAfterAKill) {
+  churn();
+  kill_all();
+  start_all();
+  wait_until_healed();
+  cluster_.run_for({60'000});
+  read_all();
+  for (const int node : {1, 2, 3}) EXPECT_EQ(repairs(node).faults, 0u) << node;
+}
+
+class DeletionTest : public DiskFaultTest {
+ protected:
+  DeletionTest() : DiskFaultTest({}, kBusyUpkeep) {}
+
+  protocol::DeleteRecordsResponse::Partition delete_records(std::int64_t offset) {
+    const protocol::DeleteRecordsRequest request{.topics = {{orders_.topic, {{0, offset}}}}, .timeout_ms = 10'000};
+    return cluster_.call<protocol::DeleteRecordsResponse>(cluster_.leader(orders_), request)
+        ->topics.at(0)
+        .partitions.at(0);
+  }
+  void set_full(int node, bool is_full) {
+    disk(node).set_space({.total = {100 * GiB}, .available = {is_full ? MiB : 50 * GiB}});
+    cluster_.run_for({2'000});
+  }
+};
+
+TEST_F(DeletionTest, AFollowerSavesTheLogStartBeforeTheDeletionIsAcknowledged) {
+  ASSERT_EQ(delete_records(17).error_code, ErrorCode::NONE);
+  for (const int node : {1, 2, 3}) cluster_.machine(node).crash(Crash::process);
+  for (const int node : {2, 3}) {
+    EXPECT_EQ(storage::read_offset_checkpoint(disk(node), "/data/log-start-offset-checkpoint").value().at(orders_),
+              Offset{17});
+  }
+}
+
+TEST_F(DeletionTest, AFullFollowerFollowsTheLogStart) {
+  set_full(3, true);
+  write(2);
+  EXPECT_EQ(delete_records(12).error_code, ErrorCode::NONE);
+  cluster_.wait_until([&] { return !disk(3).exists(file(5)).value(); });
+  set_full(3, false);
+  wait_until_healed();
+}
+
+TEST_F(DeletionTest, ALeaderWithAFullDiskHandsOverAndReturnsWhenItHasSpace) {
+  set_full(1, true);
+  EXPECT_NE(cluster_.leader(orders_), 1);
+  cluster_.run_for({5'000});
+  const TimestampMs before = cluster_.scheduler().now();
+  cluster_.produce(orders_, {"v18"});
+  written_.emplace_back("v18");
+  EXPECT_LT(cluster_.scheduler().now() - before, DurationMs{3'000}) << "the write has waited for the full replica";
+  set_full(1, false);
+  expect_healed();
+  elect_preferred();
+}
+
+TEST_F(DeletionTest, IfAllDisksAreFullOneReplicaKeepsLeading) {
+  for (const int node : {1, 2, 3}) disk(node).set_space({.total = {100 * GiB}, .available = {MiB}});
+  cluster_.run_for({10'000});
+  const std::int32_t epoch = cluster_.state(orders_).leader_epoch;
+  cluster_.run_for({120'000});
+  EXPECT_EQ(cluster_.state(orders_).leader_epoch, epoch);
+  EXPECT_EQ(read_all(), written_);
+  EXPECT_EQ(delete_records(10).error_code, ErrorCode::NONE);
+}
+
+}  // namespace
+}  // namespace cordwood::broker::simulation::replica_upkeep_test
